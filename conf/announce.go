@@ -53,7 +53,7 @@ func (c *Config) block(version, plain, secure, status string) string {
 	if len(c.Masters) > 0 {
 		line("masters", "%s", strings.Join(c.masterNames(), ", "))
 	} else {
-		line("masters", "%d embedded, in this process's memory: their locks are gone when it stops", EmbeddedMasters)
+		line("masters", "%d embedded, in this process's memory: their locks are gone when it stops", c.size())
 		line("", "(real ones: --masters host:port,host:port,host:port)")
 	}
 	if c.Data != nil {
@@ -108,7 +108,7 @@ func (c *Config) size() int {
 	if len(c.Masters) > 0 {
 		return len(c.Masters)
 	}
-	return EmbeddedMasters
+	return cmp.Or(c.EmbeddedMasters, EmbeddedMasters)
 }
 
 func (c *Config) quorum() int { return c.size()/2 + 1 }

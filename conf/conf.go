@@ -28,7 +28,7 @@ const (
 	PrintConfig                // print the settings in force, see [Config.Print]
 )
 
-// EmbeddedMasters is how many there are in memory if no others are given.
+// EmbeddedMasters is the default of [Config.EmbeddedMasters].
 const EmbeddedMasters = 5
 
 // Config is everything an operator can decide.
@@ -46,8 +46,9 @@ type Config struct {
 	ClientCertificates bool          // whoever connects with TLS has to show one
 	MastersTLS         *Certificates // of connections to rediss:// masters; nil without any
 
-	Masters    []Master // empty: EmbeddedMasters
-	QuorumName string
+	Masters         []Master // empty: EmbeddedMasters
+	EmbeddedMasters int      // number of in-memory masters if Masters is empty
+	QuorumName      string
 
 	Data     *Master  // the Redis of what is no lock; nil: none
 	LockKeys []string // patterns of the keys that are locks; only with Data
@@ -59,6 +60,10 @@ type Config struct {
 	AllowFlush    bool          // clients may free everybody's locks
 	WaitKeys      string        // pattern of the keys whose acquires wait for their turn
 	WaitTime      time.Duration // how long; 0: none does
+
+	// UniqueTokens are patterns of the keys whose clients send a fresh token for
+	// every lock. The proxy stores no grant ID for them.
+	UniqueTokens []string
 
 	Limits
 
@@ -74,6 +79,8 @@ type Config struct {
 
 	// Warnings are for the log: legal, but probably not what was meant.
 	Warnings []string
+
+	healthcheckAddress string // overrides the listen address in [Config.Address]
 }
 
 // Faults is the error of [Parse]: a line per fault.

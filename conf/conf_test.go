@@ -44,12 +44,13 @@ func TestDefaults(t *testing.T) {
 	got := parse(t, nil)
 	want := Config{
 		Listen: "127.0.0.1:6380", User: "default", ProtectedMode: true,
-		QuorumName: "redlock",
-		OpTimeout:  200 * time.Millisecond, ClockDriftPPM: 500,
+		QuorumName: "redlock", EmbeddedMasters: 5,
+		OpTimeout: 200 * time.Millisecond, ClockDriftPPM: 500,
 		Limits: Limits{
 			MaxClients: 10000, CommandTimeout: 30 * time.Second,
 			KeepAlive: 5 * time.Minute, MaxBulk: 16 << 20,
 			MaxMemory: 512 << 20, ShutdownTimeout: 5 * time.Second,
+			MaxInFlight: 1024, WriteTimeout: 10 * time.Second, QueryBuffer: 32 << 20, OutputBuffer: 1 << 20, PubSubBuffer: 8 << 20,
 		},
 		MetricsAddr: "127.0.0.1:0", StatusPage: true, LogFormat: "text", LogLevel: slog.LevelInfo,
 	}
@@ -71,6 +72,8 @@ func TestEverySettingIsAFlagAndAVariable(t *testing.T) {
 		"proto-max-bulk-len": "1mb", "maxmemory-clients": "1g", "drain-time": "15s", "shutdown-timeout": "10s",
 		"metrics-addr": "127.0.0.1:9000", "metrics-password": "m", "metrics-password-file": "", "status-page": "no",
 		"log-format": "json", "log-level": "warn", "log-locks": "cron:*",
+		"unique-tokens": "job:*", "max-in-flight": "8", "write-timeout": "3", "embedded-masters": "3", "address": "proxy:1",
+		"client-query-buffer-limit": "64mb", "client-output-buffer-limit": "2mb", "pubsub-output-buffer-limit": "2mb",
 	}
 	pristine := parse(t, nil)
 	for _, o := range options(&parser{}) {

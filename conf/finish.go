@@ -19,6 +19,7 @@ func (p *parser) finish() {
 	p.finishTLS()
 	p.checkAccess()
 	p.checkTTLs()
+	p.checkBuffers()
 	p.showPage()
 	p.checkAddresses()
 	if p.LogLevel > slog.LevelInfo {
@@ -54,6 +55,7 @@ func (p *parser) finishMasters() {
 	p.finishData(Master{TLS: certificates.Config})
 	if p.masterList == "" {
 		p.unused("without --masters", "masters-username", "masters-password", "masters-password-file")
+		p.checkCount(p.EmbeddedMasters)
 		p.keepTLS(certificates)
 		return
 	}
@@ -64,6 +66,7 @@ func (p *parser) finishMasters() {
 		return
 	}
 	p.Masters = found
+	p.unused("with --masters", "embedded-masters")
 	p.checkCount(len(found))
 	p.keepTLS(certificates)
 	for _, m := range found {
@@ -183,6 +186,9 @@ func (p *parser) showPage() {
 }
 
 func (p *parser) checkAddresses() {
+	if p.Command == Serve && p.option("address").source == "--address" {
+		p.fault("--address", errors.New("applies to healthcheck only; use --listen to set the listen address"))
+	}
 	p.differ("metrics-addr", p.MetricsAddr, "listen", p.Listen)
 	p.differ("metrics-addr", p.MetricsAddr, "tls-port", p.TLSListen)
 	p.differ("tls-port", p.TLSListen, "listen", p.Listen)
@@ -207,7 +213,9 @@ func loopback(address string) bool {
 }
 
 // Address is what the healthcheck connects to.
-func (c *Config) Address() string { return reachable(cmp.Or(c.Listen, c.TLSListen)) }
+func (c *Config) Address() string {
+	return reachable(cmp.Or(c.healthcheckAddress, c.Listen, c.TLSListen))
+}
 
 // reachable is how this machine gets to a listening address: "every
 // interface" is none to connect to.

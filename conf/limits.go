@@ -19,6 +19,12 @@ type Limits struct {
 	MaxMemory       int           // of all connections; 0: no bound
 	DrainTime       time.Duration // 0: none
 	ShutdownTimeout time.Duration
+
+	MaxInFlight  int           // unanswered commands per connection
+	WriteTimeout time.Duration // for a client to read pending replies
+	QueryBuffer  int           // size of one command
+	OutputBuffer int           // pending commands and replies per connection
+	PubSubBuffer int           // undelivered messages per subscriber
 }
 
 const (

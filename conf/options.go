@@ -19,7 +19,7 @@ type option struct {
 }
 
 // The groups, in the order of the help.
-var groups = [...]string{"Listening", "TLS", "Masters", "Other data", "Locks", "Limits", "Observability", "Other"}
+var groups = [...]string{"Listening", "TLS", "Masters", "Other data", "Locks", "Limits", "Observability", "Advanced", "Other"}
 
 // Bounds of the settings. An operation that may take longer than a minute
 // outlives any client's patience; drift of 10 % is a broken clock.
@@ -35,7 +35,7 @@ const (
 func options(p *parser) []*option {
 	var all []*option
 	for _, group := range [][]*option{
-		listening(p), tlsOptions(p), masters(p), otherData(p), locks(p), limits(p), observability(p), other(p),
+		listening(p), tlsOptions(p), masters(p), otherData(p), locks(p), limits(p), observability(p), advanced(p), other(p),
 	} {
 		all = append(all, group...)
 	}
@@ -101,6 +101,8 @@ func locks(p *parser) []*option {
 			usage: "let clients free everybody's locks with FLUSHDB and FLUSHALL, as test suites do; embedded masters always do"},
 		{group: g, name: "wait", arg: "pattern=duration", set: patience(&p.WaitKeys, &p.WaitTime),
 			usage: "let acquires of the locks whose keys match this pattern of KEYS wait so long for their turn before they are denied, like 'queue:*=1s'"},
+		{group: g, name: "unique-tokens", arg: "patterns", set: list(&p.UniqueTokens),
+			usage: "key patterns whose clients send a fresh token for every lock; the proxy skips grant IDs for them. Unsafe if a token is ever reused"},
 	}
 }
 

@@ -47,6 +47,12 @@ func (p *parser) shown(o *option) string {
 	switch {
 	case o.name == "metrics-addr" && p.MetricsAddr != "":
 		return p.MetricsAddr // embedded masters have one of their own
+	case o.name == "address":
+		return p.Address()
+	case o.name == "client-query-buffer-limit":
+		return inUnits(p.QueryBuffer)
+	case o.name == "proto-max-bulk-len":
+		return inUnits(p.MaxBulk)
 	case text == "":
 		return "-"
 	case o.secret:

@@ -99,6 +99,7 @@ func (q *Quorum) doubt(key []byte, missed membership.Bitset, dead ...tombstone) 
 	if d == nil {
 		if n := len(h.keys); n >= maxDoubts || n >= maxAwaiting && missed != 0 && len(dead) == 0 {
 			q.Stats.NotOwed.Add(1)
+			q.Stats.LeftToTTL.Add(1)
 			return
 		}
 		d = &doubt{key: bytes.Clone(key), awaits: missed, owed: make([]time.Duration, len(q.masters))}
@@ -410,6 +411,7 @@ func (r *repair) removeDead(place int, s *held) (found bool) {
 }
 
 func (r *repair) remove(place int, s *held) {
+	r.q.Stats.UndoSent.Add(1)
 	r.change(place, &Call{Table: removalOf(r.d.key, []byte(s.token)), End: s.end}, &r.q.Stats.Undone, nil)
 }
 

@@ -72,6 +72,9 @@ func (o *operation) finish(out Outcome, do *actions) {
 		return
 	}
 	do.dismissed = o.dismissWith(&out)
+	if out.Err != nil {
+		o.q.Stats.NoQuorum.Add(1)
+	}
 	o.op.Outcome = out
 	do.done = o.op
 }
@@ -112,6 +115,7 @@ func (o *operation) undecided(r *round, t *tally, over bool, do *actions) {
 	if r.class == classRead && t.answered >= t.need && !over && o.op != nil &&
 		!o.followed.Load() && now+delay < o.deadline {
 		r.phase = closed
+		o.q.Stats.ReadRetries.Add(1)
 		do.retry(r, delay)
 		return
 	}

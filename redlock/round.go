@@ -125,6 +125,7 @@ func (r *round) send() {
 		locks.unlock()
 		return
 	}
+	q.Stats.Rounds.Add(1)
 	q.outstanding.Add(1)
 	q.deadlines.add(r, r != &r.o.first || r.o.coalesced.resumed || r.o.deadline != r.o.began+q.opTimeout)
 	q.enter(r)

@@ -12,4 +12,15 @@ type Stats struct {
 	LateCopies   atomic.Uint64 // acquires that a master answered after their deadline
 	Coalesced    atomic.Uint64 // acquires answered from somebody else's round
 	NotOwed      atomic.Uint64 // keys in doubt that were too many to be remembered
+	Rounds       atomic.Uint64 // rounds sent to the masters, including retries
+	ReadRetries  atomic.Uint64 // reads repeated because the replies were inconclusive
+	UndoSent     atomic.Uint64 // removals sent; Undone counts those that took effect
+	NoQuorum     atomic.Uint64 // operations that ended with an error
+
+	// Deprecated: Use Coalesced, which has the same value.
+	Herded atomic.Uint64
+	// Deprecated: Use NotOwed, which has the same value.
+	LeftToTTL atomic.Uint64
+	// Deprecated: A rollback is never cancelled, so this stays 0.
+	UndoCancelled atomic.Uint64
 }

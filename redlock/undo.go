@@ -75,6 +75,7 @@ func (r *round) tombstone(i int, c piece) tombstone {
 
 func (r *round) sendUndo(i int, c piece, do *actions) {
 	q := r.o.q
+	q.Stats.UndoSent.Add(1)
 	r.undos++
 	end := c.end
 	if q.off.CarefulUndo || q.off.Window {

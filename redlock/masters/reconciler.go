@@ -28,6 +28,7 @@ type reconciler struct {
 	driftPPM atomic.Int64 // the largest of the proxies
 	ended    sync.WaitGroup
 	admitted [membership.Ways]atomic.Uint64 // by this proxy
+	resyncs  struct{ failures, keys atomic.Uint64 }
 
 	mu          sync.Mutex               // held while deciding and writing; guards shape.seen and the rest
 	failed      map[string]string        // by master, the last error of a write

@@ -16,6 +16,18 @@ func (c *Cluster) Restorations() (sum [membership.Ways]uint64) {
 	return sum
 }
 
+// Resyncs returns how many resynchronisations failed and were retried, and how many keys
+// resynchronisations have copied, over all databases in use.
+func (c *Cluster) Resyncs() (failures, keys uint64) {
+	for _, d := range c.inUse() {
+		if d != nil && d.reconciler != nil {
+			failures += d.reconciler.resyncs.failures.Load()
+			keys += d.reconciler.resyncs.keys.Load()
+		}
+	}
+	return failures, keys
+}
+
 // inUse are the databases, nil where one is not in use.
 func (c *Cluster) inUse() [membership.MaxDatabases]*database {
 	c.mu.Lock()

@@ -134,6 +134,7 @@ func (s *reconciler) restore(ctx context.Context, i int, r *restoration) {
 			return
 		case errors.Is(err, errAdmitted): // the reconciler will see it
 		case err != nil:
+			s.resyncs.failures.Add(1)
 			if err.Error() != failed {
 				failed = err.Error()
 				s.log.Info("a master could not be given its locks, trying again", "master", s.ups[i].Name(), "error", err)
@@ -200,6 +201,7 @@ func (m *meter) read(n int) { m.tell("%d keys read", n) }
 
 // copy says that n more of all keys were copied.
 func (m *meter) copy(n, all int) {
+	m.s.resyncs.keys.Add(uint64(n))
 	m.copied += n
 	m.tell("%d of %d keys copied", m.copied, all)
 }

@@ -56,6 +56,8 @@ type Bus struct {
 	waiting map[*readiness]struct{}
 	copies  copies
 
+	received, duplicates uint64 // guarded by mu, see Stats
+
 	taken, refused atomic.Uint64 // see Published
 }
 
@@ -143,7 +145,13 @@ func (b *Bus) changed(topic Topic) {
 func (b *Bus) arrived(l *link, m *Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s := b.topics[m.Topic]; s != nil && b.copies.isFirst(b.now(), l.place, l.acked[m.Topic], m) {
+	s := b.topics[m.Topic]
+	if s == nil {
+		return
+	}
+	first := b.copies.isFirst(b.now(), l.place, l.acked[m.Topic], m)
+	b.count(m.Topic, first)
+	if first {
 		s.receive(m)
 	}
 }
@@ -154,6 +162,7 @@ func (b *Bus) deliver(channel, payload string) {
 	defer b.mu.Unlock()
 	for topic, s := range b.topics {
 		if !topic.Shard && topic.Matches(channel) {
+			b.count(topic, true)
 			s.receive(&Message{Topic: topic, Channel: channel, Payload: payload})
 		}
 	}

@@ -62,6 +62,7 @@ func wantSize(t *testing.T, c *Cluster, want int) {
 }
 
 func TestMastersJoinOneByOneAndLocksStayHeld(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c, other := quorumOf(t, 3, servers)
 	hold(t, c, 20)
@@ -80,6 +81,7 @@ func TestMastersJoinOneByOneAndLocksStayHeld(t *testing.T) {
 }
 
 func TestMastersLeaveOneByOneAndLocksStayHeld(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c, other := quorumOf(t, 5, servers)
 	hold(t, c, 20)
@@ -101,6 +103,7 @@ func TestMastersLeaveOneByOneAndLocksStayHeld(t *testing.T) {
 }
 
 func TestAMasterThatCanNotBeReachedIsNotRemovedFromAnOddNumber(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c, _ := quorumOf(t, 5, servers)
 	servers[4].Kill() // or only this proxy can not reach it
@@ -114,6 +117,7 @@ func TestAMasterThatCanNotBeReachedIsNotRemovedFromAnOddNumber(t *testing.T) {
 }
 
 func TestDeadMasterIsReplaced(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 4)
 	c, other := quorumOf(t, 3, servers)
 	hold(t, c, 20)
@@ -131,6 +135,7 @@ func TestDeadMasterIsReplaced(t *testing.T) {
 }
 
 func TestProxyThatDoesNotKnowANewMemberGoesOnWithTheOthers(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 4)
 	c, _ := quorumOf(t, 3, servers)
 	stale := openCluster(t, servers[:3]...)
@@ -149,6 +154,7 @@ func TestProxyThatDoesNotKnowANewMemberGoesOnWithTheOthers(t *testing.T) {
 }
 
 func TestEveryDatabaseChanges(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 4)
 	first := openCluster(t, servers[:3]...)
 	awaitVoters(t, first, "123", "")
@@ -176,6 +182,7 @@ func TestEveryDatabaseChanges(t *testing.T) {
 }
 
 func TestChangesThatCanNotBeMadeAreRefused(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c, _ := quorumOf(t, 3, servers)
 	servers[3].Must("SET somebody here")
@@ -202,6 +209,7 @@ func TestChangesThatCanNotBeMadeAreRefused(t *testing.T) {
 }
 
 func TestOneChangeAtATime(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c, other := quorumOf(t, 3, servers)
 	unlock, err := other.lockSet()

@@ -14,6 +14,7 @@ func twoKeys(token string, absent, mine redlock.Leaf) redlock.Swap {
 }
 
 func TestSeveralKeysOverMasters(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	for name, c := range map[string]*Cluster{"servers": openCluster(t, servers...), "embedded": openCluster(t)} {
 		t.Run(name, func(t *testing.T) {

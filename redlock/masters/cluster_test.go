@@ -127,6 +127,7 @@ func mustCycle(t *testing.T, c *Cluster) {
 }
 
 func TestThreeEmptyMastersStartByThemselves(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -141,6 +142,7 @@ func TestThreeEmptyMastersStartByThemselves(t *testing.T) {
 }
 
 func TestFiveProxiesStartingAtOnceAgree(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	var clusters []*Cluster
 	for range 5 {
@@ -153,6 +155,7 @@ func TestFiveProxiesStartingAtOnceAgree(t *testing.T) {
 }
 
 func TestMastersWithDataWaitForAnOperator(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	servers[1].Must("SET somebody here")
 	c := openCluster(t, servers...)
@@ -170,6 +173,7 @@ func TestMastersWithDataWaitForAnOperator(t *testing.T) {
 // Clients that try again and again must not keep the masters from being empty, as they have to
 // be for a first start.
 func TestNothingIsWrittenBeforeTheFirstStart(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	servers[2].Kill()
 	c := openCluster(t, servers...)
@@ -187,6 +191,7 @@ func TestNothingIsWrittenBeforeTheFirstStart(t *testing.T) {
 }
 
 func TestAFirstStartWaitsForTheEndOfKeysThatAreThere(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	servers[1].Must("SET stray x PX 1000")
 	c := openCluster(t, servers...)
@@ -197,6 +202,7 @@ func TestAFirstStartWaitsForTheEndOfKeysThatAreThere(t *testing.T) {
 // A disk may be an old copy, or replayed wrongly: while its peers vote, a master gets its
 // locks from them.
 func TestADiskIsNoWitnessWhileItsPeersVote(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--appendonly", "yes", "--appendfsync", "always")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -213,6 +219,7 @@ func TestADiskIsNoWitnessWhileItsPeersVote(t *testing.T) {
 }
 
 func TestDisksCountWhereNobodyElseVotes(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--appendonly", "yes", "--appendfsync", "always")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -230,6 +237,7 @@ func TestDisksCountWhereNobodyElseVotes(t *testing.T) {
 }
 
 func TestServersThatAreNoMasterOfOursAreNamed(t *testing.T) {
+	t.Parallel()
 	good := startServers(t, 2)
 	tests := []struct {
 		name, want string
@@ -261,6 +269,7 @@ func TestServersThatAreNoMasterOfOursAreNamed(t *testing.T) {
 }
 
 func TestMasterWithUserAndPassword(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t, "--user", "proxy", "on", ">secret", "~*", "+@all", "--user", "default", "off")
 	for _, tt := range []struct{ password, votes, reason string }{{"secret", "1", ""}, {"wrong", "", "refuses the user or password"}} {
 		c, err := Open(Config{Masters: []Addr{{Address: s.Addr, Username: "proxy", Password: tt.password}}})
@@ -273,6 +282,7 @@ func TestMasterWithUserAndPassword(t *testing.T) {
 }
 
 func TestMasterThatForbidsLookingAround(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t, "--rename-command", "CONFIG", "", "--rename-command", "CLIENT", "")
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -280,6 +290,7 @@ func TestMasterThatForbidsLookingAround(t *testing.T) {
 }
 
 func TestForgottenScriptIsLoadedAgain(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -289,6 +300,7 @@ func TestForgottenScriptIsLoadedAgain(t *testing.T) {
 }
 
 func TestDemotedMasterDoesNotVote(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -298,6 +310,7 @@ func TestDemotedMasterDoesNotVote(t *testing.T) {
 }
 
 func TestStoppedMasterDelaysNobodyAndComesBack(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -373,6 +386,7 @@ func TestEveryCallIsDeliveredWhenEverythingGoes(t *testing.T) {
 }
 
 func TestDatabasesAreApart(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -426,6 +440,7 @@ func TestMasterListedTwiceIsRefused(t *testing.T) {
 }
 
 func TestADatabaseThatNobodyHasUsedNeedsAQuorum(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -446,6 +461,7 @@ func TestADatabaseThatNobodyHasUsedNeedsAQuorum(t *testing.T) {
 
 // Clients are there as soon as the proxy is, which has not read what the masters know by then.
 func TestADatabaseThatNobodyHasUsedNeedsAQuorumAlsoRightAfterAStart(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	servers[2].Kill()
@@ -457,6 +473,7 @@ func TestADatabaseThatNobodyHasUsedNeedsAQuorumAlsoRightAfterAStart(t *testing.T
 }
 
 func TestADatabaseThatWasUsedNeedsAllMastersToBeginAnew(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

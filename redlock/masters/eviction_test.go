@@ -8,6 +8,7 @@ import (
 )
 
 func TestMasterThatEvictsKeysIsResynchronised(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestKeysAreThoseThatAQuorumHolds(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -35,6 +36,7 @@ func TestKeysAreThoseThatAQuorumHolds(t *testing.T) {
 }
 
 func TestKeyThatAQuorumMayHoldIsListed(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -51,6 +53,7 @@ func TestKeyThatAQuorumMayHoldIsListed(t *testing.T) {
 }
 
 func TestMasterThatDoesNotVoteListsNoKeys(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -66,6 +69,7 @@ func TestMasterThatDoesNotVoteListsNoKeys(t *testing.T) {
 }
 
 func TestFrozenMasterDoesNotHoldUpTheList(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -109,6 +113,7 @@ func TestListThatIsTooLongIsRefused(t *testing.T) {
 }
 
 func TestFirstListOfADatabaseWaitsForItsConnections(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -134,6 +139,7 @@ func TestEmbeddedMastersListTheirKeys(t *testing.T) {
 }
 
 func TestListEndsWithItsContext(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")

@@ -1,10 +1,19 @@
 package masters
 
 import (
+	"flag"
+	"log"
 	"testing"
 
 	"go.uber.org/goleak"
 )
 
 // TestMain wants no goroutine to be left when all tests are done.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// Parallel tests mostly wait for their own servers, so the default of one per core
+	// is too low. Tests that saturate a core stay serial. -parallel overrides this.
+	if err := flag.Set("test.parallel", "12"); err != nil {
+		log.Fatal(err)
+	}
+	goleak.VerifyTestMain(m)
+}

@@ -10,6 +10,7 @@ import (
 )
 
 func TestAHorizonEndsWithTheLastLock(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -45,6 +46,7 @@ func TestAHorizonEndsWithTheLastLock(t *testing.T) {
 // A lock without an end is waited for, too, but not for ever: the horizon stays an hour
 // ahead of it, also while a master is missing.
 func TestTheHorizonStaysAheadOfALockWithoutAnEnd(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -74,6 +76,7 @@ func TestTheHorizonStaysAheadOfALockWithoutAnEnd(t *testing.T) {
 
 // A lock of Redisson is a hash, and held as any other: whoever forgets it waits for its end.
 func TestAHorizonEndsNotBeforeALockThatIsAHash(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

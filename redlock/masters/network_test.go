@@ -20,6 +20,7 @@ import (
 )
 
 func TestSilentNetworkIsNoticedAndHeals(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	r := realredis.RunRelay(t, servers[0].Addr, nil)
 	c := openCluster(t, &realredis.Server{Addr: r.Addr()}, servers[1], servers[2])
@@ -38,6 +39,7 @@ func TestSilentNetworkIsNoticedAndHeals(t *testing.T) {
 // A batch may be under way as soon as a connection is open, and the master hang. Only who
 // watches the connection gives that up.
 func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
+	t.Parallel()
 	u := &upstream{
 		addr: Addr{Address: realredis.Run(t).Addr}, config: membership.Config{Name: "redlock"},
 		clock: redlock.SystemClock(), log: slog.New(slog.DiscardHandler), revocations: redlock.NewRevocations(1),
@@ -66,6 +68,7 @@ func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
 }
 
 func TestConnectionThatIsReplacedIsKilledFirst(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	r := realredis.RunRelay(t, s.Addr, nil)
 	c := openCluster(t, &realredis.Server{Addr: r.Addr()})
@@ -128,6 +131,7 @@ func TestServerThatHangsUpIsNotDialledInALoop(t *testing.T) {
 }
 
 func TestMasterBehindTLS(t *testing.T) {
+	t.Parallel()
 	server := realredis.Run(t)
 	cert, pool := realredis.SelfSigned(t)
 	r := realredis.RunRelay(t, server.Addr, &tls.Config{Certificates: []tls.Certificate{cert}})

@@ -28,6 +28,7 @@ var nonsense = map[string]struct{ said, reason string }{
 
 // TestAMasterThatTalksNonsenseLosesItsConnectionOnly, whoever speaks with it.
 func TestAMasterThatTalksNonsenseLosesItsConnectionOnly(t *testing.T) {
+	t.Parallel()
 	for name, lie := range nonsense {
 		for _, who := range []string{"worker", "rueidis"} {
 			for where, twist := range map[string]func(string) string{
@@ -76,6 +77,7 @@ func awaitSuccessor(t *testing.T, c *Cluster, old *masterConn) {
 // TestAReplyThatNobodyAskedForIsNoAnswer to the next question, though nothing in it
 // tells.
 func TestAReplyThatNobodyAskedForIsNoAnswer(t *testing.T) {
+	t.Parallel()
 	for name, said := range map[string]string{
 		"created":                  "$-1\r\n",
 		"created, and all is well": "$-1\r\n*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n",
@@ -106,6 +108,7 @@ func TestAReplyThatNobodyAskedForIsNoAnswer(t *testing.T) {
 
 // TestNobodyNoticesAMasterThatTalksNonsense: the others go on, and it comes back.
 func TestNobodyNoticesAMasterThatTalksNonsense(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	r := realredis.RunRelay(t, servers[0].Addr, nil)
 	c := openCluster(t, &realredis.Server{Addr: r.Addr()}, servers[1], servers[2])

@@ -28,6 +28,7 @@ func promote(s *realredis.Server) { s.Must("REPLICAOF NO ONE") }
 // has what the replica had: here it was behind by one lock. Its run_id is the
 // same, its record is one of ours and admits it, no connection breaks.
 func TestMasterWithTheDataOfItsReplicaGetsItsLocksBack(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"not persistent": {"--repl-diskless-sync-delay", "0"},
 		"persistent":     {"--repl-diskless-sync-delay", "0", "--appendonly", "yes", "--appendfsync", "always"},
@@ -52,6 +53,7 @@ func TestMasterWithTheDataOfItsReplicaGetsItsLocksBack(t *testing.T) {
 }
 
 func TestMasterThatIsFilledHasAHorizonOverItsLocks(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -101,6 +103,7 @@ func TestWhatIsToldOfAPastAsAReplica(t *testing.T) {
 // TestAReplicaIsAttached: that changes the replication id of a master, and
 // nothing else.
 func TestAReplicaIsAttached(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--repl-diskless-sync-delay", "0")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -124,6 +127,7 @@ func TestAReplicaIsAttached(t *testing.T) {
 // a copy that has the record but none of the locks, and promoted. It persists
 // every write, which does not help.
 func TestAPromotedReplicaIsNoRestart(t *testing.T) {
+	t.Parallel()
 	for _, persistence := range [][]string{nil, {"--appendonly", "yes", "--appendfsync", "always"}} {
 		t.Run(fmt.Sprint(persistence), func(t *testing.T) {
 			quick := []string{"--repl-diskless-sync-delay", "0"}

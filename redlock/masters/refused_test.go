@@ -26,6 +26,7 @@ func allRefuse(t *testing.T, c *Cluster, want membership.Cause) {
 // TestFullMemoryStopsNewLocksOnly: whoever holds a lock can keep it and give it
 // back, also by commands that set a string. All of it is known without traffic.
 func TestFullMemoryStopsNewLocksOnly(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -76,6 +77,7 @@ func TestFullMemoryStopsNewLocksOnly(t *testing.T) {
 
 // TestMastersThatChangeNothingHaveNoVoteOnExtends, but on reads.
 func TestMastersThatChangeNothingHaveNoVoteOnExtends(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -97,6 +99,7 @@ func TestMastersThatChangeNothingHaveNoVoteOnExtends(t *testing.T) {
 // A master that changes nothing can not be told that another one has lost its locks either.
 // Then these are waited for, as if it were down.
 func TestAMasterThatRefusesWritesKeepsNoOtherOut(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

@@ -15,6 +15,7 @@ import (
 // A step of a master's clock is in the report, with its size, and the offset as
 // long as there is a connection.
 func TestClockIsReported(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -36,6 +37,7 @@ func TestClockIsReported(t *testing.T) {
 }
 
 func TestWhatAMasterHasMissedOfACounterIsReported(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -53,6 +55,7 @@ func TestWhatAMasterHasMissedOfACounterIsReported(t *testing.T) {
 
 // A proxy that has not used a database knows of it, or FLUSHALL would leave its locks.
 func TestDatabasesOfOtherProxies(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c, other := openCluster(t, servers...), openCluster(t, servers...)
 	if _, err := other.DB(5); err != nil {
@@ -66,6 +69,7 @@ func TestDatabasesOfOtherProxies(t *testing.T) {
 
 // What is wrong in another database than 0 is reported, too.
 func TestOtherDatabasesAreReported(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

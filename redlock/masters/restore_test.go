@@ -71,6 +71,7 @@ func wantHeld(t *testing.T, s *realredis.Server, n int) {
 }
 
 func TestMasterThatRestartedEmptyGetsItsLocksBack(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -92,6 +93,7 @@ func TestMasterThatRestartedEmptyGetsItsLocksBack(t *testing.T) {
 // All masters have lost their data together, and to a proxy that starts just then that looks like
 // the first start of all. Another one remembers that there is a lock.
 func TestAFirstStartHearsWhoRemembersLocks(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -116,6 +118,7 @@ func TestAFirstStartHearsWhoRemembersLocks(t *testing.T) {
 // All masters restart with their data, which may be old. Once the first one votes clients try
 // to get long locks. The others do not wait for those.
 func TestTheEndOfForgottenLocksIsWaitedForOnce(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -136,6 +139,7 @@ func TestTheEndOfForgottenLocksIsWaitedForOnce(t *testing.T) {
 // All masters have lost their data, and then the proxy is restarted that waited for the end of
 // the locks: the next one does so, too, and no longer.
 func TestAProxyThatIsRestartedWhileItWaitsLeavesNothingInTheWay(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -166,6 +170,7 @@ func place(servers []*realredis.Server, s *realredis.Server) int {
 }
 
 func TestMasterThatWasFlushedOrRestartedFromASnapshotGetsItsLocksBack(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -189,6 +194,7 @@ func TestMasterThatWasFlushedOrRestartedFromASnapshotGetsItsLocksBack(t *testing
 // A snapshot may be from before the end of a counter, which the others have forgotten
 // themselves by now.
 func TestAnOldSnapshotBringsNoCounterBack(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -211,6 +217,7 @@ func TestAnOldSnapshotBringsNoCounterBack(t *testing.T) {
 
 // Nor is one in the way of a lock that has its name by now.
 func TestAnOldSnapshotDoesNotWaitForTheEndOfALock(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -233,6 +240,7 @@ func TestAnOldSnapshotDoesNotWaitForTheEndOfALock(t *testing.T) {
 // Several proxies restore a master. One of them that is late must not remove what the master
 // has voted for since another one has admitted it, and its peers are still to accept.
 func TestNothingIsRemovedFromAMasterThatWasAdmittedMeanwhile(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -279,6 +287,7 @@ func change(t *testing.T, c *Cluster, group, value string) (was string) {
 }
 
 func TestMasterWhoseClockSteppedVotesAgainAfterResynchronisation(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	witness, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, witness, "123", "")
@@ -298,6 +307,7 @@ func TestMasterWhoseClockSteppedVotesAgainAfterResynchronisation(t *testing.T) {
 }
 
 func TestMasterThatWasEmptiedUnnoticedIsNoSource(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -315,6 +325,7 @@ func TestMasterThatWasEmptiedUnnoticedIsNoSource(t *testing.T) {
 }
 
 func TestKeysThatDifferKeepAMasterOutUntilTheyAgree(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -332,6 +343,7 @@ func TestKeysThatDifferKeepAMasterOutUntilTheyAgree(t *testing.T) {
 }
 
 func TestWithoutPeersMastersWaitUntilNoForgottenLockCanLive(t *testing.T) {
+	t.Parallel()
 	for _, restarted := range []int{2, 3} {
 		t.Run(fmt.Sprint(restarted, " of 3 restart empty"), func(t *testing.T) {
 			servers := startServers(t, 3)
@@ -360,6 +372,7 @@ func TestWithoutPeersMastersWaitUntilNoForgottenLockCanLive(t *testing.T) {
 }
 
 func TestProxyThatSawNothingOfALostQuorumLeavesItToTheOperator(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	record := membership.RecordKey("redlock")
@@ -392,6 +405,7 @@ func TestHorizonIsRaisedByEighths(t *testing.T) {
 
 // An operator who obeys what he reads must not give a lock to two.
 func TestOnlyForceAdmitsWhoMayHaveLostLocks(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -421,6 +435,7 @@ func TestOnlyForceAdmitsWhoMayHaveLostLocks(t *testing.T) {
 
 // Nor is force advised where it does nothing.
 func TestForceIsNoRemedyForTheRecordOfANewerProxy(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 1)[0]
 	s.Must("SET " + membership.OwnKey("redlock", "record") + ` '{"format":99}'`)
 	c := openCluster(t, s)
@@ -433,6 +448,7 @@ func TestForceIsNoRemedyForTheRecordOfANewerProxy(t *testing.T) {
 // A proxy starts while one master waits for the end of forgotten locks and another one can not
 // be reached yet. What is granted once that one votes has raised the horizon of both.
 func TestWhatWaitsForAMasterAtTheStartRaisesAllHorizons(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	first := openCluster(t, servers...)
 	awaitVoters(t, first, "123", "")

@@ -26,6 +26,7 @@ func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {
 
 // Values of any size are copied, a bounded number of bytes at a time.
 func TestLargeValuesAreResynchronised(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

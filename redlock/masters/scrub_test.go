@@ -11,6 +11,7 @@ import (
 // TestWhatNobodyKnowsOfIsHealed: a lock that a master has lost unnoticed, and what a
 // proxy left that is dead.
 func TestWhatNobodyKnowsOfIsHealed(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	awaitVoters(t, openCluster(t, servers...), "123", "") // one of two scrubs
@@ -34,6 +35,7 @@ func TestWhatNobodyKnowsOfIsHealed(t *testing.T) {
 // TestWhatNobodyKnowsOfAGroupIsHealed: the same for values of a register. Where one was
 // deleted its record would stay for good, if nobody saw to the master that missed that.
 func TestWhatNobodyKnowsOfAGroupIsHealed(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

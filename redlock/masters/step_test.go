@@ -18,6 +18,7 @@ import (
 
 // TestStepsLikeRealRedis has a server and a store take the same random steps.
 func TestStepsLikeRealRedis(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	d, s := dialectOf(t, c), newStore()
 	for i := range 3000 {
@@ -82,6 +83,7 @@ func takeStep(t *testing.T, c testClient, d *dialect, call *redlock.Call) redloc
 }
 
 func TestStepIsNotTakenTooLate(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	call := &redlock.Call{Table: &redlock.Swap{Key: []byte("key")}, Deadline: -time.Second, Step: &acceptor.Step{Kind: acceptor.Prepare, Life: 1000, Ballot: acceptor.Ballot{Time: 1}}}
 	if a := takeStep(t, c, dialectOf(t, c), call); a.Reason != redlock.ReasonTooLate {
@@ -95,6 +97,7 @@ func TestStepIsNotTakenTooLate(t *testing.T) {
 // TestStepsOfAServerThatRefuses has one without memory change a record, for a lock has to be
 // released, and one that does not let us read say so.
 func TestStepsOfAServerThatRefuses(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	d := dialectOf(t, c)
 	ballot := func(n int64) acceptor.Ballot { return acceptor.Ballot{Time: n} }
@@ -163,6 +166,7 @@ func countAll(t *testing.T, n int, registers ...*register.Register) {
 }
 
 func TestRegisterOnRealMasters(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	one, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, one, "123", "")
@@ -196,6 +200,7 @@ func TestRegisterOnEmbeddedMasters(t *testing.T) {
 // TestRecordsComeBack has every master lose all it has, one after the other, while nobody
 // counts: the number goes on.
 func TestRecordsComeBack(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -216,6 +221,7 @@ func TestRecordsComeBack(t *testing.T) {
 // TestClockThatWasSetMakesNoValueOld gives a master a value that it has, and takes for older
 // since its clock was set forward: its keys would end early.
 func TestClockThatWasSetMakesNoValueOld(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	ballot, now := acceptor.Ballot{Time: 1}.String(), time.Now().UnixMicro()
 	do(t, c, "HSET", "group", "promised", ballot, "accepted", ballot, "born", fmt.Sprint(now-time.Hour.Microseconds()), "value", "v")

@@ -41,6 +41,7 @@ func surveyOnce(t *testing.T, c *Cluster, f KeyFilter, limit int) (string, Surve
 }
 
 func TestSurveyShowsCopiesOfMajoritiesAndOthers(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -77,6 +78,7 @@ func TestSurveyShowsCopiesOfMajoritiesAndOthers(t *testing.T) {
 }
 
 func TestSurveyOfFewShowsTheFirst(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -105,6 +107,7 @@ func TestSurveyOfFewShowsTheFirst(t *testing.T) {
 }
 
 func TestSurveyOfFewerMasters(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
@@ -155,6 +158,7 @@ func TestSurveyOfEmbeddedMasters(t *testing.T) {
 }
 
 func TestSurveyComparesTheBeginningOfLongValues(t *testing.T) {
+	t.Parallel()
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")

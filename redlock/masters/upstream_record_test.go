@@ -20,6 +20,7 @@ func stepClock(c *Cluster, place int, by time.Duration) {
 }
 
 func TestNobodyNoticesThatAProxyStoodStill(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	sleeper, other := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, sleeper, "123", "")
@@ -39,6 +40,7 @@ func TestNobodyNoticesThatAProxyStoodStill(t *testing.T) {
 }
 
 func TestFirstRecordIsOnlyWrittenToAnEmptyDatabase(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	servers[2].Must("SET somebody here")
 	c := openCluster(t, servers...)
@@ -54,6 +56,7 @@ func TestFirstRecordIsOnlyWrittenToAnEmptyDatabase(t *testing.T) {
 }
 
 func TestRecordThatAnotherProxyChangedIsNotOverwritten(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -68,6 +71,7 @@ func TestRecordThatAnotherProxyChangedIsNotOverwritten(t *testing.T) {
 }
 
 func TestMasterThatIsEmptyWhenItsRecordIsReplacedDoesNotVote(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -85,6 +89,7 @@ func TestMasterThatIsEmptyWhenItsRecordIsReplacedDoesNotVote(t *testing.T) {
 }
 
 func TestFirstStartLooksForRecordsAgain(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -145,6 +150,7 @@ func TestWhatIsForgottenInvalidatesAnAdmissionThatIsBeingWritten(t *testing.T) {
 }
 
 func TestLargestOpTimeoutIsRecorded(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -167,6 +173,7 @@ func TestLargestOpTimeoutIsRecorded(t *testing.T) {
 }
 
 func TestProxyWithALongerListOrAnotherOrderFollowsTheRecords(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 5)
 	c := openCluster(t, servers[:3]...)
 	awaitVoters(t, c, "123", "")

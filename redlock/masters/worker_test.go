@@ -42,6 +42,7 @@ func startMany(t *testing.T, c *Cluster, deadline time.Duration, swaps ...redloc
 }
 
 func TestWorkersKeepTheOrderOfAKey(t *testing.T) {
+	t.Parallel()
 	c := openCluster(t, startServers(t, 3)...)
 	awaitVoters(t, c, "123", "")
 	var swaps []redlock.Swap
@@ -78,6 +79,7 @@ func TestQueuesAreBounded(t *testing.T) {
 }
 
 func TestCallsPastTheirDeadlineAreNotSent(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -99,6 +101,7 @@ func TestCallsPastTheirDeadlineAreNotSent(t *testing.T) {
 }
 
 func TestWorkerDeliversWhatExpiresWhileItIsHeldUp(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -120,6 +123,7 @@ func TestWorkerDeliversWhatExpiresWhileItIsHeldUp(t *testing.T) {
 }
 
 func TestLargeBatchesStayOnOneConnection(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -140,6 +144,7 @@ func TestLargeBatchesStayOnOneConnection(t *testing.T) {
 
 // A stopped server does not take the whole batch.
 func TestConnectionLostInTheMiddleOfWritingABatch(t *testing.T) {
+	t.Parallel()
 	s := realredis.Run(t)
 	c := openCluster(t, s)
 	awaitVoters(t, c, "1", "")
@@ -170,6 +175,7 @@ func TestConnectionLostInTheMiddleOfWritingABatch(t *testing.T) {
 
 // TestTheLongestValue that a client may send is held, and told to others.
 func TestTheLongestValue(t *testing.T) {
+	t.Parallel()
 	c := openCluster(t, realredis.Run(t))
 	awaitVoters(t, c, "1", "")
 	large := strings.Repeat("x", 16<<20)
@@ -202,6 +208,7 @@ func TestABatchIsSmallWhereMuchIsSentOrAnswered(t *testing.T) {
 }
 
 func TestAScriptThatMastersForgotIsLoadedAgainAtOnce(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

@@ -102,8 +102,7 @@ const maxSize = 1 << 20
 // perElement is what an element takes besides its bytes.
 const perElement = 64
 
-// Do runs one command. now is the time that absolute expiries are compared with.
-func (k *Keys) Do(args [][]byte, now time.Time) Reply {
+func (k *Keys) do(args [][]byte, now time.Time) Reply {
 	c := commandOf(args[0])
 	switch {
 	case c.run == nil:
@@ -117,9 +116,14 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 		}
 	}
 	if c.does&adds != 0 {
+		k.added += sizeOf(args)
 		if k.size += sizeOf(args); k.size > maxSize {
+			k.tainted = k.tainted || k.estimated
 			return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than 1 MiB")
 		}
+	}
+	if c.does&changes != 0 {
+		k.written = append(k.written, KeysOf(args)...)
 	}
 	k.now = now
 	return c.run(k, args)

@@ -27,7 +27,7 @@ func (k *Keys) Encode(dst []byte) []byte {
 		return dst
 	}
 	dst = append(dst, version)
-	for _, name := range slices.Sorted(maps.Keys(k.byName)) {
+	for _, name := range k.sortedNames() {
 		e := k.byName[name]
 		dst = appendBytes(dst, []byte(name))
 		if e.ttl == 0 {
@@ -39,6 +39,15 @@ func (k *Keys) Encode(dst []byte) []byte {
 		dst = e.encode(dst)
 	}
 	return dst
+}
+
+// sortedNames avoids sorting if the group still has the keys that were decoded.
+func (k *Keys) sortedNames() []string {
+	deleted := func(name string) bool { return k.byName[name] == nil }
+	if len(k.decoded) == len(k.byName) && !slices.ContainsFunc(k.decoded, deleted) {
+		return k.decoded
+	}
+	return slices.Sorted(maps.Keys(k.byName))
 }
 
 // Print tells whether a key is still what it was, but for its TTL: it is another one, very
@@ -105,22 +114,24 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	if d.byte() != version {
 		return nil, errEncoding
 	}
+	var entries []*entry
 	for len(d.rest) > 0 && !d.bad {
 		name := d.bytes()
 		e := d.entry()
-		if d.bad || k.byName[string(name)] != nil {
-			return nil, errEncoding
-		}
 		if e.ttl != 0 {
 			e.left -= age.Milliseconds()
 			if e.left+k.grace(e.ttl) <= 0 {
 				continue
 			}
 		}
-		k.byName[string(name)] = e
+		k.decoded, entries = append(k.decoded, string(name)), append(entries, e)
 		k.size += perElement * (1 + e.length())
 	}
-	if d.bad {
+	k.byName = make(map[string]*entry, len(entries))
+	for i, name := range k.decoded {
+		k.byName[name] = entries[i]
+	}
+	if d.bad || len(k.byName) < len(entries) {
 		return nil, errEncoding
 	}
 	k.size += len(value)

@@ -16,6 +16,15 @@ type Keys struct {
 	changed bool
 	pushed  [][]byte
 	size    int // about what all takes in memory
+
+	decoded []string   // the names in the order of the encoding
+	log     []recorded // nil unless recording, see Record
+
+	// See Next.
+	written   [][]byte // keys that this operation's write commands named
+	added     int      // to size, by this operation
+	estimated bool     // earlier operations have left size too large
+	tainted   bool
 }
 
 // kind is the type of a key.
@@ -75,7 +84,7 @@ func (k *Keys) Has(key []byte) bool { return bytes.Equal(Group(key), k.group) }
 func (k *Keys) Changed() bool { return k.changed }
 
 // Forget says that what was changed is not to be stored: a script was stopped in the middle.
-func (k *Keys) Forget() { k.changed = false }
+func (k *Keys) Forget() { k.tainted, k.changed = k.tainted || k.changed, false }
 
 // Size is about how many bytes the keys take in memory: what a command may have to move.
 func (k *Keys) Size() int { return k.size }
@@ -116,7 +125,7 @@ const leastGiven = 10
 // [redlock.Forever] if none was that somebody may rely on.
 func (k *Keys) Given() int64 {
 	given := redlock.Forever
-	for _, e := range k.byName {
+	for e := range k.writtenEntries {
 		if e.ttl >= leastGiven && e.left == e.ttl {
 			given = min(given, e.ttl)
 		}
@@ -126,7 +135,7 @@ func (k *Keys) Given() int64 {
 
 // LongestGiven is the longest TTL that a key was given since Decode, 0 if none was.
 func (k *Keys) LongestGiven() (ttl int64) {
-	for _, e := range k.byName {
+	for e := range k.writtenEntries {
 		if e.left == e.ttl {
 			ttl = max(ttl, e.ttl)
 		}

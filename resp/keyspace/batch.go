@@ -1,0 +1,42 @@
+package keyspace
+
+import "iter"
+
+// Next prepares the keys for another operation, so that a batch needs only one Decode and
+// one Encode. Changed, Pushed, Given and LongestGiven start over.
+//
+// It returns false if the previous operation cannot share the keys: it was aborted after
+// a write, or it reached the size limit on an estimate that earlier operations inflated.
+// The caller must then discard the keys.
+func (k *Keys) Next() bool {
+	if k.tainted {
+		return false
+	}
+	if !k.changed {
+		k.size -= k.added
+	}
+	k.estimated = k.estimated || k.changed
+	k.changed, k.pushed, k.written, k.added = false, nil, k.written[:0], 0
+	return true
+}
+
+// writtenEntries yields the existing keys that write commands of this operation named.
+func (k *Keys) writtenEntries(yield func(*entry) bool) {
+	for _, name := range k.written {
+		if e := k.byName[string(name)]; e != nil && !yield(e) {
+			return
+		}
+	}
+}
+
+// All yields the name and TYPE of each key, in no particular order. The caller may delete
+// keys while it iterates.
+func (k *Keys) All() iter.Seq2[string, string] {
+	return func(yield func(name, typ string) bool) {
+		for name, e := range k.byName {
+			if !yield(name, e.kind.String()) {
+				return
+			}
+		}
+	}
+}

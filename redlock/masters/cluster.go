@@ -41,6 +41,8 @@ type Cluster struct {
 	bus    *pubsub.Bus
 	// listing has room for those who may list keys at once.
 	listing chan struct{}
+	// scanning limits concurrent SCAN calls, which must not wait for a long listing.
+	scanning chan struct{}
 
 	mu        sync.Mutex
 	databases [membership.MaxDatabases]*database
@@ -78,7 +80,7 @@ func Open(cfg Config) (*Cluster, error) {
 	if len(cfg.Masters) > membership.MaxMasters {
 		return nil, fmt.Errorf("%d masters are listed, a quorum has at most %d", len(cfg.Masters), membership.MaxMasters)
 	}
-	c := &Cluster{cfg: cfg, listing: make(chan struct{}, listsAtOnce)}
+	c := &Cluster{cfg: cfg, listing: make(chan struct{}, listsAtOnce), scanning: make(chan struct{}, listsAtOnce)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if c.bus = pubsub.Local(); len(cfg.Masters) > 0 {
 		c.bus = pubsub.Open(cfg.Masters, cfg.OpTimeout, cfg.Clock.Now, cfg.Logger)
@@ -170,7 +172,7 @@ func (c *Cluster) open(n int) *database {
 		cfg.Revocations, cfg.RoundsEnd, cfg.Wall, cfg.Stood = r.revocations, r.roundsEnd, r.wall, r.lastStood
 	}
 	d.quorum = redlock.New(cfg)
-	d.register = register.New(d.quorum)
+	d.register = newRegister(d.quorum)
 	c.start(d)
 	return d
 }

@@ -24,7 +24,7 @@ func newDebts() debts { return debts{of: make(map[string]*debt)} }
 
 type debt struct {
 	group  []byte
-	missed membership.Bitset // the places
+	missed membership.Bitset // the places; none if the record only has to be shortened
 	since  time.Duration
 	ballot acceptor.Ballot // of what they have missed
 	looks  int
@@ -51,6 +51,9 @@ func (rd *round) complete() {
 		rd.shorten()
 	case rd.mayHave():
 		r.owe(rd, missed)
+		if r.Off.All {
+			rd.shorten()
+		}
 	}
 }
 
@@ -71,15 +74,21 @@ func (r *Register) owe(rd *round, missed membership.Bitset) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	d := o.of[string(group)]
-	if d == nil {
-		if len(o.of) >= maxDebts {
-			return
-		}
+	switch {
+	case missed == 0 && (d != nil || len(o.of) >= maxDebts/2):
+		return // repairs take precedence; the scrub finds the record later
+	case d == nil && len(o.of) >= maxDebts:
+		r.quorum.Stats.NotOwed.Add(1)
+		return
+	case d == nil:
 		d = &debt{group: group, since: r.Clock.Now()}
 		o.of[string(group)] = d
 	}
 	d.missed, d.ballot = missed, maxBallot(d.ballot, rd.step.Ballot)
-	if !rd.t.heals() {
+	switch {
+	case missed == 0:
+		d.due = r.Clock.Now() + r.OpTimeout
+	case !rd.t.heals():
 		d.looks, d.due = 0, 0
 	}
 	if !o.running {
@@ -99,7 +108,7 @@ func (r *Register) paid(group []byte, b acceptor.Ballot) bool {
 		return false
 	}
 	delete(o.of, string(group))
-	return true
+	return d.missed != 0
 }
 
 // forget is for a group that has no value any more.
@@ -131,7 +140,7 @@ func (r *Register) pay() {
 	o := &r.debts
 	o.mu.Lock()
 	for _, d := range o.of {
-		if d.missed&up != 0 && now >= d.due {
+		if (d.missed == 0 || d.missed&up != 0) && now >= d.due {
 			list = append(list, d.group)
 			d.due = now + min(r.RoundsEnd()<<min(d.looks, 10), longestDue)
 			d.looks++
@@ -139,7 +148,7 @@ func (r *Register) pay() {
 	}
 	o.mu.Unlock()
 	slices.SortFunc(list, bytes.Compare) // the simulation has one order
-	chains.Run(len(list), payAtOnce, func(i int, next func()) { r.payOne(list[i], next) }, r.payAgain)
+	chains.Run(len(list), payAtOnce, func(i int, next func()) { r.payOne(list[i], keepValue, next) }, r.payAgain)
 }
 
 // Heal has all masters accept the value of a group anew: some hold another one, or have
@@ -150,14 +159,22 @@ func (r *Register) Heal(group []byte) {
 	known := r.debts.of[string(group)] != nil
 	r.debts.mu.Unlock()
 	if !known {
-		r.payOne(group, func() {})
+		r.payOne(group, r.dropExpired, func() {})
 	}
 }
 
-func (r *Register) payOne(group []byte, next func()) {
+func keepValue([]byte, time.Duration) Result { return Result{} }
+
+// dropExpired writes the empty value if no key is left. It does so even if the quorum has
+// no record, to overwrite a leftover on a master outside that quorum.
+func (r *Register) dropExpired(value []byte, age time.Duration) Result {
+	return Result{Write: r.valueLife(value, age) == 0, TTL: redlock.Forever}
+}
+
+func (r *Register) payOne(group []byte, run func([]byte, time.Duration) Result, next func()) {
 	r.Do(&Op{
 		Group: group, heals: true,
-		Run: func([]byte, time.Duration) Result { return Result{} },
+		Run: run,
 		Done: func(_ Result, err error) {
 			if err == ErrString || err == ErrForeign {
 				r.forget(group)

@@ -24,6 +24,8 @@
 //     five: who has to wait for his turn, or for a busy machine, is served.
 //   - What masters missed they get back (debts.go).
 //   - A record outlives everything that an older one on a slow master could bring back.
+//     Once every master has the same value, the record expires with its keys (life.go).
+//   - Op.Run is never called on the goroutine that delivers a master's answers (run.go).
 //
 // It has no network, no disk and no clock of its own: see [redlock.Quorum].
 package register

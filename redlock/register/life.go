@@ -10,14 +10,18 @@ import (
 // How long the record of a group lives, in milliseconds. If it ended before an older one
 // that a slow master still has, the old value would be back. So a value carries its
 // horizon: for how long a key can be alive in it, or in any before it.
+//
+// After INCR and EXPIRE the horizon is infinite, because the first value had no TTL. Once
+// every master has accepted the later value, no older one exists, and shorten cuts the
+// horizon to what that value needs. The masters then expire the record by themselves.
 
 const (
 	// promiseLife is how long a record lives at least: what was sent with a lower ballot
 	// than was promised must have come to its end.
 	promiseLife = 10_000
-	// emptyLife is how long the record of a group without keys lives at most, once all
-	// masters have it.
-	emptyLife = 60_000
+	// maxExcess is how far a horizon may exceed its value's life before it is worth extra
+	// rounds to shorten it.
+	maxExcess = 60_000
 )
 
 // leastLife is promiseLife, or more for a long op timeout.
@@ -52,25 +56,47 @@ func left(horizon int64, age time.Duration) int64 {
 	return max(horizon-max(age, 0).Milliseconds(), 0)
 }
 
-// lingers reports whether nothing is left of a group, and its record would be kept for long.
+// valueLife is how long the last key in a value lives, or Forever if that is unknown.
+func (r *Register) valueLife(value []byte, age time.Duration) int64 {
+	switch {
+	case len(value) == 0:
+		return 0
+	case r.Life == nil:
+		return redlock.Forever
+	}
+	return r.Life(value, age)
+}
+
+// lingers reports whether a record would be kept much longer than its keys.
 func (r *Register) lingers(st *state) bool {
-	return len(st.value) == 0 && left(st.horizon, r.Clock.Now()-st.birth) > emptyLife
+	age := r.Clock.Now() - st.birth
+	return left(st.horizon, age)-left(st.life, age) > maxExcess
 }
 
-// Lingers reports the same of what a master holds, for so many milliseconds.
+// Lingers reports whether a record that a master keeps for life more milliseconds would
+// outlive its keys by much. [Register.Heal] shortens it. held must have its whole value.
 func (r *Register) Lingers(held *acceptor.Record, life int64) bool {
-	_, value, ok := parse(held.Value)
-	return ok && held.Accepted != acceptor.Ballot{} && len(value) == 0 && life > r.lifeOf(emptyLife)
+	value, ok := Value(held)
+	if !ok || held.Accepted == (acceptor.Ballot{}) || life <= r.lifeOf(maxExcess) {
+		return false
+	}
+	need := r.counted(r.valueLife(value, 0))
+	return !redlock.IsForever(need) && life > r.lifeOf(need+maxExcess)
 }
 
-// shorten lets the record of a group go that has no keys any more, once all masters have
-// accepted that: then none has an older value that it has to outlive.
+// shorten cuts the horizon of a value that every master has accepted.
 func (rd *round) shorten() {
 	r, st := rd.t.r, rd.value
-	if !r.lingers(st) || !rd.poll.Counts(rd.count().places) {
-		return
+	switch {
+	case !r.lingers(st) || !rd.poll.Counts(rd.count().places):
+	case rd.next == nil:
+		h, age := header{st.life, st.changes}, max(r.Clock.Now()-st.birth, 0)
+		locks := left(h.horizon, age)
+		s := &acceptor.Step{Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: h.store(st.value), Age: age, Locks: locks, Life: r.lifeOf(locks)}
+		rd.poll.Ask(rd.t.group, s, r.Clock.Now()+r.OpTimeout, func(int, redlock.Answer) {})
+	case r.Life != nil:
+		// The next ballot is already promised. Propose the value again when the group is
+		// idle, so that a busy group keeps its single round per write.
+		r.owe(rd, 0)
 	}
-	h := header{0, st.changes}
-	s := &acceptor.Step{Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: h.store(nil), Life: emptyLife}
-	rd.poll.Ask(rd.t.group, s, r.Clock.Now()+r.OpTimeout, func(int, redlock.Answer) {})
 }

@@ -15,12 +15,19 @@ import (
 // Op is one operation on the value of a group.
 type Op struct {
 	Group []byte
-	// ReadOnly says that Run certainly never writes: one round is enough then.
+	// ReadOnly says that Run is not expected to write: one round is enough then. If it does
+	// write, it is run again after a Prepare.
 	ReadOnly bool
 	// Run makes the next value of the present one, whose TTLs began age ago; value is nil
 	// if there is none. It may be called several times, and must neither block nor keep
 	// or change value. What it returned for the attempt that happened is handed to Done.
 	Run func(value []byte, age time.Duration) Result
+	// RunBatch, if set, replaces Run, so that a turn decodes and encodes its value once. It
+	// gets the Task of this operation and of those that follow it with a RunBatch, which
+	// must be equivalent. It returns the results of one or more leading tasks. Only the
+	// last result that writes needs a Value and a Life.
+	RunBatch func(tasks []any, value []byte, age time.Duration) []Result
+	Task     any
 	// Done is called once, by any goroutine, and must not block. err is [ErrString],
 	// [ErrForeign], or a [*redlock.NoQuorumError]: then nothing is known.
 	Done func(r Result, err error)
@@ -62,6 +69,10 @@ var (
 // Register keeps the values of one database. It is safe for concurrent use.
 type Register struct {
 	Stats Stats
+	// Life returns the milliseconds until the last key in a value of this age expires, as in
+	// [Result]. Set it before the first operation. If it is nil, only the records of empty
+	// values are collected.
+	Life func(value []byte, age time.Duration) int64
 
 	redlock.Config
 	quorum *redlock.Quorum

@@ -29,6 +29,8 @@ type turn struct {
 	tries int
 	above acceptor.Ballot // the highest that was seen
 	tried []*attempt      // that may have happened
+
+	running bool // see runDetached
 }
 
 // attempt is what the operations did to a value.
@@ -48,6 +50,7 @@ type state struct {
 	stored []byte
 	ballot acceptor.Ballot
 	birth  time.Duration // Clock time at which its TTLs began, or a moment later
+	life   int64         // the horizon that this value alone needs; Forever if unknown
 	chosen bool          // a quorum has accepted it with this ballot
 }
 
@@ -83,7 +86,7 @@ func (r *Register) hold() time.Duration {
 
 func (t *turn) start(s acceptor.Step) {
 	t.mu.Lock()
-	if t.over.Load() {
+	if t.over.Load() || t.running {
 		t.mu.Unlock()
 		return
 	}
@@ -165,6 +168,7 @@ func (t *turn) again() func() {
 
 // learned goes on from what a quorum has shown.
 func (t *turn) learned(rd *round) func() {
+	t.round = nil
 	if !rd.ahead {
 		t.r.took.Store(int64(t.r.Clock.Now() - rd.began))
 	}
@@ -187,14 +191,18 @@ func (t *turn) learned(rd *round) func() {
 		t.r.forget(t.group) // nothing is left of it
 	}
 	t.outlive(&st)
-	a, next := t.run(&st)
+	return t.runDetached(rd, &st)
+}
+
+// ran continues after the operations have made next of st, or nil if they did not write.
+func (t *turn) ran(rd *round, st *state, a *attempt, next *state) func() {
 	switch {
 	case next == nil && rd.ahead:
 		return t.prepare // it may have changed since
 	case next == nil && st.chosen && len(t.tried) == 0 && (!t.heals() || st.ballot == acceptor.Ballot{}):
 		return t.end(a, nil)
 	case next == nil: // what was tried before must not happen later
-		return t.propose(rd, a, &st)
+		return t.propose(rd, a, st)
 	case rd.step.Kind == acceptor.Read:
 		return t.prepare
 	}
@@ -203,7 +211,7 @@ func (t *turn) learned(rd *round) func() {
 	next.header = next.after(a.ballot)
 	next.stored = next.store(next.value)
 	send := t.propose(rd, a, next)
-	if !t.r.lingers(next) { // else the same ballot is needed to shorten that
+	if len(next.value) > 0 || !t.r.lingers(next) { // else the same ballot is needed to shorten that
 		t.round.reserve()
 	}
 	return send
@@ -226,6 +234,14 @@ func (t *turn) happened(st *state) (a *attempt, known bool) {
 	return nil, known
 }
 
+// dropRefused forgets an attempt that no master has accepted: it can never take effect.
+// Otherwise a turn that finds a plain lock in place of its record could not say so.
+func (t *turn) dropRefused(rd *round) {
+	if rd.step.Kind == acceptor.Accept && rd.refusedByAll() {
+		t.tried = slices.DeleteFunc(t.tried, func(a *attempt) bool { return a.ballot == rd.step.Ballot })
+	}
+}
+
 // outlive has a value kept for as long as those that were tried before: one that has not
 // happened may be on a slow master.
 func (t *turn) outlive(st *state) {
@@ -238,37 +254,6 @@ func (t *turn) outlive(st *state) {
 		st.horizon = max(st.horizon, min(left(a.value.horizon, now-a.value.birth)+age, redlock.Forever))
 	}
 	st.stored = st.store(st.value)
-}
-
-// run has the operations make the next value, nil if they leave it as it is.
-func (t *turn) run(st *state) (a *attempt, next *state) {
-	now := t.r.Clock.Now()
-	// Whole milliseconds, as TTLs are: what is left over stays the age of the next value. Else
-	// one that is changed all the time would never grow old.
-	age := max(now-st.birth, 0).Truncate(time.Millisecond)
-	a = &attempt{first: t.first(), ttl: redlock.Forever, began: now}
-	value, life := st.value, int64(0)
-	for _, op := range t.ops[a.first:] {
-		r := op.Run(value, age)
-		t.limit(&r, now)
-		if r.Write {
-			if value = r.Value; len(value) == 0 {
-				value = nil
-			}
-			if next == nil {
-				next = &state{birth: min(st.birth+age, now)}
-			}
-			if life, age = r.Life, 0; !redlock.IsForever(r.TTL) {
-				a.ttl = min(a.ttl, r.TTL)
-			}
-		}
-		a.results = append(a.results, r)
-	}
-	if next != nil {
-		next.value = value
-		next.header = header{max(t.r.counted(life), left(st.horizon, now-st.birth)), st.changes}
-	}
-	return a, next
 }
 
 // found ends with an attempt that had happened when nobody had said so.
@@ -366,7 +351,7 @@ func (t *turn) end(a *attempt, err error) func() {
 // look tells operations that their time is over, and gives up a poll that took too long.
 func (t *turn) look(now time.Duration) {
 	t.mu.Lock()
-	if t.over.Load() {
+	if t.over.Load() || t.running {
 		t.mu.Unlock()
 		return
 	}

@@ -44,6 +44,13 @@ func parse(stored []byte) (h header, value []byte, ok bool) {
 	return h, rest, true
 }
 
+// Value returns the value in a master's record, as [Op.Run] would get it. ok is false if no
+// register has written the record.
+func Value(held *acceptor.Record) (value []byte, ok bool) {
+	_, value, ok = parse(held.Value)
+	return value, ok
+}
+
 // store is the opposite of parse.
 func (h *header) store(value []byte) []byte {
 	dst := make([]byte, 0, binary.MaxVarintLen64+1+16*len(h.changes)+len(value))

@@ -23,6 +23,7 @@ type Off struct {
 	Chosen bool // answer only with what a quorum has accepted with one ballot
 	Found  bool // look for changes that have happened when nobody had said so
 	Begun  bool // have TTLs begin anew where the reply is late
+	All    bool // shorten a record only after every master has accepted its value
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

@@ -1,0 +1,83 @@
+package register
+
+import (
+	"time"
+
+	"redlock-proxy/redlock"
+)
+
+// runDetached runs the operations on a new goroutine, without the turn's mutex. They may
+// execute client scripts, which must not stall a master's I/O goroutine or the ticker.
+// No operation times out meanwhile, so Done never overlaps Run.
+func (t *turn) runDetached(rd *round, st *state) func() {
+	t.running = true
+	first := t.first()
+	run := func() {
+		a, next := t.run(st, first)
+		t.mu.Lock()
+		t.running = false
+		then := t.ran(rd, st, a, next)
+		t.mu.Unlock()
+		then()
+	}
+	return func() { t.r.Clock.AfterFunc(0, run) }
+}
+
+// run applies the operations from first on. next is nil if none of them writes.
+func (t *turn) run(st *state, first int) (a *attempt, next *state) {
+	now := t.r.Clock.Now()
+	// TTLs are whole milliseconds. The remainder stays in the age of the next value, or a
+	// value that changes constantly would never expire.
+	age := max(now-st.birth, 0).Truncate(time.Millisecond)
+	if t.heals() {
+		st.life = t.r.counted(t.r.valueLife(st.value, 0))
+	}
+	results, last := runOps(t.ops[first:], st.value, age)
+	a = &attempt{first: first, results: results, ttl: redlock.Forever, began: now}
+	for i := range results {
+		r := &results[i]
+		if t.limit(r, now); r.Write && !redlock.IsForever(r.TTL) {
+			a.ttl = min(a.ttl, r.TTL)
+		}
+	}
+	if !last.Write {
+		return a, nil
+	}
+	next = &state{value: last.Value, birth: min(st.birth+age, now), life: t.r.counted(last.Life)}
+	next.header = header{max(next.life, left(st.horizon, now-st.birth)), st.changes}
+	return a, next
+}
+
+// runOps returns the result of each operation, and the last result that writes.
+func runOps(ops []*Op, value []byte, age time.Duration) (results []Result, last Result) {
+	results = make([]Result, 0, len(ops))
+	for len(results) < len(ops) {
+		done := len(results)
+		if op := ops[done]; op.RunBatch != nil {
+			results = append(results, op.RunBatch(leadingTasks(ops[done:]), value, age)...)
+		} else {
+			results = append(results, op.Run(value, age))
+		}
+		for _, r := range results[done:] {
+			if len(r.Value) == 0 {
+				r.Value = nil
+			}
+			if r.Write {
+				last, value, age = r, r.Value, 0
+			}
+		}
+	}
+	return results, last
+}
+
+// leadingTasks returns the tasks up to the first operation without RunBatch.
+func leadingTasks(ops []*Op) []any {
+	tasks := make([]any, 0, len(ops))
+	for _, op := range ops {
+		if op.RunBatch == nil {
+			break
+		}
+		tasks = append(tasks, op.Task)
+	}
+	return tasks
+}

@@ -405,7 +405,7 @@ func TestHelpNamesEveryFlagInItsGroup(t *testing.T) {
 // The README's table is made of the options: run with UPDATE_README=1 to
 // rewrite it.
 func TestReadmeListsEveryFlag(t *testing.T) {
-	const path, start, end = "README.md", "<!-- flags: made by go test ./conf -->\n", "<!-- end of flags -->"
+	const path, start, end = "../docs/configuration.md", "<!-- flags: made by go test ./conf -->\n", "<!-- end of flags -->"
 	readme, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -413,7 +413,7 @@ func TestReadmeListsEveryFlag(t *testing.T) {
 	before, rest, ok1 := strings.Cut(string(readme), start)
 	got, after, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
-		t.Fatalf("README.md has no %q … %q", start, end)
+		t.Fatalf("docs/configuration.md has no %q … %q", start, end)
 	}
 	want := readmeTable()
 	if got == want {
@@ -425,13 +425,13 @@ func TestReadmeListsEveryFlag(t *testing.T) {
 		}
 		return
 	}
-	t.Errorf("README.md is not what the flags are; UPDATE_README=1 go test ./conf rewrites it. Want:\n%s", want)
+	t.Errorf("docs/configuration.md is not what the flags are; UPDATE_README=1 go test ./conf rewrites it. Want:\n%s", want)
 }
 
 func readmeTable() string {
 	var b strings.Builder
 	for _, group := range groups {
-		b.WriteString("\n**" + group + "**\n\n| flag | variable | default | |\n|---|---|---|---|\n")
+		b.WriteString("\n### " + group + "\n\n| Flag | Variable | Default | Description |\n|---|---|---|---|\n")
 		for _, o := range inGroup(options(&parser{}), group) {
 			flag, env, def := "`--"+o.name+"`", "", ""
 			if !o.isSwitch() {

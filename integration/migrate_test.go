@@ -70,7 +70,7 @@ func mutexes(t *testing.T, addrs ...string) func() *redsync.Mutex {
 	}
 }
 
-// TestMigrationFromASingleRedis goes the way of integration/deploy/README.md:
+// TestMigrationFromASingleRedis goes the way of docs/migration.md:
 // clients of the old Redis and of the proxy exclude each other all the time.
 func TestMigrationFromASingleRedis(t *testing.T) {
 	old := startRedis(t)

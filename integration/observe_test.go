@@ -73,10 +73,10 @@ func alertNames(t *testing.T) (names []string) {
 	return names
 }
 
-// TestEveryAlertHasATestAndARunbook: a line in the README that its annotation
+// TestEveryAlertHasATestAndARunbook: a line in the runbook that its annotation
 // names.
 func TestEveryAlertHasATestAndARunbook(t *testing.T) {
-	_, section, _ := strings.Cut(read(t, "deploy/README.md"), "\n## Alerts\n")
+	_, section, _ := strings.Cut(read(t, "../docs/monitoring.md"), "\n## Alerts\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var told []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [^|]+ \\| [^|]{20,} \\|$").FindAllStringSubmatch(section, -1) {
@@ -84,12 +84,12 @@ func TestEveryAlertHasATestAndARunbook(t *testing.T) {
 	}
 	names := alertNames(t)
 	if !slices.Equal(names, told) {
-		t.Errorf("alerts are %q, the README has lines for %q", names, told)
+		t.Errorf("alerts are %q, the runbook has lines for %q", names, told)
 	}
 	rules, tests := read(t, alertsFile), read(t, alertTestsFile)
 	for _, name := range names {
-		if !strings.Contains(rules, fmt.Sprintf("runbook: \"integration/deploy/README.md#alerts %s\"\n", name)) {
-			t.Errorf("the annotation of %s does not name its line in the README", name)
+		if !strings.Contains(rules, fmt.Sprintf("runbook: \"docs/monitoring.md#alerts %s\"\n", name)) {
+			t.Errorf("the annotation of %s does not name its line in the runbook", name)
 		}
 		if n := strings.Count(tests, "alertname: "+name+"\n"); n != 3 { // quiet before, raised, quiet over proxies that are well
 			t.Errorf("%s is tested %d times", name, n)

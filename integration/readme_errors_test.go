@@ -52,13 +52,13 @@ func literals(t *testing.T) (all []string) {
 // this heading.
 func tableUnder(t *testing.T, heading string) (texts []string) {
 	t.Helper()
-	readme, err := os.ReadFile("../proxy/README.md")
+	readme, err := os.ReadFile("../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, table, found := strings.Cut(string(readme), heading+"\n|---|---|\n")
 	if !found {
-		t.Fatalf("the README has no table %q", heading)
+		t.Fatalf("docs/troubleshooting.md has no table %q", heading)
 	}
 	table, _, _ = strings.Cut(table, "\n\n")
 	for row := range strings.SplitSeq(table, "\n") {
@@ -92,7 +92,7 @@ func covers(text, literal string) bool {
 
 // TestTheReadmeHasEveryError that clients can be answered, and no other.
 func TestTheReadmeHasEveryError(t *testing.T) {
-	told := tableUnder(t, "| a client reads | what to do |")
+	told := tableUnder(t, "| Error | Cause and action |")
 	all := literals(t)
 	for _, literal := range all {
 		if !errorText.MatchString(literal) || notErrors.MatchString(literal) {
@@ -103,7 +103,7 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 			known = known || covers(text, literal)
 		}
 		if !known {
-			t.Errorf("the README lacks the error %q", literal)
+			t.Errorf("docs/troubleshooting.md lacks the error %q", literal)
 		}
 	}
 	everything := strings.Join(all, "\n")
@@ -111,7 +111,7 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 		// "ERR x is …" is put together in the code, "ERR Protocol error" as well.
 		for _, part := range fragments(strings.TrimPrefix(text, "NOQUORUM n of N ")) {
 			if !strings.Contains(everything, strings.TrimPrefix(part, "ERR ")) {
-				t.Errorf("the README tells of the error %q, but nothing says %q", text, part)
+				t.Errorf("docs/troubleshooting.md tells of the error %q, but nothing says %q", text, part)
 			}
 		}
 	}
@@ -121,13 +121,13 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 // sources, piece by piece.
 func TestTheReadmesReasonsAreTold(t *testing.T) {
 	everything := regexp.MustCompile(`%[dsv]|%\.\d+f`).ReplaceAllString(strings.Join(literals(t), "\n"), "…")
-	readme, err := os.ReadFile("../proxy/README.md")
+	readme, err := os.ReadFile("../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(readme), "says of a master | what to do |\n|---|---|\n")
+	_, table, found := strings.Cut(string(readme), "| Reason | Action |\n|---|---|\n")
 	if !found {
-		t.Fatal("the README has no table of reasons")
+		t.Fatal("docs/troubleshooting.md has no table of reasons")
 	}
 	table, _, _ = strings.Cut(table, "\n\n")
 	for row := range strings.SplitSeq(table, "\n") {

@@ -97,9 +97,11 @@ func (s *scene) start(t *testing.T, args []string) {
 		switch args[i] {
 		case "--masters":
 			masters = strings.Split(s.addresses(t, args[i+1]), ",")
+		case "--data":
+			flags = append(flags, args[i], startRedis(t).Addr())
 		case "--metrics-addr": // the test has one of its own
 		default:
-			flags = append(flags, args[i], args[i+1])
+			flags = append(flags, args[i], strings.Trim(args[i+1], "'"))
 		}
 	}
 	s.proxy = startUnreadyProxy(t, masters, flags...)

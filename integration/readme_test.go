@@ -17,7 +17,9 @@ import (
 // are not run by TestTheReadmesCommands, and why.
 var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
-	"NOQUORUM 1 of 3":                   "no command: TestLossIsShown",
+	"go test ./...":                     "run by .ci/run",
+	"./check.sh":                        "run by integration/run.sh",
+	"user redlock on":                   "run by TestDocumentedMasterACL",
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",
 	"docker build":                      "run by TestImage in integration/deploy",
 	"docker compose":                    "pulls images; the file is read by TestCompose in integration/deploy",
@@ -40,8 +42,7 @@ var notRun = map[string]string{
 }
 
 // documents are what operators read.
-var documents = []string{"../README.md", "deploy/README.md", "README.md", "bench/README.md", "clients/README.md",
-	"../conf/README.md", "../proxy/README.md", "../redlock/README.md"}
+var documents = append([]string{"../README.md", "../CONTRIBUTING.md"}, manualPages()...)
 
 // block is a piece of code in a document.
 type block struct {
@@ -86,7 +87,7 @@ func blocksOf(t *testing.T, path string) (all []block) {
 // TestLinksLeadSomewhere: to a file that there is, and to a heading in it.
 func TestLinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):\s]*?)(#[^)\s]*)?\)`)
-	for _, path := range append(documents, "../redlock/model/README.md", "../CHANGELOG.md") {
+	for _, path := range append(documents, "../redlock/model/README.md", "clients/README.md", "../CHANGELOG.md") {
 		for _, m := range link.FindAllStringSubmatch(read(t, path), -1) {
 			to := path
 			if m[1] != "" {
@@ -187,7 +188,7 @@ func TestTheReadmesThreeMasters(t *testing.T) {
 
 // TestTheReadmesPersistence: a redis-server takes the configuration.
 func TestTheReadmesPersistence(t *testing.T) {
-	for _, b := range blocksOf(t, documents[1]) {
+	for _, b := range blocksOf(t, "../docs/deployment.md") {
 		if b.lines[0] != "appendonly yes" {
 			continue
 		}

@@ -15,7 +15,7 @@ type comparison struct {
 }
 
 func comparisonTable(title string, rows []comparison) table {
-	t := table{title: title, head: []string{"", "redlock-proxy", "redsync, which asks the masters itself", "that is", "one plain Redis", "99 of 100 within, ms: redlock-proxy", "redsync"}}
+	t := table{title: title, head: []string{"", "redlock-proxy", "redsync", "proxy ÷ redsync", "one Redis", "proxy p99, ms", "redsync p99, ms"}}
 	for _, row := range rows {
 		if len(row.results) == 0 || rivals[row.results[0].Contestant] == "" {
 			continue // -only has left it out

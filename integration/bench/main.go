@@ -26,6 +26,7 @@ type bench struct {
 	flags   []string // of the proxy
 	plot    string   // where to draw the part cycles
 	profile string   // where to write a profile to, instead of measuring
+	update  string   // the manual page that receives the results
 
 	binary string
 	other  string
@@ -75,6 +76,9 @@ func run() error {
 	}
 	report.Took = time.Since(start).Round(time.Second).String()
 	report.writeMarkdown(os.Stdout)
+	if b.update != "" {
+		return report.updatePage(b.update)
+	}
 	return nil
 }
 
@@ -94,16 +98,20 @@ func readFlags() (*bench, error) {
 	flags := flag.String("proxy-flags", "", "further flags of the proxy, separated by spaces")
 	flag.StringVar(&b.plot, "plot", "", "draw the part cycles into this file, as SVG")
 	flag.StringVar(&b.profile, "profile", "", "measure nothing, but write a CPU profile of the proxy to this file: the default.pgo that it is built with")
+	flag.StringVar(&b.update, "update", "", "run the manual's selection (about three minutes) and write the results into this page")
 	flag.Parse()
 	if b.quick {
 		*seconds, b.rounds, *parts = 0.3, 15, "cycles"
+	}
+	if b.update != "" {
+		*seconds, b.rounds, *parts = 0.4, 5, manualPartNames
 	}
 	if b.smoke {
 		*seconds, b.rounds, *masters, *callers = 0.2, 1, "3", "64"
 	}
 	b.seconds = time.Duration(*seconds * float64(time.Second))
 	b.flags = strings.Fields(*flags)
-	if b.quick || b.smoke {
+	if b.quick || b.smoke || b.update != "" {
 		b.flags = append(b.flags, "--op-timeout", "1s") // others may be using the machine
 	}
 	if b.rounds < 1 || b.seconds <= 0 || flag.NArg() > 0 {
@@ -112,6 +120,9 @@ func readFlags() (*bench, error) {
 	var err error
 	if b.parts, err = partsNamed(*parts); err != nil {
 		return nil, fmt.Errorf("-part: %w", err)
+	}
+	if b.update != "" {
+		b.parts = manualParts(b.parts)
 	}
 	if b.masters, err = numbers(*masters); err != nil {
 		return nil, fmt.Errorf("-n: %w", err)

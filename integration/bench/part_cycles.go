@@ -45,7 +45,7 @@ func (b *bench) runCycles() (s section, err error) {
 			rows = append(rows, comparison{fmt.Sprintf("callers: %d", callers), results})
 			s.tables = append(s.tables, cyclesTable(results, n, callers))
 		}
-		overview = append(overview, comparisonTable(fmt.Sprintf("Locks taken and given back per second, %d masters", n), rows))
+		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters", n), rows))
 		f.close()
 	}
 	if b.quick {

@@ -25,11 +25,11 @@ func (b *bench) runStores() (s section, err error) {
 		if os.Getenv("CI") != "" {
 			return s, fmt.Errorf("not installed: %s", strings.Join(lacks, ", "))
 		}
-		s.notes = []string{"Not run, for this machine lacks " + strings.Join(lacks, ", ") + "."}
+		s.notes = []string{"Not run: this machine lacks " + strings.Join(lacks, ", ") + "."}
 		return s, nil
 	}
 	for _, medium := range []struct{ name, dir string }{{"disk", b.dir}, {"tmpfs", b.memory}} {
-		if b.smoke && medium.dir == b.memory {
+		if (b.smoke || b.quick) && medium.dir == b.memory {
 			continue // the same servers, and they take seconds to start
 		}
 		results, err := b.stores(medium.name, medium.dir)

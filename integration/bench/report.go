@@ -32,7 +32,8 @@ type table struct {
 }
 
 func (r *report) writeMarkdown(w io.Writer) {
-	fmt.Fprintf(w, "%d CPUs, %s, %d rounds of %.1f s: medians, in brackets the least and the most. %s in all.\n\n", r.CPUs, r.Go, r.Rounds, r.Seconds, r.Took)
+	fmt.Fprintf(w, "%d CPUs (%s), %s, %s. Medians of %d rounds of %.1f s, with the range in parentheses. Total time: %s.\n\n",
+		r.CPUs, cpuModel(), redisVersion(), r.Go, r.Rounds, r.Seconds, r.Took)
 	if others := r.disturbance(); others > quiet {
 		fmt.Fprintf(w, "Other programs used up to %.1f CPUs meanwhile: measure again when the machine is quiet.\n\n", others)
 	}

@@ -1,4 +1,4 @@
-# Alerts for redlock-proxy. What to do about each: integration/deploy/README.md#alerts
+# Alerts for redlock-proxy. What to do about each: docs/monitoring.md#alerts
 # They tell proxies apart by the labels job and instance, which Prometheus adds.
 groups:
   - name: redlock-proxy
@@ -10,7 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus."
-          runbook: "integration/deploy/README.md#alerts RedlockProxyDown"
+          runbook: "docs/monitoring.md#alerts RedlockProxyDown"
 
       - alert: RedlockNoQuorum
         expr: redlock_proxy_quorum_ready == 0
@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: No locks can be had, extended or released. redlock status says why, and what to do."
-          runbook: "integration/deploy/README.md#alerts RedlockNoQuorum"
+          runbook: "docs/monitoring.md#alerts RedlockNoQuorum"
 
       - alert: RedlockNoNewLocks
         expr: redlock_proxy_locks_available == 0 and on (job, instance) redlock_proxy_quorum_ready == 1
@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: No new locks can be had. Locks that are held can be extended and released. redlock status says why, and what to do."
-          runbook: "integration/deploy/README.md#alerts RedlockNoNewLocks"
+          runbook: "docs/monitoring.md#alerts RedlockNoNewLocks"
 
       - alert: RedlockMasterTakesNoLocks
         expr: redlock_proxy_master_refuses_locks == 1
@@ -37,7 +37,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.master }} takes no new locks ({{ $labels.reason }})."
-          runbook: "integration/deploy/README.md#alerts RedlockMasterTakesNoLocks"
+          runbook: "docs/monitoring.md#alerts RedlockMasterTakesNoLocks"
 
       - alert: RedlockNoMasterToSpare
         expr: |
@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: Locks work, but no other master may fail: {{ $value }} vote, and all of them are needed. Restart none."
-          runbook: "integration/deploy/README.md#alerts RedlockNoMasterToSpare"
+          runbook: "docs/monitoring.md#alerts RedlockNoMasterToSpare"
 
       - alert: RedlockMasterDoesNotVote
         expr: |
@@ -60,7 +60,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.master }} is down or does not vote. redlock status says why, and what to do."
-          runbook: "integration/deploy/README.md#alerts RedlockMasterDoesNotVote"
+          runbook: "docs/monitoring.md#alerts RedlockMasterDoesNotVote"
 
       - alert: RedlockOperationsFail
         expr: |
@@ -71,7 +71,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the lock commands fail (NOQUORUM). redlock failures says why."
-          runbook: "integration/deploy/README.md#alerts RedlockOperationsFail"
+          runbook: "docs/monitoring.md#alerts RedlockOperationsFail"
 
       - alert: RedlockAnswersSlowly
         expr: |
@@ -82,7 +82,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: one lock command of a hundred takes more than {{ $value | humanizeDuration }}."
-          runbook: "integration/deploy/README.md#alerts RedlockAnswersSlowly"
+          runbook: "docs/monitoring.md#alerts RedlockAnswersSlowly"
 
       - alert: RedlockGrantsTooLate
         expr: sum by (job, instance) (rate(redlock_proxy_too_late_total[5m])) > 0.1
@@ -91,7 +91,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanize }} grants and extends per second come too late to be handed to the client."
-          runbook: "integration/deploy/README.md#alerts RedlockGrantsTooLate"
+          runbook: "docs/monitoring.md#alerts RedlockGrantsTooLate"
 
       - alert: RedlockLocksOverrun
         expr: sum by (job, instance) (increase(redlock_proxy_overruns_total[15m])) > 0
@@ -99,7 +99,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: locks were released or extended after their end: jobs may have run twice. redlock overruns says which."
-          runbook: "integration/deploy/README.md#alerts RedlockLocksOverrun"
+          runbook: "docs/monitoring.md#alerts RedlockLocksOverrun"
 
       - alert: RedlockMasterSlow
         expr: redlock_proxy_master_latency_seconds > 0.02 and on (job, instance, master) redlock_proxy_master_votes == 1
@@ -108,7 +108,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.master }} takes {{ $value | humanizeDuration }} to answer."
-          runbook: "integration/deploy/README.md#alerts RedlockMasterSlow"
+          runbook: "docs/monitoring.md#alerts RedlockMasterSlow"
 
       - alert: RedlockMasterClockStepped
         expr: increase(redlock_proxy_master_clock_steps_total[15m]) > 0
@@ -116,7 +116,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the clock of {{ $labels.master }} was set, or runs too fast or too slow. It is given its locks again; let the clock be slewed, not set."
-          runbook: "integration/deploy/README.md#alerts RedlockMasterClockStepped"
+          runbook: "docs/monitoring.md#alerts RedlockMasterClockStepped"
 
       - alert: RedlockResyncDoesNotEnd
         expr: |
@@ -127,7 +127,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.master }} has not got its vote back for five minutes, and it is not known when it will. redlock status says what to do."
-          runbook: "integration/deploy/README.md#alerts RedlockResyncDoesNotEnd"
+          runbook: "docs/monitoring.md#alerts RedlockResyncDoesNotEnd"
 
       - alert: RedlockHealingDoesNotEnd
         expr: redlock_proxy_master_owed_seconds > 60 and on (job, instance, master) redlock_proxy_master_votes == 1
@@ -136,7 +136,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.master }} votes, but has not got back what it missed {{ $value | humanizeDuration }} ago: another master that fails may take locks with it."
-          runbook: "integration/deploy/README.md#alerts RedlockHealingDoesNotEnd"
+          runbook: "docs/monitoring.md#alerts RedlockHealingDoesNotEnd"
 
       - alert: RedlockClientsTurnedAway
         expr: sum by (job, instance, reason) (increase(redlock_proxy_connections_rejected_total{reason!="shutdown"}[5m])) > 0
@@ -144,7 +144,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} turned connections away: {{ $labels.reason }}."
-          runbook: "integration/deploy/README.md#alerts RedlockClientsTurnedAway"
+          runbook: "docs/monitoring.md#alerts RedlockClientsTurnedAway"
 
       - alert: RedlockWrongPasswords
         expr: sum by (job, instance) (rate(redlock_proxy_auth_failures_total[5m])) > 0.1
@@ -153,7 +153,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanize }} logins per second fail."
-          runbook: "integration/deploy/README.md#alerts RedlockWrongPasswords"
+          runbook: "docs/monitoring.md#alerts RedlockWrongPasswords"
 
       - alert: RedlockFewFilesLeft
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) redlock_proxy_build_info
@@ -162,7 +162,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the files that it may open: soon no client can connect."
-          runbook: "integration/deploy/README.md#alerts RedlockFewFilesLeft"
+          runbook: "docs/monitoring.md#alerts RedlockFewFilesLeft"
 
       - alert: RedlockProxiesDisagree
         expr: max by (job) (redlock_proxy_quorum_size) != min by (job) (redlock_proxy_quorum_size)
@@ -171,7 +171,7 @@ groups:
           severity: warning
         annotations:
           summary: "Proxies of {{ $labels.job }} count with quorums of different sizes."
-          runbook: "integration/deploy/README.md#alerts RedlockProxiesDisagree"
+          runbook: "docs/monitoring.md#alerts RedlockProxiesDisagree"
 
       - alert: RedlockVersionsDiffer
         expr: count by (job) (count by (job, version) (redlock_proxy_build_info)) > 1
@@ -180,4 +180,4 @@ groups:
           severity: info
         annotations:
           summary: "{{ $value }} versions of redlock-proxy have been running for an hour."
-          runbook: "integration/deploy/README.md#alerts RedlockVersionsDiffer"
+          runbook: "docs/monitoring.md#alerts RedlockVersionsDiffer"

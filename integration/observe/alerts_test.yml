@@ -22,7 +22,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'a does not answer Prometheus.'
-              runbook: 'integration/deploy/README.md#alerts RedlockProxyDown'
+              runbook: 'docs/monitoring.md#alerts RedlockProxyDown'
   - name: 'RedlockNoQuorum: too few masters vote'
     interval: 1m
     input_series:
@@ -41,7 +41,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'a: No locks can be had, extended or released. redlock status says why, and what to do.'
-              runbook: 'integration/deploy/README.md#alerts RedlockNoQuorum'
+              runbook: 'docs/monitoring.md#alerts RedlockNoQuorum'
   - name: 'RedlockNoNewLocks: two masters are full'
     interval: 1m
     input_series:
@@ -62,7 +62,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'a: No new locks can be had. Locks that are held can be extended and released. redlock status says why, and what to do.'
-              runbook: 'integration/deploy/README.md#alerts RedlockNoNewLocks'
+              runbook: 'docs/monitoring.md#alerts RedlockNoNewLocks'
   - name: 'RedlockMasterTakesNoLocks: one is full'
     interval: 1m
     input_series:
@@ -85,7 +85,7 @@ tests:
               reason: 'OOM command not allowed'
             exp_annotations:
               summary: 'a: m1:6379 takes no new locks (OOM command not allowed).'
-              runbook: 'integration/deploy/README.md#alerts RedlockMasterTakesNoLocks'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterTakesNoLocks'
   - name: 'RedlockNoMasterToSpare: one of three masters is down'
     interval: 1m
     input_series:
@@ -118,7 +118,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a: Locks work, but no other master may fail: 2 vote, and all of them are needed. Restart none.'
-              runbook: 'integration/deploy/README.md#alerts RedlockNoMasterToSpare'
+              runbook: 'docs/monitoring.md#alerts RedlockNoMasterToSpare'
   - name: 'RedlockMasterDoesNotVote: one does not vote, another one is no member'
     interval: 1m
     input_series:
@@ -144,7 +144,7 @@ tests:
               master: 'm3:6379'
             exp_annotations:
               summary: 'a: m3:6379 is down or does not vote. redlock status says why, and what to do.'
-              runbook: 'integration/deploy/README.md#alerts RedlockMasterDoesNotVote'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterDoesNotVote'
   - name: 'RedlockOperationsFail: one of twenty has no quorum'
     interval: 1m
     input_series:
@@ -165,7 +165,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'a: 5% of the lock commands fail (NOQUORUM). redlock failures says why.'
-              runbook: 'integration/deploy/README.md#alerts RedlockOperationsFail'
+              runbook: 'docs/monitoring.md#alerts RedlockOperationsFail'
   - name: 'RedlockAnswersSlowly: they get slow'
     interval: 1m
     input_series:
@@ -190,7 +190,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a: one lock command of a hundred takes more than 49.5ms.'
-              runbook: 'integration/deploy/README.md#alerts RedlockAnswersSlowly'
+              runbook: 'docs/monitoring.md#alerts RedlockAnswersSlowly'
   - name: 'RedlockGrantsTooLate: one per second'
     interval: 1m
     input_series:
@@ -209,7 +209,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a: 1 grants and extends per second come too late to be handed to the client.'
-              runbook: 'integration/deploy/README.md#alerts RedlockGrantsTooLate'
+              runbook: 'docs/monitoring.md#alerts RedlockGrantsTooLate'
   - name: 'RedlockLocksOverrun: one that somebody else took meanwhile'
     interval: 1m
     input_series:
@@ -230,7 +230,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a: locks were released or extended after their end: jobs may have run twice. redlock overruns says which.'
-              runbook: 'integration/deploy/README.md#alerts RedlockLocksOverrun'
+              runbook: 'docs/monitoring.md#alerts RedlockLocksOverrun'
   - name: 'RedlockMasterSlow: a slow disk'
     interval: 1m
     input_series:
@@ -252,7 +252,7 @@ tests:
               master: 'm2:6379'
             exp_annotations:
               summary: 'a: m2:6379 takes 30ms to answer.'
-              runbook: 'integration/deploy/README.md#alerts RedlockMasterSlow'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterSlow'
   - name: 'RedlockMasterClockStepped: once'
     interval: 1m
     input_series:
@@ -272,7 +272,7 @@ tests:
               master: 'm1:6379'
             exp_annotations:
               summary: 'a: the clock of m1:6379 was set, or runs too fast or too slow. It is given its locks again; let the clock be slewed, not set.'
-              runbook: 'integration/deploy/README.md#alerts RedlockMasterClockStepped'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterClockStepped'
   - name: 'RedlockResyncDoesNotEnd: one whose end is known, another one whose is not'
     interval: 1m
     input_series:
@@ -296,7 +296,7 @@ tests:
               master: 'm1:6379'
             exp_annotations:
               summary: 'a: m1:6379 has not got its vote back for five minutes, and it is not known when it will. redlock status says what to do.'
-              runbook: 'integration/deploy/README.md#alerts RedlockResyncDoesNotEnd'
+              runbook: 'docs/monitoring.md#alerts RedlockResyncDoesNotEnd'
   - name: 'RedlockHealingDoesNotEnd: one that is back, another one that is away'
     interval: 1m
     input_series:
@@ -322,7 +322,7 @@ tests:
               master: 'm1:6379'
             exp_annotations:
               summary: 'a: m1:6379 votes, but has not got back what it missed 10m 0s ago: another master that fails may take locks with it.'
-              runbook: 'integration/deploy/README.md#alerts RedlockHealingDoesNotEnd'
+              runbook: 'docs/monitoring.md#alerts RedlockHealingDoesNotEnd'
   - name: 'RedlockClientsTurnedAway: too many clients; a shutdown is none'
     interval: 1m
     input_series:
@@ -344,7 +344,7 @@ tests:
               reason: 'max_clients'
             exp_annotations:
               summary: 'a turned connections away: max_clients.'
-              runbook: 'integration/deploy/README.md#alerts RedlockClientsTurnedAway'
+              runbook: 'docs/monitoring.md#alerts RedlockClientsTurnedAway'
   - name: 'RedlockWrongPasswords: somebody guesses'
     interval: 1m
     input_series:
@@ -363,7 +363,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a: 1 logins per second fail.'
-              runbook: 'integration/deploy/README.md#alerts RedlockWrongPasswords'
+              runbook: 'docs/monitoring.md#alerts RedlockWrongPasswords'
   - name: 'RedlockFewFilesLeft: nine of ten; another program has none'
     interval: 1m
     input_series:
@@ -390,7 +390,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'a uses 90% of the files that it may open: soon no client can connect.'
-              runbook: 'integration/deploy/README.md#alerts RedlockFewFilesLeft'
+              runbook: 'docs/monitoring.md#alerts RedlockFewFilesLeft'
   - name: 'RedlockProxiesDisagree: three and five masters'
     interval: 1m
     input_series:
@@ -410,7 +410,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'Proxies of redlock count with quorums of different sizes.'
-              runbook: 'integration/deploy/README.md#alerts RedlockProxiesDisagree'
+              runbook: 'docs/monitoring.md#alerts RedlockProxiesDisagree'
   - name: 'RedlockVersionsDiffer: half of a rollout'
     interval: 1m
     input_series:
@@ -430,7 +430,7 @@ tests:
               severity: 'info'
             exp_annotations:
               summary: '2 versions of redlock-proxy have been running for an hour.'
-              runbook: 'integration/deploy/README.md#alerts RedlockVersionsDiffer'
+              runbook: 'docs/monitoring.md#alerts RedlockVersionsDiffer'
   - name: 'a proxy that is well'
     interval: 1m
     input_series:

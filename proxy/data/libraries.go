@@ -1,7 +1,7 @@
 package data
 
 // scripts are those of lock libraries, by the SHA1 of their text: what the versions named
-// in integration/clients/README.md send.
+// in docs/clients.md send.
 var scripts = []struct{ library, sha string }{
 	{"redis-py Lock, django-redis", "c3f8721cbb97f72bc19e972846bd7aaf91901658"},
 	{"redis-py Lock, django-redis", "f335028e570b0f7f958d558097d9857b8dd9b09b"},

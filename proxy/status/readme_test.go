@@ -17,13 +17,13 @@ import (
 // readmeSection is the README from a heading to the next one of its level.
 func readmeSection(t *testing.T, heading string) string {
 	t.Helper()
-	text, err := os.ReadFile("../README.md")
+	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, found := strings.Cut(string(text), "\n"+heading+"\n")
 	if !found {
-		t.Fatalf("the README has no %q", heading)
+		t.Fatalf("docs/monitoring.md has no %q", heading)
 	}
 	section, _, _ := strings.Cut(rest, "\n## ")
 	return section
@@ -53,12 +53,12 @@ func compare(t *testing.T, what string, shown, told map[string]bool) {
 	t.Helper()
 	for _, name := range slices.Sorted(maps.Keys(shown)) {
 		if !told[name] {
-			t.Errorf("the README lacks the %s %s", what, name)
+			t.Errorf("docs/monitoring.md lacks the %s %s", what, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(told)) {
 		if !shown[name] {
-			t.Errorf("the README tells of the %s %s, which there is not", what, name)
+			t.Errorf("docs/monitoring.md tells of the %s %s, which there is not", what, name)
 		}
 	}
 }
@@ -115,5 +115,5 @@ func TestTheReadmeHasEveryMetric(t *testing.T) {
 		}
 		shown[name] = true
 	}
-	compare(t, "metric", shown, firstColumn(readmeSection(t, "## What can be seen")))
+	compare(t, "metric", shown, firstColumn(readmeSection(t, "## Metrics")))
 }

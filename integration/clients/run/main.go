@@ -37,8 +37,8 @@ func main() {
 	o := options{ci: os.Getenv("CI") != ""}
 	only := flag.String("only", "", "run only these suites, separated by commas")
 	flag.DurationVar(&o.timeout, "timeout", 10*time.Minute, "how long one suite may take")
-	flag.BoolVar(&o.check, "check", false, "fail if results.json or the README's table is stale, or a result is not expected")
-	flag.BoolVar(&o.update, "update", false, "write results.json and the README's table")
+	flag.BoolVar(&o.check, "check", false, "fail if results.json or the table in docs/clients.md is stale, or a result is not expected")
+	flag.BoolVar(&o.update, "update", false, "write results.json and the table in docs/clients.md")
 	flag.BoolVar(&o.install, "install", false, "only fetch and build what the suites need")
 	flag.BoolVar(&o.serve, "serve", false, "start servers for a suite, print its environment, and wait for the end of the input")
 	flag.Parse()

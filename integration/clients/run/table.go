@@ -86,7 +86,7 @@ func update(root string, results []result) error {
 	if err := writeResults(filepath.Join(root, "integration", "clients", "results.json"), results); err != nil {
 		return err
 	}
-	file := filepath.Join(root, "integration", "clients", "README.md")
+	file := filepath.Join(root, "docs", "clients.md")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func update(root string, results []result) error {
 
 // checkReadme says whether the README shows the committed results.
 func checkReadme(root string, results []result) []string {
-	text, err := os.ReadFile(filepath.Join(root, "integration", "clients", "README.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "clients.md"))
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -109,7 +109,7 @@ func checkReadme(root string, results []result) []string {
 	case err != nil:
 		return []string{err.Error()}
 	case strings.TrimSpace(shown) != strings.TrimSpace(table(results)):
-		return []string{"the table in README.md is not that of integration/clients/results.json: run go run ./clients/run -update in integration"}
+		return []string{"the table in docs/clients.md is not that of integration/clients/results.json: run go run ./clients/run -update in integration"}
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func checkReadme(root string, results []result) []string {
 func section(text string) (before, between, after string, err error) {
 	i, j := strings.Index(text, beginMark), strings.Index(text, endMark)
 	if i < 0 || j < i {
-		return "", "", "", fmt.Errorf("README.md has no lines %s and %s", beginMark, endMark)
+		return "", "", "", fmt.Errorf("docs/clients.md has no lines %s and %s", beginMark, endMark)
 	}
 	i += len(beginMark)
 	return text[:i], text[i:j], text[j:], nil

@@ -1,0 +1,51 @@
+package integration
+
+import (
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func manualPages() []string {
+	pages, _ := filepath.Glob("../docs/*.md") // fails only on a malformed pattern
+	return pages
+}
+
+func TestEveryManualPageIsListed(t *testing.T) {
+	index := read(t, "../README.md") + read(t, "../CONTRIBUTING.md")
+	pages := manualPages()
+	if len(pages) == 0 {
+		t.Fatal("docs/ has no pages")
+	}
+	for _, page := range pages {
+		if !strings.Contains(index, "](docs/"+filepath.Base(page)+")") {
+			t.Errorf("neither README.md nor CONTRIBUTING.md links to %s", page)
+		}
+	}
+}
+
+func TestManualCitesExistingTests(t *testing.T) {
+	declaration := regexp.MustCompile(`func (Test\w+)\(`)
+	known := map[string]bool{"TestOnBorrow": true} // an option of redigo
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, "_test.go") {
+			for _, m := range declaration.FindAllStringSubmatch(read(t, path), -1) {
+				known[m[1]] = true
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	citation := regexp.MustCompile(`\bTest[A-Z]\w+`)
+	for _, page := range documents {
+		for _, name := range citation.FindAllString(read(t, page), -1) {
+			if !known[name] {
+				t.Errorf("%s cites %s, which does not exist", page, name)
+			}
+		}
+	}
+}

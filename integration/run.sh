@@ -1,188 +1,220 @@
 #!/usr/bin/env bash
-# Runs every check of this project: format, vet, staticcheck, known
-# vulnerabilities, unit tests with the race detector and the simulation, the
-# models, each fuzz target for a moment, real servers and clients, faults of
-# every kind, hostile clients, lock libraries of other languages, and the
-# benchmark once, to see that it runs.
-#
-#	run.sh            everything: half an hour
-#	run.sh -quick     what one runs between changes: about five minutes
-#	run.sh --install  installs first what is missing, as root on Debian
-#
-# With CI=1 it installs, too, and a test that lacks something fails.
+# Runs the project's checks, cheapest first, and prints each step's result and time.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=.ci/tools.sh
+. .ci/tools.sh
+# shellcheck source=.ci/runner.sh
+. .ci/runner.sh
 
-quick= install=${CI:-}
-for arg in "$@"; do
+usage() {
+	cat <<EOF
+usage: integration/run.sh [OPTION...] [STEP...]
+
+  --quick           run only: ${quick_steps[*]}
+  --install         install missing programs (as root on Debian, with micromamba)
+  -k, --keep-going  run the remaining steps after a failure
+
+With CI=1, --install is implied and a test that lacks a program fails.
+
+Steps (default: all except core, which is part of integration):
+EOF
+	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
+}
+
+all_steps=(
+	tools gofmt vet staticcheck lint vulncheck
+	libraries unit models race fuzz
+	simulation integration image torture attack clients upstream bench
+)
+quick_steps=(tools gofmt vet staticcheck unit core)
+
+# Build everything as releases are built, so that all steps share compiled packages.
+# -count=1: the test cache does not know about the servers and binaries that tests run.
+GOFLAGS="$(go env GOFLAGS) -trimpath -pgo=auto -count=1"
+export GOFLAGS CGO_ENABLED=0
+
+# With default.pgo, the main package gets its own copy of every dependency.
+without_pgo() { GOFLAGS+=" -pgo=off"; }
+
+in_both_modules() {
+	local status=0
+	"$@" || status=1
+	(cd integration && "$@") || status=1
+	return "$status"
+}
+
+# Builds the binary under test, once per run, and changes to the integration module.
+enter_integration() {
+	if [ -z "${TEST_PROXY_BINARY:-}" ]; then
+		export TEST_PROXY_BINARY=$work/redlock-proxy
+		[ -e "$TEST_PROXY_BINARY" ] || go build -o "$TEST_PROXY_BINARY" .
+	fi
+	cd integration
+}
+
+# All upstream suites except redsync's, which starts 48 servers.
+upstream_suites=redis-py,pottery,django-redis,bsm/redislock,redlock,celery-once
+
+step_tools() { # find or install the required programs
+	require_tools "$scope" "$install"
+}
+
+step_gofmt() { # formatting
+	local unformatted
+	unformatted=$(gofmt -l .)
+	if [ -n "$unformatted" ]; then
+		printf 'not formatted:\n%s\n' "$unformatted" >&2
+		return 1
+	fi
+}
+
+step_vet() { # go vet
+	without_pgo
+	GOOS=darwin go list ./... >/dev/null # checks the package clause of files that Linux excludes
+	in_both_modules go vet ./...
+}
+
+step_staticcheck() { # staticcheck
+	without_pgo
+	in_both_modules go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+}
+
+step_lint() { # each language's linter, on files added since the baseline release
+	.ci/lint
+}
+
+step_vulncheck() { # govulncheck
+	local module
+	without_pgo
+	for module in . integration; do
+		if ! go -C "$module" run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ${VULNDB:+-db "$VULNDB"} ./... 2>&1 | tee "$work/vulnerabilities"; then
+			grep -q 'fetching vulnerabilities' "$work/vulnerabilities" || return 1
+			echo "NOT RUN: the vulnerability database is unreachable; set VULNDB=file:///path/to/a/copy"
+			return "$not_run"
+		fi
+	done
+}
+
+step_libraries() { # install the client libraries and applications that integration uses
+	local app
+	cd integration
+	go run ./clients/run -install
+	go run ./clients/upstream -install -only "$upstream_suites"
+	for app in apps/*/; do
+		apps/install.sh "$(basename "$app")"
+	done
+}
+
+step_unit() { # the README's test command
+	go test ./...
+}
+
+step_models() { # exhaustive model checking, also with each rule disabled
+	./redlock/model/check.sh
+}
+
+step_race() { # the unit tests that use several goroutines, with the race detector
+	without_pgo
+	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip '^TestSimulation|LikeRealRedis$' ./...
+}
+
+# The limit is a count: with a duration, a target that is running at the deadline
+# sometimes fails (https://go.dev/issue/75804, until Go 1.27).
+step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
+	local targets file target status=0
+	without_pgo
+	targets=$(grep -roE --include='*_test.go' --exclude-dir=integration '^func Fuzz\w*' .)
+	while IFS=': ' read -r file _ target; do
+		echo "$target in $file"
+		go test -vet=off -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_TIME:-5000x}" "$(dirname "$file")" || status=1
+	done <<<"$targets"
+	return "$status"
+}
+
+step_simulation() { # 5,000 schedules, also with each rule disabled
+	go test -vet=off -timeout 45m -parallel "$(nproc)" -run '^TestSimulation' -v ./redlock/masters \
+		-sim.schedules=5000 -sim.parallel="$(nproc)" | grep -v '^=== '
+}
+
+step_core() { # integration tests of ordering, contention, lost masters and replies
+	enter_integration
+	go test -run 'Order|Never|Missed|OneMaster|Unfit|LikeRedis|Readme|Twice|CLI' .
+}
+
+step_integration() { # all tests of the integration module, with real servers
+	local status=0
+	enter_integration
+	../.ci/integration-tests &
+	go list ./... | tail -n +2 | xargs go test -vet=off -timeout 15m || status=1
+	wait $! || status=1
+	return "$status"
+}
+
+step_image() { # build and run the container image, with a private Docker daemon
+	enter_integration
+	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
+}
+
+step_torture() { # fault injection and planted bugs
+	enter_integration
+	go run ./torture -quick -binary "$TEST_PROXY_BINARY"
+}
+
+step_attack() { # hostile clients
+	enter_integration
+	go run ./attack -quick -binary "$TEST_PROXY_BINARY"
+}
+
+step_clients() { # lock libraries of each language
+	enter_integration
+	go run ./clients/run -check
+}
+
+step_upstream() { # the lock libraries' own test suites
+	enter_integration
+	go run ./clients/upstream -only "$upstream_suites"
+}
+
+step_bench() { # a smoke run of the benchmark and of PGO profile collection
+	enter_integration
+	go run ./bench -smoke -binary "$TEST_PROXY_BINARY"
+	go run ./bench -smoke -binary "$TEST_PROXY_BINARY" -profile "$work/profile"
+}
+
+scope=full install=${CI:-} steps=()
+for arg; do
 	case $arg in
-	-quick | --quick) quick=1 ;;
+	-quick | --quick) scope=quick steps+=("${quick_steps[@]}") ;;
 	-install | --install) install=1 ;;
+	-k | --keep-going) keep_going=1 ;;
+	-h | --help)
+		usage
+		exit
+		;;
 	*)
-		echo "usage: $0 [-quick] [--install]" >&2
-		exit 2
+		if ! declare -F "step_$arg" >/dev/null; then
+			echo "unknown step or option: $arg" >&2
+			usage >&2
+			exit 2
+		fi
+		steps+=("$arg")
 		;;
 	esac
 done
+[ ${#steps[@]} -gt 0 ] || steps=("${all_steps[@]}")
 
-# By count: with a time, a target that is in the middle of a run when it is over fails
-# now and then (https://go.dev/issue/75804, until Go 1.27).
-fuzz_time=${FUZZ_TIME:-5000x}
-not_run=
-
-step() {
-	printf '\n== %s (after %d s)\n' "$*" "$SECONDS"
-}
-
-# What the checks need besides Go: program:Debian package. The quick ones need
-# only the first row.
-programs=(redis-server:redis-server redis-cli:redis-tools gcc:gcc)
-if [ -z "$quick" ]; then
-	programs+=(
-		spin:spin ip:iproute2 iptables:iptables python3:python3 node:nodejs npm:npm
-		dockerd:docker.io docker-compose:docker-compose busybox:busybox-static systemd-analyze:systemd
-		mvn:maven javac:default-jdk-headless cargo:cargo ruby:ruby php:php-cli etcd:etcd-server
-		chromium:chromium prometheus:prometheus
-	)
-fi
-missing=()
-for pair in "${programs[@]}"; do
-	command -v "${pair%%:*}" >/dev/null || missing+=("${pair##*:}")
-done
-[ -e /usr/include/stdio.h ] || missing+=(libc6-dev)
-if [ -z "$quick" ]; then
-	python3 -c 'import venv, ensurepip' 2>/dev/null || missing+=(python3-venv)
-	[ -e /usr/share/java/zookeeper.jar ] || missing+=(libzookeeper-java)
-fi
-if [ ${#missing[@]} -gt 0 ] && [ -n "$install" ]; then
-	step "apt-get install ${missing[*]}"
-	export DEBIAN_FRONTEND=noninteractive
-	apt-get update -qq
-	apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
-elif [ ${#missing[@]} -gt 0 ]; then
-	echo "$0: some programs are missing. As root on Debian, --install installs them, or: apt-get install ${missing[*]}" >&2
-	exit 1
-fi
-
-step gofmt
-unformatted=$(gofmt -l .)
-if [ -n "$unformatted" ]; then
-	printf 'not formatted:\n%s\n' "$unformatted" >&2
-	exit 1
-fi
-
-step go vet
-GOOS=darwin go list ./... >/dev/null # the files that are left out here belong to their packages, too
-go vet ./...
-(cd integration && go vet ./...)
-
-# Both as of a fixed version, and no dependency of any module here.
-step staticcheck
-staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
-go run "$staticcheck" ./...
-(cd integration && go run "$staticcheck" ./...)
-
-if [ -n "$quick" ]; then
-	step go test
-	go test ./...
-	step integration tests, the quick half: order, contention, lost masters, replies as Redis has them
-	(cd integration && go test -count=1 -run 'Order|Never|Missed|OneMaster|Unfit|LikeRedis|Readme|Twice|CLI' .)
-	step "all passed that is quick"
-	exit
-fi
-
-step govulncheck
-known_vulnerabilities() {
-	go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ${VULNDB:+-db "$VULNDB"} ./... 2>&1
-}
-for module in . integration; do
-	status=0
-	report=$(cd "$module" && known_vulnerabilities) || status=$?
-	echo "$report"
-	if [ "$status" -ne 0 ] && [[ $report != *"fetching vulnerabilities"* ]]; then
-		exit 1 # go run says 1 for whatever it ran
-	elif [ "$status" -ne 0 ]; then
-		# Neither a pass nor a fault of this project: said here and at the end.
-		not_run="govulncheck, because its database cannot be reached; VULNDB=file:///… names a copy"
-		echo "NOT RUN: $not_run" >&2
+for name in "${steps[@]}"; do
+	case $name in
+	integration | clients | upstream) await_step libraries ;;
+	esac
+	# Steps whose results do not depend on timing run while the others wait for servers.
+	if [[ $name =~ ^(libraries|models|simulation)$ && $name != "${steps[-1]}" ]]; then
+		start_step "$name"
+	else
+		run_step "$name"
 	fi
 done
-
-step go test -race, but for what has one goroutine: the simulation, comparisons with redis-server
-go test -race -timeout 15m -skip '^TestSimulation|LikeRealRedis$' ./...
-
-step comparisons with redis-server
-go test -run 'LikeRealRedis$' ./resp/... ./redlock/glob
-
-# All but those of redsync, which start 48 servers.
-own_tests=redis-py,pottery,django-redis,bsm/redislock,redlock,celery-once
-
-# Nothing that follows depends on how fast this machine is, until it is waited for.
-step what the lock libraries need, in the background
-installed=$(mktemp)
-(cd integration && nice go run ./clients/run -install && exec nice go run ./clients/upstream -install -only "$own_tests") >"$installed" 2>&1 &
-installing=$!
-
-step simulation, without the race detector: 5,000 schedules, and each rule switched off
-go test -timeout 15m -run '^TestSimulation' -v ./redlock/masters -sim.schedules=5000 -sim.parallel="$(nproc)"
-
-for package in $(go list ./...); do
-	targets=$(go test -list '^Fuzz' "$package" | grep '^Fuzz' || true)
-	for target in $targets; do
-		step "fuzz $target in $package"
-		go test -run '^$' -fuzz "^$target\$" -fuzztime "$fuzz_time" "$package"
-	done
+for name in "${steps[@]}"; do
+	await_step "$name"
 done
-
-step what the lock libraries need, to the end
-if ! wait "$installing"; then # it is tried again below
-	tail -n 40 "$installed"
-fi
-rm "$installed"
-
-step integration tests, and models of the rules, checked exhaustively
-# The tests mostly wait, so all run side by side. -count=1: the binary under test is no
-# input that the test cache knows of.
-together=()
-nice -n 15 ./redlock/model/check.sh &
-together+=($!)
-(cd integration && go test -count=1 -timeout 15m -run '^Test[A-C]' .) &
-together+=($!)
-(cd integration && go test -count=1 -timeout 15m -run '^Test[D-M]' .) &
-together+=($!)
-(cd integration && go test -count=1 -timeout 15m -skip '^Test[A-M]' .) &
-together+=($!)
-(cd integration && go test -count=1 -timeout 15m $(go list ./... | tail -n +2))
-for one in "${together[@]}"; do
-	wait "$one"
-done
-
-step container image: built, run and stopped by a Docker daemon of its own
-(cd integration && go test -count=1 -timeout 15m ./deploy -run '^TestImage$' -v -image)
-
-step faults of every kind, and planted bugs
-(cd integration && go run ./torture -quick)
-
-step real lock libraries, in the languages that this machine has
-(cd integration && go run ./clients/run -check)
-
-step the tests that lock libraries have for themselves
-(cd integration && go run ./clients/upstream -only "$own_tests")
-
-step hostile clients, each for a moment
-(cd integration && go run ./attack -quick)
-
-step benchmark, short
-(cd integration && go run ./bench -smoke)
-profile=$(mktemp)
-(cd integration && go run ./bench -smoke -profile "$profile")
-rm "$profile"
-
-step the stack of a reader that waits, without the race detector
-go test -run '^TestWhoIsParkedHasASmallStack$' -v ./proxy
-
-if [ -n "$not_run" ]; then
-	step "all passed that was run; NOT RUN: $not_run"
-else
-	step all passed
-fi

@@ -6,7 +6,7 @@ if ! command -v go >/dev/null; then
 	echo "go is not installed" >&2
 	exit 77
 fi
-export GOFLAGS=-mod=readonly
+export GOFLAGS="${GOFLAGS:-} -mod=readonly"
 mkdir -p .build
 go build -o .build/ . ./fencing ./leader >&2
 if [ -n "${INSTALL_ONLY:-}" ]; then

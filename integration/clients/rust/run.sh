@@ -14,4 +14,4 @@ cargo build -q -j1 --locked --offline >&2 2>/dev/null || cargo build -q -j1 --lo
 if [ -n "${INSTALL_ONLY:-}" ]; then
 	exit
 fi
-exec target/debug/redlock-proxy-clients
+exec "${CARGO_TARGET_DIR:-target}/debug/redlock-proxy-clients"

@@ -47,7 +47,8 @@ func BuildWith(root, dir string, texts map[string]string) (binary string, err er
 		return "", err
 	}
 	binary = filepath.Join(dir, "redlock-proxy-changed")
-	return binary, compile(root, binary, "-overlay", overlay)
+	// Profile-guided optimization would only slow down the build of a test variant.
+	return binary, compile(root, binary, "-pgo=off", "-overlay", overlay)
 }
 
 // compile compiles as releases do: that is what should be tested, and packages are

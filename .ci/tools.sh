@@ -1,0 +1,92 @@
+# shellcheck shell=bash
+# The programs that the checks need. Sourcing this file makes the installed ones
+# available; require_tools finds or installs the rest.
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
+
+# Each entry is a program or file, then the package that provides it.
+debian_quick=(redis-server:redis-server redis-cli:redis-tools git:git)
+debian_full=(
+	gcc:gcc /usr/include/stdio.h:libc6-dev spin:spin ip:iproute2 iptables:iptables
+	dockerd:docker.io docker-compose:docker-compose busybox:busybox-static systemd-analyze:systemd
+	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
+	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
+	chromium:chromium prometheus:prometheus luacheck:lua-check yamllint:yamllint
+)
+conda_programs=(
+	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
+	helm:kubernetes-helm=4.2.0
+)
+redis8=redis-server=8.8.0
+valkey9=valkey-server=9.1.0
+
+conda_prefix() { echo "$cache/${1/=/-}"; }
+
+# The servers stay off PATH, where redis-server is the distribution's.
+export TEST_REDIS8_SERVER=${TEST_REDIS8_SERVER:-$(conda_prefix $redis8)/bin/redis-server}
+export TEST_VALKEY9_SERVER=${TEST_VALKEY9_SERVER:-$(conda_prefix $valkey9)/bin/valkey-server}
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$cache/cargo}
+PATH=$cache/bin:$PATH
+
+# link_conda_programs links each program into one directory, because a package's own
+# bin directory also has its dependencies, such as another Python. It prints an entry
+# per link; the link dangles until the pinned version is installed.
+link_conda_programs() {
+	local entry
+	mkdir -p "$cache/bin"
+	for entry in "${conda_programs[@]}"; do
+		ln -sf "$(conda_prefix "${entry#*:}")/bin/${entry%:*}" "$cache/bin/"
+		echo "$cache/bin/$entry"
+	done
+}
+
+# missing_packages ENTRY... prints the packages whose program or file is absent.
+missing_packages() {
+	local entry
+	for entry; do
+		case $entry in
+		/*) [ -e "${entry%:*}" ] ;;
+		*) command -v "${entry%:*}" >/dev/null ;;
+		esac || echo "${entry##*:}"
+	done
+}
+
+install_debian() {
+	echo "apt-get install $*"
+	apt-get update -qq
+	DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "$@" >/dev/null
+}
+
+install_conda() {
+	local package
+	if ! command -v micromamba >/dev/null; then
+		echo "micromamba is required to install $*" >&2
+		return 1
+	fi
+	for package; do
+		echo "micromamba create $package"
+		micromamba create --quiet --yes --prefix "$(conda_prefix "$package")" --override-channels --channel conda-forge "$package"
+	done
+}
+
+# require_tools quick|full INSTALL installs what is missing. With an empty INSTALL
+# it lists the packages and fails instead.
+require_tools() {
+	local debian links conda=()
+	if [ "$1" = quick ]; then
+		mapfile -t debian < <(missing_packages "${debian_quick[@]}")
+	else
+		mapfile -t debian < <(missing_packages "${debian_quick[@]}" "${debian_full[@]}")
+		python3 -c 'import venv, ensurepip' 2>/dev/null || debian+=(python3-venv)
+		mapfile -t links < <(link_conda_programs)
+		mapfile -t conda < <(missing_packages "${links[@]}" "$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
+	fi
+	if [ -z "$2" ] && [ -n "${debian[*]}${conda[*]}" ]; then
+		echo "missing Debian packages: ${debian[*]:-none}" >&2
+		echo "missing conda-forge packages: ${conda[*]:-none}" >&2
+		echo "to install them, run as root: integration/run.sh --install tools" >&2
+		return 1
+	fi
+	[ ${#debian[@]} -eq 0 ] || install_debian "${debian[@]}"
+	[ ${#conda[@]} -eq 0 ] || install_conda "${conda[@]}"
+}

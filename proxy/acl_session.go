@@ -45,7 +45,8 @@ func (s *session) deny(req *request, d acl.Denial, name string, args [][]byte) {
 	switch {
 	case name == "exec":
 		s.discardAside()
-		s.tx, text = transaction{}, "EXECABORT Transaction discarded because of: "+text
+		s.resetTransaction()
+		text = "EXECABORT Transaction discarded because of: " + text
 	case s.passage.tx.key != nil:
 		s.passage.tx.refused = true
 	case s.tx.open:
@@ -72,7 +73,7 @@ func (s *session) forbiddenThere(req *request, r *acl.Rights, args [][]byte) boo
 
 // logOut is for a user who is gone.
 func (s *session) logOut() {
-	s.tx = transaction{}
+	s.resetTransaction()
 	s.stopListening()
 	s.forgetData()
 	s.LogOut()

@@ -96,7 +96,7 @@ func (s *session) block(req *request, b *blocking) {
 		defer s.srv.waiting.remove(db, b.keys, wake)
 		for !s.isDead() {
 			for _, key := range keys {
-				if reply := s.takeFrom(db, key, b, req.proto); reply != nil {
+				if reply := s.takeFrom(req, db, key, b, req.proto); reply != nil {
 					req.reply = append(req.reply[:0], reply...)
 					s.completed(req)
 					return
@@ -125,12 +125,14 @@ func (s *session) block(req *request, b *blocking) {
 }
 
 // takeFrom returns the reply with the element of a key, nil if it has none.
-func (s *session) takeFrom(db int, key []byte, b *blocking, proto int) []byte {
+func (s *session) takeFrom(req *request, db int, key []byte, b *blocking, proto int) []byte {
 	group := keyspace.Group(key)
 	command := append([][]byte{[]byte(b.take), key}, b.rest...)
 	var pushed [][]byte
+	var o groupObserver
+	defer o.commit(req, db)
 	r, err := s.change(db, group, func(keys *keyspace.Keys) any {
-		reply := keys.Do(command, time.Now())
+		reply := o.run(req, db, keys, func(keys *keyspace.Keys) any { return keys.Do(command, time.Now()) })
 		pushed = keys.Pushed()
 		return reply
 	})

@@ -7,6 +7,7 @@ package proxy
 
 // end is the reader's last deed.
 func (s *session) end() {
+	s.resetTransaction()
 	p := &s.pipeline
 	p.mu.Lock()
 	p.ended = true

@@ -174,6 +174,7 @@ func (s *session) moveTransaction(key []byte) error {
 	for _, args := range s.tx.queue {
 		conn.Tell(args...)
 	}
-	s.tx, s.passage.tx.key = transaction{}, key
+	s.resetTransaction()
+	s.passage.tx.key = key
 	return nil
 }

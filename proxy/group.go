@@ -34,8 +34,9 @@ type grouped struct {
 	tries  int // how often the TTLs in it were begun anew
 	waits  int // for the end of a lock
 	// looks says that the group is a plain lock, which a quorum shows now.
-	looks bool
-	all   *groups // if there are several
+	looks    bool
+	observer groupObserver
+	all      *groups // if there are several
 }
 
 const (
@@ -153,17 +154,15 @@ func (req *request) prolongs() bool {
 func (req *request) regroupEach() { req.s.inOrder(req, req.askEach) }
 
 func (req *request) askEach() {
-	if req.each = true; req.watch != nil {
-		req.watch.prints = make([]uint64, len(req.ops))
-	}
+	req.each = true
 	for i := range req.outs {
 		if !req.isElsewhere(i) {
 			continue
 		}
 		req.unfinished.Add(1)
 		req.askRegister(i, func(reply any, err error) {
-			if print, ok := reply.(uint64); ok {
-				req.watch.prints[i] = print
+			if seen, ok := reply.(commands.Watched); ok {
+				req.watch.seen[i] = seen
 			} else if out := outcomeOf(reply, err); out != nil {
 				req.ops[i].Outcome = *out
 			}
@@ -179,9 +178,9 @@ func (req *request) askRegister(i int, done func(reply any, err error)) {
 	if name == "mget" {
 		name = "get"
 	}
-	req.s.startChange(req.lock.DB, keyspace.Group(key), func(keys *keyspace.Keys) any {
+	req.startChange(req.lock.DB, keyspace.Group(key), func(keys *keyspace.Keys) any {
 		if req.watch != nil {
-			return keys.Print(key)
+			return watchedIn(req.q, keys, key)
 		}
 		return keys.Do([][]byte{[]byte(name), key}, time.Now())
 	}, done)
@@ -244,6 +243,7 @@ func (req *request) runGrouped() {
 	}
 	r.Do(&register.Op{Group: g.name, ReadOnly: req.lock.OnlyLooks(), Run: req.runOn, Done: func(r register.Result, err error) {
 		g.err, g.result = err, r
+		g.observer.commit(req, req.lock.DB)
 		switch reply := r.Reply.(type) {
 		case commands.Ran:
 			g.ran = reply
@@ -256,7 +256,9 @@ func (req *request) runGrouped() {
 
 // runOn runs the command on what the register holds.
 func (req *request) runOn(value []byte, age time.Duration) register.Result {
-	return runOnKeys(req.q, req.group.name, value, age, func(keys *keyspace.Keys) any { return req.lock.RunOn(keys, req.proto) })
+	return runOnKeys(req.q, req.group.name, value, age, func(keys *keyspace.Keys) any {
+		return req.group.observer.run(req, req.lock.DB, keys, func(keys *keyspace.Keys) any { return req.lock.RunOn(keys, req.proto) })
+	})
 }
 
 // runOnKeys runs f on the keys that a value is.

@@ -97,7 +97,7 @@ func (tx *transaction) held(head uint64) int {
 			continue
 		}
 		for i := range w.seen {
-			n += len(w.seen[i].Value)
+			n += len(w.seen[i].State.Value)
 		}
 	}
 	return n

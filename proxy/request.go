@@ -53,6 +53,7 @@ type request struct {
 	read       time.Time     // when the command was read
 	deadline   time.Duration // of its operations; 0: as the quorum sees fit
 	watch      *watch        // of WATCH: where to note the outcomes
+	watches    []*watch      // of the connection, when the command was read
 	listeners  []*listener   // of SUBSCRIBE: what the reply acknowledges
 	published  bool          // the lock's messages are sent
 	launched   bool          // the operations are started, or just being so
@@ -165,6 +166,7 @@ func (req *request) compose() {
 	for i := range req.ops {
 		req.outs[i] = req.ops[i].Outcome
 	}
+	req.observeLocks()
 	if req.both != nil && req.isGroupedToo() {
 		req.ops[0].Outcome, req.outs[0], req.each = *req.both, *req.both, true
 	}
@@ -322,7 +324,7 @@ func (req *request) release() {
 	}
 	req.s, req.reply, req.deadline, req.watch = nil, req.reply[:0], 0, nil
 	req.listeners, req.published, req.launched, req.cacheable = nil, false, false, false
-	req.grouped = false
+	req.grouped, req.watches = false, nil
 	req.ready, req.blockers, req.starting, req.waiters, req.passed, req.unnumbered = false, 0, false, nil, false, nil
 	req.group, req.each, req.both, req.lapse, req.turn, req.keeping, req.term = nil, false, nil, nil, nil, nil, nil
 }

@@ -38,6 +38,7 @@ type Server struct {
 	moves    *moving.Moves // nil: locks are always on the masters
 	inner    atomic.Int64  // sessions that are no clients, see [session.inner]
 	waiting  waiting
+	watches  watchIndex
 	turns    *turns
 	seed     maphash.Seed
 	requests sync.Pool // of *request

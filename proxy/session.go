@@ -173,6 +173,7 @@ func (s *session) serve(cmd redcon.Command) bool {
 func (s *session) append(size int) *request {
 	req := s.srv.requests.Get().(*request)
 	req.s, req.proto, req.read, req.term = s, s.Proto, s.now, s.passage.term
+	req.watches = s.tx.watches
 	s.pipeline.append(req, size)
 	return req
 }
@@ -226,7 +227,7 @@ func (s *session) serveUtility(req *request, args [][]byte) bool {
 		s.monitor(req)
 		return true
 	case admin.Reset:
-		s.tx = transaction{}
+		s.resetTransaction()
 		s.stopListening()
 		s.forgetData()
 	}

@@ -3,12 +3,14 @@ package proxy
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
+	"redlock-proxy/resp/keyspace"
 )
 
 // Texts of Redis for transactions, and our own.
@@ -37,6 +39,7 @@ type transaction struct {
 	watches []*watch
 
 	open   bool       // between MULTI and EXEC
+	multi  uint64     // the place of MULTI in the pipeline
 	failed bool       // a command could not be queued
 	queue  [][][]byte // arguments of the commands
 	size   int        // their bytes, as sent
@@ -46,14 +49,25 @@ type transaction struct {
 // watch is one WATCH. What it saw is noted by whoever completes the command,
 // and known to the reader once the reply has left the pipeline.
 type watch struct {
-	seq  uint64 // its place in the pipeline
-	db   int
-	keys [][]byte
+	owner *session
+	seq   uint64 // its place in the pipeline
+	db    int
+	keys  [][]byte
 
-	seen   []redlock.State // of the keys
-	prints []uint64        // of those that are no strings, see [commands.Watched]; nil if all are
-	at     time.Duration   // when, by the clock of the quorum
-	fault  string          // why it is not known what the keys held; empty if it is
+	seen  []commands.Watched // of the keys
+	at    time.Duration      // when, by the clock of the quorum
+	fault string             // why it is not known what the keys held; empty if it is
+
+	known atomic.Bool // seen is complete, and any goroutine may read it
+	dirty atomic.Bool // a key has changed since, see watch_changes.go
+}
+
+// resetTransaction discards the queued commands and ends all watches.
+func (s *session) resetTransaction() {
+	for _, w := range s.tx.watches {
+		s.srv.watches.remove(w)
+	}
+	s.tx = transaction{}
 }
 
 // isTransactional reports whether a command acts on the transaction itself, and
@@ -80,11 +94,11 @@ func (s *session) transact(req *request, args [][]byte) {
 	case name == "multi" && tx.open:
 		fault = errNestedMulti
 	case name == "multi":
-		tx.open = true
+		tx.open, tx.multi = true, req.seq
 	case name == "discard" && !tx.open:
 		fault = errDiscardAlone
 	default: // DISCARD and UNWATCH
-		*tx = transaction{}
+		s.resetTransaction()
 	}
 	if fault != "" {
 		s.answer(req, resp.AppendError(req.reply, fault))
@@ -109,7 +123,8 @@ func (s *session) watch(req *request, args [][]byte) {
 		s.answer(req, resp.AppendError(req.reply, fault))
 		return
 	}
-	req.watch = &watch{seq: req.seq, db: s.DB, keys: args[1:], fault: errWatchUnknown}
+	req.watch = &watch{owner: s, seq: req.seq, db: s.DB, keys: args[1:], seen: make([]commands.Watched, len(args)-1), fault: errWatchUnknown}
+	s.srv.watches.add(req.watch)
 	tx.watches = append(tx.watches, req.watch)
 	s.startLock(req)
 }
@@ -127,7 +142,6 @@ func (tx *transaction) mayWatch(keys [][]byte) bool {
 // note keeps what a WATCH saw, if a quorum said it for all keys.
 func (w *watch) note(q quorum, outs []redlock.Outcome) {
 	w.at, w.fault = q.Now(), ""
-	w.seen = make([]redlock.State, len(outs))
 	for i := range outs {
 		switch out := &outs[i]; {
 		case out.Err != nil:
@@ -135,9 +149,16 @@ func (w *watch) note(q quorum, outs []redlock.Outcome) {
 		case len(out.State.Value) > maxWatchedSize:
 			w.fault = errWatchLarge
 		default:
-			w.seen[i] = out.State
+			w.seen[i].DB, w.seen[i].Key, w.seen[i].State = w.db, w.keys[i], out.State
 		}
 	}
+	w.known.Store(w.fault == "")
+}
+
+// watchedIn is what WATCH keeps of a key in a group.
+func watchedIn(q quorum, keys *keyspace.Keys, key []byte) commands.Watched {
+	ttl, left := keys.Lifetime(key)
+	return commands.Watched{Print: keys.Print(key), TTL: ttl, LeftAtMost: left + q.Grace(ttl)}
 }
 
 // queue takes a command into the open transaction. It reports false for those
@@ -149,7 +170,7 @@ func (s *session) queue(req *request, args [][]byte, size int) bool {
 		switch {
 		case cmd.Fits(len(args)):
 		case cmd.Name == "exec":
-			*tx = transaction{}
+			s.resetTransaction()
 		default:
 			tx.failed = true
 		}
@@ -205,7 +226,7 @@ func (s *session) exec(req *request) {
 	default:
 		fault = s.startTransaction(req, &tx)
 	}
-	s.tx = transaction{}
+	s.resetTransaction()
 	if fault != "" {
 		s.answer(req, resp.AppendError(req.reply, fault))
 	}
@@ -220,6 +241,10 @@ func (s *session) startTransaction(req *request, tx *transaction) (fault string)
 	}
 	if fault = s.queuedFault(tx.queue); fault != "" {
 		return fault
+	}
+	if slices.ContainsFunc(tx.watches, func(w *watch) bool { return w.dirty.Load() }) {
+		s.answer(req, resp.AppendNullArray(req.reply, req.proto))
+		return ""
 	}
 	fault = s.env.Transaction(&req.lock, tx.queue, watched, s.DB)
 	if s.isGrouped(&req.lock, fault) {
@@ -236,27 +261,21 @@ func (s *session) startTransaction(req *request, tx *transaction) (fault string)
 
 // watched is what a quorum said of each key that is watched.
 func (s *session) watched(tx *transaction) (list []commands.Watched, fault string) {
-	type place struct {
-		db  int
-		key string
-	}
-	faults := map[place]string{}
+	faults := map[dbKey]string{}
 	for _, w := range tx.watches {
 		q, err := s.quorumOf(w.db)
 		if err != nil {
 			return nil, "ERR " + err.Error()
 		}
 		for i, key := range w.keys {
-			p := place{w.db, string(key)}
+			p := dbKey{w.db, string(key)}
 			before, again := faults[p]
 			if again && before == "" {
 				continue // the first that got an answer counts
 			}
 			if faults[p] = w.fault; w.fault == "" {
-				watched := commands.Watched{DB: w.db, Key: key, State: w.seen[i], Age: q.Now() - w.at}
-				if w.prints != nil {
-					watched.Print = w.prints[i]
-				}
+				watched := w.seen[i]
+				watched.Age = q.Now() - w.at
 				list = append(list, watched)
 			}
 		}
@@ -269,14 +288,12 @@ func (s *session) watched(tx *transaction) (list []commands.Watched, fault strin
 	return list, ""
 }
 
-// awaitWatched waits until the replies to all WATCH are written, before EXEC
-// needs to know what they saw. A client that waits for these replies, which it
-// has to if it decides by what it watches, pays nothing. It reports whether the
-// connection is still of use.
+// awaitWatched holds EXEC back until the commands before MULTI are answered, because
+// what they saw decides whether it runs. A client that waits for these replies pays
+// nothing. It reports whether the connection is still of use.
 func (s *session) awaitWatched(name []byte) bool {
-	n := len(s.tx.watches)
-	if n == 0 || !s.tx.open || !strings.EqualFold(string(name), "exec") || s.tx.watches[n-1].seq < s.pipeline.seenHead {
+	if len(s.tx.watches) == 0 || !s.tx.open || !strings.EqualFold(string(name), "exec") || s.tx.multi <= s.pipeline.seenHead {
 		return true
 	}
-	return s.awaitHead(s.tx.watches[n-1].seq + 1)
+	return s.awaitHead(s.tx.multi)
 }

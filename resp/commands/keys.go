@@ -243,12 +243,7 @@ func (c *Command) isAlone() bool {
 // asWatched reports whether all that was watched is as it was.
 func (c *Command) asWatched(keys *keyspace.Keys) bool {
 	for i := range c.watched {
-		w := &c.watched[i]
-		print := w.Print
-		if w.State.Kind == redlock.Text {
-			print = keyspace.PrintOf(w.State.Value)
-		}
-		if print != keys.Print(w.Key) {
+		if !c.watched[i].matches(keys) {
 			return false
 		}
 	}

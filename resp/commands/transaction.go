@@ -23,6 +23,21 @@ type Watched struct {
 
 	// Print is [keyspace.Keys.Print] of it, if the keys of a group were asked.
 	Print uint64
+	// TTL and LeftAtMost are its [keyspace.Keys.Lifetime] then. LeftAtMost includes a
+	// margin for the differences between masters; if it is 0, the expiry is not compared.
+	TTL, LeftAtMost int64
+}
+
+// matches reports whether the key still has the watched value and expiry in its group.
+func (w *Watched) matches(keys *keyspace.Keys) bool {
+	ttl, left := keys.Lifetime(w.Key)
+	if w.State.Kind == redlock.Text {
+		return keys.Print(w.Key) == keyspace.PrintOf(w.State.Value) &&
+			(ttl == 0) == (w.State.TTL == redlock.NoTTL) && (w.State.Longest == 0 || left <= w.ttlAtMost())
+	}
+	// A group that is written often ages a little more slowly than the clock.
+	extended := ttl != 0 && left > w.LeftAtMost-w.Age.Milliseconds()*9/10
+	return keys.Print(w.Key) == w.Print && (w.LeftAtMost == 0 || ttl == w.TTL && !extended)
 }
 
 // Watch fills c with the reads of WATCH key [key …] in database db; the reply

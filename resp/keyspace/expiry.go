@@ -164,6 +164,7 @@ func persist(k *Keys, args [][]byte) Reply {
 	if e == nil || e.ttl == 0 {
 		return integer(0)
 	}
-	e.ttl, e.left, k.changed = 0, 0, true
+	e.ttl, e.left = 0, 0
+	k.touch(args[1])
 	return integer(1)
 }

@@ -145,7 +145,8 @@ func lset(k *Keys, e *entry, args [][]byte) Reply {
 	case i < 0:
 		return fault("ERR index out of range")
 	}
-	e.list[i], k.changed = args[3], true
+	e.list[i] = args[3]
+	k.touch(args[1])
 	return status("OK")
 }
 
@@ -201,7 +202,7 @@ func linsert(k *Keys, args [][]byte) Reply {
 		i++
 	}
 	e.list = slices.Insert(e.list, i, args[4])
-	k.changed = true
+	k.touch(args[1])
 	return integer(len(e.list))
 }
 

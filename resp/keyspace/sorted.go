@@ -89,7 +89,7 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 		if last = double(score); score != old {
 			e.members.remove(at)
 			e.members.insert(score, name)
-			k.changed = true
+			k.touch(key)
 			changed++
 		}
 	}

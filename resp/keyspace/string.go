@@ -21,7 +21,7 @@ func (k *Keys) store(name, text []byte, ttl int64) {
 	e := &entry{kind: kindString, text: text}
 	e.last(ttl)
 	k.byName[string(name)] = e
-	if k.changed = true; ttl < 0 {
+	if k.touch(name); ttl < 0 {
 		k.remove(name)
 	}
 }

@@ -1,0 +1,15 @@
+package keyspace
+
+// touch records a write to a key.
+func (k *Keys) touch([]byte) {
+	k.changed = true
+}
+
+// Lifetime returns the TTL that a key was last given and what is left of it, in
+// milliseconds. Both are 0 if the key is absent or does not expire.
+func (k *Keys) Lifetime(name []byte) (ttl, left int64) {
+	if e, _ := k.find(name, anyKind); e != nil {
+		return e.ttl, e.left
+	}
+	return 0, 0
+}

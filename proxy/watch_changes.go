@@ -156,6 +156,8 @@ func (o *groupObserver) run(req *request, db int, keys *keyspace.Keys, f func(*k
 			o.stale = append(o.stale, w)
 		}
 	})
+	keys.OnWrite(func(key []byte) { o.written = append(o.written, bytes.Clone(key)) })
+	defer keys.OnWrite(nil)
 	reply := f(keys)
 	if !keys.Changed() {
 		o.written = nil

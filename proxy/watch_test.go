@@ -59,8 +59,11 @@ var watchCases = []struct {
 	{"hash extended", "HSET k f 1; EXPIRE k 60", "wait; remote:EXPIRE k 60", false},
 	{"hash shortened", "HSET k f 1; EXPIRE k 60", "remote:EXPIRE k 30", false},
 	{"hash persisted", "HSET k f 1; EXPIRE k 60", "remote:PERSIST k", false},
+	{"hash rewritten", "HSET k f 1", "local:HSET k f 1", false},
+	{"counter restored", "INCR k", "local:INCR k; local:DECR k", false},
 	{"counter read in between", "INCR k", "remote:INCR k; GET k; remote:DECR k", false},
 	{"counter read by MGET", "INCR k", "remote:INCR k; MGET k x; remote:DECR k", false},
+	{"list popped", "RPUSH k a", "local:BLPOP k 0; remote:RPUSH k a", false},
 }
 
 func TestExecFailsOnlyIfWatchedKeyChanged(t *testing.T) {

@@ -14,6 +14,7 @@ type Keys struct {
 	grace   func(ttl int64) int64
 	now     time.Time // of the command that runs
 	changed bool
+	onWrite func(name []byte)
 	pushed  [][]byte
 	size    int // about what all takes in memory
 
@@ -155,13 +156,13 @@ func (k *Keys) create(name []byte, e *entry, of kind) *entry {
 		e = &entry{kind: of}
 		k.byName[string(name)] = e
 	}
-	k.changed = true
+	k.touch(name)
 	return e
 }
 
 // shrunk notes that something was taken from a key: an empty one is none.
 func (k *Keys) shrunk(name []byte, e *entry) {
-	k.changed = true
+	k.touch(name)
 	if e.kind != kindString && e.length() == 0 {
 		delete(k.byName, string(name))
 	}
@@ -169,12 +170,12 @@ func (k *Keys) shrunk(name []byte, e *entry) {
 
 func (k *Keys) remove(name []byte) {
 	delete(k.byName, string(name))
-	k.changed = true
+	k.touch(name)
 }
 
 // expire gives a key a TTL; one that is over removes it.
 func (k *Keys) expire(name []byte, e *entry, ttl int64) {
-	k.changed = true
+	k.touch(name)
 	if e.last(ttl); ttl <= 0 {
 		k.remove(name)
 	}

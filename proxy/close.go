@@ -13,6 +13,7 @@ func (s *session) end() {
 	p.ended = true
 	leave, hurried := p.over(), p.hurried()
 	p.mu.Unlock()
+	notify(s.popWake)
 	if hurried != nil {
 		hurried.hurried()
 	}

@@ -160,7 +160,7 @@ func (s *session) isLockScript(args [][]byte) (is, known bool) {
 func (s *session) pass(req *request, command []byte, to data.Receiver) bool {
 	s.worked, req.cacheable = true, s.MayCache()
 	p := &s.passage
-	if p.row != nil && p.row.seq+1 == req.seq && p.row.term == nil && req.term == nil && p.light && to == req && p.used.Join(command, p.row) {
+	if p.row != nil && !req.cacheable && p.row.seq+1 == req.seq && p.row.term == nil && req.term == nil && p.light && to == req && p.used.Join(command, p.row) {
 		s.pipeline.takeBack(req)
 		req.release()
 		s.srv.requests.Put(req)

@@ -60,7 +60,7 @@ func mayBeLock(lock *commands.Command) bool {
 
 // startGrouped starts such a command.
 func (s *session) startGrouped(req *request) {
-	s.worked, s.Locked = true, true
+	s.worked, s.Locked, req.cacheable = true, true, s.MayCache()
 	group, fault := groupOf(&req.lock)
 	if fault != "" {
 		s.answer(req, resp.AppendError(req.reply, fault))

@@ -16,7 +16,7 @@ import (
 // message is one message on its way to one subscriber. Subscribers share what
 // the bus delivered.
 type message struct {
-	to *listener
+	to *listener // nil: the payload is encoded in RESP3 already
 	*pubsub.Message
 }
 
@@ -89,7 +89,10 @@ func (p *pipeline) takePushes(list []message) []message {
 // except those that are not wanted any more.
 func (s *session) addMessages() {
 	for i := range s.messages {
-		if m := &s.messages[i]; m.to.state.Load() == listenerHears {
+		switch m := &s.messages[i]; {
+		case m.to == nil && s.pushProto == 3:
+			s.out.buf = append(s.out.buf, m.Payload...)
+		case m.to != nil && m.to.state.Load() == listenerHears:
 			s.out.buf = m.append(s.out.buf, s.pushProto)
 		}
 	}

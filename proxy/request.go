@@ -57,7 +57,7 @@ type request struct {
 	listeners  []*listener   // of SUBSCRIBE: what the reply acknowledges
 	published  bool          // the lock's messages are sent
 	launched   bool          // the operations are started, or just being so
-	cacheable  bool          // the client caches the reply: it is told not to
+	tracked                  // see invalidate.go
 	unnumbered error         // why a lock that was taken got no number
 	group      *grouped      // the keys that it runs on, if it asks no quorum
 	each       bool          // such keys were asked for some of the outcomes
@@ -323,7 +323,7 @@ func (req *request) release() {
 		req.reply = nil
 	}
 	req.s, req.reply, req.deadline, req.watch = nil, req.reply[:0], 0, nil
-	req.listeners, req.published, req.launched, req.cacheable = nil, false, false, false
+	req.listeners, req.published, req.launched, req.tracked = nil, false, false, tracked{}
 	req.grouped, req.watches = false, nil
 	req.ready, req.blockers, req.starting, req.waiters, req.passed, req.unnumbered = false, 0, false, nil, false, nil
 	req.group, req.each, req.both, req.lapse, req.turn, req.keeping, req.term = nil, false, nil, nil, nil, nil, nil

@@ -27,6 +27,8 @@ type session struct {
 	pipeline pipeline
 	out      writer
 
+	invalidations invalidations
+
 	detached bool        // redcon has let go of the connection
 	grown    atomic.Bool // the reader has served commands on its present stack
 	parting  atomic.Bool // the reader has to end when its client waits for nothing
@@ -35,13 +37,14 @@ type session struct {
 	// The reader's own.
 	order    order
 	tx       transaction
-	now      time.Time // when the present batch was read
-	cached   time.Time // when it was last noted that values are stored as in a cache
-	worked   bool      // the last command was one that a client connects for
-	parked   bool      // it only goes on waiting, see [Server.park]
-	engaged  bool      // see engage
-	waits    uint64    // the place of the last command that may wait for an element of a list
-	quorum   quorum    // of the database of quorumDB
+	now      time.Time     // when the present batch was read
+	cached   time.Time     // when it was last noted that values are stored as in a cache
+	worked   bool          // the last command was one that a client connects for
+	parked   bool          // it only goes on waiting, see [Server.park]
+	engaged  bool          // see engage
+	waits    uint64        // the place of the last command that may wait for an element of a list
+	popWake  chan struct{} // wakes the last command, if that is a [popper]
+	quorum   quorum        // of the database of quorumDB
 	quorumDB int
 	env      *commands.Env // what the present command depends on, by the user's rights
 	passage  passage
@@ -145,11 +148,14 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 
 // serve starts or answers one command. It reports whether to read on.
 func (s *session) serve(cmd redcon.Command) bool {
-	if !s.awaitWatched(cmd.Args[0]) || !s.chooseSide(cmd) {
+	if !s.awaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || !s.chooseSide(cmd) {
 		return false
 	}
 	req := s.append(len(cmd.Raw))
 	s.worked = false
+	if s.Tracks() {
+		req.noteScript(cmd.Args)
+	}
 	if s.Authed && !s.isInner {
 		s.srv.monitors.show(s, cmd.Args)
 	}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 
@@ -13,8 +14,13 @@ import (
 type waiting struct {
 	mu   sync.Mutex
 	bus  *pubsub.Bus
-	keys map[string]map[chan struct{}]struct{} // by database and key
+	keys map[popQueue][]*popper // in order of arrival
 }
+
+// popQueue names the commands that wait for one type at one key.
+type popQueue struct{ key, keyType string }
+
+func (p *popper) queue(key []byte) popQueue { return popQueue{waitingKey(p.db, key), p.keyType()} }
 
 // pushedTopic is where it is told that keys got elements.
 var pushedTopic = pubsub.Topic{Name: reservedKeys + "pushed", Shard: true}
@@ -30,43 +36,69 @@ func (w *waiting) pushed(db int, keys [][]byte) {
 	}
 }
 
-// add returns a channel that gets something when one of the keys may have got elements.
-func (w *waiting) add(db int, keys [][]byte) chan struct{} {
-	wake := make(chan struct{}, 1)
+// add appends p to the queue of each of its keys.
+func (w *waiting) add(p *popper) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.keys == nil {
-		w.keys = map[string]map[chan struct{}]struct{}{}
+		w.keys = map[popQueue][]*popper{}
 		w.bus.Subscribe(pushedTopic, func(m *pubsub.Message) { w.wake(m.Payload) })
 	}
-	for _, key := range keys {
-		name := waitingKey(db, key)
-		if w.keys[name] == nil {
-			w.keys[name] = map[chan struct{}]struct{}{}
-		}
-		w.keys[name][wake] = struct{}{}
+	for _, key := range p.keys {
+		q := p.queue(key)
+		w.keys[q] = append(w.keys[q], p)
 	}
-	return wake
 }
 
-func (w *waiting) remove(db int, keys [][]byte, wake chan struct{}) {
+// remove takes p out of its queues. Where it was first, its successor is woken: the key
+// may have more elements.
+func (w *waiting) remove(p *popper) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, key := range keys {
-		name := waitingKey(db, key)
-		if delete(w.keys[name], wake); len(w.keys[name]) == 0 {
-			delete(w.keys, name)
+	for _, key := range p.keys {
+		q := p.queue(key)
+		i := slices.Index(w.keys[q], p)
+		if w.keys[q] = slices.Delete(w.keys[q], i, i+1); len(w.keys[q]) == 0 {
+			delete(w.keys, q)
+		} else if i == 0 {
+			notify(w.keys[q][0].wake)
 		}
 	}
 }
 
+func (w *waiting) markBlocked(p *popper) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.blocked = true
+}
+
+func (w *waiting) isFirst(p *popper, key []byte) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.keys[p.queue(key)][0] == p
+}
+
+// yields reports whether a blocked client is ahead of p at a key that has elements, and
+// if so wakes the queue.
+func (w *waiting) yields(p *popper, key []byte) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	queue := w.keys[p.queue(key)]
+	i := slices.IndexFunc(queue, func(other *popper) bool { return other == p || other.blocked })
+	if i < 0 || queue[i] == p {
+		return false
+	}
+	notify(queue[0].wake)
+	return true
+}
+
+// wake wakes the first command in each queue of a key.
 func (w *waiting) wake(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for wake := range w.keys[name] {
-		select {
-		case wake <- struct{}{}:
-		default:
+	for _, keyType := range [...]string{"list", "zset"} {
+		if queue := w.keys[popQueue{name, keyType}]; len(queue) > 0 {
+			notify(queue[0].wake)
 		}
 	}
 }

@@ -129,6 +129,7 @@ func (s *session) awaitLeaving(place uint64) {
 	p.mu.Lock()
 	p.watched, p.gone = false, p.gone || gone
 	p.mu.Unlock()
+	notify(s.popWake)
 	if conn := s.passage.conn.Load(); gone && conn != nil {
 		conn.CloseWrite()
 	}
@@ -227,7 +228,7 @@ func (s *session) claim() {
 		s.pushProto = req.proto
 		req.end = s.out.add(req.reply)
 		if req.cacheable && !req.unended {
-			req.end = s.out.add(stale)
+			s.invalidate(req)
 		}
 	}
 }
@@ -287,6 +288,3 @@ func (s *session) drop() {
 	s.out.reset()
 	s.begin(runnable)
 }
-
-// stale tells a RESP3 client to forget all that it has cached.
-var stale = resp.AppendNull(resp.AppendBulkString(resp.AppendPush(nil, 3, 2), "invalidate"), 3)

@@ -86,6 +86,9 @@ func clientTrackingInfo(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendArray(resp.AppendBulkString(dst, "prefixes"), 0)
 }
 
+// Tracks reports whether CLIENT TRACKING is on.
+func (c *Client) Tracks() bool { return c.tracking.on }
+
 // MayCache reports whether the client may cache the reply to the lock command that
 // is being started.
 func (c *Client) MayCache() bool {

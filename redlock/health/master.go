@@ -19,6 +19,7 @@ type Master struct {
 	For     time.Duration // how long that has been its cause
 	Votes   bool
 	Server  string // name and version, empty until it was first seen
+	RunID   string // the server's run_id, empty until it was first seen
 	// Latency is a moving average of the time from sending a batch to its last
 	// answer.
 	Latency time.Duration

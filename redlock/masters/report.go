@@ -91,7 +91,7 @@ func (u *upstream) report() health.Master {
 	r.Latency, r.Failures = u.took, maps.Clone(u.count)
 	r.Keys[u.db], r.Expired = u.keys, u.expired
 	if u.facts != nil {
-		r.Server = u.facts.version
+		r.Server, r.RunID = u.facts.version, u.facts.id.Run
 	}
 	switch {
 	case u.conn != nil:
@@ -124,7 +124,7 @@ func (c *Cluster) Health() health.Summary {
 	if err != nil {
 		return health.Summary{Tone: health.NoLocks, Sentence: "No locks can be had: " + err.Error() + ".", Step: "Nothing to do."}
 	}
-	return health.Of(masters, size, need)
+	return c.withLegacyWarning(health.Of(masters, size, need))
 }
 
 // judged are the masters, the size of the quorum, and how many masters an operation

@@ -65,6 +65,7 @@ type upstream struct {
 	gap        string
 	claim      membership.Admission
 	claimSince time.Duration
+	rewrites   phaseRewrites
 	old        previous
 	facts      *facts // of the last connection
 	unread     map[string]bool

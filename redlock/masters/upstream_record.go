@@ -132,6 +132,7 @@ func (u *upstream) write(v *membership.View, s *membership.Status, first bool) e
 	command := conn.client.B().Arbitrary("EVAL", recordScript, "2", key, marker).
 		Args(string(v.Record), string(s.Write), condition(s, first)).Build()
 	present, err := conn.client.Do(context.Background(), command).AsBytes()
+	u.noteRewrite(v.Record, present)
 	return u.wrote(conn, s.Write, present, err)
 }
 

@@ -143,6 +143,9 @@ func (m *evaluation) chooseSet() {
 		m.merged.Databases |= m.Databases
 	}
 	m.merged.Phase = max(m.merged.Phase, m.Phase)
+	if m.Last != nil && m.Last.ID == set.ID { // release 9b7504e strips the phase from all records at once
+		m.merged.Phase = max(m.merged.Phase, m.Last.Phase)
+	}
 	m.merged.Decided = set.From != nil && (set.Decided || decided(m.found, &m.merged))
 }
 
@@ -216,6 +219,9 @@ func (m *evaluation) plan(first bool) Plan {
 // lists returns the databases that a quorum of the stored records lists, and those that
 // none of a quorum does.
 func (m *evaluation) lists() (listed, free Bitset) {
+	if m.merged.Databases == 0 {
+		return 0, 0
+	}
 	for db := range MaxDatabases {
 		with, without := 0, 0
 		for _, r := range m.records {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -146,7 +147,11 @@ func (r *Record) Deposes(known []Admission, place int) bool {
 // of the set it takes what is said of those that stayed.
 func (r *Record) merge(b *Record) {
 	r.OpTimeout, r.Drift = max(r.OpTimeout, b.OpTimeout), max(r.Drift, b.Drift)
-	r.Databases |= b.Databases
+	if r.Databases == 0 || b.Databases == 0 {
+		r.Databases = 0 // a proxy that keeps no list may have used any database
+	} else {
+		r.Databases |= b.Databases
+	}
 	r.Phase = max(r.Phase, b.Phase)
 	for i := range r.Admitted {
 		place := i
@@ -196,6 +201,13 @@ func (r *Record) at(place int) []byte {
 		panic(err) // strings and integers only
 	}
 	return text
+}
+
+// upToDate reports whether a stored record has the same content as want. Release 9b7504e
+// removes the format number from every record it reads, so restoring only that number would
+// make the two versions overwrite each other for ever.
+func upToDate(stored, want []byte) bool {
+	return bytes.Equal(stored, want) || bytes.Equal(stored, bytes.Replace(want, []byte(`{"format":1,`), []byte("{"), 1))
 }
 
 var errNewer = errors.New("a newer version of this proxy keeps the record of its quorum")

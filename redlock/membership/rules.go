@@ -382,7 +382,7 @@ func (m *evaluation) write(i int) []byte {
 	case m.records[i] == nil && !m.previous[i] && !(m.statuses[i].admitted && (v.Record == nil || m.outdated[i])):
 		return nil
 	}
-	if text := m.merged.at(i); string(text) != string(v.Record) {
+	if text := m.merged.at(i); !upToDate(v.Record, text) {
 		return text
 	}
 	return nil

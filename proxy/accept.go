@@ -84,8 +84,9 @@ func (s *session) noteSlow(err error) {
 	}
 }
 
-// noteDefaultTTL says once what happens to a lock without a TTL.
+// noteDefaultTTL counts a lock without a TTL and logs the first one.
 func (s *Server) noteDefaultTTL() {
+	s.journal.DefaultTTL()
 	s.defaultTTLOnce.Do(func() {
 		if s.cfg.DefaultTTL != 0 {
 			s.cfg.Logger.Warn("a client stores a lock without a TTL; such locks get --default-ttl (said once)", "ttl", s.cfg.DefaultTTL)

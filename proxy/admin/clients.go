@@ -93,6 +93,20 @@ func (t *Clients) Count() int {
 	return len(t.open)
 }
 
+// countTracking returns the number of connections with CLIENT TRACKING on.
+func (t *Clients) countTracking() (n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.open {
+		c.mu.Lock()
+		if c.tracking.on {
+			n++
+		}
+		c.mu.Unlock()
+	}
+	return n
+}
+
 // Find returns an open connection, or nil.
 func (t *Clients) Find(id int64) status.Client {
 	t.mu.Lock()

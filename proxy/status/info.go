@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock/health"
+	"redlock-proxy/resp/commands"
 )
 
 // Fields are names and values, one after the other, as INFO shows them.
@@ -55,26 +56,63 @@ func (j *Journal) majority(count func(*health.Master) int64) int64 {
 	return counts[(len(counts)-1)/2]
 }
 
-// Redlock are the quorum and each master.
+// Redlock are the quorum, each master, and the counters of rounds, messages and operations.
 func (j *Journal) Redlock() Fields {
 	f := Fields{"redlock_version", j.cfg.Version}
-	if j.cfg.Locks == nil {
-		return f
+	if locks := j.cfg.Locks; locks != nil {
+		f.quorum(locks)
+		for _, t := range engineTotals(locks, locks.Bus().Stats()) {
+			f.add(t.field, t.value)
+		}
 	}
-	reports := j.cfg.Locks.Report()
+	f.operations(j.metrics)
+	f.add("default_ttl", j.defaultTTLs.Load(), "protocol_errors", j.protocolErrors.Load(), "messages_delivered", j.delivered.Load())
+	return f
+}
+
+func (f *Fields) quorum(locks Locks) {
+	reports := locks.Report()
 	votes := 0
 	for _, r := range reports {
 		if r.Votes {
 			votes++
 		}
 	}
-	if q, err := j.cfg.Locks.DB(0); err == nil && q != nil {
+	if q, err := locks.DB(0); err == nil && q != nil {
 		members, need := q.Size()
 		f.add("masters", members, "quorum", need, "voting", votes)
 	}
-	f.add("health", OneLine(j.cfg.Locks.Health().Sentence))
-	for i, r := range reports {
-		f.add(fmt.Sprint("master", i), fmt.Sprintf("name=%s,state=%s,votes=%v,server=%s,reason=%s", r.Name, r.State, oneIf(r.Votes), OneLine(r.Server), OneLine(r.Reason)))
+	h := locks.Health()
+	f.add("health", OneLine(h.Sentence))
+	if !h.Ready {
+		f.add("not_ready", OneLine(h.Sentence))
 	}
-	return f
+	for i := range reports {
+		f.add(fmt.Sprint("master", i), masterField(&reports[i]))
+	}
+}
+
+// masterField ends with the reason, which may contain commas.
+func masterField(r *health.Master) string {
+	return fmt.Sprintf("name=%s,state=%s,votes=%v,queue=%d,latency_usec=%d,"+
+		"restoring=%v,votes_in_seconds=%d,owed=%d,"+
+		"clock_offset_usec=%d,clock_steps=%d,clock_last_step_usec=%d,server=%s,reason=%s",
+		r.Name, r.State, oneIf(r.Votes), r.Queue, r.Latency.Microseconds(),
+		oneIf(r.Restoring), (r.VotesIn+time.Second-1)/time.Second, r.Owed,
+		r.Clock.Offset.Microseconds(), r.Clock.Steps, r.Clock.LastStep.Microseconds(), OneLine(r.Server), OneLine(r.Reason))
+}
+
+// operations adds a field for each kind of lock command that was used.
+func (f *Fields) operations(m *metrics) {
+	for kind := range commands.Kinds {
+		line, used := "", false
+		for r := range results {
+			n := m.operations[kind][r].Load()
+			line += fmt.Sprintf(",%v=%d", r, n)
+			used = used || n > 0
+		}
+		if used {
+			f.add("op_"+kind.String(), line[1:])
+		}
+	}
 }

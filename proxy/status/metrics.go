@@ -78,6 +78,7 @@ type metrics struct {
 	durations      [commands.Kinds]prometheus.Observer
 	commands       []counter // by the index of their name
 	notServed      counter
+	defaultTTLs    counter
 	overruns       [overruns]counter
 	delivered      counter
 	served, gaveUp prometheus.Observer // of those in line
@@ -143,6 +144,7 @@ func (m *metrics) countCommands(names []string) {
 		m.commands = append(m.commands, others(name))
 	}
 	m.notServed = m.counters("commands_refused_total", "Commands that are unknown or that a lock proxy does not serve.")()
+	m.defaultTTLs = m.counters("default_ttl_total", "Commands that stored a lock without a TTL.")()
 	late := m.counters("overruns_total", "Locks that their holder released or extended after their end, by whether somebody else took them.", "result")
 	for what := range overruns {
 		m.overruns[what] = late(what.String())
@@ -255,6 +257,9 @@ func (m *metrics) Disconnected() {
 func (m *metrics) ProtocolError() {
 	m.protocolErrors.Add(1)
 }
+
+// DefaultTTL counts a command that stores a lock without a TTL.
+func (m *metrics) DefaultTTL() { m.defaultTTLs.Inc() }
 
 // Delivered counts a message for one subscriber.
 func (m *metrics) Delivered() {

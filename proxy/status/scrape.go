@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"redlock-proxy/redlock/health"
-	"redlock-proxy/redlock/membership"
 )
 
 // Certificate is one that is in use.
@@ -109,27 +108,13 @@ func (ch shower) quorum(locks Locks) {
 	ch.gauge("quorum_size", "Masters that an operation needs.", float64(need), nil)
 	ch.gauge("quorum_ready", "1 if enough masters vote for locks that are held to be extended and released, 0 if not.", oneIf(h.Ready), nil)
 	ch.gauge("locks_available", "1 if new locks can be had, 0 if not.", oneIf(h.Tone != health.NoLocks), nil)
-	var tooLate, undone, repairs, dropped uint64
-	for _, q := range locks.Quorums() {
-		tooLate += q.Stats.TooLate.Load()
-		undone += q.Stats.Undone.Load()
-		repairs += q.Stats.Repairs.Load()
-		dropped += q.Stats.NotOwed.Load()
+	bus := locks.Bus().Stats()
+	for _, t := range engineTotals(locks, bus) {
+		ch.counter(t.metric, t.help, t.value, t.labels)
 	}
-	ch.counter("too_late_total", "Grants and extends that came too late to be handed to the client.", tooLate, nil)
-	const undo = "Copies that belonged to no lock, by what became of them."
-	ch.counter("undo_total", undo, undone, labels{"result": "undone"})
-	ch.counter("undo_total", undo, dropped, labels{"result": "left_to_ttl"})
-	ch.counter("repairs_total", "Copies of locks that masters got back which had missed them.", repairs, nil)
-	ch.counter("owed_dropped_total", "Keys that masters are owed but that were too many to be remembered: their locks end as they are.", dropped, nil)
-	admitted := locks.Restorations()
-	for way := membership.Persisted; way < membership.Ways; way++ {
-		ch.counter("restorations_total", "Admissions of masters that may have lost locks, as recorded by this proxy, by what allowed them to vote again.", admitted[way], labels{"way": way.String()})
-	}
-	taken, refused := locks.Bus().Published()
-	const published = "Messages that clients published, by whether a quorum of masters took them."
-	ch.counter("messages_published_total", published, taken, labels{"result": "quorum"})
-	ch.counter("messages_published_total", published, refused, labels{"result": "no_quorum"})
+	const subscribed = "Channels and patterns that clients subscribe to."
+	ch.gauge("subscriptions", subscribed, float64(bus.Channels), labels{"kind": "channel"})
+	ch.gauge("subscriptions", subscribed, float64(bus.Patterns), labels{"kind": "pattern"})
 }
 
 func oneIf(b bool) float64 {

@@ -1,0 +1,79 @@
+package status
+
+import (
+	"slices"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/redlock/pubsub"
+)
+
+// total is a counter of the lock engine that is both an INFO field and a metric series.
+type total struct {
+	field, metric string
+	labels        labels
+	value         uint64
+	help          string
+}
+
+func engineTotals(locks Locks, bus pubsub.Stats) []total {
+	return slices.Concat(roundTotals(locks), restartTotals(locks), messageTotals(bus))
+}
+
+// roundTotals sums the round counters over all databases.
+func roundTotals(locks Locks) []total {
+	sums := totalsOf(&redlock.Stats{})
+	for _, q := range locks.Quorums() {
+		for i, t := range totalsOf(&q.Stats) {
+			sums[i].value += t.value
+		}
+	}
+	return sums
+}
+
+func totalsOf(s *redlock.Stats) []total {
+	const undo = "Orphaned copies of locks, by result. The result cancelled is deprecated and stays 0."
+	return []total{
+		{"rounds", "rounds_total", nil, s.Rounds.Load(), "Rounds sent to the masters for string locks, including retries."},
+		{"split_retries", "split_retries_total", nil, s.SplitRetries.Load(), "Rounds retried after a split vote."},
+		{"read_retries", "read_retries_total", nil, s.ReadRetries.Load(), "Reads retried because the replies were inconclusive."},
+		{"too_late", "too_late_total", nil, s.TooLate.Load(), "Grants and extends that came too late to be handed to the client."},
+		{"late_copies", "late_copies_total", nil, s.LateCopies.Load(), "Acquires that a master answered after their deadline."},
+		{"herded", "herded_total", nil, s.Coalesced.Load(), "Acquires answered from another client's round on the same key."},
+		{"undone", "undo_total", labels{"result": "undone"}, s.Undone.Load(), undo},
+		{"undo_cancelled", "undo_total", labels{"result": "cancelled"}, 0, undo},
+		{"left_to_ttl", "undo_total", labels{"result": "left_to_ttl"}, s.NotOwed.Load(), undo},
+		{"owed_dropped", "owed_dropped_total", nil, s.NotOwed.Load(), "Keys dropped because the repair backlog was full."},
+		{"repairs", "repairs_total", nil, s.Repairs.Load(), "Copies of locks restored to masters that had missed them."},
+	}
+}
+
+// resyncCounter is an optional extension of [Locks], whose method set is frozen.
+type resyncCounter interface {
+	Resyncs() (failures, keys uint64)
+}
+
+func restartTotals(locks Locks) (all []total) {
+	const help = "Masters that this proxy readmitted after they may have lost locks, by method."
+	admitted := locks.Restorations()
+	for way := membership.Persisted; way < membership.Ways; way++ {
+		all = append(all, total{"restored_" + way.String(), "restorations_total", labels{"way": way.String()}, admitted[way], help})
+	}
+	var failures, keys uint64
+	if c, ok := locks.(resyncCounter); ok {
+		failures, keys = c.Resyncs()
+	}
+	return append(all,
+		total{"resync_failures", "resync_failures_total", nil, failures, "Resynchronisations of a master that failed and were retried."},
+		total{"resync_keys", "resync_keys_total", nil, keys, "Keys copied to masters by resynchronisations."})
+}
+
+func messageTotals(s pubsub.Stats) []total {
+	const published = "Messages that clients published, by whether a quorum of masters took them."
+	return []total{
+		{"messages_published", "messages_published_total", labels{"result": "quorum"}, s.Published, published},
+		{"messages_unpublished", "messages_published_total", labels{"result": "no_quorum"}, s.Unpublished, published},
+		{"messages_received", "messages_received_total", nil, s.Received, "Messages received from the masters, once per matching channel or pattern."},
+		{"message_copies", "message_copies_total", nil, s.Copies, "Duplicate messages from other masters, which were dropped."},
+	}
+}

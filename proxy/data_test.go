@@ -247,6 +247,7 @@ func TestWhoDoesNotReadHindersNobody(t *testing.T) {
 // TestNobodyIsSentWhereNothingIsHeard: a connection may be dead for a quarter of an hour before
 // that is noticed, though its server is back.
 func TestNobodyIsSentWhereNothingIsHeard(t *testing.T) {
+	t.Parallel()
 	var relay *realredis.Relay
 	var behind *data.Redis
 	_, addr := serveData(t, func(c *Config) {

@@ -48,6 +48,7 @@ func TestALockWhoseTimeIsOverDeniesNobody(t *testing.T) {
 // TestWhoSleepsForTheTTLGetsTheLock: embedded masters tell with their denial how long the
 // lock lives, others do so when an acquire is sent by a script.
 func TestWhoSleepsForTheTTLGetsTheLock(t *testing.T) {
+	t.Parallel()
 	c := dial(t, serveEmbedded(t))
 	for range 3 {
 		c.send("SET k a NX PX 300")

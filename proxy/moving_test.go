@@ -146,6 +146,7 @@ func TestATransactionThatWasNotRunIsForgotten(t *testing.T) {
 
 // TestALockIsNotWaitedForForEver, though the data Redis hangs on which it may be.
 func TestALockIsNotWaitedForForEver(t *testing.T) {
+	t.Parallel()
 	var other *data.Redis
 	_, addr, begin := runPlaced(t, func(c *Config) { other = c.Data })
 	begin(membership.ToMasters)

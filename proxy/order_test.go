@@ -251,6 +251,7 @@ func answersTo(t *testing.T, commands []string, together int) string {
 }
 
 func TestPipelinedCommandsDoWhatTheyDoOneByOne(t *testing.T) {
+	t.Parallel()
 	for _, keys := range []int{1, 3, 500} {
 		var commands []string
 		for i := range 1000 {

@@ -66,17 +66,18 @@ func (c *talker) say(line string) string {
 }
 
 // rest returns all that comes up to the reply of a PING.
-func (c *talker) park() (all string) {
+func (c *talker) park() string {
 	c.t.Helper()
 	c.n++
 	mark := fmt.Sprint("mark", c.n)
 	c.send("PING " + mark)
+	var all strings.Builder
 	for {
 		reply := c.read()
 		if strings.HasSuffix(reply, "\r\n"+mark+"\r\n") {
-			return all
+			return all.String()
 		}
-		all += reply
+		all.WriteString(reply)
 	}
 }
 

@@ -118,6 +118,7 @@ func TestExchangesOfRedisPy2(t *testing.T) {
 // A lock that lapsed and was taken again with the same value, which all threads
 // of a process may use, is another lock.
 func TestSameValueTakenAgainIsNotReleased(t *testing.T) {
+	t.Parallel()
 	eachMasters(t, func(t *testing.T, addr string) {
 		c, other := dial(t, addr), dial(t, addr)
 		c.send("SET k uuid NX PX 1500")

@@ -72,6 +72,7 @@ func compare(t *testing.T, redis, ours string, table []conversation) {
 }
 
 func TestFaultsAreAnsweredAsByRedis(t *testing.T) {
+	t.Parallel()
 	redis := realredis.Run(t).Addr
 	ours := serveEcho(t, Limits{}, false)
 	before := array("ECHO", "a") + "\r\n*0\r\n" + array("PING")
@@ -83,6 +84,7 @@ func TestFaultsAreAnsweredAsByRedis(t *testing.T) {
 }
 
 func TestFaultsBeforeLoginAreAnsweredAsByRedis(t *testing.T) {
+	t.Parallel()
 	redis := realredis.Run(t, "--requirepass", "secret").Addr
 	ours := serveEcho(t, Limits{}, true)
 	auth := array("AUTH", "secret")

@@ -53,13 +53,13 @@ func (c *Config) block(version, plain, secure, status string) string {
 	if len(c.Masters) > 0 {
 		line("masters", "%s", strings.Join(c.masterNames(), ", "))
 	} else {
-		line("masters", "%d embedded, in this process's memory: their locks are gone when it stops", c.size())
-		line("", "(real ones: --masters host:port,host:port,host:port)")
+		line("masters", "%d embedded, in this process's memory: locks are lost when it stops", c.size())
+		line("", "(for production: --masters host:port,host:port,host:port)")
 	}
 	if c.Data != nil {
-		line("data", "%s, for everything but the keys %s", c.Data.Address, cmp.Or(strings.Join(c.LockKeys, ", "), "of --lock-keys, which are none"))
+		line("data", "%s, for non-lock keys; lock keys: %s", c.Data.Address, cmp.Or(strings.Join(c.LockKeys, ", "), "none (set --lock-keys)"))
 	}
-	line("quorum", "%d of %d, answered within %v", c.quorum(), c.size(), c.OpTimeout)
+	line("quorum", "%d of %d, operation timeout %v", c.quorum(), c.size(), c.OpTimeout)
 	switch {
 	case status == "":
 		line("status", "%s redlock status; for a page in the browser: --metrics-addr host:port", c.redisCLI(plain, secure))

@@ -20,9 +20,9 @@ func TestAnnounceEmbedded(t *testing.T) {
 	got := announce(t, "127.0.0.1:6380")
 	want := `redlock-proxy v1
   listening 127.0.0.1:6380
-  masters   5 embedded, in this process's memory: their locks are gone when it stops
-            (real ones: --masters host:port,host:port,host:port)
-  quorum    3 of 5, answered within 200ms
+  masters   5 embedded, in this process's memory: locks are lost when it stops
+            (for production: --masters host:port,host:port,host:port)
+  quorum    3 of 5, operation timeout 200ms
   status    http://127.0.0.1:41234/ in a browser, /metrics, /healthz, /readyz
   try       redis-cli -p 6380 set my-lock token NX PX 30000
 `
@@ -36,7 +36,7 @@ func TestAnnounceMasters(t *testing.T) {
 	want := `redlock-proxy v1
   listening 0.0.0.0:6379, with a password
   masters   a:6379, b:6379 (TLS), c:7
-  quorum    2 of 3, answered within 200ms
+  quorum    2 of 3, operation timeout 200ms
   status    http://127.0.0.1:9000/ in a browser, /metrics, /healthz, /readyz
   try       redis-cli -p 6379 --user alice --askpass set my-lock token NX PX 30000
 `
@@ -47,7 +47,7 @@ func TestAnnounceMasters(t *testing.T) {
 
 func TestAnnounceData(t *testing.T) {
 	got := announce(t, "127.0.0.1:6380", "--data=redis://:hunter2@cache", "--lock-keys=lock:*, *:mutex")
-	if want := "\n  data      cache:6379, for everything but the keys lock:*, *:mutex\n"; !strings.Contains(got, want) {
+	if want := "\n  data      cache:6379, for non-lock keys; lock keys: lock:*, *:mutex\n"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q in it", got, want)
 	}
 	got = announce(t, "127.0.0.1:6380", "--data=cache")

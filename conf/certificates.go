@@ -27,6 +27,7 @@ type Certificates struct {
 	readFile func(string) ([]byte, error)
 	base     *tls.Config // what does not come from files
 	server   bool        // CA is for clients' certificates
+	data     bool        // for the data backend only
 
 	loading sync.Mutex
 	now     atomic.Pointer[loaded]
@@ -50,10 +51,13 @@ func (f *fileFault) Error() string { return f.err.Error() }
 func (f *fileFault) Unwrap() error { return f.err }
 
 // ShownTo says at the other end of which connections they are seen: that of
-// "clients" or of "masters".
+// "clients", of "masters" or of "data".
 func (c *Certificates) ShownTo() string {
 	if c.server {
 		return "clients"
+	}
+	if c.data {
+		return "data"
 	}
 	return "masters"
 }
@@ -107,7 +111,7 @@ func (c *Certificates) read() (content [3][]byte, err error) {
 		if f.path == "" {
 			continue
 		}
-		if content[i], err = c.readFile(f.path); err != nil {
+		if content[i], err = readPEM(c.readFile, f.path); err != nil {
 			faults = append(faults, &fileFault{f.option, err})
 		}
 	}
@@ -145,7 +149,7 @@ func (l *loaded) authorities(c *Certificates) error {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(l.content[2]) {
-		return &fileFault{"ca-cert-file", fmt.Errorf("%s holds no certificate in PEM form", c.files.CA)}
+		return &fileFault{"ca-cert-file", fmt.Errorf("%s contains no PEM certificate", c.files.CA)}
 	}
 	if c.server {
 		l.config.ClientCAs = pool

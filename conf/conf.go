@@ -40,6 +40,7 @@ type Config struct {
 	RequirePass   string // empty: no password
 	User          string // the name that goes with RequirePass
 	ProtectedMode bool
+	PasswordFiles PasswordFiles
 
 	TLSListen          string        // host:port clients connect to with TLS; empty: none
 	TLS                *Certificates // of the listener; nil without one
@@ -58,8 +59,9 @@ type Config struct {
 	DefaultTTL    time.Duration
 	MaxTTL        time.Duration // 0: none
 	AllowFlush    bool          // clients may free everybody's locks
-	WaitKeys      string        // pattern of the keys whose acquires wait for their turn
-	WaitTime      time.Duration // how long; 0: none does
+	WaitKeys      string        // pattern of the first rule in Waits
+	WaitTime      time.Duration // duration of that rule; 0: there is none
+	Waits         []WaitRule    // the first matching rule applies
 
 	// UniqueTokens are patterns of the keys whose clients send a fresh token for
 	// every lock. The proxy stores no grant ID for them.
@@ -72,7 +74,8 @@ type Config struct {
 	StatusPage      bool
 	LogFormat       string // "text" or "json"
 	LogLevel        slog.Level
-	LogLocks        string // pattern of keys; empty: none
+	LogLocks        string   // pattern of keys; empty: none
+	LogLockPatterns []string // further patterns
 
 	// Settings are all settings, for PrintConfig only.
 	Settings []Setting
@@ -80,7 +83,9 @@ type Config struct {
 	// Warnings are for the log: legal, but probably not what was meant.
 	Warnings []string
 
-	healthcheckAddress string // overrides the listen address in [Config.Address]
+	healthcheckAddress string        // overrides the listen address in [Config.Address]
+	dataTLS            *Certificates // nil: the data backend uses MastersTLS, or no TLS
+	notices            []Notice
 }
 
 // Faults is the error of [Parse]: a line per fault.

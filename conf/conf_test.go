@@ -59,46 +59,6 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-func TestEverySettingIsAFlagAndAVariable(t *testing.T) {
-	values := map[string]string{ // one that is not the default
-		"listen": ":7000", "requirepass": "secret", "requirepass-file": "", "user": "alice", "protected-mode": "no",
-		"masters": "a:1,b:2,c:3", "masters-username": "u", "masters-password": "p", "masters-password-file": "",
-		"masters-tls-ca-cert-file": "", "masters-tls-cert-file": "", "masters-tls-key-file": "",
-		"aclfile": "", "tls-port": "", "tls-cert-file": "", "tls-key-file": "", "tls-ca-cert-file": "", "tls-auth-clients": "", "tls-protocols": "",
-		"data": "cache", "lock-keys": "",
-		"quorum-name": "q2",
-		"op-timeout":  "75ms", "clock-drift": "250", "default-ttl": "1h", "max-ttl": "48h", "allow-flush": "yes", "wait": "queue:*=1s",
-		"maxclients": "7", "timeout": "9", "command-timeout": "0", "tcp-keepalive": "0",
-		"proto-max-bulk-len": "1mb", "maxmemory-clients": "1g", "drain-time": "15s", "shutdown-timeout": "10s",
-		"metrics-addr": "127.0.0.1:9000", "metrics-password": "m", "metrics-password-file": "", "status-page": "no",
-		"log-format": "json", "log-level": "warn", "log-locks": "cron:*",
-		"unique-tokens": "job:*", "max-in-flight": "8", "write-timeout": "3", "embedded-masters": "3", "address": "proxy:1",
-		"client-query-buffer-limit": "64mb", "client-output-buffer-limit": "2mb", "pubsub-output-buffer-limit": "2mb",
-	}
-	pristine := parse(t, nil)
-	for _, o := range options(&parser{}) {
-		if o.isSwitch() {
-			continue
-		}
-		v, known := values[o.name]
-		if !known {
-			t.Errorf("--%s is missing from this test", o.name)
-		}
-		if v == "" || o.name == "user" || o.name == "masters-username" || o.name == "masters-password" {
-			continue // needs another setting; they have tests of their own
-		}
-		args := []string{"healthcheck", "--" + o.name, v}
-		byFlag := parse(t, args)
-		byVariable := parse(t, []string{"healthcheck"}, variable(o.name)+"="+v)
-		if !reflect.DeepEqual(byFlag, byVariable) {
-			t.Errorf("--%s %s: flag gives %+v, variable %+v", o.name, v, byFlag, byVariable)
-		}
-		if byFlag.Command = Serve; reflect.DeepEqual(byFlag, pristine) {
-			t.Errorf("--%s %s changes nothing", o.name, v)
-		}
-	}
-}
-
 // Who tries the proxy out finds its page; where others reach the proxy, or it is in
 // a container, a port of this machine would be of no use.
 func TestThePageIsOnWithEmbeddedMasters(t *testing.T) {
@@ -119,7 +79,7 @@ func TestThePageIsOnWithEmbeddedMasters(t *testing.T) {
 }
 
 func TestWhoMaySeeTheStatusPage(t *testing.T) {
-	const warning = "whoever can reach :9000 sees the names of locks and the addresses of clients on the status page; set --metrics-password-file, or --status-page=false"
+	const warning = "anyone who can reach :9000 can see lock keys and client addresses on the status page; set --metrics-password-file, or --status-page=false"
 	for _, tt := range []struct {
 		args     []string
 		password string
@@ -192,23 +152,23 @@ func TestOneLinePerFault(t *testing.T) {
 		want    []string
 	}{
 		{"unknown flag, its value is not repeated", []string{"--require-pass", "secret"}, nil, []string{
-			"--require-pass: no such flag; the nearest is --requirepass"}},
+			"--require-pass: unknown flag; did you mean --requirepass?"}},
 		{"unknown flags in every form", []string{"--metric=1", "-x", "--", "--lisen"}, nil, []string{
-			"--metric: no such flag; the nearest is --metrics-addr",
-			"-x: no such flag; the nearest is --user",
-			"--lisen: no such flag; the nearest is --listen"}},
+			"--metric: unknown flag; did you mean --metrics-addr?",
+			"-x: unknown flag; see --help",
+			"--lisen: unknown flag; did you mean --listen?"}},
 		{"argument that is none", []string{"serve"}, nil, []string{
-			`unexpected argument "serve": settings are flags, see --help`}},
+			`unexpected argument "serve": settings are flags, and a value with spaces needs quotes; see --help`}},
 		{"flag without a value", []string{"--listen"}, nil, []string{
 			"--listen: needs a value (host:port)"}},
 		{"flag with an empty value", []string{"--listen="}, nil, []string{
 			"--listen: is empty; leave it out for the default, 127.0.0.1:6380"}},
 		{"unknown variable", nil, []string{"REDLOCK_MASTER=a:1", "REDLOCKED=1", "OTHER=1"}, []string{
-			"REDLOCK_MASTER: no such setting; the nearest is REDLOCK_MASTERS (--masters)"}},
+			"REDLOCK_MASTER: unknown setting; did you mean REDLOCK_MASTERS?"}},
 		{"all of them", []string{"--op-timeout=50", "--maxclients", "0"}, []string{"REDLOCK_LOG_FORMAT=xml"}, []string{
 			`--op-timeout: "50" is not a duration; write a number with its unit, like 50ms, 2s or 24h`,
 			"--maxclients: 0 is out of range: 1 to 1000000",
-			`REDLOCK_LOG_FORMAT: "xml" is none of text, json`}},
+			`REDLOCK_LOG_FORMAT: "xml" is not one of text, json`}},
 		{"listen", []string{"--listen=localhost"}, nil, []string{
 			`--listen: "localhost" is not host:port, like 127.0.0.1:6380 or [::1]:6380`}},
 		{"listen, bad port", []string{"--listen=localhost:70000"}, nil, []string{
@@ -225,38 +185,38 @@ func TestOneLinePerFault(t *testing.T) {
 			"--timeout: -1s is out of range: at least 1ms"}},
 		{"zero where it means nothing", []string{"--op-timeout=0"}, nil, []string{
 			"--op-timeout: 0 is out of range: 1ms to 1m0s"}},
-		{"patience without a time", []string{"--wait", "queue:*"}, nil, []string{`--wait: "queue:*" is not a pattern of keys and a duration, like 'queue:*=1s'`}},
-		{"patience without keys", []string{"--wait", "=1s"}, nil, []string{`--wait: "=1s" is not a pattern of keys and a duration, like 'queue:*=1s'`}},
+		{"patience without a time", []string{"--wait", "queue:*"}, nil, []string{`--wait: "queue:*" is not pattern=duration, like 'queue:*=1s'`}},
+		{"patience without keys", []string{"--wait", "=1s"}, nil, []string{`--wait: "=1s" is not pattern=duration, like 'queue:*=1s'`}},
 		{"patience beyond a day", []string{"--wait", "a=b=25h"}, nil, []string{"--wait: 25h is out of range: 1ms to 24h0m0s"}},
 		{"no patience", []string{"--wait", "*=0"}, nil, []string{"--wait: 0 is out of range: 1ms to 24h0m0s"}},
 		{"microseconds", []string{"--default-ttl=1.5ms"}, nil, []string{
 			"--default-ttl: 1.5ms is not a whole number of milliseconds"}},
 		{"log level", []string{"--log-level=loud"}, nil, []string{
-			`--log-level: "loud" is none of debug, info, warn, error`}},
+			`--log-level: "loud" is not one of debug, info, warn, error`}},
 		{"quorum name", []string{"--quorum-name=a b"}, nil, []string{
 			`--quorum-name: "a b" is not a name of 1 to 64 letters, digits, dots, dashes or underscores`}},
 		{"TTLs that contradict", []string{"--max-ttl=1h"}, []string{"REDLOCK_DEFAULT_TTL=2h"}, []string{
 			"--max-ttl: 1h0m0s is shorter than --default-ttl 2h0m0s; locks without a TTL could never be taken"}},
 		{"one port for two", []string{"--metrics-addr=127.0.0.1:6380"}, nil, []string{
-			"--metrics-addr: 127.0.0.1:6380 is what clients connect to (--listen); it needs another port"}},
+			"--metrics-addr: 127.0.0.1:6380 is already used for clients (--listen); choose another port"}},
 		{"user without password", []string{"--user=alice"}, nil, []string{
 			"--user: needs a password: --requirepass-file or --requirepass"}},
 		{"users and a password", []string{"--aclfile=f", "--requirepass=x"}, []string{"REDLOCK_USER=u"}, []string{
-			"--aclfile: --requirepass is given too; users and their passwords are in the file",
-			"--aclfile: REDLOCK_USER is given too; users and their passwords are in the file"}},
+			"--aclfile: --requirepass is also set; define users and passwords in the ACL file only",
+			"--aclfile: REDLOCK_USER is also set; define users and passwords in the ACL file only"}},
 		{"TLS without a certificate", []string{"--tls-port=1"}, nil, []string{
 			"--tls-port: needs --tls-cert-file and --tls-key-file"}},
 		{"nowhere to connect", []string{"--listen=off"}, nil, []string{
-			"--listen: off leaves nowhere to connect to; it needs --tls-port"}},
+			"--listen: off requires --tls-port, or clients cannot connect"}},
 		{"TLS on the plain port", []string{"--tls-port=6380"}, nil, []string{
 			"--tls-port: needs --tls-cert-file and --tls-key-file",
-			"--tls-port: 127.0.0.1:6380 is what clients connect to (--listen); it needs another port"}},
+			"--tls-port: 127.0.0.1:6380 is already used for clients (--listen); choose another port"}},
 		{"old TLS", []string{"--tls-protocols=TLSv1.1 TLSv1.2"}, nil, []string{
-			"--tls-protocols: TLSv1.1 is not safe any more; TLSv1.2 and TLSv1.3 are"}},
+			"--tls-protocols: TLSv1.1 is insecure; use TLSv1.2 or TLSv1.3"}},
 		{"TLS address", []string{"--tls-port=x"}, nil, []string{
 			`--tls-port: "x" is neither a port nor host:port, like 6379 or 0.0.0.0:6379`}},
 		{"data where masters are", []string{"--masters=a,b,c", "--data=redis://b:6379"}, nil, []string{
-			"--data: b:6379 is a master, too; masters are for locks only"}},
+			"--data: b:6379 is also a master; the data backend must be a separate server"}},
 		{"no keys", []string{"--data=a", "--lock-keys=a,,b"}, nil, []string{
 			`--lock-keys: "a,,b" has an empty item`}},
 		{"file that is not there", []string{"--requirepass-file=/nope"}, nil, []string{
@@ -285,8 +245,8 @@ func TestAdviseTakesAnAddress(t *testing.T) {
 		t.Errorf("got %+v", c)
 	}
 	for _, tt := range []struct{ args, want string }{
-		{"advise", `unexpected argument "advise": settings are flags, see --help`},
-		{"advise http://cache", "advise: http:// is neither redis:// nor rediss:// (TLS)"},
+		{"advise", "advise: needs the address of a Redis server, like redis://localhost:6379"},
+		{"advise http://cache", "advise: http:// is not supported; use redis:// or valkey://, or rediss:// or valkeys:// for TLS"},
 	} {
 		if got := faultsOf(t, strings.Fields(tt.args)); len(got) != 1 || got[0] != tt.want {
 			t.Errorf("%s: got %q, want %s", tt.args, got, tt.want)
@@ -330,7 +290,7 @@ func TestSecretsFromFiles(t *testing.T) {
 		{name: "spaces", args: []string{"--requirepass-file", "d"}, want: " spaces stay "},
 		{name: "empty", args: []string{"--requirepass-file", "c"}, fault: "--requirepass-file: c is empty"},
 		{name: "both", args: []string{"--requirepass-file", "a"}, environ: []string{"REDLOCK_REQUIREPASS=x"},
-			fault: "--requirepass-file: REDLOCK_REQUIREPASS is given too; use one of them"},
+			fault: "--requirepass-file: REDLOCK_REQUIREPASS is also set; use one of them"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

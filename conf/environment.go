@@ -3,7 +3,6 @@ package conf
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -22,6 +21,10 @@ func variable(flag string) string {
 // not meant for us.
 var serviceLink = regexp.MustCompile(`^REDLOCK_(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
+// linkURL tells a service link from a setting of the same name: a service called
+// redlock-tls sets REDLOCK_TLS_PORT=tcp://10.0.0.1:6379.
+var linkURL = regexp.MustCompile(`^(tcp|udp|sctp)://`)
+
 // readEnvironment takes the variables of the options that no flag gave, and
 // reports those that look like ours and are not.
 func (p *parser) readEnvironment(environ []string) {
@@ -31,51 +34,60 @@ func (p *parser) readEnvironment(environ []string) {
 	}
 	for _, entry := range environ {
 		name, text, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, prefix) || serviceLink.MatchString(name) {
+		name = strings.Trim(name, byteOrderMark+" \t")
+		if !strings.HasPrefix(name, prefix) || serviceLink.MatchString(name) && (byName[name] == nil || linkURL.MatchString(text)) {
 			continue
 		}
 		switch o := byName[name]; {
 		case o == nil:
-			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, prefix), "_", "-"))
-			near := p.nearest(flag)
-			p.faults = append(p.faults, fmt.Sprintf("%s: no such setting; the nearest is %s (--%s)", name, variable(near), near))
-		case o.isSwitch(), o.given:
+			p.unknownVariable(name)
+		case o.given:
+			o.overridden = text
+		case o.isSwitch():
 			// REDLOCK_VERSION is often set beside us to name a release.
-		case text == "":
-			p.emptyVariable(o)
+		case p.clean(o, text) == "":
+			p.emptyValue(o, name)
 		default:
 			o.give(name, text)
 		}
 	}
 }
 
-// emptyVariable leaves the default in force, which is what an unset variable
+func (p *parser) unknownVariable(name string) {
+	hint := "see --help"
+	if near := p.nearest(strings.TrimPrefix(name, prefix)); near != "" && !p.option(near).isSwitch() {
+		hint = "did you mean " + variable(near) + "?"
+	}
+	p.fault(name, fmt.Errorf("unknown setting; %s", hint))
+}
+
+// emptyValue leaves the default in force, which is what an unset variable
 // in a compose file comes to. For a password that would be a silent hole.
-func (p *parser) emptyVariable(o *option) {
-	if o.name == "requirepass" || o.name == "masters-password" {
-		p.warn("%s is set but empty: no password is used", variable(o.name))
+func (p *parser) emptyValue(o *option, source string) {
+	if o.secret {
+		p.warn("%s is set but empty: no password is used", source)
 	}
 }
 
-// nearest is the option whose name, or the start of it, takes the fewest
-// changes of a letter to get to.
+// nearest returns the option that name is a typo or an abbreviation of, or "".
 func (p *parser) nearest(name string) string {
-	best, fewest, fewestWhole := "", 1<<30, 0
+	name = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
+	tolerance := min(2, len(name)/3)
+	best, fewest := "", tolerance+1
 	for _, o := range p.options {
-		if o.isSwitch() {
-			continue
+		edits := distance(name, o.name)
+		if strings.HasPrefix(o.name, name) && 2*len(name) >= len(o.name) {
+			edits = min(edits, tolerance)
 		}
-		start, whole := distance(name, o.name)
-		if start < fewest || start == fewest && whole < fewestWhole {
-			best, fewest, fewestWhole = o.name, start, whole
+		if edits < fewest {
+			best, fewest = o.name, edits
 		}
 	}
 	return best
 }
 
-// distance is the Levenshtein distance of a from the nearest start of b and
-// from the whole of it. Both are short.
-func distance(a, b string) (start, whole int) {
+// distance is the Levenshtein distance of a from b. Both are short.
+func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -92,5 +104,5 @@ func distance(a, b string) (start, whole int) {
 			row[j+1] = min(change, row[j]+1, row[j+1]+1)
 		}
 	}
-	return slices.Min(row), row[len(b)]
+	return row[len(b)]
 }

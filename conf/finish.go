@@ -12,9 +12,7 @@ import (
 // finish makes what depends on more than one setting, and looks for
 // contradictions.
 func (p *parser) finish() {
-	p.RequirePass = p.secret("requirepass", p.RequirePass, p.passFile)
-	p.mastersPass = p.secret("masters-password", p.mastersPass, p.mastersPassFile)
-	p.MetricsPassword = p.secret("metrics-password", p.MetricsPassword, p.metricsPassFile)
+	p.finishPasswords()
 	p.finishMasters()
 	p.finishTLS()
 	p.checkAccess()
@@ -27,40 +25,17 @@ func (p *parser) finish() {
 	}
 }
 
-// secret is the value of an option that has a -file twin.
-func (p *parser) secret(name, value, file string) string {
-	if file == "" {
-		return value
-	}
-	source := p.source(name + "-file")
-	if value != "" {
-		p.fault(source, fmt.Errorf("%s is given too; use one of them", p.source(name)))
-		return value
-	}
-	content, err := p.readFile(file)
-	if err != nil {
-		p.fault(source, err)
-		return value
-	}
-	// Editors and echo end a file with a line break; secrets do not.
-	value = strings.TrimRight(string(content), "\r\n")
-	if value == "" {
-		p.fault(source, fmt.Errorf("%s is empty", file))
-	}
-	return value
-}
-
 func (p *parser) finishMasters() {
 	certificates := p.mastersTLS()
-	p.finishData(Master{TLS: certificates.Config})
-	if p.masterList == "" {
+	p.finishData(certificates)
+	if len(p.masterItems) == 0 {
 		p.unused("without --masters", "masters-username", "masters-password", "masters-password-file")
 		p.checkCount(p.EmbeddedMasters)
 		p.keepTLS(certificates)
 		return
 	}
-	base := Master{Username: p.mastersUser, Password: p.mastersPass, TLS: certificates.Config}
-	found, err := parseMasters(p.masterList, base)
+	base := Master{Username: p.mastersUser, Password: p.mastersPass, CurrentPassword: p.PasswordFiles.Masters.getter(), TLS: certificates.Config}
+	found, err := parseMasters(p.masterItems, base)
 	if err != nil {
 		p.fault(p.source("masters"), err)
 		return
@@ -70,8 +45,9 @@ func (p *parser) finishMasters() {
 	p.checkCount(len(found))
 	p.keepTLS(certificates)
 	for _, m := range found {
+		p.checkCredentials("masters", &m)
 		if p.Data != nil && m.Address == p.Data.Address {
-			p.fault(p.source("data"), fmt.Errorf("%s is a master, too; masters are for locks only", m.Address))
+			p.fault(p.source("data"), fmt.Errorf("%s is also a master; the data backend must be a separate server", m.Address))
 		}
 	}
 }
@@ -85,29 +61,13 @@ func (p *parser) keepTLS(certificates *Certificates) {
 	p.MastersTLS = certificates
 }
 
-// finishData reads the address of the Redis for what is no lock.
-func (p *parser) finishData(base Master) {
-	if p.data == "" {
-		p.unused("without --data", "lock-keys")
-		return
-	}
-	m, err := parseMaster(p.data, base)
-	if err != nil {
-		p.fault(p.source("data"), err)
-		return
-	}
-	if p.Data = &m; len(p.LockKeys) == 0 {
-		p.warn("--data without --lock-keys: no lock is protected yet, for all keys go to %s; --lock-keys says which are locks, like 'lock:*'", m.Address)
-	}
-}
-
 // checkCount warns of numbers that are legal and give little.
 func (p *parser) checkCount(n int) {
 	switch {
 	case n == 1:
-		p.warn("1 master is no quorum: when it stops no lock can be had, and when it restarts locks may be lost; use 3 or 5")
+		p.warn("1 master gives no fault tolerance: locks are unavailable while it is down and may be lost when it restarts; use 3 or 5")
 	case n == 2:
-		p.warn("2 masters: both must answer, so either of them stops everything; use 3 or 5")
+		p.warn("2 masters: both must answer, so losing either makes locks unavailable; use 3 or 5")
 	case n%2 == 0:
 		p.warn("%d masters survive the loss of %d, no more than %d masters do; use an odd number", n, (n-1)/2, n-1)
 	}
@@ -138,7 +98,7 @@ func (p *parser) checkAccess() {
 	if p.ACLFile != "" {
 		for _, name := range []string{"requirepass", "requirepass-file", "user"} {
 			if p.option(name).given {
-				p.fault(p.source("aclfile"), fmt.Errorf("%s is given too; users and their passwords are in the file", p.source(name)))
+				p.fault(p.source("aclfile"), fmt.Errorf("%s is also set; define users and passwords in the ACL file only", p.source(name)))
 			}
 		}
 		return
@@ -150,7 +110,7 @@ func (p *parser) checkAccess() {
 		return
 	}
 	for _, address := range p.openAddresses() {
-		p.warn("no password and protected mode off: whoever can reach %s can take and release any lock; set --requirepass-file or keep the network trusted", address)
+		p.warn("no password and protected mode off: anyone who can reach %s can take and release any lock; set --requirepass-file or keep the network trusted", address)
 	}
 }
 
@@ -193,7 +153,7 @@ func (p *parser) checkAddresses() {
 	p.differ("metrics-addr", p.MetricsAddr, "tls-port", p.TLSListen)
 	p.differ("tls-port", p.TLSListen, "listen", p.Listen)
 	if p.MetricsAddr != "" && p.StatusPage && p.MetricsPassword == "" && !loopback(p.MetricsAddr) {
-		p.warn("whoever can reach %s sees the names of locks and the addresses of clients on the status page; set --metrics-password-file, or --status-page=false", p.MetricsAddr)
+		p.warn("anyone who can reach %s can see lock keys and client addresses on the status page; set --metrics-password-file, or --status-page=false", p.MetricsAddr)
 	}
 }
 
@@ -201,7 +161,7 @@ func (p *parser) checkAddresses() {
 // connect.
 func (p *parser) differ(name, address, other, taken string) {
 	if address != "" && address == taken && !strings.HasSuffix(taken, ":0") {
-		p.fault(p.source(name), fmt.Errorf("%s is what clients connect to (--%s); it needs another port", address, other))
+		p.fault(p.source(name), fmt.Errorf("%s is already used for clients (--%s); choose another port", address, other))
 	}
 }
 

@@ -15,11 +15,11 @@ SET key token NX PX and the usual lock scripts, and asks a majority of
 independent masters instead of one.
 
 Usage:
-  redlock-proxy [flags]               serve
+  redlock-proxy [flags]               run the proxy
   redlock-proxy healthcheck [flags]   exit 0 if a running proxy answers, else 1
-  redlock-proxy advise redis://host   look at a Redis for 10 s and tell which of its keys are locks
+  redlock-proxy advise redis://host   sample a Redis server for 10 s and suggest --lock-keys
 
-Without flags it serves 127.0.0.1:6380 with five masters in its own memory.
+Without flags it listens on 127.0.0.1:6380 and keeps locks in memory, for development only.
 `)
 	all := options(&parser{})
 	for _, group := range groups {
@@ -29,10 +29,9 @@ Without flags it serves 127.0.0.1:6380 with five masters in its own memory.
 		b.WriteString(flags.FlagUsagesWrapped(100))
 	}
 	b.WriteString(`
-Each flag that takes a value is also an environment variable, REDLOCK_ and its
-name in capitals with _ for -, like REDLOCK_OP_TIMEOUT=100ms; the flag wins.
-Durations are numbers with a unit: 50ms, 2s, 24h.
-Sizes are bytes, or have a unit of redis.conf: 64kb, 16mb, 1gb.
+Every setting is also an environment variable: --op-timeout is REDLOCK_OP_TIMEOUT.
+A flag overrides its variable. A true|false flag without a value means true.
+Durations have a unit: 50ms, 2s, 24h, 1d. Sizes are bytes or have a unit: 64kb, 16mb, 512Mi.
 `)
 	return b.String()
 }

@@ -1,9 +1,10 @@
 package conf
 
 import (
-	"errors"
 	"fmt"
 	"math"
+	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -43,21 +44,21 @@ func limits(p *parser) []*option {
 	l := &p.Limits
 	return []*option{
 		{group: g, name: "maxclients", arg: "count", def: "10000", set: number(&l.MaxClients, 1, maxConnections),
-			usage: "client connections at a time"},
+			usage: "maximum number of client connections"},
 		{group: g, name: "timeout", arg: "duration", def: "0s", set: seconds(orNever(&l.IdleTimeout, time.Millisecond)),
-			usage: "close connections that have been silent this long; 0: never"},
+			usage: "close a connection that is idle for this long; 0: never"},
 		{group: g, name: "command-timeout", arg: "duration", def: "30s", set: seconds(orNever(&l.CommandTimeout, time.Millisecond)),
-			usage: "close connections that take longer to send a command they have begun, or, where a password is asked for, to log in; 0: never"},
+			usage: "close a connection that takes longer to finish sending a command or to authenticate; 0: never"},
 		{group: g, name: "tcp-keepalive", arg: "duration", def: "300s", set: seconds(orNever(&l.KeepAlive, time.Second)),
-			usage: "ask silent connections this often whether their peer is still there; 0: never"},
+			usage: "interval of TCP keepalive probes; 0: off"},
 		{group: g, name: "proto-max-bulk-len", arg: "size", def: "16mb", set: size(&l.MaxBulk, mb, redisMaxBulk),
-			usage: "the longest argument of a command"},
+			usage: "maximum size of one command argument"},
 		{group: g, name: "maxmemory-clients", arg: "size", def: "512mb", set: size(&l.MaxMemory, 0, math.MaxInt),
-			usage: "what all connections together may have in their buffers; past it those that have most are closed; 0: any amount"},
+			usage: "maximum buffer memory of all connections; above it the largest are closed; 0: no limit"},
 		{group: g, name: "drain-time", arg: "duration", def: "0s", set: orNever(&l.DrainTime, time.Millisecond),
-			usage: "on SIGTERM, how long to go on serving while /readyz sends new clients elsewhere; needed behind a load balancer"},
-		{group: g, name: "shutdown-timeout", arg: "duration", def: "5s", set: duration(&l.ShutdownTimeout, time.Millisecond, forever),
-			usage: "then, how long to wait for what is in flight; docker stop kills after 10s, the drain time included"},
+			usage: "after SIGTERM, keep serving for this long while /readyz fails; set it behind a load balancer"},
+		{group: g, name: "shutdown-timeout", arg: "duration", def: "5s", set: seconds(duration(&l.ShutdownTimeout, time.Millisecond, forever)),
+			usage: "after draining, wait this long for commands in flight; docker stop allows 10s for both"},
 	}
 }
 
@@ -75,7 +76,7 @@ func seconds(set func(string) error) func(string) error {
 func orNever(dst *time.Duration, low time.Duration) func(string) error {
 	set := duration(dst, low, forever)
 	return func(s string) error {
-		if d, err := time.ParseDuration(s); err == nil && d == 0 {
+		if d, err := parseDuration(s); err == nil && d == 0 {
 			*dst = 0
 			return nil
 		}
@@ -83,24 +84,27 @@ func orNever(dst *time.Duration, low time.Duration) func(string) error {
 	}
 }
 
-// units are those of redis.conf: with a b they are powers of 1024.
+// units are those of redis.conf and Kubernetes: with a b or an i they are powers of 1024.
 var units = map[string]int{
 	"": 1, "b": 1, "k": 1000, "kb": 1 << 10, "m": 1000 * 1000, "mb": mb, "g": 1000 * 1000 * 1000, "gb": 1 << 30,
+	"ki": 1 << 10, "kib": 1 << 10, "mi": mb, "mib": mb, "gi": 1 << 30, "gib": 1 << 30,
 }
 
-// size takes bytes within [low, high], with a unit of redis.conf or without.
+var sizeSyntax = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-z]*)$`)
+
+// size takes bytes within [low, high], with or without a unit.
 func size(dst *int, low, high int) func(string) error {
 	return func(s string) error {
-		digits := strings.TrimRight(strings.ToLower(s), "bkmg")
-		unit, known := units[strings.ToLower(s[len(digits):])]
-		n, err := strconv.ParseUint(digits, 10, 63)
-		if !known || err != nil && !errors.Is(err, strconv.ErrRange) {
+		m := sizeSyntax.FindStringSubmatch(strings.ToLower(s))
+		if m == nil || units[m[2]] == 0 || units[m[2]] == 1 && strings.Contains(s, ".") {
 			return fmt.Errorf("%q is not a size; write bytes, or a number with its unit, like 64kb, 16mb or 1gb", s)
 		}
-		if err != nil || n > math.MaxInt/uint64(unit) || int(n)*unit < low || int(n)*unit > high {
+		amount, _ := new(big.Float).SetString(m[1])                             // valid by sizeSyntax
+		n, _ := amount.Mul(amount, big.NewFloat(float64(units[m[2]]))).Uint64() // saturates
+		if n < uint64(low) || n > uint64(high) {
 			return fmt.Errorf("%s is out of range: %s", s, sizes(low, high))
 		}
-		*dst = int(n) * unit
+		*dst = int(n)
 		return nil
 	}
 }

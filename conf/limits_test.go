@@ -20,7 +20,7 @@ func TestSizesAsInRedisConf(t *testing.T) {
 func TestFaultySizes(t *testing.T) {
 	const unreadable = " is not a size; write bytes, or a number with its unit, like 64kb, 16mb or 1gb"
 	for s, want := range map[string]string{
-		"mb": unreadable, "1bk": unreadable, "1.5mb": unreadable, "-1mb": unreadable, "16 mb": unreadable, "16mib": unreadable,
+		"mb": unreadable, "1bk": unreadable, "1,5mb": unreadable, "-1mb": unreadable, "1 6mb": unreadable, "2.000": unreadable,
 		"1kb": " is out of range: 1mb to 512mb", "1gb": " is out of range: 1mb to 512mb",
 		"9999999999999gb": " is out of range: 1mb to 512mb", "99999999999999999999": " is out of range: 1mb to 512mb",
 	} {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -15,20 +16,49 @@ type Master struct {
 	Username string             // empty: the default user
 	Password string             // empty: no AUTH
 	TLS      func() *tls.Config // for the next connection; nil: plain TCP
+
+	// CurrentPassword, if set, overrides Password with the latest content of a
+	// password file.
+	CurrentPassword func() string
 }
 
 // defaultPort is that of Redis, for a master that names none.
 const defaultPort = "6379"
 
+// addMasters reads one --masters flag. A single address adds to the earlier
+// flags; a list replaces them, so that a wrapper script's list can be overridden.
+func (p *parser) addMasters(s string) error {
+	switch items := readList(s, addressEnd); {
+	case len(items) == 0:
+		return errors.New("lists no master; write host:port,host:port,host:port")
+	case len(items) > 1:
+		if len(p.masterItems) > 0 {
+			p.warn("--masters is repeated: the later list of %d replaces the earlier value; to combine them, write one list", len(items))
+		}
+		p.masterItems = items
+	case !slices.Contains(p.masterItems, items[0]):
+		p.masterItems = append(p.masterItems, items[0])
+	}
+	return nil
+}
+
+// checkCredentials warns about redis://secret@host, where some clients read the
+// user part as a password.
+func (p *parser) checkCredentials(name string, m *Master) {
+	if m.Username != "" && m.Password == "" {
+		p.warn("%s: %s has a user name but no password, so the proxy does not authenticate; if the text before @ is the password, write redis://:PASSWORD@host", p.source(name), m.Address)
+	}
+}
+
 // parseMasters parses the list of --masters. What an item's URL does not say
 // is taken from base, whose TLS is used for rediss:// only.
-func parseMasters(list string, base Master) ([]Master, error) {
+func parseMasters(items []string, base Master) ([]Master, error) {
 	var found []Master
 	var faults []error
 	seen := make(map[string]int) // address → number of the item
-	for i, item := range strings.Split(list, ",") {
+	for i, item := range items {
 		item, label := strings.TrimSpace(item), fmt.Sprintf("item %d", i+1)
-		if item != "" && !strings.Contains(list, "@") { // else a piece of it may be one of a password
+		if item != "" && !strings.ContainsAny(strings.Join(items, ""), "@=") { // else a piece of it may be one of a password
 			label += " (" + item + ")"
 		}
 		m, err := parseMaster(item, base)
@@ -51,7 +81,11 @@ func parseMaster(item string, base Master) (Master, error) {
 		return Master{}, errors.New("is empty; write host:port,host:port,host:port")
 	}
 	if strings.Contains(item, "://") {
-		return parseURL(item, base)
+		u, err := splitURL(item)
+		if err != nil {
+			return Master{}, err
+		}
+		return fromURL(u, base)
 	}
 	if strings.Contains(item, "@") {
 		return Master{}, errors.New("a user or password needs the URL form, redis://user:password@host:port")
@@ -64,24 +98,32 @@ func parseMaster(item string, base Master) (Master, error) {
 	return base, nil
 }
 
-// parseURL returns no error that quotes the URL, as those of net/url do: there
-// may be a password in it.
-func parseURL(item string, m Master) (Master, error) {
+var errInvalidURL = errors.New("is not a URL like redis://user:password@host:port; percent-encode special characters in the user name and password")
+
+// splitURL returns no error that quotes the URL, as those of net/url do: there
+// may be a password in it. An @ after the host means that an unescaped character
+// cut the password short.
+func splitURL(item string) (*url.URL, error) {
 	u, err := url.Parse(item)
-	if err != nil || u.Hostname() == "" {
-		return Master{}, errors.New("is not a URL like redis://user:password@host:port; in user and password write % and two hexadecimal digits for other characters than letters, digits and -._~")
+	if err != nil || u.Hostname() == "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+		return nil, errInvalidURL
 	}
+	return u, nil
+}
+
+// fromURL overrides m with the parts that u specifies.
+func fromURL(u *url.URL, m Master) (_ Master, err error) {
 	switch strings.ToLower(u.Scheme) {
-	case "redis":
+	case "redis", "valkey":
 		m.TLS = nil
-	case "rediss":
+	case "rediss", "valkeys":
 		name, err := serverName(u)
 		if err != nil {
 			return Master{}, err
 		}
 		m.TLS = named(m.TLS, name)
 	default:
-		return Master{}, fmt.Errorf("%s:// is neither redis:// nor rediss:// (TLS)", u.Scheme)
+		return Master{}, fmt.Errorf("%s:// is not supported; use redis:// or valkey://, or rediss:// or valkeys:// for TLS", u.Scheme)
 	}
 	if u.RawQuery != "" && m.TLS == nil || u.Fragment != "" {
 		return Master{}, errors.New("a URL with ? or # is not supported; other settings are flags")
@@ -96,7 +138,7 @@ func parseURL(item string, m Master) (Master, error) {
 		m.Username = name
 	}
 	if password, ok := u.User.Password(); ok {
-		m.Password = password
+		m.Password, m.CurrentPassword = password, nil
 	}
 	return m, nil
 }
@@ -109,7 +151,7 @@ func serverName(u *url.URL) (string, error) {
 	}
 	name, only := strings.CutPrefix(u.RawQuery, "server-name=")
 	if !only || name == "" || strings.ContainsAny(name, "&=%+;") {
-		return "", errors.New("after ? only server-name=name is understood; other settings are flags")
+		return "", errors.New("the only supported URL parameter is server-name=name; other settings are flags")
 	}
 	return name, nil
 }
@@ -127,7 +169,7 @@ func named(config func() *tls.Config, name string) func() *tls.Config {
 // chooses one.
 func checkDatabase(path string) error {
 	if db := strings.TrimPrefix(path, "/"); db != "" && db != "0" {
-		return errors.New("a database other than 0 cannot be chosen here: a client that says SELECT n gets database n of every master")
+		return errors.New("remove the database number; a client that runs SELECT n uses database n on every master")
 	}
 	return nil
 }
@@ -141,8 +183,11 @@ func masterAddress(s string) (string, error) {
 			return "", errors.New("is not host:port; an IPv6 address goes in brackets, like [::1]:6379")
 		}
 	}
-	if host == "" || strings.ContainsAny(host, "[]/ \t") {
+	if host == "" {
 		return "", errors.New("is not host:port, like redis-1:6379")
+	}
+	if !validHost(host) {
+		return "", errors.New("the host is not a valid host name or IP address; write host:port, like redis-1:6379")
 	}
 	if port == "" {
 		port = defaultPort

@@ -63,11 +63,11 @@ func TestMasterFaults(t *testing.T) {
 			"--masters: item 4 (c:0): its port is not a number from 1 to 65535"}},
 		{"::1", []string{"--masters: item 1 (::1): is not host:port; an IPv6 address goes in brackets, like [::1]:6379"}},
 		{"a:1,b:1,redis://A:1", []string{"--masters: items 1 and 3 are both a:1; a quorum needs independent servers"}},
-		{"redis://a:1/3", []string{"--masters: item 1 (redis://a:1/3): a database other than 0 cannot be chosen here: a client that says SELECT n gets database n of every master"}},
-		{"http://a:1", []string{"--masters: item 1 (http://a:1): http:// is neither redis:// nor rediss:// (TLS)"}},
-		{"redis://a:1?db=3", []string{"--masters: item 1 (redis://a:1?db=3): a URL with ? or # is not supported; other settings are flags"}},
-		{"rediss://a:1?db=3", []string{"--masters: item 1 (rediss://a:1?db=3): after ? only server-name=name is understood; other settings are flags"}},
-		{"rediss://a:1?server-name=", []string{"--masters: item 1 (rediss://a:1?server-name=): after ? only server-name=name is understood; other settings are flags"}},
+		{"redis://a:1/3", []string{"--masters: item 1 (redis://a:1/3): remove the database number; a client that runs SELECT n uses database n on every master"}},
+		{"http://a:1", []string{"--masters: item 1 (http://a:1): http:// is not supported; use redis:// or valkey://, or rediss:// or valkeys:// for TLS"}},
+		{"redis://a:1?db=3", []string{"--masters: item 1: a URL with ? or # is not supported; other settings are flags"}},
+		{"rediss://a:1?db=3", []string{"--masters: item 1: the only supported URL parameter is server-name=name; other settings are flags"}},
+		{"rediss://a:1?server-name=", []string{"--masters: item 1: the only supported URL parameter is server-name=name; other settings are flags"}},
 		{"user@a:1", []string{"--masters: item 1: a user or password needs the URL form, redis://user:password@host:port"}},
 	}
 	for _, tt := range tests {
@@ -95,7 +95,7 @@ func TestNoFaultRepeatsAPassword(t *testing.T) {
 
 func TestSmallAndEvenNumbersAreWarnedOf(t *testing.T) {
 	tests := []struct{ arg, value, want string }{
-		{"--masters", "a", "1 master is no quorum"},
+		{"--masters", "a", "1 master gives no fault tolerance"},
 		{"--masters", "a,b", "2 masters: both must answer"},
 		{"--masters", "a,b,c", ""},
 		{"--masters", "a,b,c,d", "4 masters survive the loss of 1, no more than 3 masters do"},
@@ -139,7 +139,7 @@ func TestTLS(t *testing.T) {
 		{"authority", []string{"--masters-tls-ca-cert-file=ca"}, ""},
 		{"own certificate", []string{"--masters-tls-cert-file=cert", "--masters-tls-key-file=key"}, ""},
 		{"no such file", []string{"--masters-tls-ca-cert-file=nope"}, "--masters-tls-ca-cert-file: open nope: file does not exist"},
-		{"not PEM", []string{"--masters-tls-ca-cert-file=text"}, "--masters-tls-ca-cert-file: text holds no certificate in PEM form"},
+		{"not PEM", []string{"--masters-tls-ca-cert-file=text"}, "--masters-tls-ca-cert-file: text contains no PEM certificate"},
 		{"certificate alone", []string{"--masters-tls-cert-file=cert"}, "--masters-tls-cert-file: needs --masters-tls-key-file too"},
 		{"key alone", []string{"--masters-tls-key-file=key"}, "--masters-tls-key-file: needs --masters-tls-cert-file too"},
 		{"key of another", []string{"--masters-tls-cert-file=cert", "--masters-tls-key-file=other"}, "--masters-tls-cert-file: cert with other: tls: private key"},

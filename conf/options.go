@@ -11,15 +11,20 @@ type option struct {
 	usage string
 	set   func(string) error // parse and store
 
-	secret bool // never to be shown
+	secret   bool // never to be shown
+	verbatim bool // quotes and white space are part of the value
+	repeats  bool // set is called for every occurrence of the flag, not only the last
 
 	given  bool
-	source string // where the value came from: the flag or the variable
-	text   string // the value as given
+	source string   // where the value came from: the flag or the variable
+	text   string   // the last value
+	texts  []string // all values, as given
+
+	overridden string // value of the variable, if a flag overrides it
 }
 
 // The groups, in the order of the help.
-var groups = [...]string{"Listening", "TLS", "Masters", "Other data", "Locks", "Limits", "Observability", "Advanced", "Other"}
+var groups = [...]string{"Listening", "TLS", "Masters", "Data backend", "Locks", "Limits", "Observability", "Advanced", "Other"}
 
 // Bounds of the settings. An operation that may take longer than a minute
 // outlives any client's patience; drift of 10 % is a broken clock.
@@ -45,44 +50,52 @@ func options(p *parser) []*option {
 func listening(p *parser) []*option {
 	const g = "Listening"
 	return []*option{
-		{group: g, name: "listen", arg: "host:port", def: "127.0.0.1:6380", set: addressOrOff(&p.Listen),
-			usage: "where lock clients connect without TLS; :6380 means every interface, off nowhere"},
+		{group: g, name: "listen", arg: "host:port", def: "127.0.0.1:6380", set: p.setListen,
+			usage: "address for plaintext clients: host:port, a port, :port for all interfaces, or off"},
 		{group: g, name: "requirepass", secret: true, arg: "password", set: text(&p.RequirePass),
-			usage: "clients must AUTH with this password; others can see it in the process list, prefer the file"},
+			usage: "password that clients must send with AUTH; visible in the process list, so prefer the file"},
 		{group: g, name: "requirepass-file", arg: "path", set: text(&p.passFile),
-			usage: "file that holds the password"},
-		{group: g, name: "user", arg: "name", def: "default", set: text(&p.User),
-			usage: "user name that goes with the password (AUTH name password)"},
+			usage: "file with the client password; reloaded on change and on SIGHUP"},
+		{group: g, name: "user", arg: "name", def: "default", verbatim: true, set: p.userName("user", &p.User),
+			usage: "user name for the client password (AUTH name password)"},
 		{group: g, name: "aclfile", arg: "path", set: text(&p.ACLFile),
-			usage: "file of users, in the form of Redis's ACL files; instead of one user with a password"},
+			usage: "Redis ACL file, instead of a single password; reloaded on SIGHUP and ACL LOAD"},
 		{group: g, name: "protected-mode", arg: "true|false", def: "true", set: yesNo(&p.ProtectedMode),
-			usage: "without a password, refuse clients that are not on this machine"},
+			usage: "if no password is set, accept loopback clients only"},
 	}
 }
 
 func masters(p *parser) []*option {
 	const g = "Masters"
 	return append([]*option{
-		{group: g, name: "masters", arg: "list", set: text(&p.masterList),
-			usage: "independent Redis or Valkey masters, separated by commas: host:port, redis://[user[:password]@]host[:port] or, with TLS, rediss://…[?server-name=name]; empty: embedded ones"},
-		{group: g, name: "masters-username", arg: "name", set: text(&p.mastersUser),
+		{group: g, name: "masters", arg: "list", repeats: true, set: p.addMasters,
+			usage: "independent Redis or Valkey masters, comma-separated: host:port, redis://[user:password@]host[:port], or rediss://…[?server-name=name] for TLS; if unset, locks are kept in this process's memory only"},
+		{group: g, name: "masters-username", arg: "name", verbatim: true, set: p.userName("masters-username", &p.mastersUser),
 			usage: "user name for masters whose URL has none"},
 		{group: g, name: "masters-password", secret: true, arg: "password", set: text(&p.mastersPass),
-			usage: "password for masters whose URL has none; others can see it in the process list, prefer the file"},
+			usage: "password for masters whose URL has none; visible in the process list, so prefer the file"},
 		{group: g, name: "masters-password-file", arg: "path", set: text(&p.mastersPassFile),
-			usage: "file that holds the masters' password"},
+			usage: "file with the masters' password; reloaded on change and on SIGHUP"},
 		{group: g, name: "quorum-name", arg: "name", def: "redlock", set: quorumName(&p.QuorumName),
-			usage: "name of this set of masters in the records on them; the same for all proxies of the set"},
+			usage: "name of the quorum in the masters' membership record; must be the same on all its proxies"},
 	}, mastersTLSOptions(p, g)...)
 }
 
 func otherData(p *parser) []*option {
-	const g = "Other data"
+	const g = "Data backend"
 	return []*option{
 		{group: g, name: "data", arg: "address", set: text(&p.data),
-			usage: "an ordinary Redis, written like a master, to which everything goes that is no lock; empty: that is refused"},
-		{group: g, name: "lock-keys", arg: "list", set: list(&p.LockKeys),
-			usage: "with --data, the keys that are locks: patterns of KEYS, separated by commas, like 'lock:*,*:mutex'"},
+			usage: "Redis for non-lock keys (host:port or your application's REDIS_URL); if unset, unsupported commands are rejected"},
+		{group: g, name: "lock-keys", arg: "patterns", verbatim: true, set: p.setLockKeys,
+			usage: "with --data, comma-separated glob patterns of the lock keys, like 'lock:*,*:mutex'; must be the same on all proxies"},
+		{group: g, name: "data-password", secret: true, arg: "password", set: text(&p.dataPass),
+			usage: "password for the data backend if its URL has none; visible in the process list, so prefer the file"},
+		{group: g, name: "data-password-file", arg: "path", set: text(&p.dataPassFile),
+			usage: "file with the data backend's password; reloaded on change and on SIGHUP"},
+		{group: g, name: "data-tls-ca-cert-file", arg: "path", set: text(&p.dataCAFile),
+			usage: "PEM file with the CAs for a rediss:// data backend; if unset, the same CAs as for masters"},
+		{group: g, name: "data-tls-skip-verify", arg: "true|false", set: yesNo(&p.dataSkipVerify),
+			usage: "do not verify the data backend's certificate (insecure); masters are always verified"},
 	}
 }
 
@@ -90,18 +103,18 @@ func locks(p *parser) []*option {
 	const g = "Locks"
 	return []*option{
 		{group: g, name: "op-timeout", arg: "duration", def: "200ms", set: duration(&p.OpTimeout, time.Millisecond, maxOpTimeout),
-			usage: "the longest an operation may take before it is answered -NOQUORUM"},
+			usage: "time limit for a lock operation, after which it fails with NOQUORUM"},
 		{group: g, name: "clock-drift", arg: "ppm", def: "500ppm", set: ppm(&p.ClockDriftPPM),
-			usage: "how much the clocks of two machines may run apart, in parts per million"},
+			usage: "maximum clock rate difference between machines, in parts per million"},
 		{group: g, name: "default-ttl", arg: "duration", def: "0s", set: orNever(&p.DefaultTTL, time.Millisecond),
-			usage: "TTL of locks that are taken without one; 0: --max-ttl, or they stay until they are released"},
+			usage: "TTL for locks acquired without one; 0: --max-ttl if set, otherwise no expiry"},
 		{group: g, name: "max-ttl", arg: "duration", def: "0s", set: orNever(&p.MaxTTL, time.Millisecond),
-			usage: "refuse locks with a longer TTL; 0: any TTL that Redis accepts"},
+			usage: "reject locks with a longer TTL; 0: no limit"},
 		{group: g, name: "allow-flush", arg: "true|false", set: yesNo(&p.AllowFlush),
-			usage: "let clients free everybody's locks with FLUSHDB and FLUSHALL, as test suites do; embedded masters always do"},
-		{group: g, name: "wait", arg: "pattern=duration", set: patience(&p.WaitKeys, &p.WaitTime),
-			usage: "let acquires of the locks whose keys match this pattern of KEYS wait so long for their turn before they are denied, like 'queue:*=1s'"},
-		{group: g, name: "unique-tokens", arg: "patterns", set: list(&p.UniqueTokens),
+			usage: "allow FLUSHDB and FLUSHALL, which release all clients' locks; always allowed with embedded masters"},
+		{group: g, name: "wait", arg: "pattern=duration", repeats: true, set: p.addWaits,
+			usage: "queue acquires of matching keys (FIFO) for up to this long before denying them, like 'queue:*=1s,job:*=5s'"},
+		{group: g, name: "unique-tokens", arg: "patterns", repeats: true, set: p.patterns("unique-tokens", &p.UniqueTokens),
 			usage: "key patterns whose clients send a fresh token for every lock; the proxy skips grant IDs for them. Unsafe if a token is ever reused"},
 	}
 }
@@ -109,27 +122,27 @@ func locks(p *parser) []*option {
 func observability(p *parser) []*option {
 	const g = "Observability"
 	return []*option{
-		{group: g, name: "metrics-addr", arg: "host:port", set: address(&p.MetricsAddr),
-			usage: "serve a status page, /metrics, /healthz and /readyz over HTTP here; empty: off, but for embedded masters, if only this machine reaches --listen, on a free port of it"},
+		{group: g, name: "metrics-addr", arg: "host:port", set: p.orPort(address(&p.MetricsAddr)),
+			usage: "HTTP address for the status page, /metrics, /healthz and /readyz; if unset, off (a free loopback port with embedded masters and a loopback --listen)"},
 		{group: g, name: "metrics-password", secret: true, arg: "password", set: text(&p.MetricsPassword),
-			usage: "browsers and Prometheus need this password (basic authentication, any user name) for the status page and /metrics; others can see it in the process list, prefer the file"},
+			usage: "basic authentication password (any user name) for the status page and /metrics; visible in the process list, so prefer the file"},
 		{group: g, name: "metrics-password-file", arg: "path", set: text(&p.metricsPassFile),
-			usage: "file that holds that password"},
+			usage: "file with the metrics password; reloaded on change and on SIGHUP"},
 		{group: g, name: "status-page", arg: "true|false", def: "true", set: yesNo(&p.StatusPage),
-			usage: "serve the status page, which names locks and clients; false: only the others"},
+			usage: "serve the status page, which shows lock keys and client addresses"},
 		{group: g, name: "log-format", arg: "text|json", def: "text", set: oneOf(&p.LogFormat, "text", "json"),
-			usage: "form of the log, which goes to standard error"},
+			usage: "format of the log on standard error"},
 		{group: g, name: "log-level", arg: "level", def: "info", set: logLevel(&p.LogLevel),
 			usage: "debug, info, warn or error"},
-		{group: g, name: "log-locks", arg: "pattern", set: text(&p.LogLocks),
-			usage: "log who takes and releases the locks whose keys match this pattern of KEYS, like 'cron:*'; without tokens"},
+		{group: g, name: "log-locks", arg: "patterns", repeats: true, set: p.addLogLocks,
+			usage: "log acquires and releases of matching keys, like 'cron:*,job:*'; tokens are never logged"},
 	}
 }
 
 func other(p *parser) []*option {
 	const g = "Other"
 	return []*option{
-		{group: g, name: "print-config", set: command(&p.Command, PrintConfig), usage: "print the settings in force and where they come from, without secrets"},
+		{group: g, name: "print-config", set: command(&p.Command, PrintConfig), usage: "check the settings and their files, then print each value and its source, with secrets hidden"},
 		{group: g, name: "version", set: command(&p.Command, Version), usage: "print the version"},
 		{group: g, name: "help", set: command(&p.Command, Help), usage: "print this help"},
 	}

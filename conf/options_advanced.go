@@ -28,7 +28,7 @@ func advanced(p *parser) []*option {
 			usage: "maximum size of undelivered messages per subscriber; at the limit the connection is closed"},
 		{group: g, name: "embedded-masters", arg: "count", def: "5", set: number(&p.EmbeddedMasters, 1, maxEmbedded),
 			usage: "number of in-memory masters to run if --masters is unset"},
-		{group: g, name: "address", arg: "host:port", set: address(&p.healthcheckAddress),
+		{group: g, name: "address", arg: "host:port", set: p.orPort(address(&p.healthcheckAddress)),
 			usage: "address that healthcheck connects to; if unset, derived from --listen"},
 	}
 }

@@ -17,10 +17,13 @@ type parser struct {
 	readFile func(string) ([]byte, error)
 
 	metricsPassFile, passFile string
-	masterList, data          string
 	mastersUser, mastersPass  string
 	mastersPassFile           string
 	mastersTLSFiles           CertificateFiles
+	masterItems               []string
+
+	data, dataPass, dataPassFile, dataCAFile string
+	dataSkipVerify                           bool
 
 	tlsPort        string // port or host:port; "0": off
 	tlsFiles       CertificateFiles
@@ -68,7 +71,13 @@ func (v value) Set(s string) error {
 	return nil
 }
 
-func (o *option) give(source, s string) { o.given, o.source, o.text = true, source, s }
+// give records a value. An empty one discards the earlier values of a list.
+func (o *option) give(source, s string) {
+	o.given, o.source, o.text = true, source, s
+	if o.texts = append(o.texts, s); s == "" {
+		o.texts = nil
+	}
+}
 
 // flagSet makes the flags of the options.
 func flagSet(options []*option) *pflag.FlagSet {
@@ -87,12 +96,12 @@ func flagSet(options []*option) *pflag.FlagSet {
 
 func (p *parser) readArgs(args []string) {
 	set := flagSet(p.options)
-	switch err := set.Parse(args); {
+	switch err := set.Parse(p.bindValues(args)); {
 	case errors.Is(err, pflag.ErrHelp): // -h
 		p.Command = Help
 		return
 	case err != nil:
-		p.faults = append(p.faults, pflagFault(err))
+		p.faults = append(p.faults, err.Error())
 	}
 	for _, o := range p.options {
 		if o.isSwitch() && o.given {
@@ -102,28 +111,20 @@ func (p *parser) readArgs(args []string) {
 	if p.Command == Help || p.Command == Version {
 		return
 	}
-	rest := set.Args()
-	if len(rest) > 0 && rest[0] == "healthcheck" {
-		if rest = rest[1:]; p.Command == Serve {
-			p.Command = Healthcheck
-		}
-	}
-	if len(rest) > 1 && rest[0] == "advise" && p.Command == Serve {
-		p.Command = Advise
-		p.option("data").give("advise", rest[1])
-		rest = rest[2:]
-	}
-	p.leftOver(rest)
+	p.leftOver(p.readSubcommand(set.Args()))
 }
 
-// pflagFault words the two errors that are left: a flag without its value and
-// a flag that is none ("--=x").
-func pflagFault(err error) string {
-	var missing *pflag.ValueRequiredError
-	if errors.As(err, &missing) {
-		return fmt.Sprintf("--%s: needs a value (%s)", missing.GetSpecifiedName(), missing.GetFlag().Value.Type())
+func (p *parser) unknownFlag(arg string) {
+	name, _, joined := strings.Cut(arg, " ") // the rest may be a password
+	hint := "see --help"
+	switch near := p.nearest(strings.TrimLeft(name, "-")); {
+	case joined && p.flagOf(name) != nil:
+		p.fault(name, fmt.Errorf("flag and value are one argument; write %s=VALUE", name))
+		return
+	case near != "":
+		hint = "did you mean --" + near + "?"
 	}
-	return err.Error()
+	p.fault(name, errors.New("unknown flag; "+hint))
 }
 
 // leftOver reports what is neither a flag of ours nor the value of one.
@@ -131,11 +132,11 @@ func (p *parser) leftOver(rest []string) {
 	for i := 0; i < len(rest); i++ {
 		arg := rest[i]
 		if !strings.HasPrefix(arg, "-") || arg == "-" {
-			p.faults = append(p.faults, fmt.Sprintf("unexpected argument %q: settings are flags, see --help", arg))
+			p.faults = append(p.faults, fmt.Sprintf("unexpected argument %q: settings are flags, and a value with spaces needs quotes; see --help", masked(arg)))
 			continue
 		}
 		name, _, hasValue := strings.Cut(arg, "=")
-		p.faults = append(p.faults, fmt.Sprintf("%s: no such flag; the nearest is --%s", name, p.nearest(strings.TrimLeft(name, "-"))))
+		p.unknownFlag(name)
 		if !hasValue && i+1 < len(rest) && !strings.HasPrefix(rest[i+1], "-") {
 			i++ // most likely its value, which may be a secret
 		}
@@ -145,20 +146,42 @@ func (p *parser) leftOver(rest []string) {
 // apply parses the values that were given.
 func (p *parser) apply() {
 	for _, o := range p.options {
-		if !o.given || o.isSwitch() {
-			continue
+		if o.given && !o.isSwitch() {
+			p.applyOption(o)
 		}
-		if o.text == "" && o.def != "" {
-			p.fault(o.source, errors.New("is empty; leave it out for the default, "+o.def))
-			continue
-		}
-		if o.text == "" {
-			continue // the same as not given: the default is empty too
-		}
-		if err := o.set(o.text); err != nil {
+	}
+}
+
+func (p *parser) applyOption(o *option) {
+	o.text = p.clean(o, o.text)
+	values := []string{o.text}
+	switch {
+	case o.text == "" && o.def != "":
+		p.fault(o.source, errors.New("is empty; leave it out for the default, "+o.def))
+		return
+	case o.text == "":
+		p.emptyValue(o, o.source)
+		return
+	case o.repeats:
+		values = o.texts
+	}
+	for _, s := range values {
+		if err := o.set(s); err != nil {
 			p.fault(o.source, err)
 		}
 	}
+}
+
+// clean removes surrounding quotes and white space where they cannot be part of
+// the value. A blank value is left for the option to reject.
+func (p *parser) clean(o *option, s string) string {
+	switch {
+	case o.secret, o.verbatim, strings.TrimSpace(s) == "":
+		return s
+	case o.arg == "path":
+		return p.resolvePath(s)
+	}
+	return unquote(s)
 }
 
 // option finds an option by name.

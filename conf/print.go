@@ -57,8 +57,20 @@ func (p *parser) shown(o *option) string {
 		return "-"
 	case o.secret:
 		return hidden
-	case o.name == "masters", o.name == "data":
-		return maskedURLs(text)
+	case o.name == "masters":
+		return maskedURLs(p.masterItems)
+	case o.name == "data":
+		return masked(text)
+	case o.name == "listen" && p.Listen != "":
+		return p.Listen
+	case o.name == "wait":
+		return waitList(p.Waits)
+	case o.name == "log-locks":
+		return strings.Join(p.LogLockPatterns, ",")
+	case o.name == "unique-tokens":
+		return strings.Join(p.UniqueTokens, ",")
+	case o.name == "lock-keys":
+		return strings.Join(p.LockKeys, ",")
 	case o.name == "default-ttl":
 		return p.DefaultTTL.String() // --max-ttl may have shortened it
 	}
@@ -73,25 +85,42 @@ func (p *parser) origin(o *option) string {
 }
 
 // maskedURLs is a list of masters without its passwords.
-func maskedURLs(list string) string {
-	items := strings.Split(list, ",")
-	for i, item := range items {
+func maskedURLs(list []string) string {
+	items := make([]string, len(list))
+	for i, item := range list {
 		items[i] = masked(strings.TrimSpace(item))
 	}
 	return strings.Join(items, ",")
 }
 
+// masked hides whatever may be a password in an address: also a user part that
+// stands alone, and query parameters.
 func masked(item string) string {
-	if !strings.Contains(item, "@") {
+	if !strings.ContainsAny(item, "@=") {
 		return item
 	}
-	u, err := url.Parse(item)
+	u, err := splitURL(item)
 	if err != nil {
 		return hidden
 	}
-	if _, has := u.User.Password(); has {
-		scheme, rest, _ := strings.Cut(item, "://")
-		return scheme + "://" + url.PathEscape(u.User.Username()) + ":" + hidden + rest[strings.LastIndex(rest, "@"):]
+	user, query := "", ""
+	if password, _ := u.User.Password(); password != "" {
+		user = url.PathEscape(u.User.Username()) + ":" + hidden + "@"
+	} else if u.User != nil {
+		user = hidden + "@"
 	}
-	return item
+	if _, err := serverName(u); err != nil {
+		query = "?" + hidden
+	} else if u.RawQuery != "" {
+		query = "?" + u.RawQuery
+	}
+	return u.Scheme + "://" + user + u.Host + u.EscapedPath() + query
+}
+
+func waitList(rules []WaitRule) string {
+	var items []string
+	for _, rule := range rules {
+		items = append(items, rule.Keys+"="+rule.Time.String())
+	}
+	return strings.Join(items, ",")
 }

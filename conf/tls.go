@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -29,14 +28,14 @@ func portOrAddress(dst *string) func(string) error {
 func protocols(dst *[]uint16) func(string) error {
 	return func(s string) error {
 		var versions []uint16
-		for word := range strings.FieldsSeq(s) {
+		for _, word := range readList(s, wordEnd) {
 			switch strings.ToLower(word) {
 			case "tlsv1.2":
 				versions = append(versions, tls.VersionTLS12)
 			case "tlsv1.3":
 				versions = append(versions, tls.VersionTLS13)
 			case "tlsv1", "tlsv1.1":
-				return fmt.Errorf("%s is not safe any more; TLSv1.2 and TLSv1.3 are", word)
+				return fmt.Errorf("%s is insecure; use TLSv1.2 or TLSv1.3", word)
 			default:
 				return fmt.Errorf("%q is neither TLSv1.2 nor TLSv1.3", word)
 			}
@@ -54,17 +53,17 @@ func (p *parser) finishTLS() {
 	if p.tlsPort == "0" || p.tlsPort == "" {
 		p.unused("without --tls-port", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-auth-clients", "tls-protocols")
 		if p.Listen == "" {
-			p.fault(p.source("listen"), errors.New("off leaves nowhere to connect to; it needs --tls-port"))
+			p.fault(p.source("listen"), errors.New("off requires --tls-port, or clients cannot connect"))
 		}
 		return
 	}
-	p.TLSListen = p.tlsAddress()
+	p.TLSListen = p.onListenHost(p.tlsPort)
 	c := &Certificates{files: p.tlsFiles, readFile: p.readFile, server: true, base: p.listenerTLS()}
 	switch {
 	case p.tlsFiles.Cert == "":
 		p.fault(p.source("tls-port"), errors.New("needs --tls-cert-file and --tls-key-file"))
 	case p.tlsFiles.CA == "" && p.tlsAuthClients != "no":
-		p.fault(p.source("tls-auth-clients"), fmt.Errorf("%s needs --tls-ca-cert-file, to know whose certificates are good; no asks for none", p.tlsAuthClients))
+		p.fault(p.source("tls-auth-clients"), fmt.Errorf("%s needs --tls-ca-cert-file to verify client certificates; set --tls-auth-clients no if clients have none", p.tlsAuthClients))
 	case p.loadCertificates(c, "tls-"):
 		p.TLS = c
 		p.ClientCertificates = p.tlsAuthClients == "yes"
@@ -74,16 +73,15 @@ func (p *parser) finishTLS() {
 	}
 }
 
-// tlsAddress is where the TLS listener listens.
-func (p *parser) tlsAddress() string {
-	if _, err := strconv.Atoi(p.tlsPort); err != nil {
-		return p.tlsPort
+// clientAuth takes a boolean or "optional".
+func clientAuth(dst *string) func(string) error {
+	return func(s string) error {
+		var on bool
+		if yesNo(&on)(s) == nil {
+			s = map[bool]string{true: "yes", false: "no"}[on]
+		}
+		return oneOf(dst, "yes", "no", "optional")(s)
 	}
-	host := "127.0.0.1"
-	if p.Listen != "" {
-		host, _, _ = net.SplitHostPort(p.Listen)
-	}
-	return net.JoinHostPort(host, p.tlsPort)
 }
 
 // listenerTLS is what the files do not say. Session tickets save a client that
@@ -148,7 +146,7 @@ func (p *parser) certificateFaults(prefix string, err error) {
 
 // Certificates are those that are in use.
 func (c *Config) Certificates() (all []*Certificates) {
-	for _, one := range []*Certificates{c.TLS, c.MastersTLS} {
+	for _, one := range []*Certificates{c.TLS, c.MastersTLS, c.dataTLS} {
 		if one != nil {
 			all = append(all, one)
 		}
@@ -169,7 +167,7 @@ func (c *Config) HealthcheckTLS() *tls.Config {
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !bytes.Equal(state.PeerCertificates[0].Raw, own[0].Certificate[0]) {
-				return errors.New("the certificate is not that of --tls-cert-file")
+				return errors.New("the server certificate does not match --tls-cert-file")
 			}
 			return nil
 		},

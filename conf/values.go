@@ -22,19 +22,6 @@ func text(dst *string) func(string) error {
 	}
 }
 
-// list takes words separated by commas.
-func list(dst *[]string) func(string) error {
-	return func(s string) error {
-		for word := range strings.SplitSeq(s, ",") {
-			if word = strings.TrimSpace(word); word == "" {
-				return fmt.Errorf("%q has an empty item", s)
-			}
-			*dst = append(*dst, word)
-		}
-		return nil
-	}
-}
-
 func command(dst *Command, c Command) func(string) error {
 	return func(string) error {
 		*dst = c
@@ -44,8 +31,8 @@ func command(dst *Command, c Command) func(string) error {
 
 func oneOf(dst *string, allowed ...string) func(string) error {
 	return func(s string) error {
-		if !slices.Contains(allowed, s) {
-			return fmt.Errorf("%q is none of %s", s, strings.Join(allowed, ", "))
+		if s = strings.ToLower(s); !slices.Contains(allowed, s) {
+			return fmt.Errorf("%q is not one of %s", s, strings.Join(allowed, ", "))
 		}
 		*dst = s
 		return nil
@@ -95,7 +82,7 @@ func ppm(dst *int) func(string) error {
 // duration takes whole milliseconds within [low, high]: Redis counts in them.
 func duration(dst *time.Duration, low, high time.Duration) func(string) error {
 	return func(s string) error {
-		d, err := time.ParseDuration(s)
+		d, err := parseDuration(s)
 		switch {
 		case err != nil:
 			return fmt.Errorf("%q is not a duration; write a number with its unit, like 50ms, 2s or 24h", s)
@@ -109,21 +96,6 @@ func duration(dst *time.Duration, low, high time.Duration) func(string) error {
 	}
 }
 
-// patience takes a pattern of keys and how long to wait for them.
-func patience(keys *string, wait *time.Duration) func(string) error {
-	return func(s string) error {
-		i := strings.LastIndexByte(s, '=')
-		if i <= 0 {
-			return fmt.Errorf("%q is not a pattern of keys and a duration, like 'queue:*=1s'", s)
-		}
-		if err := duration(wait, time.Millisecond, maxWait)(s[i+1:]); err != nil {
-			return err
-		}
-		*keys = s[:i]
-		return nil
-	}
-}
-
 func span(low, high time.Duration) string {
 	if high == forever {
 		return fmt.Sprintf("at least %v", low)
@@ -131,22 +103,12 @@ func span(low, high time.Duration) string {
 	return fmt.Sprintf("%v to %v", low, high)
 }
 
-func logLevel(dst *slog.Level) func(string) error {
-	return func(s string) error {
-		var name string
-		if err := oneOf(&name, "debug", "info", "warn", "error")(strings.ToLower(s)); err != nil {
-			return err
-		}
-		return dst.UnmarshalText([]byte(name))
-	}
-}
-
 // address takes host:port, where an empty host is every interface and the port
 // is a number. Names are not looked up here.
 func address(dst *string) func(string) error {
 	return func(s string) error {
 		host, port, err := net.SplitHostPort(s)
-		if err != nil {
+		if err != nil || host != "" && host != "0" && !validHost(host) {
 			return fmt.Errorf("%q is not host:port, like 127.0.0.1:6380 or [::1]:6380", s)
 		}
 		if err := checkPort(port); err != nil {
@@ -161,7 +123,7 @@ func address(dst *string) func(string) error {
 func addressOrOff(dst *string) func(string) error {
 	set := address(dst)
 	return func(s string) error {
-		if s == "off" {
+		if strings.EqualFold(s, "off") {
 			*dst = ""
 			return nil
 		}
@@ -185,6 +147,49 @@ func quorumName(dst *string) func(string) error {
 			return fmt.Errorf("%q is not a name of 1 to 64 letters, digits, dots, dashes or underscores", s)
 		}
 		*dst = s
+		return nil
+	}
+}
+
+// logLevel also accepts the names that Redis uses.
+func logLevel(dst *slog.Level) func(string) error {
+	return func(s string) error {
+		switch strings.ToLower(s) {
+		case "debug", "verbose":
+			*dst = slog.LevelDebug
+		case "info", "notice":
+			*dst = slog.LevelInfo
+		case "warn", "warning":
+			*dst = slog.LevelWarn
+		case "error":
+			*dst = slog.LevelError
+		default:
+			return fmt.Errorf("%q is not one of debug, info, warn, error", s)
+		}
+		return nil
+	}
+}
+
+var (
+	leadingDays = regexp.MustCompile(`^([\d.]+)d(\d.*)?$`)
+	spacedUnit  = regexp.MustCompile(` *([a-z]+) *`)
+)
+
+// parseDuration extends time.ParseDuration with days and spaces around units.
+func parseDuration(s string) (time.Duration, error) {
+	s = spacedUnit.ReplaceAllString(strings.TrimSpace(s), "$1")
+	if m := leadingDays.FindStringSubmatch(s); m != nil {
+		s = strings.Repeat(m[1]+"h", 24) + m[2] // ParseDuration adds them up and detects overflow
+	}
+	return time.ParseDuration(s)
+}
+
+// userName keeps a name as it is, because Redis allows quotes in one.
+func (p *parser) userName(name string, dst *string) func(string) error {
+	return func(s string) error {
+		if *dst = s; unquote(s) != s {
+			p.warn("%s: the user name includes surrounding quotes or spaces; remove them unless they are intended", p.source(name))
+		}
 		return nil
 	}
 }

@@ -27,7 +27,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	proxy.Signal(syscall.SIGHUP)
-	waitLog(t, proxy, "cannot read again")
+	waitLog(t, proxy, "reload failed")
 	if got := serial(t, addr, p.config(t, p.client)); got != second {
 		t.Errorf("after a broken file the certificate is %s, want %s", got, second)
 	}

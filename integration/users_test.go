@@ -78,7 +78,7 @@ func TestUsersAreReadAgain(t *testing.T) {
 
 	writeFile(t, file, strings.Replace(tenants, "user reader", "user reader on >x\nuser reader2", 1)+"user broken on ~* oops\n")
 	p.Signal(syscall.SIGHUP)
-	waitLog(t, p, "cannot read again")
+	waitLog(t, p, "reload failed")
 	expect(t, app, `"app"`, "ACL", "WHOAMI")
 	if got := on(t, admin, "ACL", "LOAD"); !strings.Contains(got, "line 10, word 5") || strings.Contains(got, "oops") {
 		t.Errorf("ACL LOAD of a broken file: %s", got)

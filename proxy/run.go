@@ -27,14 +27,19 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	if err != nil {
 		return err
 	}
-	c.Reload = append(c.Reload, server)
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP)
+	defer signal.Stop(hangup)
 	failed := make(chan error, 3)
 	pages := status.NewServer(server.journal, status.Options{Page: c.StatusPage, Password: c.StatusPassword, OpTimeout: server.cfg.OpTimeout})
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()
 	}
 	ready(c.Listen, c.TLSListen, c.StatusAddr)
-	manager := systemd.Notify(func() string { return status.OneLine(c.Locks.Health().Sentence) }, c.Logger)
+	for _, n := range c.Notices {
+		server.cfg.Logger.Warn(n.Problem + " " + n.Action)
+	}
+	manager := systemd.Notify(func() string { return status.OneLine(server.journal.Headline().Sentence) }, c.Logger)
 	defer manager.Stop()
 	if ports.plain != nil {
 		go func() { failed <- server.Serve(ports.plain) }()
@@ -42,10 +47,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	if ports.secure != nil {
 		go func() { failed <- server.ServeTLS(ports.secure, c.TLS) }()
 	}
-	hangup := make(chan os.Signal, 1)
-	signal.Notify(hangup, syscall.SIGHUP)
-	defer signal.Stop(hangup)
-	go reload.Keep(ctx, c.Reload, hangup, c.Logger)
+	go reload.Keep(ctx, server.reloadSources(pages), hangup, c.Logger)
 	if relaxed {
 		go heap.Trim(ctx, func() { server.park(time.Now()) })
 	}

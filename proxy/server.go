@@ -110,7 +110,8 @@ func newServer(cfg Config, open func(db int) (quorum, error)) *Server {
 	s.journal = status.New(status.Config{
 		Data:    behind,
 		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: s.turns, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
-		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks,
+		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns,
+		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,
 	})
 	s.env = commands.Env{
 		Wall:       time.Now,

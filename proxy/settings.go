@@ -69,15 +69,23 @@ type Config struct {
 
 	WaitKeys string        // pattern of the keys whose acquires wait for their turn
 	WaitTime time.Duration // how long; 0: none does
+	Waits    []WaitRule    // for keys outside WaitKeys; the first match applies
 
 	StatusAddr     string // where [Listen] opens a port for the status server; empty: nowhere
 	StatusPage     bool   // serve the page at / of the status server
 	StatusPassword string // for the page and the metrics; empty: none
 
-	Logger   *slog.Logger // nil: slog.Default
-	LogLocks string       // pattern of the keys whose locks are logged; empty: none
-	Locks    Locks
-	Data     *data.Redis // what is no lock; nil: it is refused
+	// [Run] reloads RequirePass and StatusPassword from these sources, if set.
+	RequirePassSource, StatusPasswordSource reload.PasswordSource
+
+	EmbeddedMasters int             // number of in-memory masters, for the metric
+	Notices         []status.Notice // logged at startup and shown in the status headline
+
+	Logger          *slog.Logger // nil: slog.Default
+	LogLocks        string       // pattern of the keys whose locks are logged; empty: none
+	LogLockPatterns []string     // further patterns
+	Locks           Locks
+	Data            *data.Redis // what is no lock; nil: it is refused
 }
 
 // certificates are those among what is read again.

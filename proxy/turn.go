@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/queue"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -36,8 +35,8 @@ func (req *request) mayWait() {
 		return
 	}
 	swap := &req.ops[0].Swap
-	if wait == 0 && cfg.WaitTime > 0 && glob.Match(cfg.WaitKeys, swap.Key) {
-		wait = cfg.WaitTime
+	if wait == 0 {
+		wait = cfg.waitFor(swap.Key)
 	}
 	if wait == 0 {
 		return

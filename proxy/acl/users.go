@@ -37,6 +37,16 @@ func Only(name, password string, base *commands.Env) *Users {
 	return u
 }
 
+// SetPassword replaces the password of the user made by [Only]; with an ACL file
+// it does nothing. As in Redis, authenticated connections stay authenticated.
+func (u *Users) SetPassword(password string) {
+	u.loading.Lock()
+	defer u.loading.Unlock()
+	if !u.HaveFile() {
+		u.enact(map[string]*Rights{u.Names()[0]: everything(password)})
+	}
+}
+
 // Open returns the users of a file; its error is [Faults]. What their commands
 // depend on are copies of base, with what scripts may not do.
 func Open(path string, commands *Commands, base *commands.Env) (*Users, error) {

@@ -18,6 +18,15 @@ type Source interface {
 	Changed() bool
 }
 
+// PasswordSource is a password that can be reloaded.
+type PasswordSource interface {
+	Source
+	// Password returns the password that was last loaded. It is never empty.
+	Password() string
+	// Warnings describes probable mistakes in it; they are logged after a reload.
+	Warnings() []string
+}
+
 // lookPeriod is how often it is looked whether something has changed. It is read
 // at the second look: a certificate and its key are two files.
 const lookPeriod = 2 * time.Second
@@ -63,10 +72,15 @@ func (f *freshness) read(r Source, log *slog.Logger) {
 	err := r.Reload()
 	switch {
 	case err == nil:
-		log.Info("read again", "what", r.String())
+		log.Info("reloaded", "what", r.String())
+		if password, ok := r.(PasswordSource); ok {
+			for _, warning := range password.Warnings() {
+				log.Warn(warning)
+			}
+		}
 		*f = freshness{}
 	case err.Error() != f.fault:
-		log.Error("cannot read again; what was there stays in force", "what", r.String(), "error", err)
+		log.Error("reload failed; keeping previous configuration", "what", r.String(), "error", err)
 		f.fault = err.Error()
 	}
 }

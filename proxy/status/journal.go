@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,8 +30,12 @@ type Config struct {
 	Certificates []Certificate
 	Data         Data // nil: there is none
 
-	Logger   *slog.Logger
-	LogLocks string // pattern of the keys whose locks are logged; empty: none
+	Logger          *slog.Logger
+	LogLocks        string   // pattern of the keys whose locks are logged; empty: none
+	LogLockPatterns []string // further patterns
+
+	EmbeddedMasters int // 0 with real masters
+	Notices         []Notice
 }
 
 // Locks is what is told of the masters; *masters.Cluster implements it.
@@ -229,7 +234,8 @@ func (j *Journal) noteGrant(c *Command, key []byte, leaf *redlock.Leaf, before *
 
 // logLock logs what a client did with a lock, if it is among those to be logged.
 func (j *Journal) logLock(c *Command, key []byte, text string) {
-	if j.cfg.LogLocks != "" && glob.Match(j.cfg.LogLocks, key) {
+	matches := func(pattern string) bool { return pattern != "" && glob.Match(pattern, key) }
+	if matches(j.cfg.LogLocks) || slices.ContainsFunc(j.cfg.LogLockPatterns, matches) {
 		j.cfg.Logger.Info(text, "key", string(shown(key)), "db", c.DB, "client", who(c.Client))
 	}
 }

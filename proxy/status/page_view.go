@@ -47,7 +47,7 @@ func newViewer(j *Journal, limit time.Duration) viewer {
 // look takes everything in. ctx is for what goes on after it has returned.
 func (v *viewer) look(ctx context.Context) view {
 	now, j, samples := time.Now(), v.journal, v.history.recent()
-	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.cfg.Locks.Health(), Plots: plots(samples, v.limit)}
+	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Plots: plots(samples, v.limit)}
 	page.Several = len(j.cfg.Locks.Databases()) > 1
 	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))
 	page.showCommands(samples)

@@ -18,7 +18,7 @@ import (
 type Server struct {
 	http     http.Server
 	journal  *Journal
-	password string
+	password atomic.Pointer[string]
 	draining atomic.Bool
 
 	page   *statusPage // nil: off
@@ -35,7 +35,8 @@ type Options struct {
 
 // NewServer returns a server that shows what is in a journal.
 func NewServer(j *Journal, o Options) *Server {
-	t := &Server{journal: j, password: o.Password}
+	t := &Server{journal: j}
+	t.SetPassword(o.Password)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", t.guarded(j.Handler().ServeHTTP))
@@ -60,6 +61,9 @@ func NewServer(j *Journal, o Options) *Server {
 	return t
 }
 
+// SetPassword replaces [Options.Password] for subsequent requests.
+func (s *Server) SetPassword(password string) { s.password.Store(&password) }
+
 // guarded is a handler behind the password, if there is one. The user's name
 // does not matter.
 func (s *Server) guarded(h http.HandlerFunc) http.Handler {
@@ -79,7 +83,8 @@ func (s *Server) guarded(h http.HandlerFunc) http.Handler {
 // admits reports whether a request has the password, or needs none.
 func (s *Server) admits(r *http.Request) bool {
 	_, password, _ := r.BasicAuth()
-	return s.password == "" || sameSecret([]byte(password), s.password)
+	want := *s.password.Load()
+	return want == "" || sameSecret([]byte(password), want)
 }
 
 // sameSecret compares in a time that tells nothing of want, its length
@@ -126,7 +131,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		plain(w, http.StatusServiceUnavailable, "shutting down")
 		return
 	}
-	health, status := s.journal.cfg.Locks.Health(), http.StatusOK
+	health, status := s.journal.Headline(), http.StatusOK
 	if !health.Ready {
 		status = http.StatusServiceUnavailable
 	}

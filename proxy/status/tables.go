@@ -78,7 +78,7 @@ func (j *Journal) ContendedTable(n int) []string {
 // MastersTable is how locks are, what to do, how each master is, and which clients do
 // not belong here.
 func (j *Journal) MastersTable() []string {
-	health := j.cfg.Locks.Health()
+	health := j.Headline()
 	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWHY", func(row func(cells ...any)) {
 		for _, r := range j.cfg.Locks.Report() {
 			state, latency, why := r.State, "-", r.Reason

@@ -19,6 +19,8 @@ type Addr struct {
 	// TLS returns what to make a connection with; nil: no TLS. The configuration
 	// is not modified; without a ServerName it is the host of the address.
 	TLS func() *tls.Config
+	// CurrentPassword, if set, overrides Password for each new connection.
+	CurrentPassword func() string
 }
 
 // How long things may take before a connection is given up.
@@ -65,10 +67,14 @@ func secure(ctx context.Context, conn net.Conn, addr *Addr) (net.Conn, error) {
 
 // Login authenticates and selects the database.
 func (r *Conn) Login(addr *Addr, db int) error {
-	if addr.Password != "" {
-		auth := []string{"AUTH", addr.Password}
+	password := addr.Password
+	if addr.CurrentPassword != nil {
+		password = addr.CurrentPassword()
+	}
+	if password != "" {
+		auth := []string{"AUTH", password}
 		if addr.Username != "" {
-			auth = []string{"AUTH", addr.Username, addr.Password}
+			auth = []string{"AUTH", addr.Username, password}
 		}
 		replies, err := r.Do(auth)
 		if err != nil {
@@ -81,6 +87,9 @@ func (r *Conn) Login(addr *Addr, db int) error {
 	replies, err := r.Do([]string{"SELECT", strconv.Itoa(db)})
 	if err != nil {
 		return err
+	}
+	if addr.Username != "" && password == "" && ErrorCode(replies[0].Text) == "NOAUTH" {
+		return &Refusal{"AUTH", "NOAUTH a user name is set but no password; if the text before @ in the URL is the password, write redis://:PASSWORD@host"}
 	}
 	if replies[0].IsError() {
 		return &Refusal{fmt.Sprint("SELECT ", db), replies[0].Text}

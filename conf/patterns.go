@@ -1,0 +1,124 @@
+package conf
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// WaitRule queues acquires of the keys that match a pattern for up to Time.
+type WaitRule struct {
+	Keys string
+	Time time.Duration
+}
+
+// patterns appends a list of key patterns to dst.
+func (p *parser) patterns(name string, dst *[]string) func(string) error {
+	return func(s string) error {
+		for _, pattern := range readList(s, patternEnd) {
+			if pattern != "" {
+				p.checkPattern(name, pattern, "lock:*,job:*")
+				*dst = append(*dst, pattern)
+			}
+		}
+		return nil
+	}
+}
+
+// checkPattern warns about a single pattern that looks like several.
+func (p *parser) checkPattern(name, pattern, example string) {
+	if loosePatternEnd(pattern) < len(pattern) {
+		p.warn("%s: %q is read as one pattern; write a list like '%s', or escape the separator with a backslash if it is part of the key",
+			p.source(name), pattern, example)
+	}
+}
+
+// addLogLocks also keeps the whole value as a pattern, so that one with a
+// literal comma still matches its keys.
+func (p *parser) addLogLocks(s string) error {
+	p.LogLocks = s
+	return p.patterns("log-locks", &p.LogLockPatterns)(s)
+}
+
+// waitSeparator matches the end of a rule. A comma that does not follow a
+// duration belongs to the pattern, as in "a,b*=1s".
+var waitSeparator = regexp.MustCompile(`(= *(?:[\d.]+ ?(?:ms|[smhd]))+["']?)[,;\s]`)
+
+func waitEnd(s string) int {
+	if at := waitSeparator.FindStringSubmatchIndex(s); at != nil {
+		return at[3]
+	}
+	return len(s)
+}
+
+// addWaits puts a list of rules before those of earlier flags, which it overrides.
+func (p *parser) addWaits(s string) error {
+	var rules []WaitRule
+	for _, item := range readList(s, waitEnd) {
+		i := strings.LastIndexByte(item, '=')
+		if i <= 0 {
+			return fmt.Errorf("%q is not pattern=duration, like 'queue:*=1s'", item)
+		}
+		rule := WaitRule{Keys: unquote(item[:i])}
+		if err := duration(&rule.Time, time.Millisecond, maxWait)(item[i+1:]); err != nil {
+			return err
+		}
+		p.checkPattern("wait", rule.Keys, "queue:*=1s,job:*=1s")
+		rules = append(rules, rule)
+	}
+	if p.Waits = append(rules, p.Waits...); len(p.Waits) > 0 {
+		p.WaitKeys, p.WaitTime = p.Waits[0].Keys, p.Waits[0].Time
+	}
+	return nil
+}
+
+// setLockKeys deliberately bypasses readList: only commas separate, and the last
+// flag wins. If an upgrade changed which keys are locks, an old proxy would grant
+// a key on the data backend while a new one grants it on the masters.
+func (p *parser) setLockKeys(s string) error {
+	for pattern := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(s), ","), ",") {
+		if pattern = strings.TrimSpace(pattern); pattern == "" {
+			return fmt.Errorf("%q has an empty item", s)
+		}
+		p.LockKeys = append(p.LockKeys, pattern)
+	}
+	return nil
+}
+
+var trailingComment = regexp.MustCompile(`\s#\s.*`)
+
+// intendedLockKeys guesses which patterns the values of --lock-keys stand for.
+func intendedLockKeys(values []string) (patterns []string) {
+	for _, value := range values {
+		for _, pattern := range readList(trailingComment.ReplaceAllString(value, ""), loosePatternEnd) {
+			// --lock-keys cannot express a comma; "?" matches one.
+			pattern = strings.NewReplacer(`\,`, "?", ",", "?").Replace(pattern)
+			if pattern != "" && !slices.Contains(patterns, pattern) {
+				patterns = append(patterns, pattern)
+			}
+		}
+	}
+	return patterns
+}
+
+// checkLockKeys raises a notice if an intended pattern is not in effect.
+func (p *parser) checkLockKeys() {
+	o := p.option("lock-keys")
+	intended := intendedLockKeys(o.texts)
+	if !slices.ContainsFunc(intended, func(pattern string) bool { return !slices.Contains(p.LockKeys, pattern) }) {
+		return
+	}
+	list := strings.Join(intended, ",")
+	spelling := o.source + " '" + strings.ReplaceAll(list, "'", `'\''`) + "'"
+	if o.source == variable(o.name) {
+		spelling = o.source + "=" + list + " (without quotes)"
+	}
+	p.notices = append(p.notices, Notice{
+		Problem: fmt.Sprintf("Some locks may be unprotected: %s is read as %q; you probably meant %s.", o.source, p.LockKeys, spelling),
+		Action: "To correct it, stop the clients that take these locks, wait until their locks are released or expired, " +
+			"restart every proxy with the new value, then start the clients. Proxies with different values grant the same lock twice. " +
+			"If a space or quote is part of the key, escape it with a backslash instead.",
+	})
+}

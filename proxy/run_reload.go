@@ -1,0 +1,36 @@
+package proxy
+
+import (
+	"slices"
+
+	"redlock-proxy/proxy/reload"
+	"redlock-proxy/proxy/status"
+)
+
+// appliedPassword puts a password into effect whenever it is reloaded.
+type appliedPassword struct {
+	reload.PasswordSource
+	apply func(password string)
+}
+
+func (p appliedPassword) Reload() error {
+	if err := p.PasswordSource.Reload(); err != nil {
+		return err
+	}
+	p.apply(p.Password())
+	return nil
+}
+
+// reloadSources lists everything that [Run] reloads.
+func (s *Server) reloadSources(pages *status.Server) []reload.Source {
+	sources := slices.Clone(s.cfg.Reload)
+	if s.admin.Users.HaveFile() {
+		sources = append(sources, s)
+	} else if file := s.cfg.RequirePassSource; file != nil {
+		sources = append(sources, appliedPassword{file, s.admin.Users.SetPassword})
+	}
+	if file := s.cfg.StatusPasswordSource; file != nil {
+		sources = append(sources, appliedPassword{file, pages.SetPassword})
+	}
+	return sources
+}

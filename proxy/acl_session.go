@@ -21,6 +21,9 @@ func (s *session) forbidden(req *request, args [][]byte) bool {
 	case !r.On():
 		s.logOut()
 		return false
+	case !s.isInner && !r.MayRunIn(s.DB, args[0]):
+		s.deny(req, acl.DeniedCommand, shortName(args[0]), args)
+		return true
 	case s.srv.data != nil && (s.passage.side == data.Data || s.passage.side == data.Server) && !strings.EqualFold(string(args[0]), "publish"):
 		return s.forbiddenThere(req, r, args)
 	case r.All(), s.isInner: // whose commands were looked at
@@ -61,7 +64,7 @@ func (s *session) forbiddenThere(req *request, r *acl.Rights, args [][]byte) boo
 	if r.Unlimited() {
 		return false
 	}
-	d, name := acl.DeniedCommand, strings.ToLower(string(args[0][:min(len(args[0]), 32)]))
+	d, name := acl.DeniedCommand, shortName(args[0])
 	if c, known := s.srv.data.Describe(args); known {
 		d, name = r.DeniesForeign(&c), c.Name
 	}
@@ -69,6 +72,11 @@ func (s *session) forbiddenThere(req *request, r *acl.Rights, args [][]byte) boo
 		s.deny(req, d, name, args)
 	}
 	return d != acl.Allowed
+}
+
+// shortName is a client's command name, fit for an error message.
+func shortName(command []byte) string {
+	return strings.ToLower(string(command[:min(len(command), 32)]))
 }
 
 // logOut is for a user who is gone.
@@ -86,7 +94,11 @@ func (s *session) queuedFault(queue [][][]byte) string {
 	r := s.Account.Rights()
 	for _, args := range queue {
 		name, _ := s.srv.admin.FullName(args)
-		if d := r.Denies(name, args); d != acl.Allowed {
+		d := r.Denies(name, args)
+		if !r.MayRunIn(s.DB, args[0]) {
+			d = acl.DeniedCommand
+		}
+		if d != acl.Allowed {
 			s.srv.journal.Denied(s, s.Account.Name, d, name, args)
 			return "EXECABORT Transaction discarded because of: " + d.Text(name) + ", which it had when the command was queued"
 		}

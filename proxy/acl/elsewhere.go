@@ -18,7 +18,7 @@ type Foreign struct {
 // DeniesForeign says what in such a command the user may not do. It is for who has the
 // same rights there as here, and reaches what they name only.
 func (r *Rights) DeniesForeign(c *Foreign) Denial {
-	if !r.mayRunForeign(c) || c.Hidden && !r.allKeys {
+	if !r.mayRunForeign(c) || c.Hidden && !r.allKeys || len(c.Runs) > 0 && r.databases != nil { // a script can SELECT
 		return DeniedCommand
 	}
 	for _, run := range c.Runs {

@@ -18,18 +18,24 @@ func (Faults) Misconfigured() {}
 
 // parse reads the lines "user NAME rule …". Its error is Faults.
 func parse(path, text string, names *Commands) (map[string]*Rights, error) {
+	if strings.Contains(text, "u\x00s\x00e\x00r") {
+		return nil, Faults{path + ": the file is UTF-16 without a byte order mark; save it as UTF-8"}
+	}
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
 	found := map[string]*Rights{}
 	var faults Faults
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
-		words := strings.Fields(line)
-		if len(words) == 0 {
+		words := splitLine(line, names)
+		if len(words) == 0 || words[0][0] == '#' {
 			continue
 		}
 		r, word, fault := parseUser(words, names)
 		if _, twice := found[nameOf(words)]; fault == "" && twice {
-			word, fault = 2, "there is a line for this user already"
+			word, fault = 2, "duplicate user; define each user on one line"
 		}
 		if fault != "" {
 			faults = append(faults, fmt.Sprintf("%s: line %d, word %d: %s", path, number, word, fault))
@@ -43,6 +49,20 @@ func parse(path, text string, names *Commands) (map[string]*Rights, error) {
 	return found, nil
 }
 
+// splitLine splits at any white space if that gives a valid line. Otherwise it
+// splits like Redis, whose names and patterns may contain non-ASCII spaces.
+func splitLine(line string, names *Commands) []string {
+	line = strings.TrimPrefix(line, "\uFEFF") // from concatenated files
+	words := strings.Fields(line)
+	if len(words) == 0 {
+		return nil
+	}
+	if _, _, fault := parseUser(words, names); fault == "" {
+		return words
+	}
+	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n", r) })
+}
+
 func nameOf(words []string) string {
 	if len(words) < 2 {
 		return ""
@@ -54,9 +74,9 @@ func nameOf(words []string) string {
 func parseUser(words []string, names *Commands) (r *Rights, word int, fault string) {
 	switch {
 	case words[0] != "user":
-		return nil, 1, "a line begins with user"
+		return nil, 1, `a line must start with "user"`
 	case len(words) < 2:
-		return nil, 2, "the user's name is missing"
+		return nil, 2, "missing user name"
 	}
 	r = &Rights{commands: map[string]bool{}, rules: []string{"-@all"}}
 	for i, rule := range words[2:] {
@@ -91,6 +111,10 @@ func (r *Rights) apply(rule string, names *Commands) (fault string) {
 		return r.apply("+@all", names)
 	case "nocommands":
 		return r.apply("-@all", names)
+	case "alldbs":
+		r.databases = nil
+	case "resetdbs":
+		r.databases = []int{}
 	case "reset":
 		*r = Rights{commands: map[string]bool{}, rules: []string{"-@all"}}
 	default:
@@ -101,6 +125,9 @@ func (r *Rights) apply(rule string, names *Commands) (fault string) {
 
 // applyOperand applies a rule that begins with what it is.
 func (r *Rights) applyOperand(rule string, names *Commands) (fault string) {
+	if list, ok := strings.CutPrefix(strings.ToLower(rule), "db="); ok {
+		return r.setDatabases(list)
+	}
 	operand := rule[1:]
 	switch rule[0] {
 	case '>':
@@ -108,7 +135,7 @@ func (r *Rights) applyOperand(rule string, names *Commands) (fault string) {
 	case '#':
 		sum, err := hex.DecodeString(operand)
 		if err != nil || len(sum) != sha256.Size {
-			return "the SHA-256 of a password is 64 hexadecimal digits"
+			return "a password hash must be 64 hexadecimal digits (SHA-256); put comments on their own line"
 		}
 		r.passwords, r.nopass = append(r.passwords, [sha256.Size]byte(sum)), false
 	case '~':
@@ -118,7 +145,7 @@ func (r *Rights) applyOperand(rule string, names *Commands) (fault string) {
 		flags = strings.ToUpper(flags)
 		k := keyRule{pattern, strings.Contains(flags, "R"), strings.Contains(flags, "W")}
 		if !ok || strings.Trim(flags, "RW") != "" || !k.read && !k.write {
-			return "key permissions are %R~pattern, %W~pattern or %RW~pattern"
+			return "a key permission must be %R~pattern, %W~pattern or %RW~pattern"
 		}
 		return r.addKeys(k)
 	case '&':
@@ -127,9 +154,9 @@ func (r *Rights) applyOperand(rule string, names *Commands) (fault string) {
 	case '+', '-':
 		return r.applyCommands(rule[0] == '+', strings.ToLower(operand), names)
 	case '(':
-		return "selectors are not understood here; give the user one set of rules"
+		return "selectors are not supported; give the user one set of rules"
 	default:
-		return "it is no rule that is understood here; they are in proxy/README.md, under Users"
+		return "unknown rule; see docs/security.md#acl-users"
 	}
 	return ""
 }
@@ -146,18 +173,20 @@ func (r *Rights) applyCommands(may bool, what string, names *Commands) (fault st
 	category, isCategory := strings.CutPrefix(what, "@")
 	switch {
 	case what == "@all":
-		r.rules = nil
+		r.rules, r.firstArguments = nil, nil
 		if r.commands = nil; !may {
 			r.commands = map[string]bool{}
 		}
 	case isCategory:
 		var ok bool
-		if list, ok = names.In(category); !ok {
-			return "there is no such category of commands"
+		if list, ok = names.In(category); !ok && !knownToServers(what) {
+			return "unknown command category; see ACL CAT"
 		}
 	default:
-		if list = names.Named(what); list == nil && !names.inert[what] {
-			return "there is no such command"
+		list = names.Named(what)
+		known := list != nil || may && r.allowFirstArgument(what) || names.inert[what] || knownToServers(what)
+		if !known {
+			return "unknown command"
 		}
 	}
 	if r.commands == nil && !may && len(list) > 0 {
@@ -167,6 +196,7 @@ func (r *Rights) applyCommands(may bool, what string, names *Commands) (fault st
 		}
 	}
 	for _, name := range list {
+		delete(r.firstArguments, name)
 		if r.commands != nil {
 			r.commands[name] = may
 		}

@@ -22,6 +22,9 @@ type Rights struct {
 	channels    []string // patterns
 	allChannels bool
 
+	firstArguments map[string][]string // allowed for commands that are otherwise denied
+	databases      []int               // nil: all
+
 	// Env is what commands of this user depend on.
 	Env *commands.Env
 }
@@ -58,7 +61,9 @@ func (r *Rights) On() bool { return r.on }
 func (r *Rights) IsOpen() bool { return r.on && r.nopass }
 
 // All reports whether the user may do everything.
-func (r *Rights) All() bool { return r.commands == nil && r.allKeys && r.allChannels }
+func (r *Rights) All() bool {
+	return r.commands == nil && r.allKeys && r.allChannels && r.databases == nil
+}
 
 // MayRun reports whether a command may be run, by its name in errors. Everybody
 // may log in and leave.
@@ -124,7 +129,7 @@ func (r *Rights) Denies(name string, args [][]byte) Denial {
 	if r.All() {
 		return Allowed
 	}
-	if !r.MayRun(name) {
+	if !r.MayRun(name) && !r.mayRunWith(name, args) || r.selectsDeniedDatabase(name, args) {
 		return DeniedCommand
 	}
 	if !r.allKeys {

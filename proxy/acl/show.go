@@ -39,7 +39,7 @@ func (r *Rights) String() string {
 	if !r.allChannels {
 		words = append(words, "resetchannels")
 	}
-	return strings.Join(slices.Concat(words, s.Channels, s.Commands), " ")
+	return strings.Join(slices.Concat(words, s.Channels, r.databaseRules(), s.Commands), " ")
 }
 
 func (r *Rights) keyRules() []string {

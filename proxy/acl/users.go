@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"redlock-proxy/resp/commands"
 )
 
@@ -62,6 +65,9 @@ func (u *Users) Load() error {
 	u.loading.Lock()
 	defer u.loading.Unlock()
 	text, err := os.ReadFile(u.path)
+	if err == nil {
+		text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	}
 	if err != nil {
 		return Faults{err.Error()}
 	}

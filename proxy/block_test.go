@@ -86,3 +86,40 @@ func TestBlockingCommandKeepsPipelineOrder(t *testing.T) {
 		blockedOn(t, s, "BLPOP r 1\r\nRPUSH r a").expect("*-1 :1")
 	})
 }
+
+func TestClientUnblock(t *testing.T) {
+	blockStory(t, func(t *testing.T, s *Server) {
+		waiter, operator := newKeeper(t, s), newKeeper(t, s)
+		unblock := "CLIENT UNBLOCK " + waiter.do("CLIENT ID")[1:]
+		for reason, want := range map[string]string{"": "*-1", " timeout": "*-1", " ERROR": "-UNBLOCKED client unblocked via CLIENT UNBLOCK"} {
+			waiter.send("BLPOP q 0")
+			time.Sleep(10 * time.Millisecond)
+			operator.say(unblock+" soon", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+			operator.say(unblock+reason, ":1")
+			waiter.expect(want)
+			operator.say(unblock+reason, ":0")
+		}
+		operator.say("CLIENT UNBLOCK x", "-ERR value is not an integer or out of range")
+	})
+}
+
+func TestBlockedClientsAreCounted(t *testing.T) {
+	blockStory(t, func(t *testing.T, s *Server) {
+		operator := newKeeper(t, s)
+		want := func(n int) {
+			t.Helper()
+			time.Sleep(10 * time.Millisecond)
+			info, list := operator.do("INFO clients"), operator.do("CLIENT LIST")
+			if !strings.Contains(info, fmt.Sprint("blocked_clients:", n)) || strings.Count(list, "flags=b") != n {
+				t.Errorf("want %d blocked clients, got %q and %q", n, info, list)
+			}
+		}
+		blockedOn(t, s, "BLPOP a b 0")
+		idle, pipelined := blockedOn(t, s, "BLPOP c 0"), blockedOn(t, s, "BLPOP c 0\r\nPING")
+		want(3)
+		operator.say("RPUSH b x", ":1")
+		want(2)
+		_, _ = idle.Close(), pipelined.Close()
+		want(0)
+	})
+}

@@ -84,6 +84,8 @@ func (p *popper) run() []byte {
 	}
 	s := p.req.s
 	s.srv.waiting.markBlocked(p)
+	s.SetBlocked(p.unblock)
+	defer s.SetBlocked(nil)
 	return p.wait()
 }
 

@@ -30,14 +30,14 @@ func clientCommand() *Command {
 		&Command{Name: "trackinginfo", arity: 2, run: clientTrackingInfo},
 		&Command{Name: "caching", arity: 3, run: clientCaching},
 		&Command{Name: "getredir", arity: 2, run: number(-1)},
-		&Command{Name: "unblock", arity: -3, run: number(0)},
+		&Command{Name: "unblock", arity: -3, run: clientUnblock},
 		&Command{Name: "maint_notifications", arity: -2, run: text(errMaint)},
 		&Command{Name: "kill", arity: -3, run: text(Refusal("CLIENT KILL", "a client's locks end by release or TTL, not with its connection"))},
 		&Command{Name: "pause", arity: -3, run: text(Refusal("CLIENT PAUSE", "locks cannot be held back without outliving their TTL"))},
 		&Command{Name: "unpause", arity: 2, run: ok},
 		&Command{Name: "help", arity: 2, run: help(
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
-			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]]",
+			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]] | UNBLOCK id [TIMEOUT|ERROR]",
 			"CLIENT NO-EVICT on|off | NO-TOUCH on|off | REPLY on | CAPA capability ...",
 			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: what was read is stale at once.",
 			"Maintenance notifications are refused.")},
@@ -218,11 +218,14 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 	return b
 }
 
-// flags are Redis's letters: P subscribed, e no-evict, T no-touch, N none.
+// flags are Redis's letters: P subscribed, b blocked, e no-evict, T no-touch, N none.
 func (c *Client) flags() string {
 	flags := ""
 	if c.channels+c.patterns > 0 {
 		flags += "P"
+	}
+	if c.unblock.Load() != nil {
+		flags += "b"
 	}
 	if c.noEvict {
 		flags += "e"

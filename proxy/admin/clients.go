@@ -21,6 +21,8 @@ type Client struct {
 	created     time.Time
 	lastSeen    atomic.Int64 // of the last command, a time.Duration since created
 
+	unblock atomic.Pointer[func(withError bool) bool] // see [Client.SetBlocked]
+
 	Wait     time.Duration // before the last command is answered
 	Locked   bool          // it has sent a lock command
 	unserved int           // how often it asked for what is no lock

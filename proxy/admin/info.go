@@ -92,7 +92,7 @@ func infoClients(s *Commands, _ *Client, b *strings.Builder) {
 	fields(b,
 		"connected_clients", s.cfg.Clients.Count(),
 		"maxclients", s.cfg.MaxClients,
-		"blocked_clients", 0,
+		"blocked_clients", s.cfg.Clients.blocked(),
 		"tracking_clients", s.cfg.Clients.countTracking())
 }
 

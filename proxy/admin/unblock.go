@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/keyspace"
+)
+
+// SetBlocked marks the client as blocked in a command such as BLPOP; nil clears the mark.
+// CLIENT UNBLOCK calls unblock, which reports whether it ended the wait. Any goroutine
+// may call SetBlocked.
+func (c *Client) SetBlocked(unblock func(withError bool) bool) {
+	if unblock == nil {
+		c.unblock.Store(nil)
+		return
+	}
+	c.unblock.Store(&unblock)
+}
+
+// blocked returns the number of blocked clients.
+func (t *Clients) blocked() (n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.open {
+		if c.unblock.Load() != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// clientUnblock answers CLIENT UNBLOCK id [TIMEOUT|ERROR].
+func clientUnblock(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
+	withError := len(args) == 4 && is(args[3], "error")
+	id, ok := keyspace.ParseInt(args[2])
+	switch {
+	case len(args) > 4:
+		return resp.AppendError(dst, "ERR unknown subcommand or wrong number of arguments for '"+string(args[1])+"'. Try CLIENT HELP.")
+	case len(args) == 4 && !withError && !is(args[3], "timeout"):
+		return resp.AppendError(dst, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+	case !ok:
+		return resp.AppendError(dst, keyspace.NotInteger)
+	}
+	if target, found := s.cfg.Clients.Find(id).(*Client); found {
+		if unblock := target.unblock.Load(); unblock != nil && (*unblock)(withError) {
+			return resp.AppendInt(dst, 1)
+		}
+	}
+	return resp.AppendInt(dst, 0)
+}

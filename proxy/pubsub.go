@@ -56,6 +56,9 @@ func (s *session) subscribe(req *request, names [][]byte, pattern bool) {
 			l = s.srv.hub.listen(s, topic)
 			s.listens(topic, l)
 		}
+		if s.srv.expectsLockEvents(topic) {
+			s.srv.journal.SubscribedToLockEvents(s, topic.Name)
+		}
 		req.listeners = append(req.listeners, l)
 		req.reply = s.appendAcknowledgement(req.reply, command, topic.Name)
 	}

@@ -124,6 +124,8 @@ type Journal struct {
 	others  *others
 	notices notices
 	misuse  atomic.Pointer[misuse]
+
+	lockEvents atomic.Pointer[misuse] // the latest subscription to keyspace notifications
 }
 
 // New returns the journal of a proxy that starts now.

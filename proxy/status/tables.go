@@ -94,7 +94,8 @@ func (j *Journal) MastersTable() []string {
 			row(r.Name, state, dash(r.Server), latency, dash(why))
 		}
 	})...)
-	return append(append(lines, j.dataLines()...), j.misuseLine()...)
+	lines = append(append(lines, j.dataLines()...), j.misuseLine()...)
+	return append(lines, j.lockEventsLines()...)
 }
 
 // dataLines are about what is no lock.

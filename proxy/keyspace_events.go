@@ -1,0 +1,24 @@
+package proxy
+
+import (
+	"strings"
+
+	"redlock-proxy/redlock/pubsub"
+)
+
+// expectsLockEvents reports whether a subscription asks for keyspace notifications that
+// may concern lock keys. Only the data backend sends such notifications.
+func (s *Server) expectsLockEvents(topic pubsub.Topic) bool {
+	literal, wild := topic.Name, false
+	if i := strings.IndexAny(literal, "*?["); topic.Pattern && i >= 0 {
+		literal, wild = literal[:i], true
+	}
+	names := func(prefix string) bool {
+		return strings.HasPrefix(literal, prefix) || wild && len(literal) >= len("__key") && strings.HasPrefix(prefix, literal)
+	}
+	if !names("__keyspace@") || names("__keyevent@") {
+		return names("__keyevent@") // an event channel covers all keys
+	}
+	_, key, found := strings.Cut(topic.Name, ":")
+	return s.data == nil || !found || s.data.IsLock([]byte(key)) || wild && strings.IndexAny(key, "*?[") == 0
+}

@@ -7,76 +7,102 @@ import (
 	"slices"
 	"strconv"
 
+	"redlock-proxy/proxy/internal/listing"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp"
 )
 
-// KEYS, SCAN, RANDOMKEY and DBSIZE ask for the keys that a quorum holds, which
-// takes longer than an operation on a lock. SCAN returns all of them at cursor
-// 0, as Redis does for small collections: COUNT is a hint there too. So a scan
-// may go on over another connection of a pool, or another proxy, and nothing is
-// kept for it.
+// KEYS, SCAN, RANDOMKEY and DBSIZE read the masters and show the keys that the client may
+// see. Each is a barrier in its connection: a key that was set before is in the list. SCAN
+// chooses its own page size; COUNT is only a hint in Redis too.
 
 func keyspaceCommands() []*Command {
 	return []*Command{
 		{Name: "keys", arity: 2, later: listKeys, next: InOrder},
-		{Name: "scan", arity: -2, later: listKeys, next: InOrder},
-		{Name: "randomkey", arity: 1, later: listKeys, next: InOrder},
-		{Name: "dbsize", arity: 1, later: listKeys, next: InOrder},
+		{Name: "scan", arity: -2, later: scanKeys, next: InOrder},
+		{Name: "randomkey", arity: 1, later: randomKey, next: InOrder},
+		{Name: "dbsize", arity: 1, later: countKeys, next: InOrder},
 	}
 }
 
-// listKeys asks the masters for the keys that the client may see. It is a barrier in
-// its connection: a key that was set before is in the list.
 func listKeys(s *Commands, c *Client, args [][]byte) Later {
-	var filter masters.KeyFilter
-	scan := is(args[0], "scan")
-	switch {
-	case is(args[0], "keys"):
-		filter.Pattern = args[1]
-	case scan:
-		cursor, f, fault := parseScan(args)
-		if fault != "" {
-			return failed(fault)
-		}
-		if cursor != 0 { // which no proxy has handed out
-			return func(_ context.Context, dst []byte) []byte { return appendScan(dst, nil) }
-		}
-		filter = f
-	}
-	r, db, proto := c.Account.Rights(), c.DB, c.Proto
+	hidden, db := hiddenFrom(c), c.DB
 	return func(ctx context.Context, dst []byte) []byte {
-		keys, err := s.cfg.Masters.Keys(ctx, db, filter)
-		if !r.All() {
-			keys = slices.DeleteFunc(keys, func(key string) bool { return !r.MaySee(key) })
+		keys, err := s.cfg.Masters.Keys(ctx, db, masters.KeyFilter{Pattern: args[1]})
+		if err != nil {
+			return appendListError(dst, err)
 		}
+		return appendNames(dst, slices.DeleteFunc(keys, hidden))
+	}
+}
+
+func scanKeys(s *Commands, c *Client, args [][]byte) Later {
+	cursor, filter, fault := parseScan(args)
+	if fault != "" {
+		return failed(fault)
+	}
+	hidden, db := hiddenFrom(c), c.DB
+	return func(ctx context.Context, dst []byte) []byte {
+		keys, next, err := listing.Of(s.cfg.Masters).Scan(ctx, db, cursor, filter)
+		if err != nil {
+			return appendListError(dst, err)
+		}
+		dst = resp.AppendBulkString(resp.AppendArray(dst, 2), strconv.FormatUint(next, 10))
+		return appendNames(dst, slices.DeleteFunc(keys, hidden))
+	}
+}
+
+func countKeys(s *Commands, c *Client, _ [][]byte) Later {
+	hidden, db := hiddenFrom(c), c.DB
+	return func(ctx context.Context, dst []byte) []byte {
+		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool { return !hidden(key) })
+		if err != nil {
+			return appendListError(dst, err)
+		}
+		return resp.AppendInt(dst, n)
+	}
+}
+
+// randomKey picks a key by reservoir sampling.
+func randomKey(s *Commands, c *Client, _ [][]byte) Later {
+	hidden, db, proto := hiddenFrom(c), c.DB, c.Proto
+	return func(ctx context.Context, dst []byte) []byte {
+		picked, seen := "", 0
+		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool {
+			if hidden(key) {
+				return false
+			}
+			if seen++; rand.IntN(seen) == 0 {
+				picked = key
+			}
+			return true
+		})
 		switch {
-		case errors.Is(err, masters.ErrTooManyKeys):
-			return resp.AppendError(dst, "ERR "+err.Error())
 		case err != nil:
-			return resp.AppendError(dst, "NOQUORUM "+err.Error())
-		case scan:
-			return appendScan(dst, keys)
-		case is(args[0], "keys"):
-			return appendNames(dst, keys)
-		case is(args[0], "dbsize"):
-			return resp.AppendInt(dst, int64(len(keys)))
-		case len(keys) == 0:
+			return appendListError(dst, err)
+		case n == 0:
 			return resp.AppendNull(dst, proto)
 		}
-		return resp.AppendBulkString(dst, keys[rand.IntN(len(keys))])
+		return resp.AppendBulkString(dst, picked)
 	}
+}
+
+// hiddenFrom tells which keys the client's ACL hides.
+func hiddenFrom(c *Client) func(key string) bool {
+	r := c.Account.Rights()
+	return func(key string) bool { return !r.All() && !r.MaySee(key) }
+}
+
+func appendListError(dst []byte, err error) []byte {
+	if errors.Is(err, masters.ErrTooManyKeys) {
+		return resp.AppendError(dst, "ERR "+err.Error())
+	}
+	return resp.AppendError(dst, "NOQUORUM "+err.Error())
 }
 
 // failed is the reply that something is wrong with the command.
 func failed(fault string) Later {
 	return func(_ context.Context, dst []byte) []byte { return resp.AppendError(dst, fault) }
-}
-
-func appendScan(dst []byte, keys []string) []byte {
-	dst = resp.AppendArray(dst, 2)
-	dst = resp.AppendBulkString(dst, "0")
-	return appendNames(dst, keys)
 }
 
 func appendNames(dst []byte, keys []string) []byte {

@@ -24,6 +24,9 @@ const (
 	listsAtOnce   = 2 // of one proxy: a list takes up to twice maxKeysSize for each master
 )
 
+// scanPages is how many pages one call of [Cluster.Scan] reads at most.
+const scanPages = 16
+
 // errListing answers those for whom there was no room in Cluster.listing.
 var errListing = errors.New("other clients are listing keys; try again")
 
@@ -35,33 +38,102 @@ type KeyFilter struct {
 
 // ErrTooManyKeys is wrapped by the error of [Cluster.Keys] if the list is too
 // long to be made.
-var ErrTooManyKeys = fmt.Errorf("more than %d keys, or more than %d MiB of them, match; ask with a pattern that fewer match, or scan a master", maxKeysListed, maxKeysSize>>20)
+var ErrTooManyKeys = fmt.Errorf("more than %d keys, or more than %d MiB of them, match; ask with a pattern that fewer match, or use SCAN", maxKeysListed, maxKeysSize>>20)
 
 // errPattern refuses a pattern before a master is asked.
 var errPattern = fmt.Errorf("%w: patterns of more than %d bytes are not taken", ErrTooManyKeys, maxPattern)
 
-// Keys lists the keys, sorted, that a quorum of masters holds in a database,
-// with whatever value; those of the proxies are left out.
+// Keys lists the clients' keys in a database, sorted: the plain locks that a quorum of
+// masters holds, with whatever value, and the keys in groups.
 //
-// A master that takes more than twice as long as a quorum is left out. A key that a
-// quorum may hold, because masters that were not read could have it, is listed too: a
-// list without it would call a lock free that may be held. An error that is no
+// A master that takes more than twice as long to connect as a quorum is left out. A lock
+// that a quorum may hold, because masters that were not read could have it, is listed too:
+// a list without it would call a lock free that may be held. An error that is no
 // [ErrTooManyKeys] says that fewer than a quorum were read.
-func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) (keys []string, err error) {
-	err = c.list(ctx, db, f, func(ctx context.Context, d *database) error {
-		for {
-			v := d.quorum.Voters()
-			keys, err = d.keys(ctx, v, f)
-			if err != nil || v.ValidUnder(d.quorum.Voters()) {
+func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) ([]string, error) {
+	var keys keyList
+	err := c.scan(ctx, c.listing, db, f, cursor{}, func(s *scan) error {
+		keys = keyList{}
+		return s.all(s.skipIdentical, keys.add)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return keys.sorted(), nil
+}
+
+// Scan returns some of the keys that [Cluster.Keys] would list, with the guarantees of
+// Redis's SCAN: start and end at cursor 0; a key that exists throughout is returned, perhaps
+// more than once; a page may be empty. Any proxy on the same masters accepts the cursor.
+func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (keys []string, next uint64, err error) {
+	err = c.scan(ctx, c.scanning, db, f, parseCursor(from), func(s *scan) (err error) {
+		for count := readNames; ; count /= 4 { // large groups need smaller pages
+			var page keyList
+			at := s.resume(parseCursor(from))
+			for n := 0; n < scanPages && err == nil && !at.done() && len(page.keys) < readNames/2; n++ {
+				at, err = s.page(at, max(count, 1), s.skipIdentical, page.add)
+			}
+			if !errors.Is(err, ErrTooManyKeys) || count == 0 {
+				keys, next = page.sorted(), at.number()
 				return err
 			}
+			err = nil
 		}
 	})
-	return keys, err
+	if err != nil {
+		return nil, 0, err
+	}
+	return keys, next, nil
+}
+
+// Count returns for how many keys of a database counts is true. It needs time in proportion
+// to the number of keys, and bounded memory. If a master fails, it starts over.
+func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
+	err = c.scan(ctx, c.listing, db, KeyFilter{}, cursor{}, func(s *scan) error {
+		n = 0
+		return s.all(s.skipPresent, func(key string) error {
+			if counts(key) {
+				n++
+			}
+			return nil
+		})
+	})
+	return n, err
+}
+
+// keyList collects distinct keys up to the size of one reply.
+type keyList struct {
+	keys map[string]bool
+	size int
+}
+
+func (l *keyList) add(key string) error {
+	if l.keys == nil {
+		l.keys = map[string]bool{}
+	}
+	if !l.keys[key] {
+		l.keys[strings.Clone(key)] = true // or it would pin the master's whole reply
+		l.size += len(key)
+	}
+	if len(l.keys) > maxKeysListed || l.size > maxKeysSize {
+		return ErrTooManyKeys
+	}
+	return nil
+}
+
+func (l *keyList) sorted() []string { return slices.Sorted(maps.Keys(l.keys)) }
+
+// scan is [database.withScan] when there is room. Only the wait for room has a timeout.
+func (c *Cluster) scan(ctx context.Context, room chan struct{}, db int, f KeyFilter, from cursor, read func(*scan) error) error {
+	return c.listIn(ctx, room, db, f, func(_ context.Context, d *database) error { return d.withScan(ctx, f, from, read) })
 }
 
 // list calls read for a database, when there is room for another list.
 func (c *Cluster) list(ctx context.Context, db int, f KeyFilter, read func(context.Context, *database) error) error {
+	return c.listIn(ctx, c.listing, db, f, read)
+}
+
+func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyFilter, read func(context.Context, *database) error) error {
 	if len(f.Pattern) > maxPattern {
 		return errPattern
 	}
@@ -72,46 +144,12 @@ func (c *Cluster) list(ctx context.Context, db int, f KeyFilter, read func(conte
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	select {
-	case c.listing <- struct{}{}:
-		defer func() { <-c.listing }()
+	case room <- struct{}{}:
+		defer func() { <-room }()
 		return read(ctx, d)
 	case <-ctx.Done():
 		return errListing
 	}
-}
-
-// keys asks all masters and counts.
-func (d *database) keys(ctx context.Context, v *membership.Voters, f KeyFilter) ([]string, error) {
-	lists := make([][]string, len(v.Masters))
-	why := readAll(ctx, d.sources(v, true), v.Need(), func(place int, r reader) (err error) {
-		var more bool
-		if lists[place], more, err = firstNames(r, f, maxKeysListed, maxKeysListed); more {
-			return ErrTooManyKeys
-		}
-		return err
-	})
-	missing := missing(v, why)
-	if answered := len(lists) - len(missing); answered < v.Need() {
-		if slices.Contains(why, ErrTooManyKeys) {
-			return nil, ErrTooManyKeys
-		}
-		return nil, fmt.Errorf("%d of %d masters listed their keys, %d needed; %s", answered, len(lists), v.Need(), strings.Join(missing, "; "))
-	}
-	held := make(map[string]int) // masters
-	for place, list := range lists {
-		if why[place] != nil {
-			continue
-		}
-		for _, key := range list {
-			held[key]++
-		}
-	}
-	maps.DeleteFunc(held, func(_ string, n int) bool { return n+len(missing) < v.Need() })
-	keys := slices.Sorted(maps.Keys(held))
-	if len(keys) > maxKeysListed || sizeOf(keys) > maxKeysSize {
-		return nil, ErrTooManyKeys
-	}
-	return keys, nil
 }
 
 // missing names the masters that were not read, and why.
@@ -167,7 +205,10 @@ func sizeOf(keys []string) (n int) {
 	return n
 }
 
-// matches reports whether an embedded master lists a string at this key.
-func (f *KeyFilter) matches(key string) bool {
-	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, "string"))
+// accepts reports whether a key of a type is asked for.
+func (f *KeyFilter) accepts(key, typ string) bool {
+	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, typ))
 }
+
+// matches reports whether an embedded master lists a string at this key.
+func (f *KeyFilter) matches(key string) bool { return f.accepts(key, typeString) }

@@ -1,0 +1,107 @@
+package masters
+
+import (
+	"context"
+	"hash/crc32"
+	"iter"
+	"maps"
+
+	"redlock-proxy/redlock"
+)
+
+// embeddedLister is the lister of an in-memory master. Its position is a hash of the name.
+type embeddedLister struct {
+	ctx    context.Context
+	master *embedded
+}
+
+// embeddedPages bounds the pages of a scan, because each iterates over the whole map.
+const embeddedPages = 8
+
+func (e *embedded) openLister(ctx, _ context.Context) (lister, error) {
+	return embeddedLister{ctx, e}, nil
+}
+
+func (l embeddedLister) incarnation() string { return l.master.name }
+
+func (embeddedLister) vouch() error { return nil }
+
+// visit runs f on the master's goroutine.
+func (l embeddedLister) visit(f func(storeReader)) error {
+	return l.master.read(l.ctx, true, func(r reader) error {
+		f(r.(storeReader))
+		return nil
+	})
+}
+
+func (l embeddedLister) scan(position uint64, count int, _ []byte) (names []string, next uint64, err error) {
+	const positions = 1 << 24
+	var all iter.Seq[string]
+	err = l.visit(func(r storeReader) {
+		all = maps.Keys(r.entries)
+		next = position + positions*uint64(count)/uint64(min(len(r.entries)+1, embeddedPages*readNames))
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	err = l.each(all, func(name string) {
+		if at := uint64(crc32.ChecksumIEEE([]byte(name))) % positions; position <= at && at < next {
+			names = append(names, name)
+		}
+	})
+	if next >= positions {
+		next = 0
+	}
+	return names, next, err
+}
+
+// each iterates over the store's names in slices, between which the master serves locks.
+func (l embeddedLister) each(all iter.Seq[string], f func(name string)) (err error) {
+	pull, stop := iter.Pull(all)
+	defer stop()
+	for more := true; more && err == nil; {
+		err = l.visit(func(storeReader) {
+			for i := 0; i < readNames && more; i++ {
+				var name string
+				if name, more = pull(); more {
+					f(name)
+				}
+			}
+		})
+	}
+	return err
+}
+
+func (l embeddedLister) types(names []string) ([]string, error) {
+	held, err := l.read(names, 0)
+	types := make([]string, len(held))
+	for i := range held {
+		types[i] = [...]string{redlock.Absent: typeNone, redlock.Text: typeString, redlock.WrongType: typeHash}[held[i].kind]
+	}
+	return types, err
+}
+
+func (l embeddedLister) read(names []string, bytes int) (held []copied, err error) {
+	for len(held) < len(names) && err == nil {
+		err = l.visit(func(r storeReader) {
+			for _, name := range names[len(held):min(len(held)+readNames, len(names))] {
+				held = append(held, r.copyAt(name, bytes))
+			}
+		})
+	}
+	return held, err
+}
+
+func (r storeReader) copyAt(name string, bytes int) copied {
+	e, ok := r.find(r.now, []byte(name))
+	if !ok {
+		return copied{key: name}
+	}
+	c := copied{key: name, kind: e.kind, value: string(e.value[:min(len(e.value), bytes)]), ttl: e.remaining(r.now)}
+	if e.record != nil {
+		record := *e.record
+		record.Born -= r.now * 1000
+		c.record = &record
+	}
+	return c
+}

@@ -1,0 +1,197 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/membership"
+)
+
+// scan is a set of connections for listing the keys of one database.
+type scan struct {
+	*database
+	voters  *membership.Voters
+	listers []lister // by member index; nil for a master that is not read
+	absent  int      // how many are nil
+	failed  []error  // by member index: why a master is not read
+	filter  KeyFilter
+}
+
+// errListerFailed aborts a scan, which is then repeated without the master that failed.
+var errListerFailed = errors.New("a master failed while it listed keys")
+
+// withScan calls read until it completes on a quorum of masters that voted throughout.
+// from is the cursor at which read will start.
+func (d *database) withScan(ctx context.Context, f KeyFilter, from cursor, read func(*scan) error) error {
+	s := &scan{database: d, filter: f}
+	for {
+		if v := d.quorum.Voters(); s.voters == nil || !s.voters.ValidUnder(v) {
+			s.voters, s.failed = v, make([]error, len(v.Masters))
+		}
+		err := s.try(ctx, from, read)
+		if !errors.Is(err, errListerFailed) && (err != nil || s.voters.ValidUnder(d.quorum.Voters())) {
+			return err
+		}
+	}
+}
+
+func (s *scan) try(ctx context.Context, from cursor, read func(*scan) error) error {
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	if err := s.connect(ctx, from); err != nil {
+		return err
+	}
+	if err := read(s); err != nil {
+		return err
+	}
+	return s.each(0, len(s.listers), func(_ int, l lister) error { return l.vouch() })
+}
+
+// connect opens the masters that vote. It leaves out one that is much slower than a quorum,
+// unless the cursor depends on it.
+func (s *scan) connect(ctx context.Context, from cursor) error {
+	patient, cancel := context.WithTimeout(ctx, dial.AnswerTimeout)
+	defer cancel()
+	s.listers = make([]lister, len(s.voters.Masters))
+	opens := make([]source, len(s.listers))
+	for i := range opens {
+		opens[i] = func(opening context.Context, _ func(reader) error) (err error) {
+			if i < from.masters {
+				opening = patient
+			}
+			s.listers[i], err = s.open(ctx, opening, i)
+			return err
+		}
+	}
+	unread := missing(s.voters, readAll(patient, opens, s.voters.Need(), nil))
+	if s.absent = len(unread); len(opens)-s.absent < s.voters.Need() {
+		return fmt.Errorf("%d of %d masters listed their keys, %d needed; %s", len(opens)-s.absent, len(opens), s.voters.Need(), strings.Join(unread, "; "))
+	}
+	return nil
+}
+
+func (s *scan) open(ctx, opening context.Context, i int) (lister, error) {
+	switch master := s.voters.Masters[i]; {
+	case s.failed[i] != nil:
+		return nil, s.failed[i]
+	case master == membership.Nobody:
+		return nil, errors.New(membership.ReasonUnknownMember)
+	default:
+		return s.masters[master].(listable).openLister(ctx, opening)
+	}
+}
+
+// each calls f concurrently for the connected masters with a member index in [from, to).
+func (s *scan) each(from, to int, f func(i int, l lister) error) error {
+	errs := make([]error, to)
+	var all sync.WaitGroup
+	for i := from; i < to; i++ {
+		if l := s.listers[i]; l != nil {
+			all.Go(func() {
+				errs[i] = f(i, l)
+				s.failed[i] = errs[i]
+			})
+		}
+	}
+	all.Wait()
+	if cmp.Or(errs...) != nil {
+		return errListerFailed
+	}
+	return nil
+}
+
+// skipRule removes the names that a master later in the walk will report. at is the member
+// index of the master that is being walked.
+type skipRule func(at int, names []string) ([]string, error)
+
+// page yields the client keys stored under about count names, and returns the next cursor.
+func (s *scan) page(c cursor, count int, skip skipRule, yield func(key string) error) (cursor, error) {
+	var names []string
+	at := c.masters - 1
+	err := s.each(at, at+1, func(_ int, l lister) (err error) {
+		names, c.position, err = l.scan(c.position, count, s.filter.Pattern)
+		return err
+	})
+	later := s.cursorBelow(at)
+	if names = withoutOwn(names); err == nil && !later.done() {
+		names, err = skip(at, names)
+	}
+	if err != nil {
+		return c, err
+	}
+	if c.position == 0 {
+		c = later
+	}
+	return c, s.resolve(names, yield)
+}
+
+// all yields every key.
+func (s *scan) all(skip skipRule, yield func(key string) error) (err error) {
+	for c := s.start(); !c.done() && err == nil; {
+		c, err = s.page(c, readNames, skip, yield)
+	}
+	return err
+}
+
+// skipPresent skips a name that a later master has in any form, so that a key which changes
+// all the time is counted once.
+func (s *scan) skipPresent(at int, names []string) (rest []string, err error) {
+	types, err := s.types(at, names)
+	if err != nil {
+		return nil, err
+	}
+	for k, name := range names {
+		if !slices.ContainsFunc(types, func(of []string) bool { return of != nil && of[k] != typeNone }) {
+			rest = append(rest, name)
+		}
+	}
+	return rest, nil
+}
+
+// comparedBytes of each value tell two copies apart.
+const comparedBytes = 128
+
+// skipIdentical skips a name only if a later master has the same copy. A different copy
+// may be an orphan that is gone before the walk gets there.
+func (s *scan) skipIdentical(at int, names []string) (rest []string, err error) {
+	began := s.quorum.Now()
+	held, err := s.copies(at+1, names, comparedBytes)
+	if err != nil {
+		return nil, err
+	}
+	apart := (s.register.OpTimeout + s.quorum.Now() - began).Milliseconds()
+	for k, name := range names {
+		same := func(of []copied) bool {
+			return of != nil && of[k].kind != redlock.Absent && of[k].alike(&held[at][k], apart)
+		}
+		if !slices.ContainsFunc(held[:at], same) {
+			rest = append(rest, name)
+		}
+	}
+	return rest, nil
+}
+
+// types returns the TYPE of each name on the first n masters; nil for one that is not read.
+func (s *scan) types(n int, names []string) ([][]string, error) {
+	types := make([][]string, n)
+	return types, s.each(0, n, func(i int, l lister) (err error) {
+		types[i], err = l.types(names)
+		return err
+	})
+}
+
+// copies is like types, for the first bytes of each value.
+func (s *scan) copies(n int, names []string, bytes int) ([][]copied, error) {
+	held := make([][]copied, n)
+	return held, s.each(0, n, func(i int, l lister) (err error) {
+		held[i], err = l.read(names, bytes)
+		return err
+	})
+}

@@ -257,7 +257,7 @@ const bytesAllowStep = 8
 // begin prepares a run of c on keys.
 func (m *machine) begin(keys *keyspace.Keys, c *Command) {
 	m.env, m.now, m.heard = c.env, time.Time{}, nil
-	m.keys, m.keysDB = keys, c.DB
+	m.keys, m.keysDB, m.Seed = keys, c.DB, c.plan.randomSeed()
 	m.Start()
 	m.Allow(keys.Size() / bytesAllowStep)
 	m.model.start(redlock.State{}, true)

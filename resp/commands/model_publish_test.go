@@ -178,7 +178,7 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 		`return redis.pcall('publish', 'a', 'b', 'c')`,
 		`redis.call('publish', 'a', true)`,
 		`redis.call('publish', 'a', 'b') redis.call('nope')`,
-		`redis.call('set', KEYS[1], 'x', 'PX', 500) redis.call('publish', 'a', redis.call('get', KEYS[1])) return redis.call('pttl', KEYS[1])`,
+		`redis.call('set', KEYS[1], 'x', 'PX', 500000) redis.call('publish', 'a', redis.call('get', KEYS[1])) return redis.call('pttl', KEYS[1]) > 400000`,
 	} {
 		for _, start := range []string{"tok", "other"} {
 			command := []string{"EVAL", script, "1", "k", "tok", "ch"}

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -41,6 +42,7 @@ type plan struct {
 	db         int // the one the script starts in
 	readOnly   bool
 	now        time.Time
+	seed       uint64 // see randomSeed
 
 	replies [redlock.CaseWrong + 1]plainReply
 	tells   bool // it publishes when it finds nothing at its keys
@@ -136,9 +138,18 @@ func (p *plan) MayLearn() bool {
 func (p *plan) machine() *machine {
 	m := p.script.machines.Get().(*machine)
 	m.env, m.now, m.heard, m.listed = p.env, p.now, p.heard, p.listed
-	m.model.lists = p.lists
+	m.model.lists, m.Seed = p.lists, p.randomSeed()
 	m.frozen.DefaultTTL = p.env.DefaultTTL
 	return m
+}
+
+// randomSeed seeds math.random. A command's script is run several times, and the
+// run that replies must draw the same numbers as the run that wrote.
+func (p *plan) randomSeed() uint64 {
+	if p.seed == 0 {
+		p.seed = rand.Uint64() | 1<<63
+	}
+	return p.seed
 }
 
 // done gives the machine back.

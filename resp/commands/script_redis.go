@@ -26,7 +26,7 @@ func redisGlobals() *lua.Table {
 		"cjson":    lua.Tab(lua.JSONLibrary()),
 		"cmsgpack": lua.Tab(lua.MessagePackLibrary()),
 		"struct":   lua.Tab(lua.StructLibrary()),
-	}, "bit")
+	}, "")
 }
 
 func redisLibrary() *lua.Table {
@@ -42,6 +42,8 @@ func redisLibrary() *lua.Table {
 		"replicate_commands": onMachine(redisTrue),
 		"breakpoint":         onMachine(redisFalse),
 		"debug":              checked(redisDebug),
+		"REDIS_VERSION":      lua.Str([]byte("8.4.0")), // as in INFO
+		"REDIS_VERSION_NUM":  lua.Num(0x08_04_00),
 	}
 	for name, n := range map[string]float64{
 		"LOG_DEBUG": 0, "LOG_VERBOSE": 1, "LOG_NOTICE": 2, "LOG_WARNING": 3,
@@ -49,7 +51,7 @@ func redisLibrary() *lua.Table {
 	} {
 		fields[name] = lua.Num(n)
 	}
-	return lua.Library(fields, "redis.", "acl_check_cmd register_function REDIS_VERSION REDIS_VERSION_NUM SERVER_VERSION SERVER_VERSION_NUM")
+	return lua.Library(fields, "redis.", "acl_check_cmd register_function SERVER_VERSION SERVER_VERSION_NUM")
 }
 
 // onMachine makes a builtin of what needs the model, or the client.

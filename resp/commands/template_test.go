@@ -178,7 +178,7 @@ func (c *templateCall) difference(s *script) string {
 	keys, args := words(c.keys), words(c.args)
 	var got, want plan
 	gotText, wantText := s.plan(&got, keys, args, 3, c.readOnly, c.env), byRuns.plan(&want, keys, args, 3, c.readOnly, c.env)
-	want.script = s
+	want.script, want.seed = s, got.seed
 	if gotText != wantText || !reflect.DeepEqual(got, want) {
 		return fmt.Sprintf("%q %+v\nwant %q %+v", gotText, got, wantText, want)
 	}

@@ -71,6 +71,7 @@ func baseLibrary() map[string]Value {
 		"string":   Tab(stringLib),
 		"table":    Tab(tableLibrary()),
 		"math":     Tab(mathLibrary()),
+		"bit":      Tab(bitLibrary()),
 	}
 }
 

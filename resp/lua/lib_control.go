@@ -164,8 +164,16 @@ func baseNext(m *Machine, args []Value) error {
 var (
 	nextValue = builtinMany(baseNext)
 	nextItem  = builtinMany(func(m *Machine, args []Value) error {
-		key := Num(args[1].Num + 1)
-		if v := args[0].Table.get(&key); v.Kind != KindNil {
+		i, err := m.numberArg(args, 1, "?")
+		if err != nil {
+			return err
+		}
+		t, err := m.tableArg(args, "?")
+		if err != nil {
+			return err
+		}
+		key := Num(i + 1)
+		if v := t.get(&key); v.Kind != KindNil {
 			m.ret = append(m.ret[:0], key, v)
 			return nil
 		}

@@ -1,11 +1,6 @@
 package lua
 
-import (
-	"bytes"
-	"fmt"
-	"math"
-	"strings"
-)
+import "bytes"
 
 func stringLibrary() *Table {
 	return Library(map[string]Value{
@@ -13,13 +8,16 @@ func stringLibrary() *Table {
 		"char":    Builtin(stringChar),
 		"find":    builtinMany(stringFind),
 		"format":  Builtin(stringFormat),
+		"gmatch":  Builtin(stringGmatch),
+		"gsub":    builtinMany(stringGsub),
+		"match":   builtinMany(stringMatch),
 		"len":     Builtin(stringLen),
 		"lower":   stringFunc("lower", asciiLower),
 		"upper":   stringFunc("upper", asciiUpper),
 		"rep":     Builtin(stringRep),
 		"reverse": stringFunc("reverse", reversed),
 		"sub":     Builtin(stringSub),
-	}, "string.", "dump gfind gmatch gsub match")
+	}, "string.", "dump gfind")
 }
 
 // stringFunc is a builtin that makes a string of the same length, byte by byte.
@@ -165,160 +163,4 @@ func stringRep(m *Machine, args []Value) (Value, error) {
 		return Value{}, err
 	}
 	return Str(bytes.Repeat(s, count)), nil
-}
-
-// stringFind finds plain text. Patterns are outside the model.
-func stringFind(m *Machine, args []Value) error {
-	s, err := m.stringArg(args, 0, "find")
-	if err != nil {
-		return err
-	}
-	what, err := m.stringArg(args, 1, "find")
-	if err != nil {
-		return err
-	}
-	init, err := m.intArg(args, 2, "find", 1)
-	if err != nil {
-		return err
-	}
-	if plain := len(args) > 3 && args[3].truthy(); !plain && bytes.ContainsAny(what, "^$*+?.([%-") {
-		return m.Refuse("uses a pattern in string.find")
-	}
-	// The search itself may compare each byte more than once.
-	if err := m.Step(1 + (len(s)+len(what))/64); err != nil {
-		return err
-	}
-	from, _ := sliceOf(len(s), init, -1)
-	from = min(from, len(s))
-	at := bytes.Index(s[from:], what)
-	if at < 0 {
-		m.ret = append(m.ret[:0], Value{})
-		return nil
-	}
-	first := float64(from + at + 1)
-	m.ret = append(m.ret[:0], Num(first), Num(first+float64(len(what)-1)))
-	return nil
-}
-
-// stringFormat is C's printf for what Lua allows in it.
-func stringFormat(m *Machine, args []Value) (Value, error) {
-	format, err := m.stringArg(args, 0, "format")
-	if err != nil {
-		return Value{}, err
-	}
-	var out []byte
-	next := 0
-	for i := 0; i < len(format); i++ {
-		if err := m.Step(1); err != nil {
-			return Value{}, err
-		}
-		if format[i] != '%' {
-			out = append(out, format[i])
-			continue
-		}
-		if i++; i < len(format) && format[i] == '%' {
-			out = append(out, '%')
-			continue
-		}
-		flags := i
-		for i < len(format) && strings.IndexByte("-+ #0123456789.", format[i]) >= 0 {
-			i++
-		}
-		next++
-		before := len(out)
-		if out, err = m.formatOne(out, format[flags:min(i+1, len(format))], args, next); err != nil {
-			return Value{}, err
-		}
-		if err := m.Make(len(out) - before); err != nil {
-			return Value{}, err
-		}
-	}
-	return Str(out), m.Charge(len(out))
-}
-
-// maxFormat is the length of the longest directive: two digits of width and of
-// precision, as in Lua, and a few flags.
-const maxFormat = 12
-
-// formatOne appends one argument as a directive without its % says.
-func (m *Machine) formatOne(out, directive []byte, args []Value, i int) ([]byte, error) {
-	if len(directive) == 0 || len(directive) > maxFormat || !shortDigits(directive) {
-		return out, m.throwf("invalid format (width or precision too long)")
-	}
-	verb := directive[len(directive)-1]
-	if i >= len(args) && strings.IndexByte("cdiouxXeEfgGqs", verb) >= 0 {
-		return out, m.argError(i+1, "format", "no value")
-	}
-	spec := "%" + string(directive[:len(directive)-1])
-	switch verb {
-	case 's', 'q':
-		s, err := m.stringArg(args, i, "format")
-		if err != nil || verb == 'q' {
-			return appendQuoted(out, s), err
-		}
-		if err := m.Step(len(s) / bytesAStep); err != nil {
-			return out, err
-		}
-		return fmt.Appendf(out, spec+"s", s), nil
-	case 'c', 'd', 'i', 'o', 'u', 'x', 'X', 'e', 'E', 'f', 'g', 'G':
-		n, err := m.numberArg(args, i, "format")
-		if err != nil {
-			return out, err
-		}
-		return appendFormatted(out, spec, verb, Num(n)), nil
-	}
-	return out, m.throwf("invalid option '%%%c' to 'format'", verb)
-}
-
-// shortDigits says that no number in b has more than two digits.
-func shortDigits(b []byte) bool {
-	digits := 0
-	for _, c := range b {
-		if digits++; c < '0' || c > '9' {
-			digits = 0
-		}
-		if digits > 2 {
-			return false
-		}
-	}
-	return true
-}
-
-func appendFormatted(out []byte, spec string, verb byte, v Value) []byte {
-	switch verb {
-	case 'c':
-		return append(out, byte(v.Int64()))
-	case 'd', 'i':
-		return fmt.Appendf(out, spec+"d", v.Int64())
-	case 'u':
-		return fmt.Appendf(out, spec+"d", uint64(v.Int64()))
-	case 'o', 'x', 'X':
-		return fmt.Appendf(out, spec+string(verb), uint64(v.Int64()))
-	}
-	n := v.Num
-	if math.IsInf(n, 0) || math.IsNaN(n) {
-		return append(out, appendNumber(nil, n, 14)...)
-	}
-	if (verb == 'g' || verb == 'G') && !strings.Contains(spec, ".") {
-		spec += ".6" // C's default; Go's is the shortest
-	}
-	return fmt.Appendf(out, spec+string(verb), n)
-}
-
-// appendQuoted appends s as Lua source.
-func appendQuoted(out, s []byte) []byte {
-	out = append(out, '"')
-	for _, c := range s {
-		switch c {
-		case '"', '\\', '\n':
-			out = append(out, '\\', c)
-		case '\r':
-			out = append(out, "\\r"...)
-		case 0:
-			out = append(out, "\\000"...)
-		default:
-			out = append(out, c)
-		}
-	}
-	return append(out, '"')
 }

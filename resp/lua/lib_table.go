@@ -8,8 +8,9 @@ func tableLibrary() *Table {
 		"getn":   Builtin(tableGetn),
 		"insert": builtinMany(tableInsert),
 		"remove": Builtin(tableRemove),
+		"sort":   builtinMany(tableSort),
 		"unpack": builtinMany(baseUnpack), // Lua 5.2 and newer have it here
-	}, "table.", "foreach foreachi maxn setn sort")
+	}, "table.", "foreach foreachi maxn setn")
 }
 
 func tableGetn(m *Machine, args []Value) (Value, error) {
@@ -135,7 +136,10 @@ func mathLibrary() *Table {
 		"pow":   mathPair("pow", math.Pow),
 		"huge":  Num(math.Inf(1)),
 		"pi":    Num(math.Pi),
-	}, "math.", "acos asin atan atan2 cos cosh deg exp frexp ldexp log log10 mod modf rad random randomseed sin sinh tan tanh")
+
+		"random":     Builtin(mathRandom),
+		"randomseed": Procedure(mathRandomSeed),
+	}, "math.", "acos asin atan atan2 cos cosh deg exp frexp ldexp log log10 mod modf rad sin sinh tan tanh")
 }
 
 func mathFunc(name string, f func(float64) float64) Value {

@@ -62,7 +62,11 @@ type frame struct {
 // Machine runs scripts, one after the other. It is not safe for concurrent
 // use, and its values live until the next run.
 type Machine struct {
-	Host    Host
+	Host Host
+	// Seed is the state of math.random after each Start. Runs that must reach
+	// the same result need the same seed.
+	Seed    uint64
+	random  rand48
 	strings *Table // whose functions are the methods of strings
 
 	steps, memory int // what is left of them
@@ -104,6 +108,7 @@ func (m *Machine) Start() {
 	m.argv.reset()
 	m.frame, m.catchers = &m.frames[0], 0
 	m.Thrown, m.Refusal = Value{}, ""
+	m.random = rand48(m.Seed)
 }
 
 func fillTable(t *Table, from [][]byte) {
@@ -262,6 +267,24 @@ func (m *Machine) call(fn *Func, base int) error {
 		return err
 	}
 	return m.callLua(fn, base)
+}
+
+// callback calls fn from a builtin and returns its first result.
+func (m *Machine) callback(fn *Func, args ...Value) (Value, error) {
+	base, native, method := m.top, m.native, m.method
+	if err := m.Step(1 + len(args)); err != nil {
+		return Value{}, err
+	}
+	if err := m.pushAll(args); err != nil {
+		return Value{}, err
+	}
+	m.native, m.method = fn.proto == nil, false
+	err := m.call(fn, base)
+	m.native, m.method = native, method
+	if err != nil || len(m.ret) == 0 {
+		return Value{}, err
+	}
+	return m.ret[0], nil
 }
 
 func (m *Machine) callLua(fn *Func, base int) error {

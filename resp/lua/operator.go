@@ -87,21 +87,26 @@ func (e *lessExpr) eval(m *Machine) (Value, error) {
 	if e.swap {
 		a, b = b, a
 	}
+	return m.less(a, b, e.orEqual, e.line)
+}
+
+// less is the < or <= operator.
+func (m *Machine) less(a, b Value, orEqual bool, line int) (Value, error) {
 	switch {
 	case a.Kind == KindNumber && b.Kind == KindNumber:
-		return Bool(a.Num < b.Num || e.orEqual && a.Num == b.Num), nil
+		return Bool(a.Num < b.Num || orEqual && a.Num == b.Num), nil
 	case a.Kind == KindString && b.Kind == KindString:
 		if err := m.Step(min(len(a.Str), len(b.Str)) / bytesAStep); err != nil {
 			return a, err
 		}
 		order := bytes.Compare(a.Str, b.Str)
-		return Bool(order < 0 || e.orEqual && order == 0), nil
+		return Bool(order < 0 || orEqual && order == 0), nil
 	case a.Unknown() || b.Unknown():
 		return a, m.Needs(&a, &b)
 	case a.typeName() == b.typeName():
-		return a, m.throwAt(e.line, "attempt to compare two %s values", a.typeName())
+		return a, m.throwAt(line, "attempt to compare two %s values", a.typeName())
 	}
-	return a, m.throwAt(e.line, "attempt to compare %s with %s", a.typeName(), b.typeName())
+	return a, m.throwAt(line, "attempt to compare %s with %s", a.typeName(), b.typeName())
 }
 
 func (e *arithExpr) eval(m *Machine) (Value, error) {

@@ -12,6 +12,15 @@ groups:
           summary: "{{ $labels.instance }} does not answer Prometheus."
           runbook: "docs/monitoring.md#alerts RedlockProxyDown"
 
+      - alert: RedlockEmbeddedMasters
+        expr: redlock_proxy_embedded_masters > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps locks in its own memory only. Set --masters or REDLOCK_MASTERS."
+          runbook: "docs/monitoring.md#alerts RedlockEmbeddedMasters"
+
       - alert: RedlockNoQuorum
         expr: redlock_proxy_quorum_ready == 0
         for: 15s

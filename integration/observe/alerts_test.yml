@@ -23,6 +23,25 @@ tests:
             exp_annotations:
               summary: 'a does not answer Prometheus.'
               runbook: 'docs/monitoring.md#alerts RedlockProxyDown'
+  - name: 'RedlockEmbeddedMasters: a restart with an empty REDLOCK_MASTERS'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_embedded_masters{job="redlock",instance="a"}'
+        values: '0x3 5x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RedlockEmbeddedMasters
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RedlockEmbeddedMasters
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'a keeps locks in its own memory only. Set --masters or REDLOCK_MASTERS.'
+              runbook: 'docs/monitoring.md#alerts RedlockEmbeddedMasters'
   - name: 'RedlockNoQuorum: too few masters vote'
     interval: 1m
     input_series:
@@ -569,4 +588,7 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockVersionsDiffer
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockEmbeddedMasters
         exp_alerts: []

@@ -25,6 +25,7 @@ func (present) Describe(chan<- *prometheus.Desc) {}
 // Collect asks for the present state.
 func (p present) Collect(ch chan<- prometheus.Metric) {
 	show := shower(ch)
+	show.gauge("embedded_masters", "Number of in-memory masters. If not 0, locks are in this process's memory only.", float64(p.EmbeddedMasters), nil)
 	if p.Queue != nil {
 		show.gauge("queue_length", "Acquires that wait for their turn.", float64(p.Queue.Len()), nil)
 	}

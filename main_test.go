@@ -65,7 +65,7 @@ func TestCommandsThatEnd(t *testing.T) {
 			"redlock-proxy: --listen: \"here\" is not host:port, like 127.0.0.1:6380 or [::1]:6380\n" +
 				"redlock-proxy: REDLOCK_OP_TIMEOUT: \"soon\" is not a duration"},
 		{"healthcheck of nobody", []string{"healthcheck", "--listen", nobody.Addr().String()}, 1, "", "redlock-proxy: dial tcp"},
-		{"port in use", []string{"--listen", busy.Addr().String()}, 1, "", "redlock-proxy: --listen: listen tcp " + busy.Addr().String() + ": bind: address already in use (another program has this port: stop it, or take another port)"},
+		{"port in use", []string{"--listen", busy.Addr().String()}, 1, "", "redlock-proxy: --listen: listen tcp " + busy.Addr().String() + ": bind: address already in use (stop the process that uses this port, or choose another port)"},
 		{"status port in use", []string{"--listen", "127.0.0.1:0", "--metrics-addr", busy.Addr().String(), "--masters", nobody.Addr().String()}, 1, "", "redlock-proxy: --metrics-addr: listen tcp"},
 	}
 	for _, tt := range tests {

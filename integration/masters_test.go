@@ -30,10 +30,10 @@ func TestUnfitMastersAreNamedAndDoNotVote(t *testing.T) {
 		}},
 		{"not a Redis server", func(t *testing.T, m masters) (string, string) {
 			p := startProxy(t, startMasters(t, 3))
-			return p.Metrics, "is this a Redis server"
+			return p.Metrics, "check that this is a Redis server"
 		}},
 		{"a master that wants a password", func(t *testing.T, m masters) (string, string) {
-			return startRedis(t, "--requirepass", "secret").Addr(), "asks for a password"
+			return startRedis(t, "--requirepass", "secret").Addr(), "password required"
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

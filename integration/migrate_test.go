@@ -81,7 +81,7 @@ func TestMigrationFromASingleRedis(t *testing.T) {
 		r.join(mutexes(t, old.Addr()))
 	}
 	before := startUnreadyProxy(t, []string{old.Addr(), m[0].Addr()}) // both are needed
-	waitStanding(t, before.Addr, old, "keys already")
+	waitStanding(t, before.Addr, old, "bootstrap needs empty masters")
 	admit(t, before.Addr, "ALL")
 	if err := before.WaitReady(soon); err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func TestMigrationFromARedlockLibrary(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := startUnreadyProxy(t, m.addrs())
-	waitStanding(t, p.Addr, m[0], "keys already")
+	waitStanding(t, p.Addr, m[0], "bootstrap needs empty masters")
 	admit(t, p.Addr, "ALL") // they hold locks already
 	if err := p.WaitReady(soon); err != nil {
 		t.Fatal(err)

@@ -46,13 +46,13 @@ func TestTheLogHasALineForEachChange(t *testing.T) {
 	p := startProxy(t, m)
 	says(t, p, "level=INFO", "Locks work: 3 of 3 masters vote.")
 	m[0].Kill()
-	says(t, p, "level=WARN", "Locks work, but no other master may fail: "+m[0].Addr()+" is down (nothing listens there).", "start the server, or correct --masters")
+	says(t, p, "level=WARN", "Locks work, but no other master may fail: "+m[0].Addr()+" is down (connection refused).", "start the server, or correct --masters")
 	if err := m[0].Start(); err != nil {
 		t.Fatal(err)
 	}
 	says(t, p, "level=INFO", m[0].Addr()+" votes again. Locks work: 3 of 3 masters vote.", "after=")
 	m[1].Freeze()
-	says(t, p, "level=WARN", m[1].Addr()+" is down (it does not answer).")
+	says(t, p, "level=WARN", m[1].Addr()+" is down (not responding).")
 	time.Sleep(3500 * time.Millisecond) // it is dialled again, and again there is no answer
 	m[1].Thaw()
 	says(t, p, "level=INFO", m[1].Addr()+" votes again. Locks work: 3 of 3 masters vote.")
@@ -74,7 +74,7 @@ func TestMastersWithoutMemoryAreNotWell(t *testing.T) {
 		do(t, r.Addr(), "CONFIG", "SET", "maxmemory", "1")
 	}
 	const words = "OOM command not allowed when used memory > 'maxmemory'"
-	sentence := fmt.Sprintf("No new locks can be had: %s and %s take no new locks (%s). Locks that are held can be extended and released.", m[0].Addr(), m[1].Addr(), words)
+	sentence := fmt.Sprintf("No new locks available: %s and %s reject new locks (%s). Held locks can be extended and released.", m[0].Addr(), m[1].Addr(), words)
 	says(t, p, "level=ERROR", sentence, "raise maxmemory")
 	code, ready, err := p.Get("/readyz")
 	if err != nil || code != 200 {
@@ -110,7 +110,7 @@ func TestMastersThatCanNotSaveAreNotReady(t *testing.T) {
 	for _, r := range m[:2] {
 		do(t, r.Addr(), "CONFIG", "SET", "min-replicas-to-write", "1")
 	}
-	says(t, p, "level=ERROR", "No locks can be had: ", "NOREPLICAS Not enough good replicas to write", "bring the replicas back")
+	says(t, p, "level=ERROR", "No locks available: ", "NOREPLICAS Not enough good replicas to write", "restore its replicas")
 	if code, _, err := p.Get("/readyz"); err != nil || code != 503 {
 		t.Errorf("/readyz: %d, %v, want 503", code, err)
 	}

@@ -17,7 +17,7 @@ func TestWhyDidMyJobRunTwice(t *testing.T) {
 	expect(t, next, "+OK", "SET", "cron:report", "secret-2", "NX", "PX", "60000")
 	expect(t, slow, ":0", "DELEX", "cron:report", "IFEQ", "secret-1")
 
-	waitLog(t, p, "ms late; somebody else has it")
+	waitLog(t, p, "ms late; another client holds it")
 	overruns := redisCLI(t, p.Addr, "REDLOCK OVERRUNS\n")
 	_, metrics, err := p.Get("/metrics")
 	if err != nil {
@@ -26,7 +26,7 @@ func TestWhyDidMyJobRunTwice(t *testing.T) {
 	for _, test := range []struct{ where, text, want string }{
 		{"REDLOCK OVERRUNS", overruns, "cron:report"},
 		{"REDLOCK OVERRUNS", overruns, slow.LocalAddr().String() + " worker-1"},
-		{"REDLOCK OVERRUNS", overruns, "ms late; somebody else has it"},
+		{"REDLOCK OVERRUNS", overruns, "ms late; another client holds it"},
 		{"the log", p.Log(), `msg="lock taken" key=cron:report`},
 		{"/metrics", metrics, `redlock_proxy_overruns_total{result="taken"} 1`},
 	} {

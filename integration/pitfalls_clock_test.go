@@ -65,7 +65,7 @@ func startMastersWithClocks(t *testing.T, clocks ...*harness.Clock) masters {
 // (pitfall 42). An hour back lets its copies live longer: they go with their
 // release.
 func TestAMasterWhoseClockStepsKeepsNobodysLock(t *testing.T) {
-	for step, told := range map[time.Duration]string{time.Hour: "clock stepped", -time.Hour: "its clock was set back"} {
+	for step, told := range map[time.Duration]string{time.Hour: "clock stepped", -time.Hour: "its clock stepped backward"} {
 		t.Run(step.String(), func(t *testing.T) {
 			clock := newClocks(t, 1)[0]
 			m := startMastersWithClocks(t, clock)

@@ -129,7 +129,7 @@ func TestEveryWordOfRefusalIsAFailedVote(t *testing.T) {
 				}
 				expect(t, c, "$-1", acquire("held", "rival", lockTTL)...)
 				slowest = max(slowest, time.Since(start)/5)
-				if w.lost && strings.Contains(standing(t, p.Addr, sick), "it asks for a password") {
+				if w.lost && strings.Contains(standing(t, p.Addr, sick), "password required") {
 					return nil
 				}
 				if stateOf(t, p, failures) == 0 {
@@ -184,7 +184,7 @@ func TestAMasterWhoseNameDoesNotResolve(t *testing.T) {
 	waitVotes(t, p, third, 0, soon)
 	eventually(t, soon, func() error {
 		for what, text := range map[string]string{"REDLOCK STATUS": do(t, p.Addr, "REDLOCK", "STATUS"), "the log": p.Log()} {
-			if !strings.Contains(text, third) || !strings.Contains(text, "nobody knows this name") {
+			if !strings.Contains(text, third) || !strings.Contains(text, "host not found") {
 				return fmt.Errorf("%s does not say that %s does not resolve:\n%s", what, third, text)
 			}
 		}

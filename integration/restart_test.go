@@ -137,10 +137,10 @@ func TestAMasterWithoutPeersStaysOut(t *testing.T) {
 			m[0].Freeze()
 			loss.lose(t, m[2])
 			checkNoQuorum(t, p, "held", "mine")
-			waitStanding(t, p.Addr, m[2], "live until ")
+			waitStanding(t, p.Addr, m[2], "delayed restart until ")
 			checkNoQuorum(t, p, "held", "mine")
 			m[0].Kill()
-			if got := do(t, p.Addr, "REDLOCK", "ADMIT", m[2].Addr()); !strings.HasPrefix(got, "-ERR ") || !strings.Contains(got, "live until ") {
+			if got := do(t, p.Addr, "REDLOCK", "ADMIT", m[2].Addr()); !strings.HasPrefix(got, "-ERR ") || !strings.Contains(got, "delayed restart until ") {
 				t.Errorf("ADMIT of a master that has lost a lock: %s", got)
 			}
 			checkNoQuorum(t, p, "held", "mine")
@@ -160,7 +160,7 @@ func TestLossIsShown(t *testing.T) {
 	if err := m[1].Restart(); err != nil {
 		t.Fatal(err)
 	}
-	waitStanding(t, p.Addr, m[1], "restarted without its data; locks it may have forgotten live until ")
+	waitStanding(t, p.Addr, m[1], "restarted without its data; delayed restart until ")
 	status := do(t, p.Addr, "REDLOCK", "STATUS")
 	for _, want := range []string{m[0].Addr(), m[1].Addr(), m[2].Addr(), "restarted without its data"} {
 		if !strings.Contains(status, want) {
@@ -293,7 +293,7 @@ func TestMastersWithDataNeedAWord(t *testing.T) {
 	m := startMasters(t, 3)
 	do(t, m[0].Addr(), "SET", "old", "data", "PX", lockTTL)
 	p := startUnreadyProxy(t, m.addrs())
-	waitStanding(t, p.Addr, m[0], "keys already")
+	waitStanding(t, p.Addr, m[0], "bootstrap needs empty masters")
 	if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") {
 		t.Errorf("acquire before ADMIT ALL: got %s, want -NOQUORUM …", got)
 	}

@@ -170,7 +170,7 @@ func replace(t *testing.T, b *harness.Balancer, m masters, old *harness.Proxy) *
 	if code, err := old.Wait(soon); err != nil || code != 0 {
 		t.Errorf("exit code %d, error %v, want 0", code, err)
 	}
-	if log := old.Log(); strings.Contains(log, "were cut") {
+	if log := old.Log(); strings.Contains(log, "were closed with commands in flight") {
 		t.Errorf("connections were cut:\n%s", tail(log, 10))
 	}
 	return fresh

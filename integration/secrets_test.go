@@ -62,7 +62,7 @@ func TestNothingShowsASecret(t *testing.T) {
 	expect(t, changed, "+OK", "CONFIG", "SET", "requirepass", mark+"-changed")
 	m[2].Password = mark + "-changed"
 	on(t, changed, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
-	waitLog(t, p, "refuses the user or password")
+	waitLog(t, p, "authentication failed: WRONGPASS")
 	admin, app := dial(t, p.Addr), dial(t, p.Addr)
 	for _, say := range []struct {
 		c    *harness.Conn
@@ -105,7 +105,7 @@ func TestNothingShowsASecret(t *testing.T) {
 			t.Errorf("a secret is in %q", line)
 		}
 	}
-	for _, told := range []string{"refuses the user or password", "redlock_proxy_auth_failures_total 3"} {
+	for _, told := range []string{"authentication failed: WRONGPASS", "redlock_proxy_auth_failures_total 3"} {
 		if !strings.Contains(seen.String(), told) {
 			t.Errorf("nothing tells of %q: did this test see anything?", told)
 		}

@@ -30,7 +30,7 @@ func TestStatusPageShowsAKilledMaster(t *testing.T) {
 	m[1].Kill()
 	b.awaits("masters", "2 of 3 vote", soon)
 	eventually(t, soon, func() error {
-		if got := state(); !strings.Contains(got, "down") || !strings.Contains(got, "Nothing listens there.") {
+		if got := state(); !strings.Contains(got, "down") || !strings.Contains(got, "Connection refused.") {
 			return fmt.Errorf("a killed master: %q", got)
 		}
 		return nil
@@ -38,7 +38,7 @@ func TestStatusPageShowsAKilledMaster(t *testing.T) {
 	b.awaits("summary", "Locks work", soon)
 
 	m[2].Kill()
-	b.awaits("summary", "No locks can be had", soon)
+	b.awaits("summary", "No locks available", soon)
 	if title := eval[string](b, "document.title"); !strings.HasPrefix(title, "✗") {
 		t.Errorf("title %q", title)
 	}
@@ -131,7 +131,7 @@ func TestStatusPageForEverybody(t *testing.T) {
 	m[0].Kill()
 	checkLooks(t, b, "act", m[0].Addr()+" is down")
 	m[1].Kill()
-	checkLooks(t, b, "fault", "No locks can be had")
+	checkLooks(t, b, "fault", "No locks available")
 	checkKeyboard(t, b)
 }
 

@@ -246,8 +246,8 @@ func TestWhoSpeaksNoTLSIsCountedAndLoggedOnce(t *testing.T) {
 		}
 		return nil
 	})
-	waitLog(t, proxy, "could not agree on TLS")
-	if n := strings.Count(proxy.Log(), "could not agree on TLS"); n != 1 {
+	waitLog(t, proxy, "TLS handshake with a client failed")
+	if n := strings.Count(proxy.Log(), "TLS handshake with a client failed"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
 }

@@ -161,7 +161,7 @@ func TestHowLongThereIsNoQuorumIsSaid(t *testing.T) {
 	if min, max := taken.Add(ttl), taken.Add(ttl+ttl/4+2*time.Second); until.Before(min) || until.After(max) {
 		t.Errorf("until %v, want it between %v and %v", until, min, max)
 	}
-	said := "live until " + until.Format("2006-01-02T15:04:05Z")
+	said := "delayed restart until " + until.Format("2006-01-02T15:04:05Z")
 	for where, text := range map[string]string{
 		"REDLOCK STATUS": do(t, p.Addr, "REDLOCK", "STATUS"),
 		"INFO":           do(t, p.Addr, "INFO", "redlock"),
@@ -218,7 +218,7 @@ func awaitUntil(t *testing.T, c *harness.Conn) (until time.Time) {
 		if !orNoQuorum(got) {
 			t.Fatalf("acquire: %s", got)
 		}
-		m := regexp.MustCompile(`live until (\S+Z) at the latest.*live until (\S+Z) at the latest`).FindStringSubmatch(got)
+		m := regexp.MustCompile(`delayed restart until (\S+Z) at the latest.*delayed restart until (\S+Z) at the latest`).FindStringSubmatch(got)
 		if m == nil || m[1] != m[2] {
 			return fmt.Errorf("acquire: %s", got)
 		}
@@ -501,7 +501,7 @@ func TestTotalPowerLossWithoutPersistence(t *testing.T) {
 	expect(t, dial(t, a.Addr), "+OK", acquire("held", "mine", lockTTL)...)
 	again := powerLoss(t, m, a, b)
 	eventually(t, soon, func() error {
-		if log := again[0].Log() + again[1].Log(); !strings.Contains(log, "first start: 3 empty masters") {
+		if log := again[0].Log() + again[1].Log(); !strings.Contains(log, "bootstrap: 3 empty masters") {
 			return fmt.Errorf("no log speaks of a first start:\n%s", log)
 		}
 		return nil
@@ -521,7 +521,7 @@ func TestAllMastersComeBackEmptyWhileProxiesLive(t *testing.T) {
 	expect(t, dial(t, a.Addr), "+OK", acquire("held", "mine", strconv.FormatInt(ttl.Milliseconds(), 10))...)
 	restartAll(t, m) // b has not heard of the longer lock
 	eventually(t, soon, func() error {
-		if got := standing(t, a.Addr, m[0]); !strings.Contains(got, "live until") {
+		if got := standing(t, a.Addr, m[0]); !strings.Contains(got, "delayed restart until") {
 			return fmt.Errorf("master 1: %s", got)
 		}
 		return nil

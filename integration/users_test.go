@@ -90,7 +90,7 @@ func TestUsersAreReadAgain(t *testing.T) {
 	next = strings.Replace(next, "%W~app:*", "~new:*", 1)
 	writeFile(t, file, next)
 	expect(t, admin, "+OK", "ACL", "LOAD")
-	expect(t, kept, "-EXECABORT Transaction discarded because of: NOPERM this user has no permissions to access one of the keys used as arguments, which it had when the command was queued", "EXEC")
+	expect(t, kept, "-EXECABORT Transaction discarded because of: NOPERM this user has no permissions to access one of the keys used as arguments; the permission was revoked after the command was queued", "EXEC")
 	expect(t, kept, "+OK", "SET", "new:1", "x", "PX", "60000")
 	expect(t, app, `"app"`, "ACL", "WHOAMI")
 	expect(t, admin, ":1", "PUBLISH", "app:c", "m")

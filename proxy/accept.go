@@ -67,7 +67,7 @@ func (s *session) noteFault(err error) {
 	case errors.Is(err, resp.ErrNotRedis):
 		s.srv.journal.CutOff(s, status.CutOtherProtocol, "Possible SECURITY ATTACK detected, connection closed", err)
 	case errors.Is(err, resp.ErrSlow):
-		s.srv.journal.CutOff(s, status.CutSlow, "closed the connection of a client that kept the proxy waiting", err)
+		s.srv.journal.CutOff(s, status.CutSlow, "closed a connection that exceeded --command-timeout", err)
 	case errors.Is(err, os.ErrDeadlineExceeded) && !s.draining.Load():
 		s.srv.journal.CutOff(s, status.CutIdle, "", nil)
 	}
@@ -78,9 +78,9 @@ func (s *session) noteSlow(err error) {
 	switch {
 	case errors.Is(err, net.ErrClosed):
 	case errors.Is(err, errLate), errors.Is(err, errUnread), errors.Is(err, os.ErrDeadlineExceeded):
-		s.srv.journal.CutOff(s, status.CutUnread, "cut off a client that did not read its replies; what it was granted is given back", err)
+		s.srv.journal.CutOff(s, status.CutUnread, "disconnected a client that did not read its replies; rolled back its undelivered grants", err)
 	default:
-		s.srv.cfg.Logger.Info("lost a client that did not read its replies; what it was granted is given back", "client", s.Addr(), "error", err)
+		s.srv.cfg.Logger.Info("client disconnected without reading its replies; rolled back its undelivered grants", "client", s.Addr(), "error", err)
 	}
 }
 
@@ -89,10 +89,10 @@ func (s *Server) noteDefaultTTL() {
 	s.journal.DefaultTTL()
 	s.defaultTTLOnce.Do(func() {
 		if s.cfg.DefaultTTL != 0 {
-			s.cfg.Logger.Warn("a client stores a lock without a TTL; such locks get --default-ttl (said once)", "ttl", s.cfg.DefaultTTL)
+			s.cfg.Logger.Warn("a client set a lock without a TTL; applying --default-ttl (logged once)", "ttl", s.cfg.DefaultTTL)
 			return
 		}
-		s.cfg.Logger.Warn("a client stores a lock without a TTL; such locks stay until they are released, also if the client dies: --default-ttl gives them an end (said once)")
+		s.cfg.Logger.Warn("a client set a lock without a TTL; it will never expire, even if the client dies; consider --default-ttl (logged once)")
 	})
 }
 
@@ -105,6 +105,6 @@ const keptLikeACache = 24 * 3600
 func (s *session) noteCached(lock *commands.Command) {
 	if lock.Kind == commands.KindSet && len(lock.Swaps) == 1 && lock.Swaps[0].Absent.TTL >= keptLikeACache*1000 && s.now.Sub(s.cached) >= time.Minute {
 		s.cached = s.now
-		s.srv.journal.Misused(s, "a client stores values as in a cache, by SET without NX and for a day or longer")
+		s.srv.journal.Misused(s, "a client appears to store cache entries (SET without NX, TTL of a day or more)")
 	}
 }

@@ -30,7 +30,7 @@ func fitClients(c *Config) {
 		each = 2 // with the connection to that Redis
 	}
 	if c.MaxClients = affordable(full.MaxClients, files/each); c.MaxClients < full.MaxClients {
-		full.Logger.Warn("the limit of open files allows fewer clients than --maxclients; raise it (ulimit -n, LimitNOFILE, nofile)",
+		full.Logger.Warn("the open files limit is too low for --maxclients; raise it (ulimit -n, LimitNOFILE, nofile)",
 			"maxclients", c.MaxClients, "open_files", files)
 	}
 }
@@ -50,7 +50,7 @@ const calm = 10 * time.Second
 // waits after each.
 func (e *acceptErrors) failed(log *slog.Logger, err error, now time.Time) {
 	if e.episode == 0 || now.Sub(e.last) >= calm {
-		log.Error("cannot accept connections, goes on trying; if there are too many open files, raise the limit (ulimit -n) or lower --maxclients", "error", err)
+		log.Error("cannot accept connections, retrying; if there are too many open files, raise the limit (ulimit -n) or lower --maxclients", "error", err)
 		e.episode = 0
 	}
 	e.episode++
@@ -60,7 +60,7 @@ func (e *acceptErrors) failed(log *slog.Logger, err error, now time.Time) {
 // accepted notes that a connection was accepted.
 func (e *acceptErrors) accepted(log *slog.Logger, now time.Time) {
 	if e.episode > 0 && now.Sub(e.last) >= calm {
-		log.Info("connections are accepted again", "errors", e.episode)
+		log.Info("accepting connections again", "errors", e.episode)
 		e.episode = 0
 	}
 }

@@ -47,7 +47,7 @@ func TestAcceptErrorsAreLoggedOncePerEpisode(t *testing.T) {
 	}
 	e.failed(log, syscall.EMFILE, now)
 	e.failed(log, syscall.EMFILE, now.Add(time.Hour)) // nobody came in between
-	failed, again := strings.Count(text.String(), "cannot accept"), strings.Count(text.String(), "accepted again")
+	failed, again := strings.Count(text.String(), "cannot accept"), strings.Count(text.String(), "accepting connections again")
 	if failed != 4 || again != 2 || !strings.Contains(text.String(), "errors=100") {
 		t.Errorf("got %d and %d lines, want 4 and 2:\n%s", failed, again, text)
 	}

@@ -100,7 +100,7 @@ func (s *session) queuedFault(queue [][][]byte) string {
 		}
 		if d != acl.Allowed {
 			s.srv.journal.Denied(s, s.Account.Name, d, name, args)
-			return "EXECABORT Transaction discarded because of: " + d.Text(name) + ", which it had when the command was queued"
+			return "EXECABORT Transaction discarded because of: " + d.Text(name) + "; the permission was revoked after the command was queued"
 		}
 	}
 	return ""

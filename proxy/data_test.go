@@ -354,7 +354,7 @@ func TestEitherSideGoesOnWithoutTheOther(t *testing.T) {
 		c = dial(t, addr)
 		c.send("GET a")
 		line, _ := c.r.ReadString('\n')
-		return strings.HasPrefix(line, "-LOADING redlock-proxy: "+redis.Addr+", which has what is no lock, cannot be reached: ")
+		return strings.HasPrefix(line, "-LOADING redlock-proxy: data backend "+redis.Addr+" cannot be reached: ")
 	})
 	c.send("SET lock:a t NX PX 60000", "DEL lock:a", "ROLE", "SCRIPT LOAD \"return 1\"", "SUBSCRIBE c")
 	c.want("+OK", ":1", "*3", "$6", "master", ":0", "*0", "$40", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "*3", "$9", "subscribe", "$1", "c", ":1")

@@ -94,7 +94,7 @@ func (s *session) queueAside(req *request, cmd redcon.Command) bool {
 	case p.side == data.Locks:
 		fault = data.Mixed(s.srv.data.KeyOf(cmd.Args), t.key)
 	case p.side == data.Own && !isNeutral(name) && name != "multi" && name != "discard" && name != "watch" && name != "unwatch":
-		fault = admin.Refusal(strings.ToUpper(name)+" inside MULTI", "it is about the connection; send it before MULTI")
+		fault = admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI")
 	}
 	if fault != "" {
 		t.refused = true

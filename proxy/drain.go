@@ -34,7 +34,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 	if c.DrainTime <= 0 {
 		return nil
 	}
-	c.Logger.Info("draining: clients are still served, and /readyz tells balancers to send new ones elsewhere",
+	c.Logger.Info("draining: /readyz returns 503; clients are still served",
 		"time", c.DrainTime, "connections", server.connections())
 	part, end := time.After(c.DrainTime/2), time.After(c.DrainTime)
 	stop := time.Now().Add(c.DrainTime)
@@ -46,7 +46,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 			return err
 		case <-part:
 			server.Part()
-			c.Logger.Info("draining: connections are closed behind their next reply", "connections", server.connections())
+			c.Logger.Info("draining: closing each connection after its next reply", "connections", server.connections())
 		case <-report.C:
 			c.Logger.Info("draining", "left", time.Until(stop).Round(time.Second), "connections", server.connections())
 		case <-end:

@@ -143,7 +143,7 @@ func TestDrainServesWhileReadyzSaysNo(t *testing.T) {
 	late := dial(t, addr)
 	late.send("PING")
 	late.want("+PONG")
-	eventually(t, "it parts", func() bool { return strings.Contains(log.String(), "closed behind their next reply") })
+	eventually(t, "it parts", func() bool { return strings.Contains(log.String(), "closing each connection after its next reply") })
 	busy.get(q, "k")
 	busy.wantEnd()
 	if err := <-over; err != nil {

@@ -21,7 +21,7 @@ const (
 	keepLost     = "LOST"     // somebody else holds it, or no quorum has renewed it in time
 )
 
-const errNotHeld = "ERR the token does not hold this lock: take it first, with REDLOCK LOCK key token ttl-ms"
+const errNotHeld = "ERR the token does not hold this lock: acquire it first with REDLOCK LOCK key token ttl-ms"
 
 // keeping is a lock that a request renews. Its times are by the clock of the quorum.
 type keeping struct {

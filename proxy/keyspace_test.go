@@ -47,7 +47,7 @@ func TestKeyspaceErrors(t *testing.T) {
 		err  error
 		want string
 	}{
-		{fmt.Errorf("a: %w", masters.ErrTooManyKeys), "-ERR a: more than 100000 keys, …match; ask with a pattern…\r\n"},
+		{fmt.Errorf("a: %w", masters.ErrTooManyKeys), "-ERR a: more than 100000 keys …match; use a narrower pattern…\r\n"},
 		{errors.New("1 of 3 masters listed their keys"), "-NOQUORUM 1 of 3 masters listed their keys\r\n"},
 	} {
 		s.cfg.Locks.(*locktest.Locks).OnKeys = func(int, masters.KeyFilter) ([]string, error) { return nil, tt.err }

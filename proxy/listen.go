@@ -61,11 +61,11 @@ func (p *Ports) Close() {
 func explainListen(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return explained{err, "another program has this port: stop it, or take another port"}
+		return explained{err, "stop the process that uses this port, or choose another port"}
 	case errors.Is(err, syscall.EACCES):
-		return explained{err, "ports below 1024 need a right of their own (CAP_NET_BIND_SERVICE): take a higher one"}
+		return explained{err, "ports below 1024 require CAP_NET_BIND_SERVICE; choose a higher port"}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return explained{err, "this machine has no such address: take one of its own, or 0.0.0.0 for all"}
+		return explained{err, "use an address of this host, or 0.0.0.0 for all interfaces"}
 	}
 	return err
 }

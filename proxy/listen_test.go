@@ -10,9 +10,9 @@ import (
 
 func TestListenErrorsSayWhatToDo(t *testing.T) {
 	for cause, want := range map[error]string{
-		syscall.EADDRINUSE:    "another program has this port",
+		syscall.EADDRINUSE:    "stop the process that uses this port",
 		syscall.EACCES:        "ports below 1024",
-		syscall.EADDRNOTAVAIL: "no such address",
+		syscall.EADDRNOTAVAIL: "use an address of this host",
 		errors.New("else"):    "else",
 	} {
 		err := explainListen(fmt.Errorf("listen: %w", cause))

@@ -58,7 +58,7 @@ func (s *Server) evict(limit int64) {
 		if total <= limit {
 			return
 		}
-		s.journal.CutOff(h.sess, status.CutMemory, "all clients together hold more than --maxmemory-clients; cut off one that holds most", errEvicted)
+		s.journal.CutOff(h.sess, status.CutMemory, "client buffers exceed --maxmemory-clients; disconnected the largest consumer", errEvicted)
 		h.sess.kill()
 		total -= h.bytes
 	}

@@ -48,11 +48,11 @@ func TestWhoSendsNoLockCommandsIsToldSoAndSlowedDown(t *testing.T) {
 				if took := time.Since(begun); took != want {
 					t.Errorf("two more took %v, want %v", took, want)
 				}
-				if line := strings.Join(s.journal.MastersTable(), "\n"); !strings.Contains(line, "bull: a client sends what is no lock command") {
+				if line := strings.Join(s.journal.MastersTable(), "\n"); !strings.Contains(line, "bull: a client sent an unsupported non-lock command") {
 					t.Errorf("the status has %q", line)
 				}
 				text := log.String()
-				if strings.Count(text, "\n") != 1 || !strings.Contains(text, "command=xadd") || !strings.Contains(text, "name=bull") || !strings.Contains(text, "give this application another Redis") {
+				if strings.Count(text, "\n") != 1 || !strings.Contains(text, "command=xadd") || !strings.Contains(text, "name=bull") || !strings.Contains(text, "use --data and --lock-keys") {
 					t.Errorf("logged %s", text)
 				}
 			})
@@ -77,7 +77,7 @@ func TestACacheIsToldThatThisIsNone(t *testing.T) {
 			if line, err := bufio.NewReader(client).ReadString('\n'); err != nil {
 				t.Fatalf("%s: got %q, %v", command, line, err)
 			}
-			if got := strings.Contains(log.String(), "as in a cache"); got != want {
+			if got := strings.Contains(log.String(), "cache entries"); got != want {
 				t.Errorf("%s: logged %q", command, log.String())
 			}
 		})

@@ -20,10 +20,10 @@ import (
 // What is in this file is for locks on their way, see package moving.
 
 const (
-	errMovingApart       = "ERR redlock-proxy: locks are moving, and some of these are where they were taken while others are not: try again, at the latest when REDLOCK MOVE says that the move is over"
-	errMovingTransaction = "ERR redlock-proxy: locks are moving, and this one is where it was taken: no transaction can use it there"
-	errMovingChanges     = "NOQUORUM the key keeps changing while locks are moving; nothing was done: try again"
-	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or moving: that needs all of them on the masters (REDLOCK MOVE MASTERS)"
+	errMovingApart       = "ERR redlock-proxy: locks are moving, and only some of these keys have migrated; retry when REDLOCK MOVE reports completion"
+	errMovingTransaction = "ERR redlock-proxy: locks are moving, and a transaction cannot use a key that has not migrated yet; retry after its release"
+	errMovingChanges     = "NOQUORUM the key keeps changing during the migration; nothing was changed, try again"
+	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or migrating; complete REDLOCK MOVE MASTERS before using this command"
 )
 
 // findPhase finds out by which phase a command is served, if it is about a lock.

@@ -64,26 +64,26 @@ func TestOverruns(t *testing.T) {
 		want  []string // kind, key, reason, text
 	}{
 		{"released after its end", []string{take, "300ms", tooLate},
-			[]string{"release lock lapsed 200ms late; nobody else took it through this proxy"}},
-		{"somebody else has it", []string{take, "300ms", othersTake, tooLate},
-			[]string{"release lock taken 200ms late; somebody else has it"}},
+			[]string{"release lock lapsed 200ms late; no other client acquired it through this proxy"}},
+		{"another client holds it", []string{take, "300ms", othersTake, tooLate},
+			[]string{"release lock taken 200ms late; another client holds it"}},
 		{"somebody else had it", []string{take, "300ms", othersTake, "DELEX lock IFEQ b → :1", "1s", tooLate},
-			[]string{"release lock taken 1.2s late; somebody else had it meanwhile"}},
+			[]string{"release lock taken 1.2s late; another client held it in between"}},
 		{"both were late", []string{take, "300ms", othersTake, "2s", tooLate, "1s", "DELEX lock IFEQ b → :0"}, []string{
-			"release lock lapsed 2.0s late; nobody else took it through this proxy",
-			"release lock taken 2.2s late; somebody else had it meanwhile"}},
+			"release lock lapsed 2.0s late; no other client acquired it through this proxy",
+			"release lock taken 2.2s late; another client held it in between"}},
 		{"extended after its end, and released", []string{take, "200ms", "SET lock a IFEQ a PX 1000 → $-1", "100ms", tooLate},
-			[]string{"extend lock lapsed 100ms late; nobody else took it through this proxy"}},
+			[]string{"extend lock lapsed 100ms late; no other client acquired it through this proxy"}},
 		{"released after it was extended", []string{take, extend, "3s", tooLate},
-			[]string{"release lock lapsed 2.0s late; nobody else took it through this proxy"}},
+			[]string{"release lock lapsed 2.0s late; no other client acquired it through this proxy"}},
 		{"extended by whoever it belongs to", []string{take, "PEXPIRE lock 1000 → :1", "3s", tooLate},
-			[]string{"release lock lapsed 2.0s late; nobody else took it through this proxy"}},
+			[]string{"release lock lapsed 2.0s late; no other client acquired it through this proxy"}},
 		{"released by a script", []string{take, "300ms", `EVAL "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0" 1 lock a → :0`},
-			[]string{"release lock lapsed 200ms late; nobody else took it through this proxy"}},
+			[]string{"release lock lapsed 200ms late; no other client acquired it through this proxy"}},
 		{"extended by a script that adds to its time", []string{take, "300ms", addTime + " → :0"},
-			[]string{"script lock lapsed 200ms late; nobody else took it through this proxy"}},
+			[]string{"script lock lapsed 200ms late; no other client acquired it through this proxy"}},
 		{"of several keys", []string{takeTwo + " → :1", "300ms", "SET two b NX PX 1000 → +OK", releaseTwo + " → :0"}, []string{
-			"release one lapsed 200ms late; nobody else took it through this proxy", "release two taken 200ms late; somebody else has it"}},
+			"release one lapsed 200ms late; no other client acquired it through this proxy", "release two taken 200ms late; another client holds it"}},
 		{"of several keys, in time", []string{takeTwo + " → :1", releaseTwo + " → :2", "300ms", releaseTwo + " → :0"}, nil},
 		{"without an end in this century", []string{"SET lock a NX PX 9000000000000000 → +OK", "300ms", release, tooLate}, nil},
 		{"released in time", []string{take, extend, "900ms", release}, nil},
@@ -113,7 +113,7 @@ func TestLogLocks(t *testing.T) {
 	story(t, lines, func(*Server) {}, func(cfg *Config) {
 		cfg.LogLocks, cfg.Logger = "cron:*", slog.New(slog.NewTextHandler(&log, nil))
 	})
-	want := []string{`"lock taken" key=cron:a`, `"lock overrun, 200ms late; nobody else took it through this proxy" key=cron:a`, `"lock taken" key=cron:b`, `"lock released" key=cron:b`}
+	want := []string{`"lock taken" key=cron:a`, `"lock overrun, 200ms late; no other client acquired it through this proxy" key=cron:a`, `"lock taken" key=cron:b`, `"lock released" key=cron:b`}
 	var got []string
 	for line := range strings.Lines(log.String()) {
 		_, line, _ = strings.Cut(line, "msg=")
@@ -126,8 +126,8 @@ func TestLogLocks(t *testing.T) {
 
 func TestRedlockOverruns(t *testing.T) {
 	story(t, []string{take, "300ms", othersTake, tooLate}, func(s *Server) {
-		wantTable(t, table(t, s, connect(s), "REDLOCK OVERRUNS COUNT 1"), "locks that were released or extended after their end, the latest first: 1",
-			"TIME TIMES REASON COMMAND KEY CLIENT TEXT", "2000-01-01T00:00:00Z 1 taken release lock pipe 200ms late; somebody else has it")
+		wantTable(t, table(t, s, connect(s), "REDLOCK OVERRUNS COUNT 1"), "locks released or extended after their expiry, newest first: 1",
+			"TIME TIMES REASON COMMAND KEY CLIENT TEXT", "2000-01-01T00:00:00Z 1 taken release lock pipe 200ms late; another client holds it")
 		if n := metric(t, s, `overruns_total{result="taken"}`); n != "1" {
 			t.Errorf("%s are counted", n)
 		}

@@ -55,7 +55,7 @@ func (s *session) replyPanicked() {
 
 // notePanic counts and logs a panic.
 func (s *session) notePanic(err *resp.PanicError) {
-	s.srv.journal.CutOff(s, status.CutPanic, "a command made the proxy panic; its connection is closed and what it was granted is undone; please report this", err)
+	s.srv.journal.CutOff(s, status.CutPanic, "panic while serving a command; closed the connection and rolled back its undelivered grants; please report this bug", err)
 }
 
 // canLock reports whether the pipeline is not locked for good, by the goroutine that

@@ -87,9 +87,9 @@ func (s *session) mayListen(names [][]byte) (fault string) {
 	}
 	switch {
 	case len(s.listening)+len(names) > maxListening:
-		return fmt.Sprintf("ERR redlock-proxy: a connection may subscribe to at most %d channels and patterns; nothing was added to them", maxListening)
+		return fmt.Sprintf("ERR redlock-proxy: a connection may subscribe to at most %d channels and patterns; no subscription was added", maxListening)
 	case !s.srv.hub.hasRoom(len(names), bytes):
-		return fmt.Sprintf("ERR redlock-proxy: all clients together may subscribe to at most %d channels and patterns with %d MiB of names; nothing was added to them", maxTopics, maxTopicBytes>>20)
+		return fmt.Sprintf("ERR redlock-proxy: all clients together may subscribe to at most %d channels and patterns with %d MiB of names; no subscription was added", maxTopics, maxTopicBytes>>20)
 	}
 	return ""
 }

@@ -25,7 +25,7 @@ const messageOverhead = 64
 
 func (m *message) size() int { return messageOverhead + len(m.Channel) + len(m.Payload) }
 
-var errUnread = errors.New("too many messages wait to be read")
+var errUnread = errors.New("pub/sub output buffer limit exceeded")
 
 // push hands a message to the connection. It never blocks. A client for which
 // more than Config.MaxPushed bytes wait is cut off; Redis's default is the same,

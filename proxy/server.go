@@ -228,7 +228,7 @@ func (s *Server) enter(sess *session) bool {
 	defer s.mu.Unlock()
 	if s.closing {
 		s.admin.Goodbye(&sess.Client)
-		s.journal.Rejected(status.ShuttingDown, sess.Addr(), "the proxy shuts down")
+		s.journal.Rejected(status.ShuttingDown, sess.Addr(), "the proxy is shutting down")
 		return false
 	}
 	s.sessions[sess] = struct{}{}
@@ -283,7 +283,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.cancel()
 	<-s.idle
-	return fmt.Errorf("shutdown: %d connections were cut with commands in flight, whose locks were given back: %w", len(left), ctx.Err())
+	return fmt.Errorf("shutdown: %d connections were closed with commands in flight, whose grants were rolled back: %w", len(left), ctx.Err())
 }
 
 func (s *Server) isClosing() bool {

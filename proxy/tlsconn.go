@@ -22,7 +22,7 @@ type handshakeError struct{ cause error }
 func (e *handshakeError) Error() string { return "TLS: " + e.cause.Error() }
 func (e *handshakeError) Unwrap() error { return e.cause }
 
-var errNoTLSYet = errors.New("TLS is not agreed on yet")
+var errNoTLSYet = errors.New("TLS handshake is not complete")
 
 // tlsListener makes TLS connections of those of another. Accept waits for
 // nothing that a client has to send.

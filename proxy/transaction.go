@@ -21,10 +21,10 @@ const (
 	errDiscardAlone = "ERR DISCARD without MULTI"
 	errExecAborted  = "EXECABORT Transaction discarded because of previous errors."
 
-	errWatchUnknown = "NOQUORUM the transaction was not run: a WATCH before it got no quorum, so what it watches is not known. Begin again with WATCH"
-	errWatchLarge   = "EXECABORT Transaction discarded because of: a watched key holds more than 16 KiB, which is no lock; nothing was done"
-	errWatchMany    = "ERR redlock-proxy: a connection may watch at most 64 keys of up to 16 KiB; nothing was added to them"
-	errQueueFull    = "ERR redlock-proxy: this transaction has more commands or bytes than a connection may have in flight; EXEC will not run it"
+	errWatchUnknown = "NOQUORUM the transaction was not run: its WATCH had no quorum; retry from WATCH"
+	errWatchLarge   = "EXECABORT Transaction discarded because of: a watched key holds more than 16 KiB; nothing was changed"
+	errWatchMany    = "ERR redlock-proxy: a connection may watch at most 64 keys of up to 16 KiB; no key was added"
+	errQueueFull    = "ERR redlock-proxy: this transaction exceeds the connection's command or size limit; EXEC will not run it"
 )
 
 // How much a connection may watch: keys, and bytes of each key and each value.
@@ -196,7 +196,7 @@ func (s *session) queue(req *request, args [][]byte, size int) bool {
 }
 
 // whyInMulti refuses what is served, but not in a transaction.
-const whyInMulti = "in a transaction only commands on lock keys, scripts, PUBLISH, PING, ECHO and TIME are run; send it before MULTI"
+const whyInMulti = "transactions support only commands on lock keys, scripts, PUBLISH, PING, ECHO and TIME; send it before MULTI"
 
 // queueFault is the error text for a command that cannot be queued. cmd is the
 // utility command of that name, if there is one.

@@ -26,7 +26,7 @@ type turn struct {
 	over   bool   // it does not wait any more
 }
 
-const errNotAsked = "NOQUORUM others waited for the lock before this connection ended, and no master was asked"
+const errNotAsked = "NOQUORUM others waited for the lock and this connection closed while queued; nothing was changed"
 
 // mayWait gives an acquire a turn, if it may wait.
 func (req *request) mayWait() {

@@ -10,7 +10,7 @@ import (
 
 // errLate says that what a client was granted ran out while its socket was
 // full. It cannot be told so: part of the reply may be on its way.
-var errLate = errors.New("a granted lock could not be handed over in time")
+var errLate = errors.New("a grant could not be delivered in time")
 
 // writer is the outgoing side of a connection: a buffer that is written as far
 // as the socket takes it. One goroutine uses it at a time.

@@ -79,7 +79,7 @@ func (r *Revocations) Since(masters membership.Bitset, at time.Duration) bool {
 }
 
 // reasonRevoked is why a vote does not count any more.
-const reasonRevoked = "it has lost its vote since"
+const reasonRevoked = "vote revoked during the round"
 
 // dropRevoked takes back the votes of the round that were revoked.
 func (r *round) dropRevoked() {

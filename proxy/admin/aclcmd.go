@@ -11,7 +11,7 @@ import (
 
 // aclCommand is ACL. Users are changed in their file.
 func aclCommand() *Command {
-	const file = "users are in the file of --aclfile; change it and send ACL LOAD, or SIGHUP to the process"
+	const file = "edit the --aclfile, then run ACL LOAD or send SIGHUP"
 	return withSubs("acl",
 		&Command{Name: "whoami", arity: 2, run: aclWhoami},
 		&Command{Name: "list", arity: 2, run: aclList},
@@ -25,7 +25,7 @@ func aclCommand() *Command {
 		&Command{Name: "help", arity: 2, run: help(
 			"ACL WHOAMI | CAT [category]",
 			"ACL LIST | USERS | GETUSER name | LOAD",
-			"Users are in the file of --aclfile; without it there is one, of --user and --requirepass.")},
+			"Users are defined by --aclfile, or by --user and --requirepass.")},
 	)
 }
 

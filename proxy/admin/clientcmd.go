@@ -32,15 +32,15 @@ func clientCommand() *Command {
 		&Command{Name: "getredir", arity: 2, run: number(-1)},
 		&Command{Name: "unblock", arity: -3, run: clientUnblock},
 		&Command{Name: "maint_notifications", arity: -2, run: text(errMaint)},
-		&Command{Name: "kill", arity: -3, run: text(Refusal("CLIENT KILL", "a client's locks end by release or TTL, not with its connection"))},
-		&Command{Name: "pause", arity: -3, run: text(Refusal("CLIENT PAUSE", "locks cannot be held back without outliving their TTL"))},
+		&Command{Name: "kill", arity: -3, run: text(Refusal("CLIENT KILL", "closing a connection does not release its locks; delete the keys or wait for their TTL"))},
+		&Command{Name: "pause", arity: -3, run: text(Refusal("CLIENT PAUSE", "paused clients could not extend their locks before they expire"))},
 		&Command{Name: "unpause", arity: 2, run: ok},
 		&Command{Name: "help", arity: 2, run: help(
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
 			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]] | UNBLOCK id [TIMEOUT|ERROR]",
 			"CLIENT NO-EVICT on|off | NO-TOUCH on|off | REPLY on | CAPA capability ...",
-			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: what was read is stale at once.",
-			"Maintenance notifications are refused.")},
+			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: cached values are invalidated immediately.",
+			"Maintenance notifications are not supported.")},
 	)
 }
 
@@ -127,7 +127,7 @@ func clientReply(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	case is(args[2], "on"):
 		return resp.AppendStatus(dst, "OK")
 	case is(args[2], "off"), is(args[2], "skip"):
-		return resp.AppendError(dst, Refusal("CLIENT REPLY "+strings.ToUpper(string(args[2])), "the reply says whether the lock is held"))
+		return resp.AppendError(dst, Refusal("CLIENT REPLY "+strings.ToUpper(string(args[2])), "clients need the reply to know whether they hold the lock"))
 	}
 	return resp.AppendError(dst, errSyntax)
 }

@@ -52,8 +52,8 @@ func TestUtilityReplies(t *testing.T) {
 		{"CLIENT NO-TOUCH maybe", "-ERR syntax error\r\n", ""},
 		{"CLIENT CAPA redirect", "+OK\r\n", ""},
 		{"CLIENT REPLY ON", "+OK\r\n", ""},
-		{"CLIENT REPLY OFF", noted("CLIENT REPLY OFF", "the reply says whether the lock is held"), ""},
-		{"CLIENT REPLY SKIP", noted("CLIENT REPLY SKIP", "the reply says whether the lock is held"), ""},
+		{"CLIENT REPLY OFF", noted("CLIENT REPLY OFF", "clients need the reply to know whether they hold the lock"), ""},
+		{"CLIENT REPLY SKIP", noted("CLIENT REPLY SKIP", "clients need the reply to know whether they hold the lock"), ""},
 		{"CLIENT TRACKING ON OPTIN", noted("CLIENT TRACKING in RESP2", whyNoPush), "+OK\r\n"},
 		{"CLIENT TRACKING ON BCAST", noted("CLIENT TRACKING with BCAST", whyNoBroadcast), ""},
 		{"CLIENT TRACKING OFF", "+OK\r\n", ""},
@@ -82,7 +82,7 @@ func TestUtilityReplies(t *testing.T) {
 		{"SCRIPT FLUSH ASYNC", "+OK\r\n", ""},
 		{"SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "*1\r\n:0\r\n", ""},
 		{"SCRIPT DEBUG NO", "+OK\r\n", ""},
-		{"SCRIPT DEBUG YES", noted("SCRIPT DEBUG", "scripts are not run here but turned into lock operations"), ""},
+		{"SCRIPT DEBUG YES", noted("SCRIPT DEBUG", "the proxy has no Lua debugger; debug the script on a Redis server"), ""},
 
 		{"XADD k * f v", noted("XADD", whyStructure), ""},
 		{"bLmpop 0 1 k LEFT", noted("BLMPOP", whyBlocking), ""},
@@ -278,13 +278,13 @@ func TestAdmitIsLeftToTheSession(t *testing.T) {
 func TestStatusTable(t *testing.T) {
 	s, c := newCommands(t)
 	want := []string{
-		"Locks work, but no other master may fail: 10.0.0.3:7003 is down (nothing listens there).",
-		"10.0.0.3:7003: start the server, or correct --masters. Restart no other master meanwhile.",
+		"Locks work, but no other master may fail: 10.0.0.3:7003 is down (connection refused).",
+		"10.0.0.3:7003: start the server, or correct --masters. Do not restart any other master.",
 		"",
 		"MASTER         STATE         SERVER        LATENCY  WHY",
 		"10.0.0.1:7001  votes         redis 7.0.15  200µs    -",
 		"10.0.0.2:7002  votes         redis 7.0.15  250µs    -",
-		"10.0.0.3:7003  down for 14s  -             -        nothing listens there; it is owed 9 keys, the oldest for 14s",
+		"10.0.0.3:7003  down for 14s  -             -        connection refused; repair backlog: 9 keys, oldest 14s",
 	}
 	got, _ := say(t, s, c, "REDLOCK STATUS")
 	if want := "*7\r\n+" + strings.Join(want, "\r\n+") + "\r\n"; got != want {
@@ -322,7 +322,7 @@ func TestChangesOfTheSetOfMasters(t *testing.T) {
 			t.Errorf("%s: %q", line, fault)
 		}
 	}
-	if got := string(appendDone(nil, []string{"db 0: done"}, errors.New("db 1: down"))); got != "-ERR db 1: down; done before: db 0: done\r\n" {
+	if got := string(appendDone(nil, []string{"db 0: done"}, errors.New("db 1: down"))); got != "-ERR db 1: down; already completed: db 0: done\r\n" {
 		t.Errorf("half-done change: %q", got)
 	}
 }

@@ -17,7 +17,7 @@ func isData(why string) bool { return why == whyStructure || why == whyBlocking 
 // noteData notes a command about data.
 func (s *Commands) noteData(c *Client, command string) {
 	c.unserved++
-	s.cfg.Journal.Misused(c, "a client sends what is no lock command", "command", command)
+	s.cfg.Journal.Misused(c, "a client sent an unsupported non-lock command", "command", command)
 }
 
 // patience is how long the refusal of such a command is held back.

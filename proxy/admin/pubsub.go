@@ -26,7 +26,7 @@ func pubsubCommands() []*Command {
 			&Command{Name: "shardnumsub", arity: -2, run: pubsubShardNumSub},
 			&Command{Name: "help", arity: 2, run: help(
 				"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
-				"They tell what the clients of this proxy subscribe to.")},
+				"Only subscriptions on this proxy are shown.")},
 		),
 	}
 }

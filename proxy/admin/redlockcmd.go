@@ -29,40 +29,40 @@ func redlockCommand() *Command {
 		&Command{Name: "contended", arity: -2, run: shows((*status.Journal).ContendedTable, status.MostContended)},
 		&Command{Name: "help", arity: 2, run: help(
 			"REDLOCK LOCK <key> <token> <ttl in ms> [WAIT <ms>]",
-			"    Takes the lock and answers its fencing number, which is larger than that of every",
-			"    holder before; nil if it is held. WAIT waits for its turn, first come, first served;",
-			"    but no longer than until the same connection sends something else.",
+			"    Acquire the lock and return its fencing token, which is larger than that of every",
+			"    earlier holder, or nil if the lock is held. WAIT queues the acquire (FIFO) until",
+			"    the timeout or the next command on this connection.",
 			"REDLOCK FENCE <key> <token>",
-			"    The fencing number of a lock that the token holds, however it was taken; nil if it does not.",
+			"    Return the fencing token of a held lock, or nil if <token> does not hold it.",
 			"REDLOCK KEEP <key> <token> <lease in ms> [WAIT <ms>]",
-			"    Renews a lock that the token holds for as long as this connection lives. Answers RELEASED",
-			"    or LOST when it is not held any more, or AGAIN, after WAIT at the latest: then ask again.",
+			"    Renew a held lock while this connection is open. Return RELEASED or LOST when it is no",
+			"    longer held, or AGAIN (after WAIT at the latest), in which case repeat the command.",
 			"REDLOCK STATUS",
-			"    Which masters there are, whether they vote, and if not, why.",
+			"    Show quorum health, the action to take and the state of each master.",
 			"REDLOCK ADMIT <host:port>|ALL [FORCE]",
-			"    ALL lets masters in at a first start that hold keys already. A master that may have lost",
-			"    locks votes by itself when that is safe. FORCE lets it vote at once: a lock that it has",
-			"    forgotten may then be held by two.",
+			"    ALL admits non-empty masters at bootstrap. A master that may have lost locks is",
+			"    readmitted automatically when that is safe. FORCE admits it immediately, which can",
+			"    give a lost lock a second holder.",
 			"REDLOCK MASTERS ADD <host:port>",
 			"REDLOCK MASTERS REMOVE <host:port>",
 			"REDLOCK MASTERS REPLACE <host:port> <host:port>",
-			"    Change the set of masters by one, while everything goes on. One that joins has to be",
-			"    among the --masters of every proxy first.",
+			"    Change the set of masters online, one at a time. First add a new master to",
+			"    --masters on every proxy.",
 			"REDLOCK MOVE DATA|MASTERS",
-			"    Moves locks to the Redis of --data, or to the masters, while everything goes on. Say it",
-			"    again until no lock is left behind.",
+			"    Migrate locks online to the data backend (--data) or to the masters. Repeat the",
+			"    command until no locks remain.",
 			"REDLOCK LOCKS [<pattern>] [COUNT <n>]",
-			"    The locks in this connection's database: a mask in the place of the token, the remaining",
-			"    time, how many masters hold them, their fencing numbers, since when, and who holds them.",
+			"    List the locks in the selected database, with masked token, TTL, number of copies,",
+			"    fencing token, age and holder.",
 			"REDLOCK FAILURES [COUNT <n>]",
-			"    The last commands and connections that failed or were refused, and why.",
+			"    List recent failed or rejected commands and connections, with the reason.",
 			"REDLOCK OVERRUNS [COUNT <n>]",
-			"    The locks that were released or extended after their end, by whom, how late, and",
-			"    whether somebody else had them meanwhile: why a job ran twice.",
+			"    List locks that were released or extended after their expiry, and whether another",
+			"    client acquired them. This shows why a job ran twice.",
 			"REDLOCK CONTENDED [COUNT <n>]",
-			"    The keys whose acquires are denied most.",
+			"    List the keys with the most denied acquires.",
 			"REDLOCK HELP",
-			"    This text.")},
+			"    Print this help.")},
 	)
 }
 
@@ -156,7 +156,7 @@ func appendDone(dst []byte, lines []string, err error) []byte {
 	if err != nil {
 		text := "ERR " + err.Error()
 		if len(lines) > 0 {
-			text += "; done before: " + strings.Join(lines, "; ")
+			text += "; already completed: " + strings.Join(lines, "; ")
 		}
 		return resp.AppendError(dst, text)
 	}

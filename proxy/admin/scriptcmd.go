@@ -14,7 +14,7 @@ func scriptCommand() *Command {
 		&Command{Name: "debug", arity: 3, run: scriptDebug},
 		&Command{Name: "help", arity: 2, run: help(
 			"SCRIPT LOAD script | EXISTS sha1 [sha1 ...] | FLUSH [ASYNC|SYNC]",
-			"Any script that compiles is loaded; running one that is not about a lock is refused.")},
+			"Any script that compiles can be loaded; unsupported operations are rejected when it runs.")},
 	)
 }
 
@@ -51,7 +51,7 @@ func scriptDebug(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	case is(args[2], "no"):
 		return resp.AppendStatus(dst, "OK")
 	case is(args[2], "yes"), is(args[2], "sync"):
-		return resp.AppendError(dst, Refusal("SCRIPT DEBUG", "scripts are not run here but turned into lock operations"))
+		return resp.AppendError(dst, Refusal("SCRIPT DEBUG", "the proxy has no Lua debugger; debug the script on a Redis server"))
 	}
 	return resp.AppendError(dst, "ERR Use SCRIPT DEBUG YES/SYNC/NO")
 }

@@ -29,7 +29,7 @@ func slowCommands() []*Command {
 			&Command{Name: "history", arity: 3, run: none},
 			&Command{Name: "reset", arity: -2, run: number(0)},
 			&Command{Name: "histogram", arity: -2, run: func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return resp.AppendMap(dst, c.Proto, 0) }},
-			&Command{Name: "help", arity: 2, run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "Nothing is recorded for them; see the metrics.")}),
+			&Command{Name: "help", arity: 2, run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "No latency events are recorded; use the Prometheus metrics.")}),
 	}
 }
 

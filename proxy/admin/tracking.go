@@ -22,8 +22,8 @@ const (
 	errCachingOff  = "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
 	errOptInAndOut = "ERR You can't specify both OPTIN mode and OPTOUT mode"
 
-	whyNoPush      = "only RESP3 has the messages by which a client learns what is stale; say HELLO 3, or disable client-side caching in the client"
-	whyNoBroadcast = "a lock that runs out, or changes through another proxy, is announced by nobody; disable client-side caching in the client, and let it poll"
+	whyNoPush      = "invalidation messages need RESP3; send HELLO 3, or disable client-side caching in the client"
+	whyNoBroadcast = "expiries and writes through other proxies are not broadcast; disable client-side caching in the client and poll instead"
 )
 
 // clientTracking answers CLIENT TRACKING ON|OFF [OPTIN] [OPTOUT] [NOLOOP].

@@ -16,7 +16,7 @@ type framer struct {
 }
 
 // errNonsense ends a connection: where the next reply begins is not known.
-var errNonsense = errors.New("it does not answer as Redis does; is TLS on at both sides or neither?")
+var errNonsense = errors.New("protocol error: not a Redis reply; check the address and the TLS setting")
 
 // longest bounds lengths, so that sums of them stay numbers.
 const longest = 1 << 40

@@ -34,7 +34,7 @@ func (l *Left) String() string {
 	if l.n == 0 && !l.More {
 		return ""
 	}
-	text := fmt.Sprintf("%d, as %s, the longest for %s", l.n, strings.Join(l.first, ", "), max(l.longest.Round(time.Second), time.Second))
+	text := fmt.Sprintf("%d, including %s; longest TTL %s", l.n, strings.Join(l.first, ", "), max(l.longest.Round(time.Second), time.Second))
 	if l.More {
 		text = "more than " + text
 	}

@@ -149,15 +149,15 @@ func (r *Redis) tried(err error) {
 	switch {
 	case !news:
 	case err != nil:
-		r.cfg.Logger.Warn("the Redis of --data does not answer: commands on what is no lock fail, locks go on", "address", r.cfg.Addr.Address, "reason", why)
+		r.cfg.Logger.Warn("data backend is unreachable; commands on non-lock keys will fail", "address", r.cfg.Addr.Address, "reason", why)
 	default:
-		r.cfg.Logger.Info("the Redis of --data answers again", "address", r.cfg.Addr.Address)
+		r.cfg.Logger.Info("data backend is reachable again", "address", r.cfg.Addr.Address)
 	}
 }
 
 // unreachable has the code by which clients know that they may try again.
 func (r *Redis) unreachable(err error) error {
-	return fmt.Errorf("LOADING redlock-proxy: %s, which has what is no lock, cannot be reached: %w", r.cfg.Addr.Address, err)
+	return fmt.Errorf("LOADING redlock-proxy: data backend %s cannot be reached: %w", r.cfg.Addr.Address, err)
 }
 
 // State says in a line how the server is, and whether it answers.
@@ -165,9 +165,9 @@ func (r *Redis) State() (line string, up bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.why == "" {
-		return "What is no lock is at " + r.cfg.Addr.Address + ", which answers.", true
+		return "Data backend " + r.cfg.Addr.Address + " is up.", true
 	}
-	return fmt.Sprintf("What is no lock is at %s, which has not answered for %s: %s.",
+	return fmt.Sprintf("Data backend %s has been down for %s: %s.",
 		r.cfg.Addr.Address, time.Since(r.since).Round(time.Second), r.why), false
 }
 

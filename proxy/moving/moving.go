@@ -128,10 +128,10 @@ func (m *Moves) AreElsewhere() bool {
 }
 
 // ErrNoData is for who wants a lock while locks are elsewhere.
-var ErrNoData = errors.New("redlock-proxy: the locks of this quorum are on another Redis, or moving: start this proxy with the same --data and --lock-keys as the others")
+var ErrNoData = errors.New("redlock-proxy: the locks of this quorum are on another Redis, or migrating; start this proxy with the same --data and --lock-keys as the others")
 
 // ErrNoPhase is what [Moves.Await] returns in the end.
-var ErrNoPhase = errors.New("NOQUORUM no majority of the masters says at present whether locks are on them or on the Redis of --data")
+var ErrNoPhase = errors.New("NOQUORUM no majority of the masters says which migration phase is active; see REDLOCK STATUS")
 
 // Await waits until locks can be served by a term.
 func (m *Moves) Await(ctx context.Context, patience time.Duration) (*Term, error) {
@@ -156,11 +156,11 @@ func (m *Moves) Await(ctx context.Context, patience time.Duration) (*Term, error
 // Move is REDLOCK MOVE: it goes on with the way to a place as far as that can be done now.
 func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error) {
 	if m == nil || m.Redis == nil {
-		return nil, errors.New("there is no other Redis: start all proxies with --data and --lock-keys")
+		return nil, errors.New("no data backend is configured: start all proxies with --data and --lock-keys")
 	}
 	var major, minor, patch int
 	if fmt.Sscanf(m.Redis.Version(), "%d.%d.%d", &major, &minor, &patch); major*10000+minor*100+patch < 60009 {
-		return nil, fmt.Errorf("%s is a Redis %s, where a transaction does not notice that what it watches has expired: that takes 6.0.9", m.Redis.Address(), m.Redis.Version())
+		return nil, fmt.Errorf("%s runs Redis %s, whose WATCH ignores expiry; migration requires 6.0.9 or later", m.Redis.Address(), m.Redis.Version())
 	}
 	t, err := m.Await(ctx, Patience)
 	if err != nil {
@@ -179,9 +179,9 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	case err != nil:
 		return nil, err
 	case left != "" && way != t.Phase:
-		return []string{fmt.Sprintf("Locks are taken %s from now on. Left behind: %s. When they have ended, say the same again.", m.names(to), left)}, nil
+		return []string{fmt.Sprintf("New locks are acquired %s. Not yet migrated: %s. Repeat this command after they are released or expire.", m.names(to), left)}, nil
 	case left != "":
-		return nil, fmt.Errorf("locks are taken %s, but some are still left behind: %s. Wait until they have ended", m.names(to), left)
+		return nil, fmt.Errorf("new locks are acquired %s, but some have not migrated: %s. Wait until they are released or expire", m.names(to), left)
 	}
 	if err := m.begin(ctx, way+1); err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (m *Moves) begin(ctx context.Context, phase membership.Phase) error {
 		case t.Phase == phase:
 			return nil
 		case t.Phase > phase:
-			return errors.New("somebody else has moved the locks on: see REDLOCK STATUS")
+			return errors.New("another REDLOCK MOVE changed the migration phase; see REDLOCK STATUS")
 		}
 		m.again.Store(0)
 	}
@@ -224,7 +224,7 @@ func (m *Moves) left(ctx context.Context, to membership.Phase) (string, error) {
 		case err != nil:
 			return "", err
 		case s.Answered < s.Need || !s.Voting:
-			return "", fmt.Errorf("too few masters answer: %s", strings.Join(s.Missing, "; "))
+			return "", fmt.Errorf("too few masters replied: %s", strings.Join(s.Missing, "; "))
 		}
 		for _, l := range s.Locks {
 			left.Add(l.Key, l.TTL)
@@ -248,14 +248,14 @@ func (m *Moves) State() (line string, up bool) {
 	switch {
 	case t == nil || t.Place() == membership.OnMasters:
 		if !up {
-			line += " Locks are not concerned."
+			line += " Locks are not affected."
 		}
 	case t.Place() == membership.OnData:
-		line += " Locks are there, too, until you say REDLOCK MOVE MASTERS."
+		line += " It also stores the locks until you run REDLOCK MOVE MASTERS."
 	case t.Place() == membership.ToMasters:
-		line += " Locks are moving from there to the masters: REDLOCK MOVE MASTERS says what is left."
+		line += " Locks are migrating to the masters; REDLOCK MOVE MASTERS shows what remains."
 	case t.Place() == membership.ToData:
-		line += " Locks are moving there from the masters: REDLOCK MOVE DATA says what is left."
+		line += " Locks are migrating to the data backend; REDLOCK MOVE DATA shows what remains."
 	}
 	return line, up
 }

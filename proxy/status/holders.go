@@ -43,7 +43,7 @@ func (j *Journal) holder(db int, l *masters.SurveyedLock, others map[string]*hol
 	if !here {
 		return others[l.Key]
 	}
-	h := &holding{Client: "a client that has gone", since: j.started.Add(at)}
+	h := &holding{Client: "a disconnected client", since: j.started.Add(at)}
 	id, _ := j.holders.get(hash, l.Token)
 	if c := j.cfg.Clients.Find(int64(id)); c != nil {
 		h.Client = who(c)

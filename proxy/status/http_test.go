@@ -48,7 +48,7 @@ func TestStatusPages(t *testing.T) {
 		want   string
 	}{
 		{"/healthz", 200, "ok\n"},
-		{"/readyz", 200, "Locks work, but no other master may fail: 10.0.0.3:7003 is down (nothing listens there).\n10.0.0.3:7003: start the server"},
+		{"/readyz", 200, "Locks work, but no other master may fail: 10.0.0.3:7003 is down (connection refused).\n10.0.0.3:7003: start the server"},
 		{"/", 200, "<h1>redlock-proxy</h1>"},
 		{"/live", 200, `"title":"⚠ redlock-proxy"`},
 		{"/metrics", 200, "# TYPE redlock_proxy_operations_total counter\n"},
@@ -64,13 +64,13 @@ func TestStatusPages(t *testing.T) {
 func TestNotReadyWithoutAQuorum(t *testing.T) {
 	locks := locktest.New(
 		health.Master{Name: "a:1", State: "votes", Votes: true},
-		health.Master{Name: "b:1", State: "down", Cause: membership.NothingListens, Reason: "nothing listens there"},
+		health.Master{Name: "b:1", State: "down", Cause: membership.NothingListens, Reason: "connection refused"},
 		health.Master{Name: "c:1", State: "does not vote", Cause: membership.Unfit, Reason: "what it\r\nsaid"},
 	)
 	s := statusServer(locks)
 	status, body := get(t, s, "/readyz")
-	want := "No locks can be had, as 1 of 3 masters are up and 2 are needed: b:1 is down (nothing listens there), c:1 can not be used (what it  said).\n" +
-		"b:1: start the server, or correct --masters. c:1: correct --masters, or the server.\n"
+	want := "No locks available, as 1 of 3 masters are up and 2 are needed: b:1 is down (connection refused), c:1 cannot be used (what it  said).\n" +
+		"b:1: start the server, or correct --masters. c:1: correct --masters or the server's configuration.\n"
 	if status != http.StatusServiceUnavailable || body != want {
 		t.Errorf("/readyz = %d %q, want 503 %q", status, body, want)
 	}
@@ -86,8 +86,8 @@ func TestReadyWhileMastersTakeNoNewLocks(t *testing.T) {
 	locks := locktest.New(full, full, health.Master{Name: "c:1", State: "votes", Votes: true})
 	locks.Reports[0].Name, locks.Reports[1].Name = "a:1", "b:1"
 	s := statusServer(locks)
-	want := "No new locks can be had: a:1 and b:1 take no new locks (OOM command not allowed). Locks that are held can be extended and released.\n" +
-		"a:1 and b:1: raise maxmemory, or remove what else is stored there.\n"
+	want := "No new locks available: a:1 and b:1 reject new locks (OOM command not allowed). Held locks can be extended and released.\n" +
+		"a:1 and b:1: raise maxmemory, or remove non-lock data.\n"
 	if status, body := get(t, s, "/readyz"); status != 200 || body != want {
 		t.Errorf("/readyz = %d %q, want 200 %q", status, body, want)
 	}

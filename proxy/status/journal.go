@@ -280,7 +280,7 @@ func (j *Journal) Abandoned(c *Command) {
 		j.noteReturn(c, &c.Ops[i].Swap, &redlock.Outcome{Err: context.Canceled})
 	}
 	j.failures.note(failure{at: now, kind: c.Kind.String(), reason: resultAbandoned.String(),
-		key: string(shown(c.Ops[0].Swap.Key)), text: "the client left before it could read the reply; what it was granted is given back", client: c.Client.Addr()})
+		key: string(shown(c.Ops[0].Swap.Key)), text: "the client disconnected before reading the reply; its grant was rolled back", client: c.Client.Addr()})
 }
 
 // Invalid notes a lock command that no master was asked about.
@@ -321,7 +321,7 @@ func (j *Journal) Denied(c Client, user string, d acl.Denial, name string, args 
 // AuthFailed notes a wrong user or password. Neither the name that was tried nor the
 // password is logged: people mistake one for the other.
 func (j *Journal) AuthFailed(c Client) {
-	j.tell(c, "auth", noticePause, "a client gave a wrong user or password")
+	j.tell(c, "auth", noticePause, "authentication failed: wrong user or password")
 	j.authFailures.Add(1)
 	j.failures.note(failure{at: time.Now(), kind: "auth", reason: reasonAuth, text: "wrong user or password", client: c.Addr()})
 }
@@ -329,7 +329,7 @@ func (j *Journal) AuthFailed(c Client) {
 // HandshakeFailed notes a client that could not agree on TLS with us.
 func (j *Journal) HandshakeFailed(c Client, cause error) {
 	j.handshakeFailures.Add(1)
-	j.tell(c, "tls", noticePause, "could not agree on TLS with a client", "error", cause)
+	j.tell(c, "tls", noticePause, "TLS handshake with a client failed", "error", cause)
 }
 
 // CutOff notes a connection that is closed by this side, and why.

@@ -49,9 +49,9 @@ func TestLocksTable(t *testing.T) {
 	for i := range got {
 		got[i] = strings.Join(strings.Fields(got[i]), " ")
 	}
-	want := []string{"2 of 3 masters read, keys: 4, there are more; not read: c:1: connection refused",
+	want := []string{"2 of 3 masters read, keys: 4, list truncated; not read: c:1: connection refused",
 		"KEY TOKEN TTL MASTERS STATE FENCE AGE WAITING HOLDER",
-		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s a client that has gone",
+		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s a disconnected client",
 		`"lock b\n" ` + mask(5) + " 5ms 1/3 no majority, 2 tokens - unknown - unknown",
 		strings.Repeat("k", 100) + "… " + mask(5) + " 1h30m 1/3 undecided - unknown - unknown",
 		"list - none 2/3 held, no string - unknown - unknown"}

@@ -115,7 +115,7 @@ func (s *snapshot) whole() bool {
 // gaps says what the snapshot may lack; empty if nothing.
 func (s *snapshot) gaps() string {
 	if s.at.IsZero() {
-		return "The masters are being read."
+		return "Reading the masters."
 	}
 	var gaps []string
 	for _, d := range s.databases {

@@ -116,7 +116,7 @@ func newMetrics(c *Config) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
 	m.countCommands(c.Commands)
 	m.countClients()
-	build := m.gauge("build_info", "1; the labels say what is running.", prometheus.Labels{"version": c.Version, "goversion": runtime.Version()})
+	build := m.gauge("build_info", "Always 1; the labels identify the build.", prometheus.Labels{"version": c.Version, "goversion": runtime.Version()})
 	build.Set(1)
 	m.registry.MustRegister(present{c},
 		collectors.NewGoCollector(),
@@ -126,10 +126,10 @@ func newMetrics(c *Config) *metrics {
 
 // countCommands makes the families about what clients ask for.
 func (m *metrics) countCommands(names []string) {
-	operations := m.counters("operations_total", "Lock commands by kind and by what came of them.", "kind", "result")
+	operations := m.counters("operations_total", "Lock commands by kind and result.", "kind", "result")
 	histogram := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "redlock_proxy_operation_duration_seconds",
-		Help:    "Time from reading a lock command to handing its reply to the client's connection.",
+		Help:    "Time from reading a lock command to writing its reply.",
 		Buckets: durationBuckets,
 	}, []string{"kind"})
 	m.registry.MustRegister(histogram)
@@ -143,29 +143,29 @@ func (m *metrics) countCommands(names []string) {
 	for _, name := range names {
 		m.commands = append(m.commands, others(name))
 	}
-	m.notServed = m.counters("commands_refused_total", "Commands that are unknown or that a lock proxy does not serve.")()
+	m.notServed = m.counters("commands_refused_total", "Unknown or unsupported commands.")()
 	m.defaultTTLs = m.counters("default_ttl_total", "Commands that stored a lock without a TTL.")()
-	late := m.counters("overruns_total", "Locks that their holder released or extended after their end, by whether somebody else took them.", "result")
+	late := m.counters("overruns_total", "Locks released or extended after their expiry, by whether another client acquired them.", "result")
 	for what := range overruns {
 		m.overruns[what] = late(what.String())
 	}
 	waits := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "redlock_proxy_queue_wait_seconds",
-		Help:    "How long acquires that may wait for their turn did, by whether they got the lock.",
+		Help:    "Time that acquires spent queued, by result.",
 		Buckets: []float64{.001, .01, .1, .5, 1, 5, 10, 60},
 	}, []string{"result"})
 	m.registry.MustRegister(waits)
 	m.served, m.gaveUp = waits.WithLabelValues("granted"), waits.WithLabelValues("gave_up")
-	m.delivered = m.counters("messages_delivered_total", "Messages that were handed to the connections of subscribers.")()
+	m.delivered = m.counters("messages_delivered_total", "Messages delivered to subscribers.")()
 }
 
 // countClients makes the families about connections, and who did not get in.
 func (m *metrics) countClients() {
-	m.open = m.gauge("connections", "Client connections that are open.", nil)
-	m.buffers = m.gauge("client_buffers_bytes", "What the connections of clients hold in buffers larger than some 16 KiB.", nil)
-	m.kept = m.gauge("locks_kept", "Locks that are renewed for as long as a client's connection lives.", nil)
-	m.accepted = m.counters("connections_accepted_total", "Client connections that were accepted.")()
-	rejected := m.counters("connections_rejected_total", "Client connections that were turned away, by reason.", "reason")
+	m.open = m.gauge("connections", "Open client connections.", nil)
+	m.buffers = m.gauge("client_buffers_bytes", "Total size of client buffers larger than about 16 KiB.", nil)
+	m.kept = m.gauge("locks_kept", "Locks being renewed by REDLOCK KEEP.", nil)
+	m.accepted = m.counters("connections_accepted_total", "Accepted client connections.")()
+	rejected := m.counters("connections_rejected_total", "Rejected client connections, by reason.", "reason")
 	for why := range rejections {
 		m.rejected[why] = rejected(why.String())
 	}
@@ -173,11 +173,11 @@ func (m *metrics) countClients() {
 	for why := range cuts {
 		m.cut[why] = cut(why.String())
 	}
-	m.acceptErrors = m.counters("accept_errors_total", "How often a connection could not be accepted, usually for too many open files.")()
+	m.acceptErrors = m.counters("accept_errors_total", "Failed accepts, usually caused by the open files limit.")()
 	m.protocolErrors = m.counters("protocol_errors_total", "Client connections that were closed because they broke the protocol or a limit.")()
-	m.handshakeFailures = m.counters("tls_handshake_failures_total", "Client connections that could not agree on TLS: no TLS, no good certificate, too slow.")()
+	m.handshakeFailures = m.counters("tls_handshake_failures_total", "Failed or timed-out TLS handshakes with clients.")()
 	m.authFailures = m.counters("auth_failures_total", "AUTH and HELLO commands with a wrong user or password.")()
-	denied := m.counters("acl_denied_total", "Commands that the user had no right to, by what it lacks.", "right")
+	denied := m.counters("acl_denied_total", "Commands denied by an ACL, by missing permission.", "right")
 	for d := acl.Allowed + 1; d < acl.Denials; d++ {
 		m.denials[d] = denied(d.String())
 	}

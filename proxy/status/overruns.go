@@ -69,12 +69,12 @@ func (j *Journal) returned(c *Command, p *redlock.Part, found *redlock.State, ou
 }
 
 func (j *Journal) noteOverrun(c *Command, key []byte, late time.Duration, held, taken bool) {
-	what, text := overrunLapsed, "nobody else took it through this proxy"
+	what, text := overrunLapsed, "no other client acquired it through this proxy"
 	switch {
 	case held:
-		what, text = overrunTaken, "somebody else has it"
+		what, text = overrunTaken, "another client holds it"
 	case taken:
-		what, text = overrunTaken, "somebody else had it meanwhile"
+		what, text = overrunTaken, "another client held it in between"
 	}
 	text = shortTime(late) + " late; " + text
 	j.logLock(c, key, "lock overrun, "+text)

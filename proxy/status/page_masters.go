@@ -55,7 +55,7 @@ func viewMaster(r *health.Master, samples []sample) masterView {
 	case membership.Waits, membership.FirstStart:
 		m.State = "is up and waits"
 	case membership.RefusesLocks:
-		m.State = "takes no new locks"
+		m.State = "rejects new locks"
 	case membership.RefusesWrites:
 		m.State = "takes no writes"
 	}

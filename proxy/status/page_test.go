@@ -50,9 +50,9 @@ func fullPage(t *testing.T) *Server {
 func TestStatusPageShowsEverythingWithoutAScript(t *testing.T) {
 	body := fetch(fullPage(t), "/", "").Body.String()
 	for _, want := range []string{
-		"10.0.0.1:7001", "<b>down</b>", "Nothing listens there.", "<b>To do:</b> Start the server, or correct --masters.",
+		"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>To do:</b> Start the server, or correct --masters.",
 		"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks, and each lock needs 2.",
-		"No locks for 1m0s at most: 10.0.0.2:7002 is down (nothing listens there), 10.0.0.3:7003 does not vote (it restarted).",
+		"No locks for 1m0s at most: 10.0.0.2:7002 is down (connection refused), 10.0.0.3:7003 does not vote (it restarted).",
 		"lock:&lt;b&gt;&amp;", "2/3", "unknown: taken long ago, or its proxy does not answer", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
 		`&#34;wanted\n&#34;`, "30 ×", "in line: 12, 1.2s", "Too few masters voted in time", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
 		`aria-label="Lock commands per second now: answered 0, of them “held by another” 0, failed 0"`,
@@ -107,15 +107,15 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 // A master that only waits for another one is not shown as at fault.
 func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 	locks := locktest.New(
-		health.Master{Name: "a:1", State: "does not vote", Cause: membership.FirstStart, Reason: "a first start needs all 3 masters"},
-		health.Master{Name: "b:1", State: "down", Cause: membership.UnknownName, Reason: "nobody knows this name", For: 14 * time.Second},
-		health.Master{Name: "c:1", State: "votes", Votes: true, Cause: membership.RefusesLocks, Refuses: "OOM command not allowed", Reason: "it takes no new locks: OOM"},
+		health.Master{Name: "a:1", State: "does not vote", Cause: membership.FirstStart, Reason: "bootstrap needs all 3 masters"},
+		health.Master{Name: "b:1", State: "down", Cause: membership.UnknownName, Reason: "host not found", For: 14 * time.Second},
+		health.Master{Name: "c:1", State: "votes", Votes: true, Cause: membership.RefusesLocks, Refuses: "OOM command not allowed", Reason: "it rejects new locks: OOM"},
 	)
 	v := statusServer(locks).page.view.look(t.Context())
 	for i, want := range []masterView{
 		{State: "is up and waits", Tone: "heals"},
-		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Correct --masters, or look at the name service."},
-		{State: "takes no new locks", Tone: "fault", Remedy: "Raise maxmemory, or remove what else is stored there."},
+		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Correct --masters, or check DNS."},
+		{State: "rejects new locks", Tone: "fault", Remedy: "Raise maxmemory, or remove non-lock data."},
 	} {
 		if m := v.Masters[i]; m.State != want.State || m.Tone != want.Tone || m.For != want.For || m.Remedy != want.Remedy {
 			t.Errorf("%s: %+v, want %+v", m.Name, m, want)
@@ -328,7 +328,7 @@ func TestHistoryShowsRatesAndTimes(t *testing.T) {
 }
 
 func TestWhatAMasterIsOwed(t *testing.T) {
-	for keys, want := range map[int]string{1: "it is owed a key for 6s", 2: "it is owed 2 keys, the oldest for 6s"} {
+	for keys, want := range map[int]string{1: "repair backlog: 1 key, oldest 6s", 2: "repair backlog: 2 keys, oldest 6s"} {
 		if got := owed(&health.Master{Owed: keys, OwedFor: 6 * time.Second}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

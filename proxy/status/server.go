@@ -73,7 +73,7 @@ func (s *Server) guarded(h http.HandlerFunc) http.Handler {
 				s.journal.failures.note(failure{at: time.Now(), kind: "http", reason: reasonAuth, text: "wrong password for the status page or the metrics", client: r.RemoteAddr})
 			}
 			w.Header().Set("WWW-Authenticate", `Basic realm="redlock-proxy", charset="UTF-8"`)
-			plain(w, http.StatusUnauthorized, "this needs the password of --metrics-password-file")
+			plain(w, http.StatusUnauthorized, "authentication required: use the password from --metrics-password-file")
 			return
 		}
 		h(w, r)

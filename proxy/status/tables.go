@@ -48,12 +48,12 @@ func (j *Journal) LocksTable(ctx context.Context, db int, f masters.KeyFilter, n
 
 // FailuresTable is the last n things that failed or were refused.
 func (j *Journal) FailuresTable(n int) []string {
-	return j.failures.table("failures and refusals, the latest first", n)
+	return j.failures.table("failures and rejections, newest first", n)
 }
 
 // OverrunsTable is the last n locks that their holders used after their end.
 func (j *Journal) OverrunsTable(n int) []string {
-	return j.overran.table("locks that were released or extended after their end, the latest first", n)
+	return j.overran.table("locks released or extended after their expiry, newest first", n)
 }
 
 func (f *failures) table(what string, n int) []string {
@@ -68,7 +68,7 @@ func (f *failures) table(what string, n int) []string {
 // ContendedTable is the n keys that were denied most.
 func (j *Journal) ContendedTable(n int) []string {
 	top := j.contended.top(n, time.Now())
-	return table(fmt.Sprintf("keys that were denied most in the last one to two minutes: %d", len(top)), "DENIED\tDB\tKEY", func(row func(cells ...any)) {
+	return table(fmt.Sprintf("most contended keys in the last one to two minutes: %d", len(top)), "DENIED\tDB\tKEY", func(row func(cells ...any)) {
 		for _, k := range top {
 			row(k.denials(), k.db, quote(k.key))
 		}
@@ -114,9 +114,9 @@ func (j *Journal) dataLines() (lines []string) {
 // owed is what the master is owed.
 func owed(r *health.Master) string {
 	if r.Owed == 1 {
-		return "it is owed a key for " + wholeSeconds(r.OwedFor)
+		return "repair backlog: 1 key, oldest " + wholeSeconds(r.OwedFor)
 	}
-	return fmt.Sprintf("it is owed %d keys, the oldest for %s", r.Owed, wholeSeconds(r.OwedFor))
+	return fmt.Sprintf("repair backlog: %d keys, oldest %s", r.Owed, wholeSeconds(r.OwedFor))
 }
 
 // table is a summary, and the lines of a table.
@@ -153,7 +153,7 @@ func (j *Journal) shown(masters int, l *masters.SurveyedLock) shownLock {
 	}
 	switch {
 	case l.NoString:
-		shown.Token, shown.State = "-", shown.State+", no string"
+		shown.Token, shown.State = "-", shown.State+", not a string"
 		return shown
 	case l.Values > 1:
 		shown.State += fmt.Sprintf(", %d tokens", l.Values)
@@ -165,10 +165,10 @@ func (j *Journal) shown(masters int, l *masters.SurveyedLock) shownLock {
 func surveySummary(seen *masters.Survey) string {
 	text := fmt.Sprintf("%d of %d masters read, keys: %d", seen.Answered, seen.Masters, len(seen.Locks))
 	if seen.More {
-		text += ", there are more"
+		text += ", list truncated"
 	}
 	if !seen.Voting {
-		text += "; NO QUORUM of masters that vote: nothing is decided"
+		text += "; NO QUORUM: lock states are unconfirmed"
 	}
 	for _, m := range seen.Missing {
 		text += "; not read: " + m

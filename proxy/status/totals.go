@@ -37,7 +37,7 @@ func totalsOf(s *redlock.Stats) []total {
 		{"rounds", "rounds_total", nil, s.Rounds.Load(), "Rounds sent to the masters for string locks, including retries."},
 		{"split_retries", "split_retries_total", nil, s.SplitRetries.Load(), "Rounds retried after a split vote."},
 		{"read_retries", "read_retries_total", nil, s.ReadRetries.Load(), "Reads retried because the replies were inconclusive."},
-		{"too_late", "too_late_total", nil, s.TooLate.Load(), "Grants and extends that came too late to be handed to the client."},
+		{"too_late", "too_late_total", nil, s.TooLate.Load(), "Grants and extends that reached a quorum too late to be valid."},
 		{"late_copies", "late_copies_total", nil, s.LateCopies.Load(), "Acquires that a master answered after their deadline."},
 		{"herded", "herded_total", nil, s.Coalesced.Load(), "Acquires answered from another client's round on the same key."},
 		{"undone", "undo_total", labels{"result": "undone"}, s.Undone.Load(), undo},
@@ -69,7 +69,7 @@ func restartTotals(locks Locks) (all []total) {
 }
 
 func messageTotals(s pubsub.Stats) []total {
-	const published = "Messages that clients published, by whether a quorum of masters took them."
+	const published = "Published messages, by whether a quorum accepted them."
 	return []total{
 		{"messages_published", "messages_published_total", labels{"result": "quorum"}, s.Published, published},
 		{"messages_unpublished", "messages_published_total", labels{"result": "no_quorum"}, s.Unpublished, published},

@@ -84,7 +84,7 @@ func (m *Manager) follow(ctx context.Context, told string) {
 func (m *Manager) watchdog() (<-chan time.Time, func()) {
 	allowed, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
-		m.logger.Warn("no watchdog", "error", err)
+		m.logger.Warn("systemd watchdog disabled", "error", err)
 	}
 	if err != nil || allowed <= 0 {
 		return nil, func() {}

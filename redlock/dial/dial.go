@@ -102,7 +102,7 @@ type Refusal struct{ Command, Reply string }
 
 func (r *Refusal) Error() string {
 	if r.Command == "AUTH" {
-		return "it refuses the user or password: " + Sentence(r.Reply)
+		return "authentication failed: " + Sentence(r.Reply)
 	}
 	return r.Command + ": " + Sentence(r.Reply)
 }

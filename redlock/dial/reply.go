@@ -22,10 +22,10 @@ type breach string
 func (b breach) Error() string { return string(b) }
 
 const (
-	errTooLong   = breach("more than 64 MB were answered at once")
-	errTooMany   = breach("an array was answered that nobody can have asked for")
-	errLength    = breach("a string was answered that is longer than it says")
-	ErrOutOfStep = breach("something else was answered than asked")
+	errTooLong   = breach("protocol error: replies exceed 64 MB")
+	errTooMany   = breach("protocol error: unexpected array")
+	errLength    = breach("protocol error: bulk string exceeds its declared length")
+	ErrOutOfStep = breach("protocol error: unexpected reply")
 )
 
 // Framer finds where a reply ends, before anybody parses it. Of one that is not all
@@ -78,7 +78,7 @@ func measure(b []byte) (size, elements int, err error) {
 	eol := bytes.IndexByte(b[:min(len(b), longestLine)], '\n')
 	switch kind := b[0]; {
 	case strings.IndexByte("+-:$*", kind) < 0:
-		return 0, 0, malformed(b) + ": is this a Redis server, and is TLS on at both sides or neither?"
+		return 0, 0, malformed(b) + ": check that this is a Redis server and that the TLS settings match"
 	case eol < 0 && len(b) < longestLine:
 		return 0, 0, nil
 	case eol < 2 || b[eol-1] != '\r':
@@ -225,4 +225,4 @@ func isCode(word string) bool {
 }
 
 // Unasked is the error for what a server says without a question.
-func Unasked(said []byte) error { return quote(said) + " without a question" }
+func Unasked(said []byte) error { return quote(said) + " without a request" }

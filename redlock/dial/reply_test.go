@@ -72,7 +72,7 @@ var said = []struct{ said, want, why string }{
 	{"+" + strings.Repeat("x", longestLine), "", `"+xxx`},
 	{"$1\r\nab\r\n", "", string(errLength)},
 	{"+a\n", "", `"+a\n"`},
-	{"HTTP/1.1 400 Bad Request\r\n", "", `"HTTP/1.1 400 Bad Request" instead of a reply: is this a Redis server`},
+	{"HTTP/1.1 400 Bad Request\r\n", "", `"HTTP/1.1 400 Bad Request" instead of a reply: check that this is a Redis server`},
 }
 
 func TestReplies(t *testing.T) {

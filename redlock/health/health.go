@@ -35,7 +35,7 @@ const (
 // String is what may be told to everybody: it names no master.
 func (t Tone) String() string {
 	if t == NoLocks {
-		return "No locks can be had."
+		return "No locks available."
 	}
 	return "Locks work."
 }
@@ -108,17 +108,17 @@ func (a *assembly) sentence() string {
 	case a.locks > a.need:
 		return "Locks work, but " + missing + "."
 	case a.extends >= a.need:
-		return "No new locks can be had: " + missing + ". Locks that are held can be extended and released."
+		return "No new locks available: " + missing + ". Held locks can be extended and released."
 	case a.start != nil && a.start.Cause == membership.HoldsKeys:
 		return "No locks yet: " + a.start.Reason + "."
 	case a.start != nil:
-		return fmt.Sprintf("No locks yet: the first start needs all %d masters, and %s.", a.size, missing)
+		return fmt.Sprintf("No locks yet: bootstrap needs all %d masters, and %s.", a.size, missing)
 	case a.locks+len(a.healing) >= a.need && a.wait() > 0:
 		return fmt.Sprintf("No locks for %v at most: %s.", a.wait().Round(time.Second), missing)
 	case a.up < a.need:
-		return fmt.Sprintf("No locks can be had, as %d of %d masters are up and %d are needed: %s.", a.up, a.size, a.need, missing)
+		return fmt.Sprintf("No locks available, as %d of %d masters are up and %d are needed: %s.", a.up, a.size, a.need, missing)
 	}
-	return "No locks can be had: " + missing + "."
+	return "No locks available: " + missing + "."
 }
 
 // wait is the longest that it takes until enough masters vote again by themselves;
@@ -139,7 +139,7 @@ func (a *assembly) missing() string {
 		all = append(all, g.matter())
 	}
 	if n := a.unlisted(); n > 0 {
-		all = append(all, fmt.Sprintf("%d of the quorum's masters are not among this proxy's --masters", n))
+		all = append(all, fmt.Sprintf("%d of the quorum's masters are missing from this proxy's --masters", n))
 	}
 	return strings.Join(all, ", ")
 }
@@ -181,11 +181,11 @@ func (g group) matter() string {
 	if g[0].Cause == membership.SameServer && len(g) > 1 {
 		return g.names() + " are the same server"
 	}
-	verb, rest, _ := strings.Cut(g[0].matter(), " ")
+	state, plural := g[0].matter()
 	if len(g) > 1 {
-		verb = map[string]string{"is": "are", "can": "can", "does": "do", "takes": "take"}[verb]
+		state = plural
 	}
-	return fmt.Sprintf("%s %s %s (%s)", g.names(), verb, rest, g[0].detail())
+	return fmt.Sprintf("%s %s (%s)", g.names(), state, g[0].detail())
 }
 
 // said is the same for masters that are spoken of together.
@@ -193,23 +193,24 @@ func (r *Master) said() string {
 	if r.Cause == membership.SameServer {
 		return ""
 	}
-	return r.matter() + r.detail()
+	state, _ := r.matter()
+	return state + r.detail()
 }
 
-func (r *Master) matter() string {
+func (r *Master) matter() (singular, plural string) {
 	switch r.Cause {
 	case membership.RefusesLocks:
-		return "takes no new locks"
+		return "rejects new locks", "reject new locks"
 	case membership.RefusesWrites:
-		return "takes no new locks, extends or releases"
+		return "rejects new locks, extends and releases", "reject new locks, extends and releases"
 	case membership.Pending:
-		return "is not there yet"
+		return "is not ready yet", "are not ready yet"
 	case membership.NothingListens, membership.UnknownName, membership.Silent:
-		return "is down"
+		return "is down", "are down"
 	case membership.NoPassword, membership.WrongPassword, membership.NoRights, membership.Untrusted, membership.NoTLS, membership.Replica, membership.Unfit:
-		return "can not be used"
+		return "cannot be used", "cannot be used"
 	}
-	return "does not vote"
+	return "does not vote", "do not vote"
 }
 
 // detail is Redis's own words, or why it is so.
@@ -225,16 +226,16 @@ func (a *assembly) step() string {
 		steps = append(steps, "Give this proxy the same --masters as the others.")
 	}
 	if a.start != nil && a.start.Cause == membership.HoldsKeys {
-		steps = append(steps, "If nobody holds locks there: redlock admit all.")
+		steps = append(steps, "If no client holds locks on these masters, run REDLOCK ADMIT ALL.")
 	}
 	switch {
 	case len(steps) == 0 && a.locks < a.need:
-		return "Nothing to do but wait."
+		return "Wait; recovery is automatic."
 	case len(steps) == 0:
 		steps = append(steps, "Nothing to do.")
 	}
 	if a.locks == a.need && len(a.guilty)+len(a.healing) > 0 {
-		steps = append(steps, "Restart no other master meanwhile.")
+		steps = append(steps, "Do not restart any other master.")
 	}
 	return strings.Join(steps, " ")
 }
@@ -242,28 +243,28 @@ func (a *assembly) step() string {
 // remedies are what to do about a master, by cause.
 var remedies = [...]string{
 	membership.NothingListens: "start the server, or correct --masters",
-	membership.UnknownName:    "correct --masters, or look at the name service",
-	membership.Silent:         "look at the machine, the network and its firewalls",
+	membership.UnknownName:    "correct --masters, or check DNS",
+	membership.Silent:         "check the host, the network and firewalls",
 	membership.NoPassword:     "set --masters-password-file, or put the password into the URL",
 	membership.WrongPassword:  "correct --masters-password-file and --masters-username",
-	membership.NoRights:       "give the user all keys, channels and commands (ACL SETUSER … ~* &* +@all)",
+	membership.NoRights:       "grant the user the permissions in docs/deployment.md (or ACL SETUSER … ~* &* +@all)",
 	membership.Untrusted:      "correct --masters-tls-ca-cert-file, or the name in --masters",
-	membership.NoTLS:          "write redis:// instead of rediss://, or take its TLS port",
-	membership.Replica:        "list the master itself in --masters; each has to be independent",
-	membership.Unfit:          "correct --masters, or the server",
-	membership.Uncertain:      "bring the other masters back, or wait for the longest TTL in use and say redlock admit … force",
+	membership.NoTLS:          "use redis:// instead of rediss://, or use the TLS port",
+	membership.Replica:        "list only independent primaries in --masters",
+	membership.Unfit:          "correct --masters or the server's configuration",
+	membership.Uncertain:      "restore the other masters, or wait for the longest TTL in use and run REDLOCK ADMIT … FORCE",
 	membership.SameServer:     "list each server once in --masters",
 	membership.OtherQuorum:    "list the masters of one quorum only in --masters",
-	membership.NewerProxy:     "update this proxy",
-	membership.Displaced:      "let its address lead every proxy to the same server",
-	membership.Leaving:        "say redlock masters remove again, or redlock admit to keep it",
+	membership.NewerProxy:     "upgrade this proxy",
+	membership.Displaced:      "make its address resolve to the same server for every proxy",
+	membership.Leaving:        "repeat REDLOCK MASTERS REMOVE, or run REDLOCK ADMIT to keep it",
 }
 
 // remediesOfWrites are what to do about a master that refuses them, by Redis's code.
 var remediesOfWrites = map[string]string{
-	"OOM":        "raise maxmemory, or remove what else is stored there",
-	"MISCONF":    "look at the disk and the log; writes are taken again when a snapshot could be saved",
-	"NOREPLICAS": "bring the replicas back, or set min-replicas-to-write 0",
+	"OOM":        "raise maxmemory, or remove non-lock data",
+	"MISCONF":    "check its disk and log; writes resume after a successful snapshot",
+	"NOREPLICAS": "restore its replicas, or set min-replicas-to-write 0",
 	"NOPERM":     remedies[membership.NoRights],
 }
 
@@ -271,7 +272,7 @@ var remediesOfWrites = map[string]string{
 // back by itself.
 func (r *Master) Remedy() string {
 	if r.Refuses != "" {
-		return cmp.Or(remediesOfWrites[dial.ErrorCode(r.Refuses)], "look at the log there")
+		return cmp.Or(remediesOfWrites[dial.ErrorCode(r.Refuses)], "check the master's log")
 	}
 	return remedies[r.Cause]
 }

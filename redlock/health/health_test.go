@@ -24,7 +24,7 @@ func well(name string) Master { return masterIn(name, membership.NoCause, "") }
 // The one sentence, and the one step.
 func TestHealth(t *testing.T) {
 	down := func(name string) Master {
-		return masterIn(name, membership.NothingListens, "nothing listens there")
+		return masterIn(name, membership.NothingListens, "connection refused")
 	}
 	waits := func(name string, d time.Duration) Master {
 		r := masterIn(name, membership.Outwaits, "it restarted without its data")
@@ -42,35 +42,35 @@ func TestHealth(t *testing.T) {
 		{"all well", []Master{well("a"), well("b"), well("c")}, Works, true,
 			"Locks work: 3 of 3 masters vote.", "Nothing to do."},
 		{"the spare is gone", []Master{well("a"), well("b"), down("c")}, Act, true,
-			"Locks work, but no other master may fail: c is down (nothing listens there).",
-			"c: start the server, or correct --masters. Restart no other master meanwhile."},
+			"Locks work, but no other master may fail: c is down (connection refused).",
+			"c: start the server, or correct --masters. Do not restart any other master."},
 		{"one of two spares is gone", []Master{well("a"), well("b"), well("c"), well("d"), down("e")}, Act, true,
-			"Locks work, but e is down (nothing listens there).", "e: start the server, or correct --masters."},
-		{"it heals", []Master{well("a"), well("b"), masterIn("c", membership.Resynchronises, "it restarted without its data; it is given the others' locks")}, Heals, true,
-			"Locks work, but no other master may fail: c does not vote (it restarted without its data; it is given the others' locks).",
-			"Nothing to do. Restart no other master meanwhile."},
+			"Locks work, but e is down (connection refused).", "e: start the server, or correct --masters."},
+		{"it heals", []Master{well("a"), well("b"), masterIn("c", membership.Resynchronises, "it restarted without its data; resync pending")}, Heals, true,
+			"Locks work, but no other master may fail: c does not vote (it restarted without its data; resync pending).",
+			"Nothing to do. Do not restart any other master."},
 		{"two are down", []Master{masterIn("a", membership.Waits, "it waits"), down("b"), down("c")}, NoLocks, false,
-			"No locks can be had, as 1 of 3 masters are up and 2 are needed: b and c are down (nothing listens there).",
+			"No locks available, as 1 of 3 masters are up and 2 are needed: b and c are down (connection refused).",
 			"b and c: start the server, or correct --masters."},
 		{"two are full", []Master{well("a"), masterIn("b", membership.RefusesLocks, oom), masterIn("c", membership.RefusesLocks, oom)}, NoLocks, true,
-			"No new locks can be had: b and c take no new locks (" + oom + "). Locks that are held can be extended and released.",
-			"b and c: raise maxmemory, or remove what else is stored there."},
+			"No new locks available: b and c reject new locks (" + oom + "). Held locks can be extended and released.",
+			"b and c: raise maxmemory, or remove non-lock data."},
 		{"one is full", []Master{well("a"), well("b"), masterIn("c", membership.RefusesLocks, oom)}, Act, true,
-			"Locks work, but no other master may fail: c takes no new locks (" + oom + ").",
-			"c: raise maxmemory, or remove what else is stored there. Restart no other master meanwhile."},
+			"Locks work, but no other master may fail: c rejects new locks (" + oom + ").",
+			"c: raise maxmemory, or remove non-lock data. Do not restart any other master."},
 		{"two change nothing", []Master{well("a"), masterIn("b", membership.RefusesWrites, "MISCONF Redis is …"), masterIn("c", membership.RefusesWrites, "NOREPLICAS Not enough")}, NoLocks, false,
-			"No locks can be had: b takes no new locks, extends or releases (MISCONF Redis is …), c takes no new locks, extends or releases (NOREPLICAS Not enough).",
-			"b: look at the disk and the log; writes are taken again when a snapshot could be saved. c: bring the replicas back, or set min-replicas-to-write 0."},
+			"No locks available: b rejects new locks, extends and releases (MISCONF Redis is …), c rejects new locks, extends and releases (NOREPLICAS Not enough).",
+			"b: check its disk and log; writes resume after a successful snapshot. c: restore its replicas, or set min-replicas-to-write 0."},
 		{"the first start waits", []Master{masterIn("a", membership.FirstStart, "it waits"), down("b"), masterIn("c", membership.FirstStart, "it waits")}, NoLocks, false,
-			"No locks yet: the first start needs all 3 masters, and b is down (nothing listens there).", "b: start the server, or correct --masters."},
+			"No locks yet: bootstrap needs all 3 masters, and b is down (connection refused).", "b: start the server, or correct --masters."},
 		{"there are keys", []Master{masterIn("a", membership.HoldsKeys, "a holds 7 keys"), masterIn("b", membership.HoldsKeys, "a holds 7 keys"), masterIn("c", membership.HoldsKeys, "a holds 7 keys")}, NoLocks, false,
-			"No locks yet: a holds 7 keys.", "If nobody holds locks there: redlock admit all."},
+			"No locks yet: a holds 7 keys.", "If no client holds locks on these masters, run REDLOCK ADMIT ALL."},
 		{"two have forgotten", []Master{masterIn("a", membership.Waits, "it waits"), waits("b", 52*time.Second), waits("c", time.Minute)}, NoLocks, false,
-			"No locks for 1m0s at most: b and c do not vote (it restarted without its data).", "Nothing to do but wait."},
+			"No locks for 1m0s at most: b and c do not vote (it restarted without its data).", "Wait; recovery is automatic."},
 		{"nobody knows how long it takes", []Master{waits("a", 0), waits("b", 0), waits("c", 0)}, NoLocks, false,
-			"No locks can be had: a, b and c do not vote (it restarted without its data).", "Nothing to do but wait."},
+			"No locks available: a, b and c do not vote (it restarted without its data).", "Wait; recovery is automatic."},
 		{"a member is not listed", []Master{well("a"), well("b")}, Act, true,
-			"Locks work, but no other master may fail: 1 of the quorum's masters are not among this proxy's --masters.",
+			"Locks work, but no other master may fail: 1 of the quorum's masters are missing from this proxy's --masters.",
 			"Give this proxy the same --masters as the others."},
 		{"one that is no member does not matter", []Master{well("a"), well("b"), well("c"), masterIn("d", membership.NoMember, "it is no member")}, Works, true,
 			"Locks work: 3 of 3 masters vote.", "Nothing to do."},
@@ -137,10 +137,10 @@ func TestTheLogTellsEachChangeOnce(t *testing.T) {
 		{time.Second, []Master{a, b, well("c")}, `level=INFO msg="Locks work: 3 of 3 masters vote."` + "\n"},
 		{time.Second, []Master{a, b, connecting}, ""}, // a connection was lost for a moment
 		{time.Second, []Master{a, b, well("c")}, ""},
-		{50 * time.Second, []Master{a, b, masterIn("c", membership.Silent, "it does not answer")}, `level=WARN msg="Locks work, but no other master may fail: c is down (it does not answer)." what_to_do="c: look at the machine, the network and its firewalls. Restart no other master meanwhile."` + "\n"},
+		{50 * time.Second, []Master{a, b, masterIn("c", membership.Silent, "not responding")}, `level=WARN msg="Locks work, but no other master may fail: c is down (not responding)." what_to_do="c: check the host, the network and firewalls. Do not restart any other master."` + "\n"},
 		{time.Second, []Master{a, b, connecting}, ""},
 		{time.Second, []Master{a, b, well("c")}, `level=INFO msg="c votes again. Locks work: 3 of 3 masters vote." after=51.1s` + "\n"},
-		{10 * time.Second, []Master{a, b, connecting}, `level=INFO msg="Locks work, but no other master may fail: c is not there yet (connecting)." what_to_do="Nothing to do. Restart no other master meanwhile."` + "\n"},
+		{10 * time.Second, []Master{a, b, connecting}, `level=INFO msg="Locks work, but no other master may fail: c is not ready yet (connecting)." what_to_do="Nothing to do. Do not restart any other master."` + "\n"},
 	} {
 		if got := l.lasts(step.lasts, step.masters...); got != step.want {
 			t.Errorf("step %d: the log says\n%s\nwant\n%s", i+1, got, step.want)
@@ -152,7 +152,7 @@ func TestTheLogTellsEachChangeOnce(t *testing.T) {
 func TestTheLogTellsWhatIsBetter(t *testing.T) {
 	const oom = "OOM command not allowed when used memory > 'maxmemory'"
 	full := func(name string) Master { return masterIn(name, membership.RefusesLocks, oom) }
-	down := func(name string) Master { return masterIn(name, membership.NothingListens, "nothing listens there") }
+	down := func(name string) Master { return masterIn(name, membership.NothingListens, "connection refused") }
 	waits := func(name string) Master { return masterIn(name, membership.FirstStart, "it waits") }
 	for _, tt := range []struct {
 		before []Master
@@ -173,7 +173,7 @@ func TestTheLogTellsWhatIsBetter(t *testing.T) {
 // What lasts is told again, less and less often.
 func TestTheLogRemindsOfWhatLasts(t *testing.T) {
 	l := newLogged()
-	down := masterIn("c", membership.NothingListens, "nothing listens there")
+	down := masterIn("c", membership.NothingListens, "connection refused")
 	var at []time.Duration
 	for l.now < 4*time.Hour {
 		since := l.now

@@ -144,7 +144,7 @@ func (h *changes) better(now time.Duration, present troubles) (text string, afte
 			vote = append(vote, name)
 		}
 	}
-	return again(vote, "votes", "vote") + again(take, "takes locks", "take locks"), after
+	return again(vote, "votes", "vote") + again(take, "accepts locks", "accept locks"), after
 }
 
 // again is what some masters do again, if there are any.

@@ -23,11 +23,11 @@ func refusedBy(command, reply string) refusal {
 	why := command + ": " + dial.Sentence(reply)
 	switch dial.ErrorCode(reply) {
 	case "NOAUTH":
-		return refusal{membership.NoPassword, "it asks for a password, and --masters-password-file is not set"}
+		return refusal{membership.NoPassword, "password required, but --masters-password-file is not set"}
 	case "NOPERM":
 		return refusal{membership.NoRights, why}
 	case "LOADING":
-		return refusal{membership.Loading, "it is loading its data"}
+		return refusal{membership.Loading, "loading its dataset"}
 	}
 	return refusal{membership.Unfit, why}
 }
@@ -51,15 +51,15 @@ func causeOf(err error) (membership.Cause, string) {
 	case errors.As(err, &login):
 		return causeOf(refusedBy(login.Command, login.Reply))
 	case errors.As(err, &name) && name.IsNotFound:
-		return membership.UnknownName, "nobody knows this name"
+		return membership.UnknownName, "host not found"
 	case errors.As(err, &name):
-		return membership.UnknownName, "its name can not be looked up"
+		return membership.UnknownName, "DNS lookup failed"
 	case errors.As(err, &distrust):
 		return membership.Untrusted, err.Error()
 	case errors.As(err, &record):
-		return membership.NoTLS, "it speaks no TLS there"
+		return membership.NoTLS, "the port does not use TLS"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return membership.NothingListens, "nothing listens there"
+		return membership.NothingListens, "connection refused"
 	case isSilence(err):
 		return membership.Silent, reasonSilent
 	case errors.As(err, &op) && op.Op == "remote error": // crypto/tls's word for an alert
@@ -71,7 +71,7 @@ func causeOf(err error) (membership.Cause, string) {
 }
 
 // reasonSilent is also why a connection is given up over which nothing comes.
-const reasonSilent = "it does not answer"
+const reasonSilent = "not responding"
 
 func isSilence(err error) bool {
 	var late net.Error

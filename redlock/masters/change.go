@@ -75,10 +75,10 @@ func (s *reconciler) plan(ctx context.Context, c SetChange) (*membership.Record,
 	defer s.mu.Unlock()
 	_, a := s.decide(nil)
 	if !a.Known {
-		return nil, errors.New("no record of this quorum can be read at present")
+		return nil, errors.New("cannot read the membership record; see REDLOCK STATUS")
 	}
 	if c.Add != "" && slices.Contains(a.Voters.Names, c.Add) {
-		return nil, fmt.Errorf("%s is a member already", c.Add)
+		return nil, fmt.Errorf("%s is already a member", c.Add)
 	}
 	leaves, err := s.placeOf(c.Remove, &a)
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *reconciler) plan(ctx context.Context, c SetChange) (*membership.Record,
 	}
 	for i, k := range a.Voters.Masters {
 		if i != leaves && (k == membership.Nobody || a.Statuses[k].Serial == 0) {
-			return nil, fmt.Errorf("%s does not vote, and a change of the set needs all others: %s", a.Voters.Names[i], reasonAt(&a, i))
+			return nil, fmt.Errorf("%s does not vote, and a membership change needs all other masters: %s", a.Voters.Names[i], reasonAt(&a, i))
 		}
 	}
 	return a.Set.Changed(c.Add, leaves, a.Voters.Names)
@@ -111,7 +111,7 @@ func (s *reconciler) placeOf(name string, a *membership.Plan) (int, error) {
 	if i := slices.Index(a.Set.Masters, name); i >= 0 {
 		return i, nil
 	}
-	return membership.Nobody, fmt.Errorf("%s is no member: the members are %s", name, strings.Join(a.Voters.Names, ", "))
+	return membership.Nobody, fmt.Errorf("%s is not a member: the members are %s", name, strings.Join(a.Voters.Names, ", "))
 }
 
 // mayJoin checks that a master is there and holds nothing.
@@ -121,7 +121,7 @@ func (s *reconciler) mayJoin(ctx context.Context, name string) error {
 	}
 	k := slices.IndexFunc(s.ups, func(u *upstream) bool { return u.Name() == name })
 	if k < 0 {
-		return fmt.Errorf("%s is not among the --masters of this proxy: add it to those of every proxy first, one proxy after the other", name)
+		return fmt.Errorf("%s is missing from this proxy's --masters: first add it on every proxy, with a rolling restart", name)
 	}
 	u := s.ups[k]
 	conn, down := u.connection()
@@ -130,10 +130,10 @@ func (s *reconciler) mayJoin(ctx context.Context, name string) error {
 	}
 	keys, err := conn.client.Do(ctx, conn.client.B().Arbitrary("DBSIZE").Build()).AsInt64()
 	if err != nil {
-		return fmt.Errorf("it is not known whether %s is empty: %w", name, err)
+		return fmt.Errorf("cannot check whether %s is empty: %w", name, err)
 	}
 	if keys > 0 {
-		return fmt.Errorf("%s holds %d keys in database %d: it has to be empty (FLUSHALL there, if nobody needs them)", name, keys, u.db)
+		return fmt.Errorf("%s holds %d keys in database %d: a new master must be empty (run FLUSHALL on it if the keys are not needed)", name, keys, u.db)
 	}
 	return nil
 }
@@ -150,12 +150,12 @@ func (s *reconciler) emptyOut(ctx context.Context, c SetChange) error {
 	case err != nil:
 		return err
 	case len(members) <= 3:
-		return fmt.Errorf("a quorum of %d can not lose a master and keep its locks safe: replace it, or add others first", len(members))
+		return fmt.Errorf("a quorum of %d cannot shrink safely: replace the master, or add others first", len(members))
 	case members[leaves] == membership.Nobody:
-		return fmt.Errorf("%s is not among the --masters of this proxy, which has to end its votes first", c.Remove)
+		return fmt.Errorf("%s is missing from this proxy's --masters, so its vote cannot be revoked", c.Remove)
 	}
 	leaver := s.ups[members[leaves]]
-	unheard := fmt.Errorf("%s can not be told that its votes end, and other proxies may count them: replace it, or try again when it is there", c.Remove)
+	unheard := fmt.Errorf("cannot revoke the vote of %s, which other proxies may still count: replace it, or retry when it is reachable", c.Remove)
 	if open, _, _ := leaver.stands(); !open {
 		return unheard
 	}
@@ -170,14 +170,14 @@ func (s *reconciler) emptyOut(ctx context.Context, c SetChange) error {
 			return errRecords
 		}
 		if err := s.await(ctx, k, fillTimeout); err != nil {
-			return fmt.Errorf("%s was to be given all locks before %s leaves: %w; say REDLOCK ADMIT %s to keep it, or try again", s.ups[k].Name(), c.Remove, err, c.Remove)
+			return fmt.Errorf("cannot resync %s before removing %s: %w; run REDLOCK ADMIT %s to keep it, or try again", s.ups[k].Name(), c.Remove, err, c.Remove)
 		}
 	}
 	return nil
 }
 
 // errRecords is why a change stops.
-var errRecords = errors.New("the records of the masters could not be written; see the log, and try again")
+var errRecords = errors.New("cannot write the membership records; see the log, and try again")
 
 // give has an order written to the records.
 func (s *reconciler) give(k int, o membership.Order) bool {
@@ -223,7 +223,7 @@ func (s *reconciler) propose(next *membership.Record) error {
 func (s *reconciler) outcome(ctx context.Context, c SetChange) []string {
 	var lines []string
 	if c.Remove != "" {
-		lines = append(lines, c.Remove+" has left the quorum; take it out of the --masters of every proxy when they are restarted next")
+		lines = append(lines, c.Remove+" has left the quorum; remove it from --masters on every proxy at the next restart")
 	}
 	for k, u := range s.ups {
 		if u.Name() != c.Add {

@@ -96,7 +96,7 @@ func TestMastersLeaveOneByOneAndLocksStayHeld(t *testing.T) {
 	awaitVoters(t, c, "134", "no member")
 	wantSize(t, c, 3)
 	mustBeHeld(t, c, 20)
-	if _, err := c.Change(context.Background(), SetChange{Remove: servers[2].Addr}); err == nil || !strings.Contains(err.Error(), "replace it, or add others first") {
+	if _, err := c.Change(context.Background(), SetChange{Remove: servers[2].Addr}); err == nil || !strings.Contains(err.Error(), "replace the master, or add others first") {
 		t.Errorf("a quorum of three lost one: %v", err)
 	}
 	awaitVoters(t, openCluster(t, servers[3], servers[2], servers[0]), "123", "")
@@ -109,7 +109,7 @@ func TestAMasterThatCanNotBeReachedIsNotRemovedFromAnOddNumber(t *testing.T) {
 	servers[4].Kill() // or only this proxy can not reach it
 	awaitVoters(t, c, "1234", "")
 	_, err := c.Change(context.Background(), SetChange{Remove: servers[4].Addr})
-	if err == nil || !strings.Contains(err.Error(), "can not be told that its votes end") {
+	if err == nil || !strings.Contains(err.Error(), "cannot revoke the vote") {
 		t.Errorf("got %v", err)
 	}
 	wantSize(t, c, 5)
@@ -190,11 +190,11 @@ func TestChangesThatCanNotBeMadeAreRefused(t *testing.T) {
 		change SetChange
 		want   string
 	}{
-		{SetChange{Add: "10.0.0.1:1"}, "is not among the --masters of this proxy"},
+		{SetChange{Add: "10.0.0.1:1"}, "is missing from this proxy's --masters"},
 		{SetChange{Add: servers[0].Addr}, "already"},
 		{SetChange{Add: servers[3].Addr}, "holds 1 keys"},
 		{SetChange{Remove: servers[4].Addr}, "already"},
-		{SetChange{Remove: "10.0.0.1:1", Add: servers[4].Addr}, "is no member: the members are"},
+		{SetChange{Remove: "10.0.0.1:1", Add: servers[4].Addr}, "is not a member: the members are"},
 	} {
 		if lines, err := c.Change(context.Background(), tt.change); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%+v: %v %q, want %q", tt.change, err, lines, tt.want)
@@ -202,7 +202,7 @@ func TestChangesThatCanNotBeMadeAreRefused(t *testing.T) {
 	}
 	servers[2].Kill()
 	awaitVoters(t, c, "12", "")
-	if _, err := c.Change(context.Background(), SetChange{Add: servers[4].Addr}); err == nil || !strings.Contains(err.Error(), "does not vote, and a change of the set needs all others") {
+	if _, err := c.Change(context.Background(), SetChange{Add: servers[4].Addr}); err == nil || !strings.Contains(err.Error(), "does not vote, and a membership change needs all other masters") {
 		t.Errorf("with a master down: %v", err)
 	}
 	wantSize(t, c, 3)

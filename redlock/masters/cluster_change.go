@@ -19,7 +19,7 @@ import (
 const changeTTL = 90_000
 
 // ErrChanging says that the set of masters is being changed already.
-var ErrChanging = errors.New("the set of masters is being changed, by this proxy or another one; try again when that is done")
+var ErrChanging = errors.New("another membership change is in progress; retry when it has finished")
 
 // Change changes the set of masters by one, in every database that holds
 // anything, and returns lines that say what was done. The change needs all
@@ -29,7 +29,7 @@ var ErrChanging = errors.New("the set of masters is being changed, by this proxy
 // with the others.
 func (c *Cluster) Change(ctx context.Context, change SetChange) ([]string, error) {
 	if len(c.cfg.Masters) == 0 {
-		return nil, errors.New("embedded masters can not be changed")
+		return nil, errors.New("embedded masters cannot be changed")
 	}
 	unlock, err := c.lockSet()
 	if err != nil {
@@ -58,7 +58,7 @@ func (c *Cluster) Change(ctx context.Context, change SetChange) ([]string, error
 		}
 	}
 	if len(lines) == 0 {
-		return nil, errors.New("that is how it is already")
+		return nil, errors.New("the set already has these members")
 	}
 	return lines, nil
 }
@@ -100,7 +100,7 @@ func (c *Cluster) AllDatabases(ctx context.Context) (used []int, err error) {
 		}
 		info, err := conn.client.Do(ctx, conn.client.B().Arbitrary("INFO", "keyspace").Build()).ToString()
 		if err != nil {
-			return nil, fmt.Errorf("%s does not tell which databases it has: %w", u.Name(), err)
+			return nil, fmt.Errorf("cannot list the databases of %s: %w", u.Name(), err)
 		}
 		for field := range parseInfo(info) {
 			if n, err := strconv.Atoi(strings.TrimPrefix(field, "db")); err == nil && n < membership.MaxDatabases && !slices.Contains(used, n) {

@@ -159,7 +159,7 @@ func TestMastersWithDataWaitForAnOperator(t *testing.T) {
 	servers := startServers(t, 3)
 	servers[1].Must("SET somebody here")
 	c := openCluster(t, servers...)
-	awaitVoters(t, c, "", "holds 1 keys already")
+	awaitVoters(t, c, "", "holds 1 keys")
 	if _, err := c.Admit(context.Background(), "nobody:1", false); err == nil || !strings.Contains(err.Error(), servers[0].Addr) {
 		t.Errorf("unknown master: %v", err)
 	}
@@ -177,8 +177,8 @@ func TestNothingIsWrittenBeforeTheFirstStart(t *testing.T) {
 	servers := startServers(t, 3)
 	servers[2].Kill()
 	c := openCluster(t, servers...)
-	awaitVoters(t, c, "", "a first start needs all 3 masters")
-	if out := decideOn(t, c, lockSwap("k", "token")); out.Err == nil || !strings.Contains(out.Err.Error(), "a first start needs all 3 masters") {
+	awaitVoters(t, c, "", "bootstrap needs all 3 masters")
+	if out := decideOn(t, c, lockSwap("k", "token")); out.Err == nil || !strings.Contains(out.Err.Error(), "bootstrap needs all 3 masters") {
 		t.Errorf("acquire: %+v", out)
 	}
 	info, _ := do(t, clientOf(t, servers[0]), "INFO", "persistence").ToString()
@@ -195,7 +195,7 @@ func TestAFirstStartWaitsForTheEndOfKeysThatAreThere(t *testing.T) {
 	servers := startServers(t, 3)
 	servers[1].Must("SET stray x PX 1000")
 	c := openCluster(t, servers...)
-	awaitVoters(t, c, "", "holds 1 keys already")
+	awaitVoters(t, c, "", "holds 1 keys")
 	awaitVoters(t, c, "123", "")
 }
 
@@ -252,8 +252,8 @@ func TestServersThatAreNoMasterOfOursAreNamed(t *testing.T) {
 		{"the same server twice", "same server as", func() *realredis.Server {
 			return &realredis.Server{Addr: strings.Replace(good[0].Addr, "127.0.0.1", "localhost", 1)}
 		}},
-		{"password missing", "it asks for a password", func() *realredis.Server { return realredis.Run(t, "--requirepass", "secret") }},
-		{"nobody there", "nothing listens there", func() *realredis.Server {
+		{"password missing", "password required", func() *realredis.Server { return realredis.Run(t, "--requirepass", "secret") }},
+		{"nobody there", "connection refused", func() *realredis.Server {
 			s := realredis.Run(t)
 			s.Kill()
 			return s
@@ -271,7 +271,7 @@ func TestServersThatAreNoMasterOfOursAreNamed(t *testing.T) {
 func TestMasterWithUserAndPassword(t *testing.T) {
 	t.Parallel()
 	s := realredis.Run(t, "--user", "proxy", "on", ">secret", "~*", "+@all", "--user", "default", "off")
-	for _, tt := range []struct{ password, votes, reason string }{{"secret", "1", ""}, {"wrong", "", "refuses the user or password"}} {
+	for _, tt := range []struct{ password, votes, reason string }{{"secret", "1", ""}, {"wrong", "", "authentication failed: WRONGPASS"}} {
 		c, err := Open(Config{Masters: []Addr{{Address: s.Addr, Username: "proxy", Password: tt.password}}})
 		if err != nil {
 			t.Fatal(err)

@@ -19,7 +19,7 @@ func evictionWarning(info map[string]string) string {
 	if policy == "" || policy == "noeviction" || info["maxmemory"] == "0" {
 		return ""
 	}
-	return fmt.Sprintf("maxmemory-policy is %s: it may forget locks when its memory is full, set it to noeviction", policy)
+	return fmt.Sprintf("maxmemory-policy is %s, so locks can be evicted; set it to noeviction", policy)
 }
 
 // ownKeys is a command that counts the keys that proxies keep on a master for long.

@@ -41,7 +41,7 @@ type KeyFilter struct {
 var ErrTooManyKeys = fmt.Errorf("more than %d keys, or more than %d MiB of them, match; ask with a pattern that fewer match, or use SCAN", maxKeysListed, maxKeysSize>>20)
 
 // errPattern refuses a pattern before a master is asked.
-var errPattern = fmt.Errorf("%w: patterns of more than %d bytes are not taken", ErrTooManyKeys, maxPattern)
+var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", ErrTooManyKeys, maxPattern)
 
 // Keys lists the clients' keys in a database, sorted: the plain locks that a quorum of
 // masters holds, with whatever value, and the keys in groups.

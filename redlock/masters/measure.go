@@ -40,7 +40,7 @@ func (s *reconciler) measure(ctx context.Context) {
 			first = false
 			start := s.clock.Now()
 			if err := s.measureHorizon(ctx); err != nil {
-				s.log.Debug("the end of the last lock could not be found out", "error", err)
+				s.log.Debug("cannot determine the latest lock expiry", "error", err)
 			}
 			pause = max(pause, 100*(s.clock.Now()-start-reachHolds))
 		}

@@ -16,14 +16,14 @@ import (
 // nonsense is what a server may say beside its replies, and why it then loses its
 // connection.
 var nonsense = map[string]struct{ said, reason string }{
-	"one reply too many":   {"+OK\r\n", "without a question"},
-	"a huge string":        {"$99999999999\r\n", "more than 64 MB"},
-	"a huge array":         {"*99999999999\r\n", "nobody can have asked for"},
+	"one reply too many":   {"+OK\r\n", "without a request"},
+	"a huge string":        {"$99999999999\r\n", "exceed 64 MB"},
+	"a huge array":         {"*99999999999\r\n", "unexpected array"},
 	"a negative length":    {"$-7\r\n", `"$-7" instead`},
 	"an empty line":        {"\r\n", `"" instead`},
 	"no number":            {":x\r\n", `":x" instead`},
 	"RESP3":                {"%1\r\n+a\r\n+b\r\n", `"%1" instead`},
-	"arrays within arrays": {strings.Repeat("*1\r\n", 100_000), "nobody can have asked for"},
+	"arrays within arrays": {strings.Repeat("*1\r\n", 100_000), "unexpected array"},
 }
 
 // TestAMasterThatTalksNonsenseLosesItsConnectionOnly, whoever speaks with it.
@@ -37,7 +37,7 @@ func TestAMasterThatTalksNonsenseLosesItsConnectionOnly(t *testing.T) {
 			} {
 				reason := lie.reason
 				if where == "behind" {
-					reason = "without a question"
+					reason = "without a request"
 				}
 				t.Run(name+" "+where+" "+who, func(t *testing.T) {
 					t.Parallel()

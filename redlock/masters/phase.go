@@ -40,7 +40,7 @@ func (c *Cluster) Now() time.Duration { return c.cfg.Clock.Now() }
 func (c *Cluster) Begin(phase membership.Phase) error {
 	r := c.databases[0].reconciler
 	if r == nil {
-		return errors.New("locks can not move from or to embedded masters, which forget them")
+		return errors.New("cannot migrate locks from or to embedded masters; set --masters")
 	}
 	r.mu.Lock()
 	r.config.Phase = max(r.config.Phase, phase)

@@ -196,11 +196,11 @@ func (s *reconciler) standAlone(since time.Duration, votes int) {
 // the worst of clocks.
 func (s *reconciler) compare(set *membership.Record) {
 	if set.OpTimeout > max(s.slowest.Load(), s.config.OpTimeout) {
-		s.log.Warn("another proxy of this quorum runs with a larger --op-timeout, so a master that lost its locks is kept out longer; give all proxies the same",
+		s.log.Warn("another proxy uses a larger --op-timeout, which delays resyncs; use the same value on all proxies",
 			"op_timeout", time.Duration(set.OpTimeout)*time.Millisecond, "mine", time.Duration(s.config.OpTimeout)*time.Millisecond)
 	}
 	if set.Drift > s.driftPPM.Load() {
-		s.log.Warn("another proxy of this quorum runs with a larger --clock-drift, and trusts clocks that this one does not; give all proxies the same",
+		s.log.Warn("another proxy uses a larger --clock-drift and trusts clocks that this one rejects; use the same value on all proxies",
 			"clock_drift_ppm", set.Drift, "mine", s.config.Drift)
 	}
 	s.slowest.Store(max(s.slowest.Load(), set.OpTimeout))
@@ -278,7 +278,7 @@ func (s *reconciler) write(views []membership.View, a membership.Plan) bool {
 		}
 		if err != nil && err.Error() != s.failed[views[i].Name] {
 			s.failed[views[i].Name] = err.Error()
-			s.log.Warn("record of the quorum could not be written, trying again", "master", views[i].Name, "error", dial.Sentence(err.Error()))
+			s.log.Warn("cannot write the membership record; retrying", "master", views[i].Name, "error", dial.Sentence(err.Error()))
 		}
 	}
 	return ok
@@ -376,7 +376,7 @@ func (s *reconciler) admit(ctx context.Context, name string, force bool) (lines,
 		case r.State == "down" || slices.Contains(inadmissible, r.Cause) || force:
 			lines = append(lines, fmt.Sprintf("%s does not vote: %s", u.Name(), r.Reason))
 		case r.Cause == membership.HoldsKeys:
-			refused = append(refused, fmt.Sprintf("%s is not admitted: %s, and all masters are let in together (REDLOCK ADMIT ALL)", u.Name(), r.Reason))
+			refused = append(refused, fmt.Sprintf("%s is not admitted: %s, and bootstrap admits all masters together (REDLOCK ADMIT ALL)", u.Name(), r.Reason))
 		default:
 			refused = append(refused, fmt.Sprintf("%s is not admitted: %s", u.Name(), r.Reason))
 		}

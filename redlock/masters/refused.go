@@ -26,9 +26,9 @@ type writes struct {
 func (w writes) cause() (c membership.Cause, words, reason string) {
 	switch {
 	case w.change != "":
-		return membership.RefusesWrites, w.change, "it takes no new locks, extends or releases: " + w.change
+		return membership.RefusesWrites, w.change, "it rejects new locks, extends and releases: " + w.change
 	case w.create != "":
-		return membership.RefusesLocks, w.create, "it takes no new locks: " + w.create
+		return membership.RefusesLocks, w.create, "it rejects new locks: " + w.create
 	}
 	return membership.NoCause, "", ""
 }

@@ -39,7 +39,7 @@ func TestFullMemoryStopsNewLocksOnly(t *testing.T) {
 		s.Must("CONFIG SET maxmemory 1")
 	}
 	allRefuse(t, c, membership.RefusesLocks)
-	const words = "takes no new locks: OOM command not allowed when used memory > 'maxmemory'"
+	const words = "rejects new locks: OOM command not allowed when used memory > 'maxmemory'"
 	if r := c.Report()[0]; !r.Votes || r.Locks() || !r.Extends() || r.Reason != "it "+words {
 		t.Errorf("report: %+v", r)
 	}
@@ -88,7 +88,7 @@ func TestMastersThatChangeNothingHaveNoVoteOnExtends(t *testing.T) {
 		s.Must("CONFIG SET min-replicas-to-write 1")
 	}
 	allRefuse(t, c, membership.RefusesWrites)
-	if r := c.Report()[0]; !r.Votes || r.Locks() || r.Extends() || r.Reason != "it takes no new locks, extends or releases: NOREPLICAS Not enough good replicas to write" {
+	if r := c.Report()[0]; !r.Votes || r.Locks() || r.Extends() || r.Reason != "it rejects new locks, extends and releases: NOREPLICAS Not enough good replicas to write" {
 		t.Errorf("report: %+v", r)
 	}
 	if out := decideOn(t, c, redlock.Swap{Key: []byte("a")}); out.Err != nil || string(out.State.Value) != "token" {

@@ -122,7 +122,7 @@ func (u *upstream) report() health.Master {
 func (c *Cluster) Health() health.Summary {
 	masters, size, need, err := c.judged()
 	if err != nil {
-		return health.Summary{Tone: health.NoLocks, Sentence: "No locks can be had: " + err.Error() + ".", Step: "Nothing to do."}
+		return health.Summary{Tone: health.NoLocks, Sentence: "No locks available: " + err.Error() + ".", Step: "Nothing to do."}
 	}
 	return c.withLegacyWarning(health.Of(masters, size, need))
 }

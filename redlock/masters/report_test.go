@@ -83,6 +83,6 @@ func TestOtherDatabasesAreReported(t *testing.T) {
 	}
 	realredis.Await(t, "the flushed database in the report", func() bool {
 		r := c.Report()[0]
-		return r.Votes && strings.HasPrefix(r.Reason, "not in database 3: its record is gone")
+		return r.Votes && strings.HasPrefix(r.Reason, "not in database 3: membership record missing")
 	})
 }

@@ -137,7 +137,7 @@ func (s *reconciler) restore(ctx context.Context, i int, r *restoration) {
 			s.resyncs.failures.Add(1)
 			if err.Error() != failed {
 				failed = err.Error()
-				s.log.Info("a master could not be given its locks, trying again", "master", s.ups[i].Name(), "error", err)
+				s.log.Info("resync failed; retrying", "master", s.ups[i].Name(), "error", err)
 			}
 		}
 		pause = 50 * time.Millisecond << min(try, 4)
@@ -166,7 +166,7 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 		return s.outlast(ctx, i, &to, r)
 	}
 	s.ups[i].votesAt.Store(0)
-	s.progress(r, membership.Resynchronises, "the others' locks are copied to it")
+	s.progress(r, membership.Resynchronises, "resync in progress")
 	start := s.clock.Now()
 	if err := s.mark(ctx, &to, r); err != nil {
 		return false, err
@@ -176,7 +176,7 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 		return false, err
 	}
 	took := (s.clock.Now() - start).Round(time.Millisecond)
-	s.finish(r, membership.Resynchronised, fmt.Sprintf("has its locks again: %d keys were copied from %d other masters in %v", copied, len(peers), took))
+	s.finish(r, membership.Resynchronised, fmt.Sprintf("is resynchronized: %d keys were copied from %d other masters in %v", copied, len(peers), took))
 	return true, nil
 }
 
@@ -192,7 +192,7 @@ type meter struct {
 func (m *meter) tell(format string, args ...any) {
 	if now := m.s.clock.Now(); now-m.told >= time.Second {
 		m.told = now
-		m.s.progress(m.r, membership.Resynchronises, "the others' locks are copied to it, "+fmt.Sprintf(format, args...))
+		m.s.progress(m.r, membership.Resynchronises, "resync in progress, "+fmt.Sprintf(format, args...))
 	}
 }
 
@@ -208,7 +208,7 @@ func (m *meter) copy(n, all int) {
 
 // differ says that so many keys hold the master up.
 func (m *meter) differ(n, all int) {
-	m.s.progress(m.r, membership.Resynchronises, fmt.Sprintf("the others' locks are copied to it, %d of %d keys differ between masters", n, all))
+	m.s.progress(m.r, membership.Resynchronises, fmt.Sprintf("resync in progress, %d of %d keys differ between masters", n, all))
 }
 
 // record is the one of the master, as long as it has no vote.
@@ -311,13 +311,13 @@ func (s *reconciler) outwait(i int, r *restoration) (done bool) {
 	s.ups[i].votesAt.Store(int64(r.until))
 	switch {
 	case r.until == 0:
-		s.progress(r, membership.Uncertain, "nobody knows how long the locks live that it may have forgotten")
+		s.progress(r, membership.Uncertain, "the expiry of the locks it may have lost is unknown")
 		return false
 	case now >= r.until && r.settled:
-		s.finish(r, membership.Outwaited, fmt.Sprintf("has nothing to remember any more: every lock it may have forgotten has ended, %v after it was noticed", (now-r.noticed).Round(time.Millisecond)))
+		s.finish(r, membership.Outwaited, fmt.Sprintf("completed its delayed restart after %v: every lock it may have lost has expired", (now-r.noticed).Round(time.Millisecond)))
 		return true
 	}
-	s.progress(r, membership.Outwaits, "locks it may have forgotten live until "+r.untilAt+" at the latest, it votes then")
+	s.progress(r, membership.Outwaits, "delayed restart until "+r.untilAt+" at the latest, when any lost locks have expired")
 	return false
 }
 

@@ -112,7 +112,7 @@ func TestAFirstStartHearsWhoRemembersLocks(t *testing.T) {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	awaitVoters(t, late, "", "remembers that locks may still be held") // not that there are keys of unknown use
+	awaitVoters(t, late, "", "shows that locks may still be held") // not that there are keys of unknown use
 }
 
 // All masters restart with their data, which may be old. Once the first one votes clients try
@@ -129,7 +129,7 @@ func TestTheEndOfForgottenLocksIsWaitedForOnce(t *testing.T) {
 	for _, s := range servers {
 		s.Start()
 	}
-	awaitVoters(t, c, "", "live until ")
+	awaitVoters(t, c, "", "delayed restart until ")
 	long := lockSwap("long", "token")
 	long.Absent.TTL = 3_600_000
 	realredis.Await(t, "a lock", func() bool { return decideOn(t, c, long).Applied })
@@ -149,11 +149,11 @@ func TestAProxyThatIsRestartedWhileItWaitsLeavesNothingInTheWay(t *testing.T) {
 		s.Kill()
 		s.Start()
 	}
-	awaitVoters(t, c, "", "live until ")
+	awaitVoters(t, c, "", "delayed restart until ")
 	time.Sleep(200 * time.Millisecond) // all masters are waited for
 	c.Close()
 	late := openCluster(t, servers...)
-	awaitVoters(t, late, "", "remembers that locks may still be held")
+	awaitVoters(t, late, "", "shows that locks may still be held")
 	awaitVoters(t, late, "123", "")
 	if early := time.Until(ends); early > 0 {
 		t.Errorf("they voted %v before the end of the lock", early)
@@ -319,7 +319,7 @@ func TestMasterThatWasEmptiedUnnoticedIsNoSource(t *testing.T) {
 		t.Fatalf("%d keys: %v", n, err)
 	}
 	servers[0].Must("FLUSHALL")
-	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); err == nil || err.Error() != "its record is gone" {
+	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); err == nil || err.Error() != "membership record missing" {
 		t.Errorf("%d keys: %v", n, err)
 	}
 }
@@ -360,7 +360,7 @@ func TestWithoutPeersMastersWaitUntilNoForgottenLockCanLive(t *testing.T) {
 				if out.Applied {
 					t.Fatalf("granted meanwhile: %+v", out)
 				}
-				return out.Err != nil && strings.Contains(out.Err.Error(), "live until ")
+				return out.Err != nil && strings.Contains(out.Err.Error(), "delayed restart until ")
 			})
 			awaitVoters(t, c, "123", "")
 			if took := time.Since(start); took < 1500*time.Millisecond {
@@ -380,7 +380,7 @@ func TestProxyThatSawNothingOfALostQuorumLeavesItToTheOperator(t *testing.T) {
 		s.Must("DEL " + record)
 	}
 	late := openCluster(t, servers...)
-	awaitVoters(t, late, "", "its record is gone")
+	awaitVoters(t, late, "", "membership record missing")
 }
 
 func TestHorizonIsRaisedByEighths(t *testing.T) {
@@ -418,7 +418,7 @@ func TestOnlyForceAdmitsWhoMayHaveLostLocks(t *testing.T) {
 	}
 	realredis.Await(t, "an error that says until when", func() bool {
 		_, err := c.Admit(t.Context(), "ALL", false)
-		return err != nil && strings.Contains(err.Error(), servers[0].Addr+" is not admitted: it restarted without its data; locks it may have forgotten live until ") &&
+		return err != nil && strings.Contains(err.Error(), servers[0].Addr+" is not admitted: it restarted without its data; delayed restart until ") &&
 			strings.Contains(err.Error(), "FORCE")
 	})
 	if out := decideOn(t, c, lockSwap("k", "rival")); out.Err == nil {
@@ -441,7 +441,7 @@ func TestForceIsNoRemedyForTheRecordOfANewerProxy(t *testing.T) {
 	c := openCluster(t, s)
 	realredis.Await(t, "what is the matter", func() bool {
 		lines, err := c.Admit(t.Context(), "ALL", false)
-		return err == nil && len(lines) == 1 && strings.Contains(lines[0], "does not vote: a newer version of this proxy")
+		return err == nil && len(lines) == 1 && strings.Contains(lines[0], "does not vote: its membership record requires a newer proxy")
 	})
 }
 

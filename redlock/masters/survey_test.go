@@ -127,7 +127,7 @@ func TestSurveyOfFewerMasters(t *testing.T) {
 	}
 	s[0].Kill()
 	s[1].Kill()
-	awaitVoters(t, c, "", "nothing listens there")
+	awaitVoters(t, c, "", "connection refused")
 	if got, all := surveyOnce(t, c, KeyFilter{}, 100); got != "all=1?" || all.Voting || len(all.Missing) != 2 {
 		t.Errorf("with one master: %q, voting %v, missing %q", got, all.Voting, all.Missing)
 	}

@@ -155,9 +155,9 @@ func (u *upstream) wrote(conn *masterConn, text, present []byte, err error) erro
 	switch {
 	case err != nil && strings.HasPrefix(err.Error(), "NOTEMPTY"):
 		conn.facts.keys = max(conn.facts.keys, 1)
-		return errors.New("the database is not empty any more")
+		return errors.New("the database is no longer empty")
 	case err != nil && strings.HasPrefix(err.Error(), "EMPTIED"):
-		return errors.New("it was emptied again while it was restored")
+		return errors.New("flushed again during the resync")
 	case err != nil:
 		return err
 	case u.conn != conn:

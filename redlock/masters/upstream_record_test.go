@@ -47,7 +47,7 @@ func TestFirstRecordIsOnlyWrittenToAnEmptyDatabase(t *testing.T) {
 	awaitVoters(t, c, "", "holds 1 keys")
 	s := c.databases[0].reconciler
 	view := s.ups[2].view()
-	if err := s.ups[2].write(&view, &membership.Status{Write: []byte("{}")}, true); err == nil || !strings.Contains(err.Error(), "not empty") {
+	if err := s.ups[2].write(&view, &membership.Status{Write: []byte("{}")}, true); err == nil || !strings.Contains(err.Error(), "no longer empty") {
 		t.Errorf("got %v, want not empty", err)
 	}
 	if got := servers[2].Must("EXISTS " + membership.RecordKey("redlock")); got != ":0" {
@@ -178,7 +178,7 @@ func TestProxyWithALongerListOrAnotherOrderFollowsTheRecords(t *testing.T) {
 	c := openCluster(t, servers[:3]...)
 	awaitVoters(t, c, "123", "")
 	longer := openCluster(t, servers...)
-	awaitVoters(t, longer, "123", "it is no member of the quorum: REDLOCK MASTERS ADD")
+	awaitVoters(t, longer, "123", "not a member of the quorum: run REDLOCK MASTERS ADD")
 	mustCycle(t, longer)
 	other := openCluster(t, servers[1], servers[0], servers[2])
 	awaitVoters(t, other, "123", "")

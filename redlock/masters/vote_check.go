@@ -15,7 +15,7 @@ const clockTolerance = time.Millisecond
 
 // reasonRecordChanged is why answers are no votes that were sent before an
 // admission or a change of the set of masters became known.
-const reasonRecordChanged = "its record has changed"
+const reasonRecordChanged = "membership record changed"
 
 // suffix is what the end of a batch showed: the master's TIME, its record and
 // its replication id, read after everything else in the batch was executed. ok
@@ -101,7 +101,7 @@ func (v *voteCheck) admit(generation, serial uint64, reason string, now time.Dur
 // not, why.
 func (v *voteCheck) counts(started time.Duration) (bool, string) {
 	if started < v.since {
-		return false, "it got its vote back since"
+		return false, "readmitted after the request began"
 	}
 	return true, ""
 }
@@ -153,7 +153,7 @@ func (v *voteCheck) intact(generation uint64, end suffix) (bool, string) {
 	case generation != v.generation || !v.open:
 		return false, "connection lost"
 	case !end.ok:
-		return false, "no time or record at the end of the batch"
+		return false, "batch reply lacks the time or the membership record"
 	case v.replaced(end):
 		return false, reasonReplaced
 	case bytes.Equal(end.record, v.record):
@@ -162,7 +162,7 @@ func (v *voteCheck) intact(generation uint64, end suffix) (bool, string) {
 		}
 		return true, ""
 	case end.record == nil:
-		return false, "its record is gone"
+		return false, "membership record missing"
 	}
 	return false, reasonRecordChanged
 }
@@ -170,7 +170,7 @@ func (v *voteCheck) intact(generation uint64, end suffix) (bool, string) {
 // reasonReplaced is why a connection ends whose server follows another one, or
 // has followed one: another server's data took the place of its own, perhaps
 // with a record of ours, in the same process and over the same connection.
-const reasonReplaced = "it was made a replica meanwhile"
+const reasonReplaced = "demoted to a replica"
 
 // replaced reports whether that has happened before the end of a batch.
 func (v *voteCheck) replaced(end suffix) bool {

@@ -57,9 +57,9 @@ func TestLinkCountsOnlyWhatIsCertain(t *testing.T) {
 				v.closed()
 				v.admit(v.opened(life1, s, s, ends(s)), 1, "", 0)
 			}},
-		{name: "end of the batch failed", end: suffix{}, want: "no time or record at the end of the batch"},
-		{name: "record gone", end: shows(2*s, nil), want: "its record is gone"},
-		{name: "record changed", end: shows(2*s, []byte("other")), want: "its record has changed"},
+		{name: "end of the batch failed", end: suffix{}, want: "batch reply lacks the time or the membership record"},
+		{name: "record gone", end: shows(2*s, nil), want: "membership record missing"},
+		{name: "record changed", end: shows(2*s, []byte("other")), want: "membership record changed"},
 		{name: "a replica now", end: follows(2*s, ""), want: reasonReplaced},
 		{name: "a master again, with another server's data", end: follows(2*s, "repl-2"), want: reasonReplaced},
 		{name: "new record expected", before: func(v *voteCheck, g uint64) { v.expect(g, []byte("other")) },

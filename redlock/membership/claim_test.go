@@ -76,7 +76,7 @@ func TestAMasterWithDataFromBeforeItsLastAdmissionIsNotTrusted(t *testing.T) {
 	}
 	views[1].Durable, views[1].ID = true, lifeOf(1, 3) // an old disk, or another server: life 2 had it all
 	a := obey(t, threeMasters, views, threeMasters.Evaluate(views, nil))
-	if s := a.Statuses[1]; s.Serial != 0 || !a.Statuses[1].Lost || !strings.Contains(s.Reason, "older than the last admission") {
+	if s := a.Statuses[1]; s.Serial != 0 || !a.Statuses[1].Lost || !strings.Contains(s.Reason, "outdated data") {
 		t.Errorf("%+v", s)
 	}
 }

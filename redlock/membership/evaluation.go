@@ -247,9 +247,9 @@ func (m *evaluation) lists() (listed, free Bitset) {
 func (m *evaluation) outside(k int) string {
 	switch {
 	case m.found[k] != nil && !m.found[k].SameSet(&m.merged):
-		return "it is no member of the quorum any more, or of another one"
+		return "removed from the quorum, or a member of another one"
 	case m.found[k] != nil:
-		return fmt.Sprintf("its record is that of master number %d of the quorum, which is another one", m.found[k].Place)
+		return fmt.Sprintf("it has the membership record of another master (member %d)", m.found[k].Place)
 	}
-	return fmt.Sprintf("it is no member of the quorum: REDLOCK MASTERS ADD %s, or take it out of --masters", m.all[k].Name)
+	return fmt.Sprintf("not a member of the quorum: run REDLOCK MASTERS ADD %s, or remove it from --masters", m.all[k].Name)
 }

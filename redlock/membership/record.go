@@ -210,7 +210,7 @@ func upToDate(stored, want []byte) bool {
 	return bytes.Equal(stored, want) || bytes.Equal(stored, bytes.Replace(want, []byte(`{"format":1,`), []byte("{"), 1))
 }
 
-var errNewer = errors.New("a newer version of this proxy keeps the record of its quorum")
+var errNewer = errors.New("its membership record requires a newer proxy version")
 
 // ParseRecord reads the record found on a master of a quorum. The error tells
 // an operator why it is not ours.
@@ -221,11 +221,11 @@ func ParseRecord(text []byte, quorum string) (*Record, error) {
 	case r.Format > recordFormat: // whether or not the rest could be read
 		return nil, errNewer
 	case err != nil:
-		return nil, fmt.Errorf("its key %q is not a record of a quorum", RecordKey(quorum))
+		return nil, fmt.Errorf("its key %q is not a valid membership record", RecordKey(quorum))
 	case r.Quorum != quorum:
 		return nil, fmt.Errorf("it belongs to the quorum %q", r.Quorum)
 	case r.Place < 1 || r.Place > len(r.Admitted) || len(r.Admitted) > MaxMasters:
-		return nil, fmt.Errorf("its key %q is not a record of a quorum", RecordKey(quorum))
+		return nil, fmt.Errorf("its key %q is not a valid membership record", RecordKey(quorum))
 	}
 	return &r, nil
 }

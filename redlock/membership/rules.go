@@ -68,38 +68,38 @@ func (m *evaluation) bootstrap() bool {
 			n++
 		}
 	}
-	m.notes = append(m.notes, fmt.Sprintf("first start: %d empty masters now form the quorum %q", n, m.Name))
+	m.notes = append(m.notes, fmt.Sprintf("bootstrap: %d empty masters now form the quorum %q", n, m.Name))
 	return true
 }
 
 func (m *evaluation) noBootstrap() (Cause, string) {
 	if m.Early {
-		return Waits, "the quorum in database 0 comes first"
+		return Waits, "waiting for a quorum in database 0"
 	}
 	for i := range m.views {
 		switch {
 		case m.statuses[i].Reason == "" || m.Unused && m.usable() >= m.quorum():
 		case m.Seen:
-			return Waits, fmt.Sprintf("the records of the others are gone, and %s is missing, which may have one", m.views[i].Name)
+			return Waits, fmt.Sprintf("the other masters lost their membership records, and %s, which may have one, is unreachable", m.views[i].Name)
 		case m.views[i].Open:
-			return FirstStart, fmt.Sprintf("a first start needs all %d masters, and %s can not be used", len(m.views), m.views[i].Name)
+			return FirstStart, fmt.Sprintf("bootstrap needs all %d masters, and %s cannot be used", len(m.views), m.views[i].Name)
 		default:
-			return FirstStart, fmt.Sprintf("a first start needs all %d masters, and %s is missing", len(m.views), m.views[i].Name)
+			return FirstStart, fmt.Sprintf("bootstrap needs all %d masters, and %s is missing", len(m.views), m.views[i].Name)
 		}
 	}
 	for i := range m.views {
 		switch keys := m.views[i].Keys; {
 		case m.statuses[i].Reason != "":
 		case m.views[i].Awaits:
-			return Outwaits, fmt.Sprintf("no master has a record, and %s remembers that locks may still be held: the masters vote when these are over", m.views[i].Name)
+			return Outwaits, fmt.Sprintf("no master has a membership record, and %s shows that locks may still be held; waiting for them to expire", m.views[i].Name)
 		case keys < 0:
-			return HoldsKeys, fmt.Sprintf("it is not known whether %s is empty (DBSIZE)", m.views[i].Name)
+			return HoldsKeys, fmt.Sprintf("cannot check whether %s is empty (DBSIZE)", m.views[i].Name)
 		case keys > 0:
-			return HoldsKeys, fmt.Sprintf("this would be the first start, but %s holds %d keys already", m.views[i].Name, keys)
+			return HoldsKeys, fmt.Sprintf("bootstrap needs empty masters, but %s holds %d keys", m.views[i].Name, keys)
 		}
 	}
 	if m.Fresh {
-		return Pending, "other proxies have a moment to say that locks may still be held"
+		return Pending, "waiting for other proxies to report held locks"
 	}
 	return NoCause, ""
 }
@@ -145,10 +145,10 @@ func (m *evaluation) judge(i int) {
 	switch {
 	case m.order(i) == Force || m.order(i) == Admit && !m.known:
 		m.statuses[i].Way = ByOperator
-		m.admit(i, "is let in by an operator (REDLOCK ADMIT)")
+		m.admit(i, "was admitted by an operator (REDLOCK ADMIT)")
 	case m.order(i) == Refill:
 		*a = Admission{Serial: a.Serial + 1}
-		m.lose(i, "it is given all locks before another master leaves")
+		m.lose(i, "resync required before another master is removed")
 	case v.Restored != "" && v.Answers == *a && m.loss(i).Enough && !(own && recorded && !stepped):
 		m.statuses[i].Way = v.Way
 		m.admit(i, v.Restored)
@@ -161,17 +161,17 @@ func (m *evaluation) judge(i int) {
 		m.statuses[i].Reason = ReasonConnecting
 	case m.survived(i) && !m.refillable(i):
 		m.statuses[i].Way = Persisted
-		m.admit(i, "restarted with its locks: it persists every write, and too few others vote to give it theirs")
+		m.admit(i, "restarted and was readmitted from disk: it persists every write, and too few masters vote for a resync")
 	case a.Identity == claimFor(v.ID):
 		m.lose(i, m.gap(i))
 	case own && m.outdated[i]:
-		m.lose(i, "it was away while the set of masters changed")
+		m.lose(i, "it missed a membership change")
 	case own && !recorded:
-		m.lose(i, "its record is gone, so its locks may be (FLUSHALL?)")
+		m.lose(i, "membership record missing, so locks may be lost (FLUSHALL?)")
 	case own && stepped:
 		m.withdraw(i)
 	case own && v.SetBack && v.LastSeen >= a.Serial:
-		m.admit(i, "goes on: its clock was set back, which ends no lock")
+		m.admit(i, "keeps its vote: its clock stepped backward, which expires no locks")
 	case own:
 	case a.isLife() && v.Comparing:
 		m.statuses[i].Reason = ReasonClocks
@@ -228,7 +228,7 @@ func (m *evaluation) gap(i int) string {
 	case m.merged.Admitted[i].Identity == own && v.Claimed == own:
 		return v.Gap
 	case m.outdated[i]:
-		return "it was away while the set of masters changed"
+		return "it missed a membership change"
 	case !recorded && (m.joined(i) || m.merged.Admitted[i].Serial == 0):
 		return "it has joined the quorum and has no locks yet"
 	case !recorded:
@@ -238,11 +238,11 @@ func (m *evaluation) gap(i int) string {
 	case m.merged.Admitted[i].isLife() && !v.Durable:
 		return "it restarted and does not persist every write (appendonly yes, appendfsync always, no-appendfsync-on-rewrite no), or was a replica"
 	case m.merged.Admitted[i].isLife() && m.behind(i):
-		return "its record is older than the last admission of this master, and so are its locks"
+		return "it restarted from outdated data"
 	case m.merged.Admitted[i].isLife():
 		return hasRestarted
 	}
-	return "its admission was withdrawn: it restarted and may have lost locks, its clock stepped, or it is given all locks before another master leaves"
+	return "its vote was revoked after a restart, a clock step or a membership change"
 }
 
 // hasRestarted is the gap of a master that may have everything on its disk.
@@ -296,12 +296,12 @@ func (m *evaluation) loss(i int) (l Loss) {
 	return l
 }
 
-const leavingReason = "it is about to leave the quorum (REDLOCK MASTERS REMOVE)"
+const leavingReason = "removal in progress (REDLOCK MASTERS REMOVE)"
 
 // lose notes that master i may have lost locks that others count on.
 func (m *evaluation) lose(i int, why string) {
 	m.statuses[i].Lost = true
-	m.statuses[i].Reason = why + "; " + cmp.Or(m.views[i].Note, "it is given the others' locks")
+	m.statuses[i].Reason = why + "; " + cmp.Or(m.views[i].Note, "resync pending")
 }
 
 // allOpen reports whether every master can be reached.
@@ -314,7 +314,7 @@ func (m *evaluation) allOpen() bool {
 func (m *evaluation) outwait() {
 	if slices.ContainsFunc(m.views, func(v View) bool { return v.Restored == "" }) {
 		for i := range m.views {
-			m.lose(i, "the records of all masters are gone")
+			m.lose(i, "all masters lost their membership records")
 		}
 		return
 	}
@@ -339,7 +339,7 @@ func (m *evaluation) withdraw(i int) {
 	m.statuses[i].Reason = v.Stepped
 	a := &m.merged.Admitted[i]
 	*a = Admission{Serial: a.Serial + 1}
-	m.notes = append(m.notes, fmt.Sprintf("%s may have lost locks (%s); it is given those of the others", v.Name, v.Stepped))
+	m.notes = append(m.notes, fmt.Sprintf("%s may have lost locks (%s); starting a resync", v.Name, v.Stepped))
 }
 
 // count gives the vote to masters whose present identity is the admitted one
@@ -362,7 +362,7 @@ func (m *evaluation) count() {
 			}
 		}
 		if own := m.records[i]; own == nil || own.Admitted[i] != want || n < m.quorum() {
-			s.Reason, s.Cause = fmt.Sprintf("it is well and waits for other masters: %d of %d needed ones know that it may vote", n, m.quorum()), Waits
+			s.Reason, s.Cause = fmt.Sprintf("healthy, waiting for other masters: %d of the %d needed confirm its admission", n, m.quorum()), Waits
 			continue
 		}
 		s.Serial = want.Serial

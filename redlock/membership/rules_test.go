@@ -56,32 +56,32 @@ func TestWhoMayVote(t *testing.T) {
 		{name: "all known", votes: "123"},
 		{name: "bootstrap of three empty masters", views: empty, votes: "123", writes: "123"},
 		{name: "no bootstrap with a master missing", views: func(v []View) { empty(v); v[1].Open = false; v[1].Reason = "refused" },
-			reason: "a first start needs all 3 masters, and m2 is missing"},
-		{name: "no bootstrap over data", views: func(v []View) { empty(v); v[2].Keys = 7 }, reason: "m3 holds 7 keys already"},
+			reason: "bootstrap needs all 3 masters, and m2 is missing"},
+		{name: "no bootstrap over data", views: func(v []View) { empty(v); v[2].Keys = 7 }, reason: "m3 holds 7 keys"},
 		{name: "no bootstrap while locks of all masters may live", views: func(v []View) { empty(v); v[2].Keys, v[2].Awaits = 1, true },
-			reason: "m3 remembers that locks may still be held"},
+			reason: "m3 shows that locks may still be held"},
 		{name: "no bootstrap when it is not known whether a master is empty", views: func(v []View) { empty(v); v[2].Keys = -1 }, reason: "DBSIZE"},
-		{name: "no bootstrap when a quorum was seen before", views: empty, seen: true, reason: "records of all masters are gone"},
+		{name: "no bootstrap when a quorum was seen before", views: empty, seen: true, reason: "all masters lost their membership records"},
 		{name: "admit all over data", views: func(v []View) { empty(v); v[2].Keys = 7 }, asked: []bool{true, true, true}, votes: "123", writes: "123"},
-		{name: "admitting one of three is no quorum", views: empty, forced: true, asked: []bool{true, false, false}, writes: "1", reason: "waits for other masters: 1 of 2 needed"},
+		{name: "admitting one of three is no quorum", views: empty, forced: true, asked: []bool{true, false, false}, writes: "1", reason: "waiting for other masters: 1 of the 2 needed"},
 		{name: "admitting two of three is one", views: empty, forced: true, asked: []bool{true, true, false}, votes: "12", writes: "12", reason: "it has joined the quorum and has no locks yet"},
-		{name: "nobody is admitted alone over data", views: func(v []View) { empty(v); v[2].Keys = 7 }, asked: []bool{true, false, false}, reason: "m3 holds 7 keys already"},
+		{name: "nobody is admitted alone over data", views: func(v []View) { empty(v); v[2].Keys = 7 }, asked: []bool{true, false, false}, reason: "m3 holds 7 keys"},
 		{name: "nobody is admitted while a master is missing that may have a record", asked: []bool{true, true, true},
-			views: func(v []View) { empty(v); v[1].Open = false; v[1].Reason = "refused" }, reason: "a first start needs all 3 masters, and m2 is missing"},
+			views: func(v []View) { empty(v); v[1].Open = false; v[1].Reason = "refused" }, reason: "bootstrap needs all 3 masters, and m2 is missing"},
 		{name: "nobody is admitted while locks may live", asked: []bool{true, true, true},
-			views: func(v []View) { empty(v); v[2].Keys, v[2].Awaits = 1, true }, reason: "m3 remembers that locks may still be held"},
-		{name: "nobody is admitted when a quorum was seen before", asked: []bool{true, true, true}, views: empty, seen: true, reason: "records of all masters are gone"},
+			views: func(v []View) { empty(v); v[2].Keys, v[2].Awaits = 1, true }, reason: "m3 shows that locks may still be held"},
+		{name: "nobody is admitted when a quorum was seen before", asked: []bool{true, true, true}, views: empty, seen: true, reason: "all masters lost their membership records"},
 		{name: "who restarted without data is not admitted", asked: []bool{false, true, false}, votes: "13", writes: "13", reason: "restarted without its data",
 			views: func(v []View) { v[1].ID = lifeOf(1, 2); v[1].Record = nil; v[1].Keys = 0 }},
 		{name: "one unreachable", views: func(v []View) { v[0].Open = false; v[0].Reason = "refused" }, votes: "23", reason: "refused"},
 		{name: "two unreachable", views: func(v []View) { v[0].Open, v[1].Open = false, false; v[0].Reason = "refused" }, reason: "refused"},
 		{name: "restarted without data", views: func(v []View) { v[1].ID = lifeOf(1, 2); v[1].Record = nil; v[1].Keys = 0; v[1].Durable = true },
-			votes: "13", writes: "13", reason: "restarted without its data; it is given the others' locks"},
+			votes: "13", writes: "13", reason: "restarted without its data; resync pending"},
 		{name: "restarted without data and admitted", forced: true, asked: []bool{false, true, false}, votes: "123", writes: "123",
 			views: func(v []View) { v[1].ID = lifeOf(1, 2); v[1].Record = nil; v[1].Keys = 0 }},
 		{name: "restarted with data that may be old", views: func(v []View) { v[1].ID = lifeOf(1, 2) }, votes: "13", writes: "123", reason: "does not persist every write"},
 		{name: "restarted and persists every write", views: func(v []View) { v[1].ID = lifeOf(1, 2); v[1].Durable = true },
-			votes: "13", writes: "123", reason: "it restarted; it is given the others' locks"},
+			votes: "13", writes: "123", reason: "it restarted; resync pending"},
 		{name: "restarted and persists every write, and too few others vote", votes: "12", writes: "12", reason: "refused",
 			views: func(v []View) {
 				v[1].ID, v[1].Durable = lifeOf(1, 2), true
@@ -103,8 +103,8 @@ func TestWhoMayVote(t *testing.T) {
 				}
 			}},
 		{name: "other replication id", views: func(v []View) { v[0].ID.Replication = "else" }, votes: "23", writes: "123", reason: "does not persist"},
-		{name: "flushed", views: func(v []View) { v[2].Record = nil }, votes: "12", reason: "its record is gone"},
-		{name: "flushed is not written to when another is admitted again", votes: "12", writes: "12", reason: "its record is gone",
+		{name: "flushed", views: func(v []View) { v[2].Record = nil }, votes: "12", reason: "membership record missing"},
+		{name: "flushed is not written to when another is admitted again", votes: "12", writes: "12", reason: "membership record missing",
 			views: func(v []View) { v[2].Record = nil; v[1].ID, v[1].Durable = lifeOf(1, 2), true }},
 		{name: "another quorum's record", views: func(v []View) { v[1].Record = []byte(strings.Replace(string(v[1].Record), `"redlock"`, `"other"`, 1)) },
 			votes: "13", reason: `belongs to the quorum "other"`},
@@ -112,23 +112,23 @@ func TestWhoMayVote(t *testing.T) {
 			views: func(v []View) {
 				v[1].Record = []byte(strings.Replace(string(v[1].Record), `"redlock"`, `"other"`, 1))
 			}},
-		{name: "record of another size", views: func(v []View) { v[1].Record = recordOf(1, 1, 1, 1, 1, 1) }, votes: "13", reason: "no member of the quorum any more, or of another one"},
-		{name: "masters in another order", views: func(v []View) { v[1].Record = recordOf(2, 1, 1, 1) }, votes: "13", reason: "its record is that of master number 3"},
-		{name: "the key is something else", views: func(v []View) { v[1].Record = []byte("hello") }, votes: "13", reason: "not a record"},
+		{name: "record of another size", views: func(v []View) { v[1].Record = recordOf(1, 1, 1, 1, 1, 1) }, votes: "13", reason: "removed from the quorum"},
+		{name: "masters in another order", views: func(v []View) { v[1].Record = recordOf(2, 1, 1, 1) }, votes: "13", reason: "another master (member 3)"},
+		{name: "the key is something else", views: func(v []View) { v[1].Record = []byte("hello") }, votes: "13", reason: "not a valid membership record"},
 		{name: "twins", views: func(v []View) { v[2].ID = v[0].ID }, votes: "2", reason: "same server as m3"},
 		{name: "an outdated record is brought up to date", views: func(v []View) { v[2].Record = recordOf(2, 1, 2, 1); v[1].ID = lifeOf(1, 2) }, votes: "123", writes: "12"},
-		{name: "a clock stepped", views: func(v []View) { v[0].Stepped = "clock stepped by 1h" }, votes: "23", writes: "123", reason: "clock stepped by 1h; it is given the others' locks"},
+		{name: "a clock stepped", views: func(v []View) { v[0].Stepped = "clock stepped by 1h" }, votes: "23", writes: "123", reason: "clock stepped by 1h; resync pending"},
 		{name: "restarted and persists every write, and it is not known yet whose clock has moved", votes: "23", reason: ReasonClocks,
 			views: func(v []View) { v[0].ID, v[0].Durable, v[0].Comparing = lifeOf(0, 2), true, true }},
 		{name: "a clock stepped and was admitted since", votes: "123", forced: true, asked: []bool{true, false, false}, writes: "123",
 			views: func(v []View) { v[0].Stepped = "clock stepped by 1h" }},
-		{name: "withdrawn by another proxy", votes: "23", writes: "123", reason: "its admission was withdrawn",
+		{name: "withdrawn by another proxy", votes: "23", writes: "123", reason: "its vote was revoked",
 			views: func(v []View) {
 				for i := range v {
 					v[i].Record = recordOf(i, 0, 1, 1)
 				}
 			}},
-		{name: "withdrawn and restarted with its data", votes: "23", writes: "123", reason: "its admission was withdrawn",
+		{name: "withdrawn and restarted with its data", votes: "23", writes: "123", reason: "its vote was revoked",
 			views: func(v []View) {
 				for i := range v {
 					v[i].Record = recordOf(i, 0, 1, 1)
@@ -288,7 +288,7 @@ func TestARecordOfANewerFormatIsLeftAlone(t *testing.T) {
 	}
 	a := threeMasters.Evaluate(views, nil)
 	for i, s := range a.Statuses {
-		if s.Serial != 0 || !strings.Contains(s.Reason, "newer version") || a.Statuses[i].Write != nil {
+		if s.Serial != 0 || !strings.Contains(s.Reason, "newer proxy version") || a.Statuses[i].Write != nil {
 			t.Errorf("master %d: status %+v, writes %q", i+1, s, a.Statuses[i].Write)
 		}
 	}

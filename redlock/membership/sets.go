@@ -43,7 +43,7 @@ func setInForce(found []*Record) (*Record, error) {
 	return sets[0], nil
 }
 
-const disagree = "the records of the masters belong to different quorums or sets of masters, and none has a majority: list the masters of one quorum only"
+const disagree = "the masters belong to different quorums or member sets, and none has a majority: list the masters of one quorum only"
 
 // newestOf is one record of each of the newest sets of a quorum. There are
 // several only if two changes were begun at once.
@@ -237,7 +237,7 @@ func (r *Record) Changed(add string, leaves int, names []string) (*Record, error
 	}
 	switch n := len(next.Admitted); {
 	case n == 0:
-		return nil, errors.New("the last master can not leave")
+		return nil, errors.New("cannot remove the last master")
 	case n > MaxMasters:
 		return nil, fmt.Errorf("a quorum has at most %d masters", MaxMasters)
 	}

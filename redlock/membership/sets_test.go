@@ -193,7 +193,7 @@ func TestAMasterThatMissedTwoChangesIsRefilled(t *testing.T) {
 	}
 	views[0].Record = old
 	a := fourMasters.Evaluate(views, nil)
-	if a.Statuses[0].Serial != 0 || !a.Statuses[0].Lost || !strings.Contains(a.Statuses[0].Reason, "away while the set") {
+	if a.Statuses[0].Serial != 0 || !a.Statuses[0].Lost || !strings.Contains(a.Statuses[0].Reason, "missed a membership change") {
 		t.Errorf("status %+v", a.Statuses[0])
 	}
 }

@@ -223,7 +223,7 @@ func TestWithoutAQuorumPublishingSaysSo(t *testing.T) {
 		return err != nil
 	})
 	_, err := publish(c, "jobs", "y")
-	if err == nil || !strings.Contains(err.Error(), "of 3 masters took the message, 2 needed; 127.0.0.1:") {
+	if err == nil || !strings.Contains(err.Error(), "of 3 masters accepted the message, 2 needed; 127.0.0.1:") {
 		t.Errorf("got %v", err)
 	}
 	realredis.Await(t, "what one master took", func() bool { return strings.Contains(e.heard(), "jobs=y") })

@@ -157,7 +157,7 @@ func (l *link) publish(c *conns, list []*publication) {
 	var commands []byte
 	for _, p := range list {
 		if p.deadline < now {
-			p.missed(l, "no connection in time")
+			p.missed(l, "connection timed out")
 			continue
 		}
 		sent = append(sent, p)
@@ -336,7 +336,7 @@ func (l *link) deny(why string) {
 	l.told = true
 	b.mu.Unlock()
 	if news {
-		b.log.Warn("master refuses subscriptions, so messages may not arrive; if it is for lack of permission give the user the channels: ACL SETUSER … &*",
+		b.log.Warn("master rejects subscriptions, so messages may be lost; check the user's channel permissions (ACL SETUSER … &*)",
 			"master", l.addr.Address, "reason", why)
 	}
 }

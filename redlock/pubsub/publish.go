@@ -167,7 +167,7 @@ type Error struct {
 
 // Error is the text behind "-NOQUORUM ".
 func (e *Error) Error() string {
-	return fmt.Sprintf("%d of %d masters took the message, %d needed; %s", e.Took, e.Masters, e.Need, e.Reason)
+	return fmt.Sprintf("%d of %d masters accepted the message, %d needed; %s", e.Took, e.Masters, e.Need, e.Reason)
 }
 
 func (p *publication) error() error {
@@ -192,7 +192,7 @@ func (o *outbox) push(p *publication) (refused string) {
 	case o.closed != "":
 		return o.closed
 	case len(o.list) >= maxUnpublished || o.bytes > maxUnpublishedBytes:
-		return "too many messages wait for it"
+		return "publish queue full"
 	}
 	o.list = append(o.list, p)
 	o.bytes += p.size()

@@ -61,9 +61,9 @@ type Result struct {
 var (
 	// ErrString says that the key of the group is a string on the masters: a plain lock,
 	// about which [redlock.Quorum] decides.
-	ErrString = errors.New("the key is a plain lock")
+	ErrString = errors.New("the key is a string lock")
 	// ErrForeign says that it is something that no proxy has made.
-	ErrForeign = errors.New("the masters hold something else under the name of this group")
+	ErrForeign = errors.New("the group's key on the masters holds foreign data")
 )
 
 // Register keeps the values of one database. It is safe for concurrent use.

@@ -61,7 +61,7 @@ var Bugs = []Bug{{
 }, {
 	Name: "an emptied master's record is put back at once",
 	File: "redlock/membership/rules.go",
-	Old:  `m.lose(i, "its record is gone, so its locks may be (FLUSHALL?)")`,
+	Old:  `m.lose(i, "membership record missing, so locks may be lost (FLUSHALL?)")`,
 	New:  "m.admit(i, `planted`)",
 }, {
 	Name:    "nobody waits for the horizon",

@@ -109,7 +109,7 @@ func Three() *Locks {
 	return New(
 		health.Master{Name: "10.0.0.1:7001", State: "votes", Votes: true, Server: "redis 7.0.15", Latency: 200 * time.Microsecond, Queue: 3, Keys: [16]int64{5}},
 		health.Master{Name: "10.0.0.2:7002", State: "votes", Votes: true, Server: "redis 7.0.15", Latency: 250 * time.Microsecond, Keys: [16]int64{4}},
-		health.Master{Name: "10.0.0.3:7003", State: "down", Cause: membership.NothingListens, Reason: "nothing listens there", For: 14 * time.Second,
+		health.Master{Name: "10.0.0.3:7003", State: "down", Cause: membership.NothingListens, Reason: "connection refused", For: 14 * time.Second,
 			Owed: 9, OwedFor: 14 * time.Second, Failures: map[string]uint64{"down": 7}},
 	)
 }
@@ -118,7 +118,7 @@ func Three() *Locks {
 func InAllStates() *Locks {
 	return New(
 		health.Master{Name: "10.0.0.1:7001", State: "votes", Votes: true, Owed: 2, Clock: health.Clock{Known: true, Offset: 1500 * time.Millisecond}},
-		health.Master{Name: "10.0.0.2:7002", State: "down", Cause: membership.NothingListens, Reason: "nothing listens there"},
+		health.Master{Name: "10.0.0.2:7002", State: "down", Cause: membership.NothingListens, Reason: "connection refused"},
 		health.Master{Name: "10.0.0.3:7003", State: "does not vote", Cause: membership.Outwaits, Reason: "it restarted", Restoring: true, VotesIn: time.Minute,
 			Clock: health.Clock{Steps: 1}, Failures: map[string]uint64{"not counted": 7}},
 	)

@@ -17,14 +17,14 @@ var members = [...]struct{ category, commands string }{
 		rename renamenx touch`},
 	{"read", `dbsize exists expiretime get keys memory|usage mget
 		object|encoding object|freq object|idletime object|refcount pexpiretime pttl randomkey scan strlen ttl type getrange substr
-		digest
+		digest hscan sscan zscan
 		hexists hget hgetall hkeys hlen hmget hstrlen hvals lindex llen lpos lrange scard sismember smembers smismember srandmember touch zcard
 		zcount zmscore zrange zrangebyscore zrank zrevrange zrevrangebyscore zrevrank zscore`},
 	{"write", `del expire expireat getdel getex getset flushall flushdb persist pexpire pexpireat psetex set setex setnx unlink mset msetnx lpush rpush
 		delex delifeq redlock|fence redlock|keep redlock|lock
 		append decr decrby hdel hincrby hincrbyfloat hmset hset hsetnx incr incrby incrbyfloat linsert lmove lpop lpushx lrem lset ltrim rename
 		renamenx rpop rpoplpush rpushx sadd smove spop srem zadd zincrby zpopmax zpopmin zrem zremrangebyrank zremrangebyscore
-		blmove blpop brpop brpoplpush bzpopmax bzpopmin`},
+		blmove blpop brpop brpoplpush bzpopmax bzpopmin zinterstore zunionstore`},
 	{"string", `get getdel getex getset mget psetex set setex setnx strlen getrange substr mset msetnx
 		delex delifeq digest
 		append decr decrby incr incrby incrbyfloat`},
@@ -50,11 +50,11 @@ var members = [...]struct{ category, commands string }{
 	{"slow", `acl client cluster command config del eval eval_ro evalsha evalsha_ro exec flushall flushdb info keys latency memory module monitor object psetex psubscribe pubsub
 		punsubscribe randomkey scan script slowlog set setex subscribe unsubscribe wait getrange substr mset msetnx redlock
 		hgetall hkeys hvals lindex linsert lmove lpos lrange lrem lset ltrim rename rpoplpush smembers srandmember zrange zrangebyscore
-		zremrangebyrank zremrangebyscore zrevrange zrevrangebyscore blmove blpop brpop brpoplpush`},
-	{"set", `sadd scard sismember smembers smismember smove spop srandmember srem`},
-	{"sortedset", `bzpopmax bzpopmin zadd zcard zcount zincrby zmscore zpopmax zpopmin zrange zrangebyscore zrank zrem zremrangebyrank zremrangebyscore zrevrange zrevrangebyscore zrevrank zscore`},
+		zremrangebyrank zremrangebyscore zrevrange zrevrangebyscore blmove blpop brpop brpoplpush hscan sscan zscan zinterstore zunionstore`},
+	{"set", `sadd scard sismember smembers smismember smove spop srandmember srem sscan`},
+	{"sortedset", `zinterstore zunionstore zscan bzpopmax bzpopmin zadd zcard zcount zincrby zmscore zpopmax zpopmin zrange zrangebyscore zrank zrem zremrangebyrank zremrangebyscore zrevrange zrevrangebyscore zrevrank zscore`},
 	{"list", `blmove blpop brpop brpoplpush lindex linsert llen lmove lpop lpos lpush lpushx lrange lrem lset ltrim rpop rpoplpush rpush rpushx`},
-	{"hash", `hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hset hsetnx hstrlen hvals`},
+	{"hash", `hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hset hsetnx hstrlen hvals hscan`},
 	{"bitmap", ""},
 	{"hyperloglog", ""}, {"geo", ""}, {"stream", ""}, {"blocking", `blmove blpop brpop brpoplpush bzpopmax bzpopmin redlock|keep`},
 }

@@ -8,6 +8,7 @@ import (
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp/commands"
+	"redlock-proxy/resp/keyspace"
 )
 
 // Rights is what one user may do.
@@ -136,6 +137,11 @@ func (r *Rights) Denies(name string, args [][]byte) Denial {
 		a := commands.AccessOf(args)
 		for i := a.First; i > 0 && i <= min(a.Last, len(args)-1); i += a.Step {
 			if !r.mayTouch(args[i], a.Read, a.Write) {
+				return DeniedKey
+			}
+		}
+		for _, key := range keyspace.SourcesOf(args) {
+			if !r.mayTouch(key, true, false) {
 				return DeniedKey
 			}
 		}

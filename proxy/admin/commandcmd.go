@@ -186,6 +186,9 @@ func commandGetKeys(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	if catalog.ArityError(inner) != "" {
 		return resp.AppendError(dst, "ERR Invalid number of arguments specified for command")
 	}
+	if keyspace.SourcesOf(inner) != nil {
+		return appendKeys(dst, keyspace.KeysOf(inner))
+	}
 	if strings.Contains(one.Flags, "movablekeys") {
 		return appendScriptKeys(dst, inner)
 	}

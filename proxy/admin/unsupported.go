@@ -30,9 +30,9 @@ func refusals() map[string]string {
 	table := map[string]string{}
 	for _, group := range [...]struct{ why, names string }{
 		{whyStructure, `
-			hrandfield hscan hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetdel hgetex hsetex lmpop
-			sdiff sdiffstore sinter sintercard sinterstore sscan sunion sunionstore zdiff zdiffstore zinter zintercard zinterstore zlexcount zmpop
-			zrandmember zrangebylex zrangestore zremrangebylex zrevrangebylex zscan zunion zunionstore
+			hrandfield hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetdel hgetex hsetex lmpop
+			sdiff sdiffstore sinter sintercard sinterstore sunion sunionstore zdiff zdiffstore zinter zintercard zlexcount zmpop
+			zrandmember zrangebylex zrangestore zremrangebylex zrevrangebylex zunion
 			xadd xack xackdel xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
 			geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
 			pfadd pfcount pfmerge pfdebug pfselftest setbit getbit bitcount bitfield bitfield_ro bitop bitpos setrange sort sort_ro lcs`},

@@ -126,7 +126,15 @@ func Mixed(lock, other []byte) string {
 // eachKey calls visit with the keys of a command, until that returns false.
 func (r *Redis) eachKey(args [][]byte, visit func(key []byte) bool) {
 	if a := commands.AccessOf(args); a.First > 0 {
-		for i := a.First; i <= min(a.Last, len(args)-1) && visit(args[i]); i += a.Step {
+		for i := a.First; i <= min(a.Last, len(args)-1); i += a.Step {
+			if !visit(args[i]) {
+				return
+			}
+		}
+		for _, key := range keyspace.SourcesOf(args) {
+			if !visit(key) {
+				return
+			}
 		}
 		return
 	}

@@ -22,7 +22,7 @@ func TestEveryLockCommandIsInTheCatalogWithItsArity(t *testing.T) {
 			t.Errorf("%s has no keys", info.Name)
 		}
 	}
-	if locks != 31 {
+	if locks != 34 {
 		t.Errorf("%d lock commands in the catalog", locks)
 	}
 }

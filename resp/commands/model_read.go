@@ -31,6 +31,7 @@ var modelCommands = map[string]modelCommand{
 	"strlen":      {2, false, modelStrlen},
 	"digest":      {2, false, modelDigest},
 	"exists":      {-2, false, modelExists},
+	"touch":       {-2, false, modelExists},
 	"mget":        {-2, false, modelMget},
 	"ttl":         {2, false, modelTTLIn(keyspace.Seconds)},
 	"pttl":        {2, false, modelTTLIn(keyspace.Millis)},

@@ -24,9 +24,11 @@ const (
 	changes                    // it
 	adds                       // more to it
 
-	onTwo   // the first two arguments are keys
-	onAll   // all are
-	onPairs // every other one is, from the first
+	onTwo     // the first two arguments are keys
+	onAll     // all are
+	onPairs   // every other one is, from the first
+	onSources // a counted list of keys to read follows the first, see [SourcesOf]
+	matches   // it compares every member with a pattern
 
 	asks  effect = 0
 	takes        = looks | changes
@@ -78,7 +80,7 @@ func AccessOf(args [][]byte) Access {
 	case c.does&onAll != 0:
 		a.Last = last
 	case c.does&onPairs != 0:
-		a.Last, a.Step = last, 2
+		a.Last, a.Step = max(last-1, 1), 2 // a name without a value is not a key
 	}
 	return a
 }
@@ -87,7 +89,7 @@ func AccessOf(args [][]byte) Access {
 func KeysOf(args [][]byte) (keys [][]byte) {
 	a := AccessOf(args)
 	if a.Last == 1 {
-		return args[1:2]
+		return append(args[1:2:2], SourcesOf(args)...)
 	}
 	for i := a.First; 0 < i && i <= a.Last; i += a.Step {
 		keys = append(keys, args[i])
@@ -118,8 +120,7 @@ func (k *Keys) do(args [][]byte, now time.Time) Reply {
 	if c.does&adds != 0 {
 		k.added += sizeOf(args)
 		if k.size += sizeOf(args); k.size > maxSize {
-			k.tainted = k.tainted || k.estimated
-			return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than 1 MiB")
+			return k.outOfMemory()
 		}
 	}
 	if c.does&changes != 0 {
@@ -127,6 +128,24 @@ func (k *Keys) do(args [][]byte, now time.Time) Reply {
 	}
 	k.now = now
 	return c.run(k, args)
+}
+
+func (k *Keys) outOfMemory() Reply {
+	k.tainted = k.tainted || k.estimated
+	return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than 1 MiB")
+}
+
+// Cost estimates the work of a command, in units of about one step of a script.
+func (k *Keys) Cost(args [][]byte) int {
+	const copied, matched = 32 << 10, 256 // bytes per unit
+	cost := len(args) + k.size/copied
+	switch does := commandOf(args[0]).does; {
+	case does&onSources != 0:
+		cost += min(k.size*len(SourcesOf(args)), maxCombined) / perElement
+	case does&matches != 0 && len(args) > 3:
+		cost += min(k.size*(sizeOf(args[3:])-perElement*len(args[3:])), maxMatchWork) / matched
+	}
+	return cost
 }
 
 func sizeOf(args [][]byte) (n int) {
@@ -195,6 +214,7 @@ var commands = map[string]command{
 	"hlen":         {2, asks, lengthOf(kindHash)},
 	"hmget":        {-3, looks, each(hget)},
 	"hmset":        {-4, grows, hset},
+	"hscan":        {-3, looks | matches, scanMembers(kindHash)},
 	"hset":         {-4, grows, hset},
 	"hsetnx":       {4, grows, hsetNX},
 	"hstrlen":      {3, asks, hstrlen},
@@ -226,11 +246,13 @@ var commands = map[string]command{
 	"spop":        {-2, takes, spop},
 	"srandmember": {-2, looks, srandmember},
 	"srem":        {-3, changes, takeFrom(kindSet)},
+	"sscan":       {-3, looks | matches, scanMembers(kindSet)},
 
 	"zadd":             {-4, grows, zadd},
 	"zcard":            {2, asks, lengthOf(kindSorted)},
 	"zcount":           {4, looks, zcount},
 	"zincrby":          {4, steps, zincrBy},
+	"zinterstore":      {-4, changes | onSources, zcombine(true)},
 	"zmscore":          {-3, looks, each(zscore)},
 	"zpopmax":          {-2, takes, zpop(true)},
 	"zpopmin":          {-2, takes, zpop(false)},
@@ -243,5 +265,7 @@ var commands = map[string]command{
 	"zrevrange":        {-4, looks, zrangeAs(slice{reverse: true})},
 	"zrevrangebyscore": {-4, looks, zrangeAs(slice{byScore: true, reverse: true})},
 	"zrevrank":         {3, looks, zrank(true)},
+	"zscan":            {-3, looks | matches, scanMembers(kindSorted)},
 	"zscore":           {3, looks, zscore},
+	"zunionstore":      {-4, changes | onSources, zcombine(false)},
 }

@@ -165,16 +165,18 @@ func lrem(k *Keys, args [][]byte) Reply {
 	}
 	if count < 0 {
 		slices.Reverse(e.list)
-		defer slices.Reverse(e.list)
 	}
 	most, n := max(count, -count), int64(0)
 	e.list = slices.DeleteFunc(e.list, func(b []byte) bool {
-		if most != 0 && n >= most || !bytes.Equal(b, args[3]) {
+		if most > 0 && n >= most || !bytes.Equal(b, args[3]) {
 			return false
 		}
 		n++
 		return true
 	})
+	if count < 0 {
+		slices.Reverse(e.list)
+	}
 	if n > 0 {
 		k.shrunk(args[1], e)
 	}
@@ -305,6 +307,9 @@ func (k *Keys) move(args [][]byte, fromLeft, toLeft bool) Reply {
 		return fault(WrongType)
 	}
 	element := k.take(args[1], e, fromLeft, 1)[0]
+	if bytes.Equal(args[1], args[2]) {
+		k.byName[string(args[1])] = e // rotating the only element keeps the key and its TTL
+	}
 	push(toLeft, false)(k, [][]byte{nil, args[2], element})
 	return bulk(element)
 }

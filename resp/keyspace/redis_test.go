@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -16,7 +17,9 @@ import (
 var notCompared = []string{"spop", "srandmember", "expiretime", "pexpiretime", "delex", "delifeq", "digest"}
 
 // TestRandomCommandsAreLikeRealRedis runs the same commands on a real server and on
-// keys that are encoded and decoded again after each.
+// keys that are encoded and decoded again after each. Most commands get a key of their
+// type with several elements, and are followed by a read of it: a command can reply
+// correctly and store the wrong value.
 func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
 	names := []string{}
@@ -26,7 +29,7 @@ func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 		}
 	}
 	slices.Sort(names)
-	const runs, length = 400, 80
+	const runs, length = 130, 80
 	failed, done := 0, map[string]int{}
 	for _, proto := range []int{2, 3} {
 		conn := realredis.Dial(t, addr, proto)
@@ -34,7 +37,7 @@ func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 			r := &chooser{rand.New(rand.NewPCG(seed, uint64(proto)))}
 			pipeline := [][]string{{"FLUSHALL"}}
 			for range length {
-				pipeline = append(pipeline, r.command(names))
+				pipeline = append(pipeline, r.withContents(r.command(names))...)
 			}
 			real := conn.Do(pipeline...)
 			value := []byte(nil)
@@ -73,7 +76,7 @@ func sameReply(args []string, ours, real string) bool {
 		return true
 	}
 	a, b := strings.Split(ours, "\r\n"), strings.Split(real, "\r\n")
-	if args[0] == "smembers" {
+	if args[0] == "smembers" || args[0] == "sscan" {
 		slices.Sort(a)
 		slices.Sort(b)
 		return slices.Equal(a, b)
@@ -114,7 +117,31 @@ func (r *chooser) command(names []string) []string {
 	for i, a := 1, AccessOf(words(args)); i <= a.Last; i += a.Step {
 		args[i] = r.key()
 	}
+	for i := range SourcesOf(words(args)) {
+		args[3+i] = r.key()
+	}
 	return args
+}
+
+// withContents surrounds a command with others that fill its key and read it back.
+func (r *chooser) withContents(args []string) [][]string {
+	info, _ := catalog.Lookup(args[0])
+	key, member := args[1], func() string { return r.pick("a", "b", "c", "1", "2", "") }
+	fill, read := []string{"set", key, member()}, []string{"get", key}
+	switch info.Group {
+	case "list":
+		fill, read = []string{"rpush", key, member(), member(), member(), member()}, []string{"lrange", key, "0", "-1"}
+	case "hash":
+		fill, read = []string{"hset", key, member(), member(), member(), member()}, []string{"hgetall", key}
+	case "set":
+		fill, read = []string{"sadd", key, member(), member(), member()}, []string{"smembers", key}
+	case "sorted-set":
+		fill, read = []string{"zadd", key, "1", member(), "2", member(), "inf", member()}, []string{"zrange", key, "0", "-1", "withscores"}
+	}
+	if info.Group == "generic" || r.IntN(4) == 0 {
+		return [][]string{args, read}
+	}
+	return [][]string{{"del", key}, fill, args, read}
 }
 
 func (r *chooser) pick2(from ...int) int { return from[r.IntN(len(from))] }
@@ -127,6 +154,12 @@ func (r *chooser) word(name string, at int) string {
 	options := []string{"nx", "XX", "gt", "LT", "ch", "incr", "withscores", "limit", "rev", "byscore", "get", "keepttl", "persist", "ex", "px",
 		"left", "RIGHT", "before", "after", "rank", "count", "maxlen"}
 	switch n := r.IntN(20); {
+	case strings.HasSuffix(name, "scan") && at == 2:
+		return r.pick("0", "0", "0", "x")
+	case strings.HasSuffix(name, "scan"):
+		return r.pick("match", "match", "count", "*", "[ab]", "0", "1000")
+	case n > 9 && strings.HasSuffix(name, "store") && at > 3:
+		return r.pick("weights", "aggregate", "min")
 	case n > 1 && name == "lmove":
 		return r.pick("left", "RIGHT")
 	case n > 1 && name == "linsert" && at == 2:

@@ -91,7 +91,10 @@ func srandmember(k *Keys, args [][]byte) Reply {
 	count := int64(1)
 	if len(args) == 3 {
 		var ok bool
-		if count, ok = ParseInt(args[2]); !ok || count < -maxSize || count > maxSize {
+		if count, ok = ParseInt(args[2]); !ok {
+			return fault(NotInteger)
+		}
+		if count < -maxSize {
 			return fault("ERR value is out of range")
 		}
 	}
@@ -106,7 +109,7 @@ func srandmember(k *Keys, args [][]byte) Reply {
 	case len(args) == 2:
 		return bulk(e.members.list[rand.IntN(e.length())].name)
 	}
-	return e.members.sample(int(count))
+	return e.members.sample(int(min(count, maxSize)))
 }
 
 func (m *members) sample(count int) Reply {

@@ -80,7 +80,7 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 		}
 		old := e.members.list[at].score
 		score, sets := o.score(old, given)
-		if math.IsNaN(score) {
+		if math.IsNaN(score) && !o.nx {
 			return fault("ERR resulting score is not a number (NaN)")
 		}
 		if !sets {
@@ -227,12 +227,12 @@ func (s *slice) options(args [][]byte, all bool) (errText string) {
 			}
 			s.limited = true
 			i += 2
-		case all && name == "rev":
+		case all && name == "rev" && !s.reverse:
 			s.reverse = true
-		case all && name == "byscore":
+		case all && name == "byscore" && !s.byScore:
 			s.byScore = true
 		case all && name == "bylex":
-			return "ERR redlock-proxy: ranges by name are not served"
+			return "ERR redlock-proxy: ZRANGE BYLEX is not supported"
 		default:
 			return SyntaxError
 		}

@@ -27,18 +27,18 @@ func (p present) Collect(ch chan<- prometheus.Metric) {
 	show := shower(ch)
 	show.gauge("embedded_masters", "Number of in-memory masters. If not 0, locks are in this process's memory only.", float64(p.EmbeddedMasters), nil)
 	if p.Queue != nil {
-		show.gauge("queue_length", "Acquires that wait for their turn.", float64(p.Queue.Len()), nil)
+		show.gauge("queue_length", "Queued acquires.", float64(p.Queue.Len()), nil)
 	}
 	for _, c := range p.Certificates {
 		if t := c.Expires(); !t.IsZero() {
-			show.gauge("certificate_expiry_timestamp_seconds", "When the certificate in use expires, as Unix time, by whom it is shown to.", float64(t.Unix()), labels{"to": c.ShownTo()})
+			show.gauge("certificate_expiry_timestamp_seconds", "Expiry of the active TLS certificate as Unix time, by peer.", float64(t.Unix()), labels{"to": c.ShownTo()})
 		}
 	}
 	if p.Data != nil {
 		_, up := p.Data.State()
-		show.gauge("data_up", "1 if the Redis of --data answers, else 0.", oneIf(up), nil)
+		show.gauge("data_up", "1 if the data backend is reachable, 0 if not.", oneIf(up), nil)
 		strays, _ := p.Data.Strays()
-		show.counter("unprotected_locks_total", "Commands that took what looks like a lock on the Redis of --data, for its key is not among --lock-keys.", uint64(strays), nil)
+		show.counter("unprotected_locks_total", "Apparent lock acquires forwarded to the data backend because the key does not match --lock-keys.", uint64(strays), nil)
 	}
 	if p.Locks != nil {
 		show.masters(p.Locks)
@@ -75,24 +75,24 @@ var masterStates = [...]string{"votes", "connecting", "down", "does not vote", "
 
 func (ch shower) master(name string, r *health.Master) {
 	its := labels{"master": name}
-	ch.gauge("master_votes", "1 if the master's answers are counted, 0 if not.", oneIf(r.Votes), its)
+	ch.gauge("master_votes", "1 if the master's replies count as votes, 0 if not.", oneIf(r.Votes), its)
 	for _, state := range masterStates {
 		ch.gauge("master_state", "1 for the state that the master is in, 0 for the others.", oneIf(state == r.State), labels{"master": name, "state": state})
 	}
-	ch.gauge("master_refuses_locks", "1 if the master takes no new locks, though it votes; the reason has its own words.", oneIf(r.Refuses != ""), labels{"master": name, "reason": label(r.Refuses)})
-	ch.gauge("master_queue_length", "Calls that wait to be sent to the master or for its answer.", float64(r.Queue), its)
-	ch.gauge("master_latency_seconds", "Recent time from sending a batch to the master to its answer.", r.Latency.Seconds(), its)
+	ch.gauge("master_refuses_locks", "1 if the master votes but rejects new locks; the reason is its error reply.", oneIf(r.Refuses != ""), labels{"master": name, "reason": label(r.Refuses)})
+	ch.gauge("master_queue_length", "Calls to the master that are queued or in flight.", float64(r.Queue), its)
+	ch.gauge("master_latency_seconds", "Recent round-trip time of a batch to the master.", r.Latency.Seconds(), its)
 	for reason, n := range r.Failures {
 		ch.counter("master_failures_total", "Calls to the master that gave no vote, by reason.", n, labels{"master": name, "reason": label(reason)})
 	}
-	ch.gauge("master_restoring", "1 while the master is given locks that it may have lost, or their end is awaited; 0 if not.", oneIf(r.Restoring), its)
+	ch.gauge("master_restoring", "1 during a resync or delayed restart of the master, 0 otherwise.", oneIf(r.Restoring), its)
 	if r.VotesIn > 0 {
-		ch.gauge("master_votes_again_timestamp_seconds", "When the master votes again at the latest, because every lock that it may have forgotten has ended, in seconds since 1970. Only there while that is awaited.", float64(time.Now().Add(r.VotesIn).UnixMilli())/1000, its)
+		ch.gauge("master_votes_again_timestamp_seconds", "Latest end of the master's delayed restart, as Unix time. Present only during that wait.", float64(time.Now().Add(r.VotesIn).UnixMilli())/1000, its)
 	}
-	ch.gauge("master_owed", "Keys of which the master may have missed something, which it is given when it is back.", float64(r.Owed), its)
-	ch.gauge("master_owed_seconds", "How long ago that was of the oldest of them; 0 if there is none.", r.OwedFor.Seconds(), its)
-	ch.counter("master_clock_steps_total", "How often the master's clock moved by more than --clock-drift allows.", r.Clock.Steps, its)
-	ch.gauge("master_clock_last_step_seconds", "By how much it did so the last time; 0 if never.", r.Clock.LastStep.Seconds(), its)
+	ch.gauge("master_owed", "Keys in the master's repair backlog.", float64(r.Owed), its)
+	ch.gauge("master_owed_seconds", "Age of the oldest key in the master's repair backlog; 0 if it is empty.", r.OwedFor.Seconds(), its)
+	ch.counter("master_clock_steps_total", "Steps of the master's clock beyond --clock-drift.", r.Clock.Steps, its)
+	ch.gauge("master_clock_last_step_seconds", "Size of the master's last clock step; 0 if there was none.", r.Clock.LastStep.Seconds(), its)
 	if r.Clock.Known {
 		ch.gauge("master_clock_offset_seconds", "How far the master's wall clock is ahead of this machine's.", r.Clock.Offset.Seconds(), its)
 	}
@@ -106,9 +106,9 @@ func (ch shower) quorum(locks Locks) {
 	}
 	_, need := q.Size()
 	h := locks.Health()
-	ch.gauge("quorum_size", "Masters that an operation needs.", float64(need), nil)
-	ch.gauge("quorum_ready", "1 if enough masters vote for locks that are held to be extended and released, 0 if not.", oneIf(h.Ready), nil)
-	ch.gauge("locks_available", "1 if new locks can be had, 0 if not.", oneIf(h.Tone != health.NoLocks), nil)
+	ch.gauge("quorum_size", "Masters needed for a quorum.", float64(need), nil)
+	ch.gauge("quorum_ready", "1 if held locks can be extended and released, 0 if not.", oneIf(h.Ready), nil)
+	ch.gauge("locks_available", "1 if new locks can be acquired, 0 if not.", oneIf(h.Tone != health.NoLocks), nil)
 	bus := locks.Bus().Stats()
 	for _, t := range engineTotals(locks, bus) {
 		ch.counter(t.metric, t.help, t.value, t.labels)

@@ -158,8 +158,8 @@ func TestTheLogTellsWhatIsBetter(t *testing.T) {
 		before []Master
 		want   string
 	}{
-		{[]Master{well("a"), well("b"), full("c")}, "c takes locks again. "},
-		{[]Master{down("a"), full("b"), full("c")}, "a votes again. b and c take locks again. "},
+		{[]Master{well("a"), well("b"), full("c")}, "c accepts locks again. "},
+		{[]Master{down("a"), full("b"), full("c")}, "a votes again. b and c accept locks again. "},
 		{[]Master{waits("a"), waits("b"), down("c")}, ""},
 	} {
 		l := newLogged()

@@ -38,7 +38,7 @@ type KeyFilter struct {
 
 // ErrTooManyKeys is wrapped by the error of [Cluster.Keys] if the list is too
 // long to be made.
-var ErrTooManyKeys = fmt.Errorf("more than %d keys, or more than %d MiB of them, match; ask with a pattern that fewer match, or use SCAN", maxKeysListed, maxKeysSize>>20)
+var ErrTooManyKeys = fmt.Errorf("more than %d keys or %d MiB of names match; use a narrower pattern, or SCAN", maxKeysListed, maxKeysSize>>20)
 
 // errPattern refuses a pattern before a master is asked.
 var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", ErrTooManyKeys, maxPattern)

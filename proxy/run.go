@@ -31,7 +31,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
 	failed := make(chan error, 3)
-	pages := status.NewServer(server.journal, status.Options{Page: c.StatusPage, Password: c.StatusPassword, OpTimeout: server.cfg.OpTimeout})
+	pages := server.statusServer()
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()
 	}
@@ -61,6 +61,10 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 		err = stop
 	}
 	return err
+}
+
+func (s *Server) statusServer() *status.Server {
+	return status.NewServer(s.journal, status.Options{Page: s.cfg.StatusPage, Password: s.cfg.StatusPassword, OpTimeout: s.cfg.OpTimeout})
 }
 
 // shutdown ends the server first: meanwhile /readyz still says that it is going

@@ -113,6 +113,7 @@ func newServer(cfg Config, open func(db int) (quorum, error)) *Server {
 		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns,
 		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,
 	})
+	cfg.Metrics.attach(s.journal)
 	s.env = commands.Env{
 		Wall:       time.Now,
 		DefaultTTL: cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),

@@ -86,6 +86,9 @@ type Config struct {
 	LogLockPatterns []string     // further patterns
 	Locks           Locks
 	Data            *data.Redis // what is no lock; nil: it is refused
+
+	// Deprecated: Use StatusAddr.
+	Metrics *Metrics
 }
 
 // certificates are those among what is read again.

@@ -3,8 +3,6 @@ package integration
 import (
 	"errors"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -400,16 +398,8 @@ const versionBefore = "741b497"
 // TestMovingOverFromTheVersionBefore is the same with proxies of both versions side by
 // side: there, back, and there again.
 func TestMovingOverFromTheVersionBefore(t *testing.T) {
-	if err := exec.Command("git", "cat-file", "-e", versionBefore).Run(); err != nil {
-		t.Skipf("the sources of %s are not here: %v", versionBefore, err)
-	}
-	dir := t.TempDir()
-	// Without a profile, what it imports is compiled already.
-	build := exec.Command("sh", "-c", `cd .. && git archive "$1" | tar -x -C "$2" && cd "$2" && go build -pgo=off -o before .`, "sh", versionBefore, dir)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	rollProxies(t, filepath.Join(dir, "before"), binary, filepath.Join(dir, "before"), binary)
+	before := releasedBinary(t, versionBefore)
+	rollProxies(t, before, binary, before, binary)
 }
 
 // rollProxies starts two proxies of a program, and replaces both by each of the next ones,

@@ -1,0 +1,118 @@
+package integration
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// storedState is a kind of state that must survive a change of version. Each step has the
+// form "COMMAND -> reply", and @ stands for a key.
+type storedState struct {
+	name   string
+	db     int
+	store  []string
+	verify []string // leaves the state as it was
+	remove []string
+}
+
+func storedLock(name string, db int, token string) storedState {
+	return storedState{
+		name: name, db: db,
+		store: []string{"SET @ " + token + " NX PX 600000 -> +OK"},
+		verify: []string{
+			"GET @ -> " + strconv.Quote(token), "SET @ rival NX PX 600000 -> $-1", "SET @ " + token + " NX PX 600000 -> $-1",
+			"ttl-within @ 300 610 -> :1", "release @ rival -> :0", "extend @ " + token + " -> :1",
+		},
+		remove: []string{"release @ " + token + " -> :1"},
+	}
+}
+
+func storedValue(name string, db int, store []string, verify ...string) storedState {
+	return storedState{name: name, db: db, store: store, verify: verify, remove: []string{"DEL @ -> :1"}}
+}
+
+func storedLocks() []storedState {
+	return []storedState{
+		storedLock("lock", 0, "mine"),
+		storedLock("constant", 0, "1"),
+		storedLock("binary", 0, strings.Repeat("\x00\xff\r\n", 40)),
+		storedLock("{tagged}", 0, "mine"),
+		storedLock("lock", 3, "three"),
+		storedLock("lock", 15, "fifteen"),
+	}
+}
+
+// firstReleaseState has only strings. That release gives a lock without a TTL 24 hours.
+func firstReleaseState() []storedState {
+	return append(storedLocks(), storedValue("no-ttl", 0, []string{"SETNX @ mine -> :1"},
+		`GET @ -> "mine"`, "SETNX @ rival -> :0", "ttl-within @ 86000 87000 -> :1"))
+}
+
+func lastReleaseState() []storedState {
+	return append(storedLocks(),
+		storedValue("no-ttl", 0, []string{"SETNX @ mine -> :1"}, `GET @ -> "mine"`, "SETNX @ rival -> :0", "TTL @ -> :-1"),
+		storedValue("hash", 0, []string{"HSET @ owner 1 mode write -> :2", "EXPIRE @ 600 -> :1"},
+			`HMGET @ owner mode -> ["1" "write"]`, "HINCRBY @ owner 1 -> :2", "HINCRBY @ owner -1 -> :1",
+			"ttl-within @ 300 610 -> :1", "SET @ rival NX PX 1000 -> $-1"),
+		storedValue("{tagged}hash", 3, []string{"HSET @ owner 1 -> :1"}, `HGETALL @ -> ["owner" "1"]`, "TTL @ -> :-1"),
+		storedValue("counter", 0, []string{"INCRBY @ 41 -> :41"}, `GET @ -> "41"`, "INCR @ -> :42", "DECR @ -> :41"),
+		storedValue("counter", 15, []string{"INCR @ -> :1", "EXPIRE @ 600 -> :1"}, `GET @ -> "1"`, "ttl-within @ 300 610 -> :1"),
+		storedValue("list", 0, []string{"RPUSH @ a b -> :2"}, `LRANGE @ 0 -1 -> ["a" "b"]`, "RPUSH @ c -> :3", `RPOP @ -> "c"`),
+		storedValue("set", 0, []string{"SADD @ a b -> :2"}, "SCARD @ -> :2", "SREM @ a -> :1", "SADD @ a b -> :1"),
+		storedValue("zset", 0, []string{"ZADD @ 2 b 1.5 a -> :2"}, `ZRANGE @ 0 -1 WITHSCORES -> ["a" "1.5" "b" "2"]`),
+		storedState{name: "deleted", store: []string{"INCR @ -> :1", "DEL @ -> :1"}, verify: []string{"EXISTS @ -> :0"}},
+	)
+}
+
+// run sends steps to a proxy. Each generation has its own key.
+func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps ...string) {
+	t.Helper()
+	c := dial(t, p.Addr)
+	defer func() { _ = c.Close() }()
+	expect(t, c, "+OK", "SELECT", strconv.Itoa(s.db))
+	for _, step := range steps {
+		command, want, _ := strings.Cut(strings.ReplaceAll(step, "@", s.name+":"+strconv.Itoa(generation)), " -> ")
+		expect(t, c, want, expandStep(strings.Split(command, " "))...)
+	}
+}
+
+// expandStep replaces the lower-case shorthands with scripts.
+func expandStep(args []string) []string {
+	switch args[0] {
+	case "release":
+		return release(args[1], args[2])
+	case "extend":
+		return extend(args[1], args[2], "600000")
+	case "ttl-within":
+		const script = "local s = redis.call('ttl', KEYS[1]) return s >= tonumber(ARGV[1]) and s <= tonumber(ARGV[2]) and 1 or s"
+		return append([]string{"EVAL", script, "1"}, args[1:]...)
+	}
+	return args
+}
+
+// fencedLock is a lock that is granted repeatedly with the same client token.
+type fencedLock struct {
+	key  string
+	last int64 // fencing token
+}
+
+// regrant checks that the current grant has kept its fencing token, and that the next grant
+// gets a larger one.
+func (l *fencedLock) regrant(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	c := dial(t, p.Addr)
+	if l.last != 0 {
+		expect(t, c, ":1", extend(l.key, "mine", "600000")...)
+		expect(t, c, ":"+strconv.FormatInt(l.last, 10), "REDLOCK", "FENCE", l.key, "mine")
+		expect(t, c, ":1", release(l.key, "mine")...)
+	}
+	reply := on(t, c, "REDLOCK", "LOCK", l.key, "mine", "600000")
+	next, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
+	if err != nil || next <= l.last {
+		t.Fatalf("REDLOCK LOCK %s: got %s, want more than %d", l.key, reply, l.last)
+	}
+	l.last = next
+}

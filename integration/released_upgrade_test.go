@@ -1,0 +1,281 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// The tests in this file back the statements of docs/upgrading.md with released binaries.
+
+func releasedBinary(t *testing.T, commit string) string {
+	t.Helper()
+	program, err := harness.BuildRelease("..", commit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+func startReady(t *testing.T, program string, m masters, flags ...string) *harness.Proxy {
+	t.Helper()
+	p := startProgram(t, program, m.addrs(), flags...)
+	for _, r := range m {
+		waitVoting(t, p, r)
+	}
+	return p
+}
+
+// waitVoting waits until a master votes in every database that the proxy uses.
+func waitVoting(t *testing.T, p *harness.Proxy, r *harness.Redis) {
+	t.Helper()
+	eventually(t, soon, func() error {
+		_, rest, _ := strings.Cut(do(t, p.Addr, "INFO", "redlock"), "name="+r.Addr()+",")
+		if line, _, _ := strings.Cut(rest, `\r`); !strings.Contains(line, ",votes=1,") || !strings.HasSuffix(line, ",reason=") {
+			return fmt.Errorf("master %s: %s", r.Addr(), line)
+		}
+		return nil
+	})
+}
+
+func dataBackendFlags(backend *harness.Redis) []string {
+	return []string{"--data", "redis://" + backend.Addr(), "--lock-keys", "lock:*,kept:*,wanted:*,{*}:lock:*"}
+}
+
+// fleet is two proxies over three masters.
+type fleet struct {
+	masters masters
+	proxies [2]*harness.Proxy
+	book    addressBook
+	flags   []string
+}
+
+func startFleet(t *testing.T, program string, flags ...string) *fleet {
+	t.Helper()
+	f := &fleet{masters: startMasters(t, 3), flags: flags}
+	for i := range f.proxies {
+		f.proxies[i] = startReady(t, program, f.masters, flags...)
+		f.book.addrs = append(f.book.addrs, f.proxies[i].Addr)
+	}
+	return f
+}
+
+// underLoad calls work while clients extend some locks and compete for others.
+func (f *fleet) underLoad(t *testing.T, work func()) {
+	t.Helper()
+	kept := keep(t, 10, (&roamer{book: &f.book}).do)
+	defer func() { kept.finish(t, dial(t, f.proxies[0].Addr)) }()
+	rivals := startRivalry(t, &f.book)
+	defer func() {
+		if rivals.finish(t); rivals.granted == 0 {
+			t.Error("the load acquired no lock")
+		}
+	}()
+	work()
+}
+
+// roll replaces one proxy at a time. It checks a new proxy, an old one and a new one again,
+// so each version sees what the other's check changed.
+func (f *fleet) roll(t *testing.T, program string, check func(*harness.Proxy)) {
+	t.Helper()
+	for i, old := range f.proxies {
+		f.proxies[i] = startReady(t, program, f.masters, f.flags...)
+		check(f.proxies[i])
+		if i == 0 {
+			check(old)
+		}
+		f.book.set(i, f.proxies[i].Addr)
+		old.Signal(syscall.SIGTERM)
+		if code, err := old.Wait(soon); err != nil || code != 0 {
+			t.Errorf("got exit code %d and error %v, want 0", code, err)
+		}
+	}
+}
+
+// wipe restarts a master without its data and waits until it is resynchronised.
+func (f *fleet) wipe(t *testing.T, r *harness.Redis) {
+	t.Helper()
+	restartAll(t, masters{r})
+	for _, db := range []int{0, 3, 15} {
+		c := dialDB(t, r, db)
+		eventually(t, soon, func() error {
+			if on(t, c, "EXISTS", membershipRecordKey) != ":1" {
+				return fmt.Errorf("%s is not readmitted in database %d", r.Addr(), db)
+			}
+			return nil
+		})
+		_ = c.Close()
+	}
+	for _, p := range f.proxies {
+		waitVoting(t, p, r)
+	}
+}
+
+// inventory is the state that a test has stored, one generation per call of store.
+type inventory struct {
+	kinds       []storedState
+	generations int
+}
+
+func (v *inventory) store(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	for _, s := range v.kinds {
+		s.run(t, p, v.generations, s.store...)
+	}
+	v.generations++
+}
+
+func (v *inventory) verify(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	for generation := range v.generations {
+		for _, s := range v.kinds {
+			s.run(t, p, generation, s.verify...)
+		}
+	}
+}
+
+// removeLast removes the latest generation. The next store reuses its keys and tokens.
+func (v *inventory) removeLast(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	v.generations--
+	for _, s := range v.kinds {
+		s.run(t, p, v.generations, s.remove...)
+		s.run(t, p, v.generations, "EXISTS @ -> :0")
+	}
+}
+
+func TestUpgradeFromFirstRelease(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, releasedBinary(t, harness.FirstRelease),
+		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
+		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb")
+	stored := inventory{kinds: firstReleaseState()}
+	stored.store(t, f.proxies[0])
+	f.underLoad(t, func() {
+		f.roll(t, binary, func(p *harness.Proxy) { stored.verify(t, p) })
+	})
+	for _, r := range f.masters[:2] {
+		f.wipe(t, r)
+	}
+	stored.verify(t, f.proxies[0])
+	stored.removeLast(t, f.proxies[0])
+	expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
+}
+
+// TestUpgradeFromLastReleaseAndRollback lets each version read, change, remove and
+// resynchronise what the other one stored.
+func TestUpgradeFromLastReleaseAndRollback(t *testing.T) {
+	t.Parallel()
+	last := releasedBinary(t, harness.LastRelease)
+	f := startFleet(t, last)
+	stored, fenced := inventory{kinds: lastReleaseState()}, fencedLock{key: "fenced"}
+	for i, program := range []string{binary, last, binary} {
+		t.Logf("rolling to %s", program)
+		stored.store(t, f.proxies[0]) // stays until the end
+		stored.store(t, f.proxies[1])
+		fenced.regrant(t, f.proxies[1])
+		f.underLoad(t, func() {
+			f.roll(t, program, func(p *harness.Proxy) {
+				stored.verify(t, p)
+				fenced.regrant(t, p)
+			})
+		})
+		stored.removeLast(t, f.proxies[0])
+		f.wipe(t, f.masters[i])
+	}
+	stored.verify(t, f.proxies[0])
+	for stored.generations > 0 {
+		stored.removeLast(t, f.proxies[0])
+	}
+}
+
+func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
+	t.Parallel()
+	last, backend := releasedBinary(t, harness.LastRelease), startRedis(t)
+	f := startFleet(t, last, dataBackendFlags(backend)...)
+	before, after := storedLock("lock:before", 0, "mine"), storedLock("lock:after", 0, "mine")
+	first, direct := f.proxies[0], dial(t, backend.Addr())
+	if err := moved(t, first.Addr, "DATA"); err != nil {
+		t.Fatal(err)
+	}
+	before.run(t, first, 0, before.store...)
+	if moved(t, first.Addr, "MASTERS") == nil {
+		t.Fatal("the migration finished although a lock is held on the data backend")
+	}
+	after.run(t, first, 0, after.store...)
+	f.underLoad(t, func() {
+		for _, program := range []string{binary, last, binary} {
+			f.roll(t, program, func(p *harness.Proxy) {
+				before.run(t, p, 0, before.verify...)
+				after.run(t, p, 0, after.verify...)
+				expect(t, direct, `["lock:before:0"]`, "KEYS", "*")
+			})
+		}
+	})
+	before.run(t, f.proxies[0], 0, before.remove...)
+	eventually(t, soon, func() error { return moved(t, f.proxies[0].Addr, "MASTERS") })
+	after.run(t, f.proxies[0], 0, after.remove...)
+}
+
+const membershipRecordKey = "redlock-proxy:{redlock}:record"
+
+// waitRecords waits until the membership record of every master contains want.
+func waitRecords(t *testing.T, m masters, want string) {
+	t.Helper()
+	for _, r := range m {
+		eventually(t, soon, func() error {
+			if got := strings.ReplaceAll(do(t, r.Addr(), "GET", membershipRecordKey), `\"`, `"`); !strings.Contains(got, want) {
+				return fmt.Errorf("got record %s, want it to contain %s", got, want)
+			}
+			return nil
+		})
+	}
+}
+
+func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	current := startReady(t, binary, m)
+	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
+	load := contend(2, current.Addr, old.Addr) // every batch reads the record
+	defer load.finish(t)
+	waitRecords(t, m, `{"quorum":`)
+	for _, r := range m {
+		c := dial(t, r.Addr())
+		expect(t, c, "+OK", "WATCH", membershipRecordKey)
+		time.Sleep(300 * time.Millisecond) // the period observed
+		expect(t, c, "+OK", "MULTI")
+		if on(t, c, "EXEC") != "[]" {
+			t.Errorf("the record on %s was rewritten", r.Addr())
+		}
+	}
+}
+
+func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
+	t.Parallel()
+	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
+	mover := startReady(t, binary, m, flags...)
+	if err := moved(t, mover.Addr, "DATA"); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, dial(t, mover.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
+	mover.Kill()
+	p := startReady(t, binary, m, flags...) // knows the phase only from the records
+	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
+	eventually(t, soon, func() error {
+		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release "+harness.FirstRelease) {
+			return fmt.Errorf("status does not report the old proxy: %s", status)
+		}
+		return nil
+	})
+	p.Signal(syscall.SIGSTOP)
+	waitRecords(t, m, `{"quorum":`) // no master has the phase now
+	old.Kill()
+	p.Signal(syscall.SIGCONT)
+	waitRecords(t, m, `"phase":2`)
+	expect(t, dial(t, startReady(t, binary, m, flags...).Addr), "$-1", acquire("lock:held", "rival", lockTTL)...)
+}

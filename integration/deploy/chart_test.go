@@ -2,134 +2,209 @@ package deploy
 
 import (
 	"bytes"
-	"encoding/json"
-	"os"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"text/template"
 
-	"github.com/Masterminds/sprig/v3"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 )
 
-// chartFiles is Helm's .Files.
-type chartFiles struct{}
-
-func (chartFiles) Get(name string) (string, error) {
-	text, err := os.ReadFile(filepath.Join("helm", name))
-	return string(text), err
+func proxyPod(t *testing.T, all []any) corev1.PodSpec {
+	t.Helper()
+	return of[*appsv1.Deployment](t, all, "redlock-proxy").Spec.Template.Spec
 }
 
-// render does what Helm does with a template of the chart, in a cluster that has
-// nothing yet.
-func render(t *testing.T, name, values string) []byte {
+func toYAML(t *testing.T, object any) string {
 	t.Helper()
-	var chart struct{ AppVersion string }
-	all := map[string]any{}
-	for into, file := range map[any]string{&chart: "helm/Chart.yaml", &all: "helm/values.yaml"} {
-		text, err := os.ReadFile(file)
-		if err == nil {
-			err = yaml.Unmarshal(text, into)
+	text, err := yaml.Marshal(object)
+	must(t, err)
+	return string(text)
+}
+
+// canonical returns objects by kind and name, without their own labels, random
+// passwords and the order of variables.
+func canonical(t *testing.T, all []any) map[string]string {
+	t.Helper()
+	byName := map[string]string{}
+	for _, object := range all {
+		switch o := object.(type) {
+		case *corev1.Secret:
+			for key := range o.Data {
+				o.Data[key] = nil
+			}
+		case *appsv1.Deployment:
+			slices.SortFunc(o.Spec.Template.Spec.Containers[0].Env, func(a, b corev1.EnvVar) int { return strings.Compare(a.Name, b.Name) })
 		}
-		if err != nil {
-			t.Fatal(err)
+		meta := object.(metav1.Object)
+		meta.SetLabels(nil)
+		byName[fmt.Sprintf("%T %s", object, meta.GetName())] = toYAML(t, object)
+	}
+	return byName
+}
+
+func checkSameObjects(t *testing.T, got, want []any) {
+	t.Helper()
+	if len(got) != len(want) {
+		t.Errorf("got %d objects, want %d", len(got), len(want))
+	}
+	rendered := canonical(t, got)
+	for name, text := range canonical(t, want) {
+		if rendered[name] != text {
+			t.Errorf("%s: got\n%s\nwant\n%s", name, rendered[name], text)
 		}
 	}
-	if err := yaml.Unmarshal([]byte(values), &all); err != nil {
-		t.Fatal(err)
+}
+
+func checkContains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in\n%s", part, text)
+		}
 	}
-	helm := template.FuncMap{
-		"fromYaml": func(s string) (object map[string]any, err error) { err = yaml.Unmarshal([]byte(s), &object); return },
-		"toYaml":   func(v any) (string, error) { text, err := yaml.Marshal(v); return string(text), err },
-		"lookup":   func(...string) map[string]any { return map[string]any{} },
+}
+
+func TestChartIsThePlainManifests(t *testing.T) {
+	want := manifests(t)
+	proxyPod(t, want).Containers[0].Image += ":latest"
+	checkSameObjects(t, render(t, "helm", "createSecret: false"), want)
+	runIn(t, ".", "helm", "lint", "--strict", "helm")
+}
+
+// An upgrade changes only the proxies' disruption budget: names, selectors, volume
+// claims and the masters' pod template stay the same.
+func TestChartUpgradeKeepsObjects(t *testing.T) {
+	released := releasedChart(t)
+	// With --reuse-values, Helm renders the new templates with the old defaults.
+	reused := filepath.Join(t.TempDir(), "chart")
+	runIn(t, ".", "cp", "-RL", "helm", reused)
+	runIn(t, ".", "cp", filepath.Join(released, "values.yaml"), reused)
+	for _, values := range []string{
+		"",
+		"{image: 'registry.example.com:5000/locks', replicas: 3, createSecret: false}",
+		"{replicas: 0, env: {REDLOCK_REQUIREPASS_FILE: ''}}",
+		"env: {REDLOCK_MASTERS: 'a:1,b:1,c:1', REDLOCK_MAXCLIENTS: 1000000, REDLOCK_STATUS_PAGE: false, REDLOCK_DRAIN_TIME: 9s}",
+	} {
+		want := render(t, released, values)
+		budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
+		budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
+		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)
+		checkSameObjects(t, render(t, reused, values, "--is-upgrade"), want)
 	}
-	var made bytes.Buffer
-	templates, err := template.New(name).Funcs(sprig.TxtFuncMap()).Funcs(helm).ParseFiles(filepath.Join("helm/templates", name))
-	if err == nil {
-		err = templates.Execute(&made, map[string]any{
-			"Values": all, "Chart": chart, "Files": chartFiles{}, "Release": map[string]string{"Name": "redlock", "Namespace": "default"},
+}
+
+func TestChartImage(t *testing.T) {
+	for value, want := range map[string]string{
+		"x:1.2":       "x:1.2",
+		"host:5000/x": "host:5000/x:latest",
+		"x@sha256:ab": "x@sha256:ab",
+		"{repository: 'host:5000/x', tag: '1.10'}": "host:5000/x:1.10",
+		"{tag: 20260101, digest: 'sha256:ab'}":     "redlock-proxy:20260101@sha256:ab",
+	} {
+		if got := proxyPod(t, render(t, "helm", "image: "+value)).Containers[0].Image; got != want {
+			t.Errorf("image %s renders as %s, want %s", value, got, want)
+		}
+	}
+}
+
+func TestChartPodValues(t *testing.T) {
+	const pod = `image: {repository: mine, tag: v9, pullPolicy: Never}, resources: {limits: {memory: 3Gi}, requests: null},
+  nodeSelector: {pool: locks}, tolerations: [{key: dedicated}], priorityClassName: high, affinity: {nodeAffinity: {}},
+  topologySpreadConstraints: [{topologyKey: rack}], podLabels: {team: sre, app: other}, podAnnotations: {note: hello}`
+	all := render(t, "helm", `{imagePullSecrets: [{name: pull}], existingSecret: vault, env: {REDLOCK_MASTERS: ""}, `+pod+`,
+  masters: {count: 5, storage: {size: 9Gi, storageClass: fast}, extraArgs: [--maxmemory, 1000000000], `+pod+`}}`)
+	checkFitTogether(t, all, "redlock")
+	masters := of[*appsv1.StatefulSet](t, all, "redlock-redis").Spec
+	for _, pod := range []corev1.PodTemplateSpec{masters.Template, of[*appsv1.Deployment](t, all, "redlock-proxy").Spec.Template} {
+		checkContains(t, toYAML(t, pod), "image: mine:v9", "imagePullPolicy: Never", "memory: 3Gi", "pool: locks", "key: dedicated",
+			"priorityClassName: high", "nodeAffinity", "topologyKey: rack", "team: sre", "note: hello", "name: pull", ": vault")
+		if requests := pod.Spec.Containers[0].Resources.Requests; requests != nil {
+			t.Errorf("requests set to null render as %v", requests)
+		}
+	}
+	checkContains(t, toYAML(t, masters), "replicas: 5", "storage: 9Gi", "storageClassName: fast", `"1000000000"`, "podAntiAffinity")
+}
+
+func TestChartWithOneReplicaAllowsNodeDrain(t *testing.T) {
+	all := render(t, "helm", "{replicas: 1, masters: {count: 1}}")
+	for _, name := range []string{"redlock-proxy", "redlock-redis"} {
+		if budget := of[*policyv1.PodDisruptionBudget](t, all, name).Spec; budget.MinAvailable != nil || budget.MaxUnavailable.IntValue() != 1 {
+			t.Errorf("%s cannot be evicted: %+v", name, budget)
+		}
+	}
+}
+
+func TestChartReleasesShareANamespace(t *testing.T) {
+	ownedBy := func(release string) string {
+		return `{"apiVersion":"v1","kind":"Service","metadata":{"annotations":{"meta.helm.sh/release-name":"` + release + `"}}}`
+	}
+	for name, test := range map[string]struct {
+		cluster        map[string]string
+		values, prefix string
+	}{
+		"first release":                  {prefix: "redlock"},
+		"upgrade":                        {cluster: map[string]string{"services/redlock-proxy": ownedBy("shop")}, prefix: "redlock"},
+		"second release":                 {cluster: map[string]string{"services/redlock-proxy": ownedBy("other")}, prefix: "redlock-shop"},
+		"second, after first is removed": {cluster: map[string]string{"services/redlock-shop-proxy": ownedBy("shop")}, prefix: "redlock-shop"},
+		"explicit prefix":                {values: "fullnameOverride: jobs", prefix: "jobs"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := render(t, "helm", test.values, fakeCluster(t, test.cluster)...)
+			checkFitTogether(t, all, test.prefix)
+			of[*corev1.Secret](t, all, test.prefix)
+			for name, text := range canonical(t, all) {
+				for _, first := range []string{"redlock-redis", "redlock-proxy\n", ": redlock\n"} {
+					if test.prefix != "redlock" && strings.Contains(text, first) {
+						t.Errorf("%s refers to %q of the first release", name, first)
+					}
+				}
+			}
 		})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return made.Bytes()
 }
 
-// objects are the documents of a file, each written in one way.
-func objects(t *testing.T, file []byte) (all []string) {
-	t.Helper()
-	for doc := range bytes.SplitSeq(file, []byte("---\n")) {
-		text, err := yaml.YAMLToJSON(doc)
-		if err != nil {
-			t.Fatalf("%v\n%s", err, doc)
-		}
-		if string(text) != "null" {
-			all = append(all, string(text))
-		}
-	}
-	return all
-}
-
-// TestChartIsThePlainManifests: with its own values, except for the image's tag.
-func TestChartIsThePlainManifests(t *testing.T) {
-	var want []string
-	for _, name := range []string{"proxy.yaml", "masters.yaml"} {
-		text, err := os.ReadFile(filepath.Join("kubernetes", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		want = append(want, objects(t, bytes.Replace(text, []byte("image: redlock-proxy #"), []byte("image: redlock-proxy:latest #"), 1))...)
-	}
-	if got := objects(t, render(t, "manifests.yaml", "")); !slices.Equal(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-// TestChartTakesItsValues: and makes no masters where there are some.
-func TestChartTakesItsValues(t *testing.T) {
-	made := objects(t, render(t, "manifests.yaml", `
-image: registry.example.com/locks
-replicas: 3
-env: {REDLOCK_MASTERS: "a:1,b:1,c:1", REDLOCK_MAXCLIENTS: 1000000, REDLOCK_STATUS_PAGE: false}
-`))
-	var proxies appsv1.Deployment
-	if err := json.Unmarshal([]byte(made[0]), &proxies); err != nil {
-		t.Fatal(err)
-	}
-	if len(made) != 3 || *proxies.Spec.Replicas != 3 {
-		t.Errorf("%d objects with %d proxies, want 3 with 3", len(made), *proxies.Spec.Replicas)
-	}
-	proxy := proxies.Spec.Template.Spec.Containers[0]
-	if want := "registry.example.com/locks:latest"; proxy.Image != want {
-		t.Errorf("the image is %s, want %s", proxy.Image, want)
-	}
-	env := environment(proxy)
-	for name, want := range map[string]string{
-		"REDLOCK_MASTERS": "a:1,b:1,c:1", "REDLOCK_MAXCLIENTS": "1000000", "REDLOCK_STATUS_PAGE": "false", "REDLOCK_DRAIN_TIME": "15s",
-	} {
-		if env[name] != want {
-			t.Errorf("%s is %q, want %q", name, env[name], want)
-		}
-	}
-	if len(env) != len(proxy.Env) {
-		t.Errorf("a variable is there twice: %v", proxy.Env)
-	}
-}
-
-// TestChartMakesTheSecret: with the keys that the manifests read.
 func TestChartMakesTheSecret(t *testing.T) {
-	var secret struct{ Data map[string][]byte }
-	if err := yaml.Unmarshal(render(t, "secret.yaml", ""), &secret); err != nil {
-		t.Fatal(err)
-	}
-	if clients, masters := secret.Data["clients"], secret.Data["masters"]; len(clients) < 32 || len(masters) < 32 || bytes.Equal(clients, masters) {
+	secret := of[*corev1.Secret](t, render(t, "helm", ""), "redlock").Data
+	if clients, masters := secret["clients"], secret["masters"]; len(clients) < 32 || len(masters) < 32 || bytes.Equal(clients, masters) {
 		t.Errorf("passwords %q and %q", clients, masters)
 	}
-	if made := objects(t, render(t, "secret.yaml", "createSecret: false")); made != nil {
-		t.Errorf("a secret, unasked: %s", made)
+	cluster := fakeCluster(t, map[string]string{"secrets/redlock": `{"apiVersion":"v1","kind":"Secret","data":{"clients":"YQ==","masters":"Yg=="}}`})
+	secret = of[*corev1.Secret](t, render(t, "helm", "", cluster...), "redlock").Data
+	if string(secret["clients"]) != "a" || string(secret["masters"]) != "b" {
+		t.Errorf("an upgrade changed the passwords to %q", secret)
+	}
+}
+
+func TestChartMonitoring(t *testing.T) {
+	requireTools(t, "promtool")
+	all := render(t, "helm", "{podMonitor: {enabled: true, labels: {release: kps}}, prometheusRule: {enabled: true}}")
+	checkContains(t, toYAML(t, of[*podMonitor](t, all, "redlock-proxy")), "release: kps", "port: status", "replacement: redlock/prod/shop")
+	rules := string(of[*prometheusRule](t, all, "redlock-proxy").Spec)
+	if got, want := strings.Count(rules, "redlock/prod/shop"), strings.Count(readFile(t, "../observe/alerts.yml"), "- alert:"); got != want {
+		t.Errorf("%d alerts are scoped to the release, want %d", got, want)
+	}
+	checkContains(t, rules, "{{ $labels.instance }}")
+	runIn(t, ".", "promtool", "check", "rules", writeFile(t, t.TempDir(), "rules.yml", rules))
+}
+
+func TestChartRejectsBadValues(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas: two":                       "replicas",
+		"image: {tag: 1.10}":                  "tag",
+		"masters: {cuont: 5}":                 "cuont",
+		"masters: {count: 0}":                 "count",
+		"tls: {only: true}":                   "tls.existingSecret",
+		"masters: {external: [a, b, c]}":      "masters.usePassword",
+		"masters: {tls: {existingSecret: x}}": "masters.external",
+	} {
+		if _, err := helmTemplate(t, "helm", values); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error naming %s", values, err, want)
+		}
 	}
 }

@@ -24,6 +24,10 @@ var kinds = map[string]func() any{
 	"apps/v1 StatefulSet":                func() any { return new(appsv1.StatefulSet) },
 	"policy/v1 PodDisruptionBudget":      func() any { return new(policyv1.PodDisruptionBudget) },
 	"networking.k8s.io/v1 NetworkPolicy": func() any { return new(networkingv1.NetworkPolicy) },
+
+	"v1 Secret":                               func() any { return new(corev1.Secret) },
+	"monitoring.coreos.com/v1 PodMonitor":     func() any { return new(podMonitor) },
+	"monitoring.coreos.com/v1 PrometheusRule": func() any { return new(prometheusRule) },
 }
 
 // manifests reads them all; what Kubernetes has no field for is an error.
@@ -38,21 +42,29 @@ func manifests(t *testing.T) (all []any) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for doc := range bytes.SplitSeq(text, []byte("\n---\n")) {
-			var meta struct{ APIVersion, Kind string }
-			if err := yaml.Unmarshal(doc, &meta); err != nil {
-				t.Fatalf("%s: %v", file, err)
-			}
-			kind, known := kinds[meta.APIVersion+" "+meta.Kind]
-			if !known {
-				t.Fatalf("%s: %q %q is not among the kinds of this test", file, meta.APIVersion, meta.Kind)
-			}
-			object := kind()
-			if err := yaml.UnmarshalStrict(doc, object); err != nil {
-				t.Errorf("%s: %s: %v", file, meta.Kind, err)
-			}
-			all = append(all, object)
+		all = append(all, decode(t, text)...)
+	}
+	return all
+}
+
+// decode parses YAML documents strictly into their Kubernetes types.
+func decode(t *testing.T, text []byte) (all []any) {
+	t.Helper()
+	for doc := range bytes.SplitSeq(text, []byte("\n---\n")) {
+		doc = append(slices.Clip(doc), '\n')
+		var meta struct{ APIVersion, Kind string }
+		if err := yaml.Unmarshal(doc, &meta); err != nil {
+			t.Fatalf("%v\n%s", err, doc)
 		}
+		kind, known := kinds[meta.APIVersion+" "+meta.Kind]
+		if !known {
+			t.Fatalf("unexpected kind:\n%s", doc)
+		}
+		object := kind()
+		if err := yaml.UnmarshalStrict(doc, object); err != nil {
+			t.Errorf("%s: %v", meta.Kind, err)
+		}
+		all = append(all, object)
 	}
 	return all
 }
@@ -81,10 +93,14 @@ func selects(selector, labels map[string]string) bool {
 // TestManifestsFitTogether: selectors select, probes ask ports that there are,
 // the proxy is told of every master, and there is time enough to drain.
 func TestManifestsFitTogether(t *testing.T) {
-	all := manifests(t)
-	masters := of[*appsv1.StatefulSet](t, all, "redlock-redis")
-	proxies := of[*appsv1.Deployment](t, all, "redlock-proxy")
-	for name, pod := range map[string]corev1.PodTemplateSpec{"redlock-redis": masters.Spec.Template, "redlock-proxy": proxies.Spec.Template} {
+	checkFitTogether(t, manifests(t), "redlock")
+}
+
+func checkFitTogether(t *testing.T, all []any, prefix string) {
+	t.Helper()
+	masters := of[*appsv1.StatefulSet](t, all, prefix+"-redis")
+	proxies := of[*appsv1.Deployment](t, all, prefix+"-proxy")
+	for name, pod := range map[string]corev1.PodTemplateSpec{prefix + "-redis": masters.Spec.Template, prefix + "-proxy": proxies.Spec.Template} {
 		service := of[*corev1.Service](t, all, name)
 		budget := of[*policyv1.PodDisruptionBudget](t, all, name)
 		if !selects(service.Spec.Selector, pod.Labels) || !selects(budget.Spec.Selector.MatchLabels, pod.Labels) {
@@ -96,7 +112,7 @@ func TestManifestsFitTogether(t *testing.T) {
 	if !selects(masters.Spec.Selector.MatchLabels, masters.Spec.Template.Labels) || !selects(proxies.Spec.Selector.MatchLabels, proxies.Spec.Template.Labels) {
 		t.Error("a selector does not select its own pods")
 	}
-	from := of[*networkingv1.NetworkPolicy](t, all, "redlock-redis").Spec.Ingress[0].From[0].PodSelector
+	from := of[*networkingv1.NetworkPolicy](t, all, prefix+"-redis").Spec.Ingress[0].From[0].PodSelector
 	if !selects(from.MatchLabels, proxies.Spec.Template.Labels) {
 		t.Error("the network policy lets no proxy at the masters")
 	}

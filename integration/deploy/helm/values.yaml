@@ -1,15 +1,120 @@
-# The plain manifests, and what is asked for most often. For anything else, patch
-# them: kustomize, or helm --post-renderer.
+# Prefix of every object name: PREFIX-proxy, PREFIX-redis and the Secret PREFIX.
+# The default is "redlock", or "redlock-RELEASE" if another release in the namespace
+# already uses that. Tools that render without cluster access (Argo CD, helm
+# template) cannot detect another release: set it for the second one.
+# Never change it on an installed release: the masters would get new, empty volumes.
+fullnameOverride: ""
 
-image: redlock-proxy # of your registry; the tag is the release's version
-replicas: 2
+# A string such as registry.example.com/redlock-proxy:1.2 also works.
+image:
+  repository: redlock-proxy
+  tag: "" # default: the chart's appVersion
+  digest: ""
+  pullPolicy: ""
+imagePullSecrets: [] # for proxies and masters: [{name: my-registry}]
 
-# Any setting by its environment variable, such as REDLOCK_MAX_TTL: 1h. With
-# REDLOCK_MASTERS those masters are used, and none are made.
+replicas: 2 # replicaCount is an alias
+
+# Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
+# the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
 env: {}
+extraEnv: [] # Kubernetes EnvVar entries, for valueFrom
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
 
-# Makes the secret "redlock" with random passwords of clients and masters, which stay
-# over upgrades. Make it yourself for masters that have a password already, and for
-# tools that render without asking the cluster (Argo CD): ../kubernetes/proxy.yaml
-# says how.
+# Passwords come from a Secret with the keys "clients" and "masters". The chart
+# generates one and keeps it across upgrades. Tools that render without cluster
+# access would regenerate it on every sync: use existingSecret with them.
 createSecret: true
+existingSecret: ""
+
+# Users from a Redis ACL file, instead of the "clients" password.
+acl:
+  existingSecret: ""
+  key: users.acl
+
+# TLS for clients, from a kubernetes.io/tls Secret.
+tls:
+  existingSecret: ""
+  port: 6380
+  authClients: false # require client certificates signed by the Secret's ca.crt
+  only: false # close the plaintext port
+
+service:
+  type: ClusterIP
+  port: 6379
+  annotations: {}
+
+# The proxy sizes its heap and client buffers from the memory limit. Avoid a CPU
+# limit: a throttled proxy misses its deadlines.
+resources:
+  requests: {cpu: 250m, memory: 128Mi}
+  limits: {memory: 512Mi}
+
+# Must exceed REDLOCK_DRAIN_TIME (15s) plus REDLOCK_SHUTDOWN_TIMEOUT (5s).
+terminationGracePeriodSeconds: 30
+podAnnotations: {}
+podLabels: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  seccompProfile: {type: RuntimeDefault}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+affinity: {}
+topologySpreadConstraints: [] # default: spread over nodes and zones where possible
+
+masters:
+  # Your own masters, as host:port or URLs. If set, the chart deploys none.
+  external: []
+  # For external masters: log in with the Secret's "masters" password.
+  usePassword: true
+  # For external rediss:// masters: a Secret with ca.crt.
+  tls:
+    existingSecret: ""
+    clientCertificate: false # present the Secret's tls.crt and tls.key
+
+  # The remaining values configure the masters that the chart deploys.
+  # Choose count and storage at installation: the membership record fixes the
+  # count, and Kubernetes does not update a StatefulSet's volume claims.
+  count: 3
+  storage:
+    size: 2Gi
+    storageClass: ""
+  image: # must provide redis-server and redis-cli
+    repository: redis
+    tag: "8"
+    digest: ""
+    pullPolicy: ""
+  extraArgs: [] # for redis-server, such as [--maxmemory, 1gb]
+  resources: # twice maxmemory (256mb), for AOF rewrites
+    requests: {cpu: 250m, memory: 512Mi}
+    limits: {memory: 512Mi}
+  podAnnotations: {}
+  podLabels: {}
+  podSecurityContext:
+    runAsNonRoot: true
+    runAsUser: 999
+    runAsGroup: 999
+    fsGroup: 999
+    seccompProfile: {type: RuntimeDefault}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  onePerNode: true # turn off only on a test cluster
+  affinity: {} # a podAntiAffinity here replaces onePerNode
+  topologySpreadConstraints: [] # default: spread over zones where possible
+
+# These two require the Prometheus Operator.
+podMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+  basicAuth: {} # with REDLOCK_METRICS_PASSWORD
+prometheusRule:
+  enabled: false
+  labels: {}

@@ -102,6 +102,6 @@ kind: PodDisruptionBudget
 metadata:
   name: redlock-proxy
 spec:
-  minAvailable: 1
+  maxUnavailable: 1 # minAvailable would let a single replica block a node drain
   selector:
     matchLabels: {app: redlock-proxy}

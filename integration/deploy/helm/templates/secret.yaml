@@ -1,9 +1,10 @@
-{{- if .Values.createSecret }}
-{{- $old := (lookup "v1" "Secret" .Release.Namespace "redlock").data | default dict }}
+{{- $name := include "redlock.prefix" . }}
+{{- if and .Values.createSecret (not .Values.existingSecret) }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: redlock
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
 data:
   clients: {{ $old.clients | default (randAlphaNum 32 | b64enc) }}
   masters: {{ $old.masters | default (randAlphaNum 32 | b64enc) }}

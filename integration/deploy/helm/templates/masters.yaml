@@ -1,0 +1,138 @@
+{{- $v := include "redlock.values" . | fromYaml }}
+{{- $m := $v.masters }}
+{{- if not (or $m.external ($v.env).REDLOCK_MASTERS) }}
+{{- $prefix := include "redlock.prefix" . }}
+{{- $name := print $prefix "-redis" }}
+{{- if and $m.onePerNode (not ($m.affinity).podAntiAffinity) }}
+{{- $_ := set $m "affinity" (merge (dict "podAntiAffinity" (include "redlock.onePerNode" $name | fromYaml)) $m.affinity) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+data:
+  redis.conf: |
+    # With these a master votes at once after a restart.
+    save ""
+    appendonly yes
+    appendfsync always
+    no-appendfsync-on-rewrite no
+    # Locks are small. What does not fit must be refused, never evicted; the
+    # container may use twice as much, for rewriting the file.
+    maxmemory 256mb
+    maxmemory-policy noeviction
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: {{ $name }}}
+  ports:
+    - {name: redis, port: 6379}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ $m.count }}
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app: {{ $name }}}
+  template:
+    metadata:
+      labels:
+        {{- merge (dict "app" $name) $m.podLabels | toYaml | nindent 8 }}
+      {{- with $m.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      {{- with $v.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- include "redlock.scheduling" (list $m $name "topology.kubernetes.io/zone") | nindent 6 }}
+      securityContext:
+        {{- toYaml $m.podSecurityContext | nindent 8 }}
+      containers:
+        - name: redis
+          {{- include "redlock.image" (list $m.image "8") | nindent 10 }}
+          command: ["redis-server"]
+          args:
+            - /etc/redis/redis.conf
+            - --requirepass
+            - $(REDISCLI_AUTH)
+            {{- range $m.extraArgs }}
+            - {{ include "redlock.string" . | quote }}
+            {{- end }}
+          env:
+            - name: REDISCLI_AUTH
+              valueFrom:
+                secretKeyRef: {name: {{ include "redlock.secret" . | quote }}, key: masters}
+          ports:
+            - {name: redis, containerPort: 6379}
+          startupProbe:
+            exec: {command: ["redis-cli", "-e", "ping"]}
+            periodSeconds: 2
+            failureThreshold: 150
+          readinessProbe:
+            exec: {command: ["redis-cli", "-e", "ping"]}
+            periodSeconds: 5
+            timeoutSeconds: 2
+          livenessProbe:
+            tcpSocket: {port: redis}
+            periodSeconds: 10
+            failureThreshold: 6
+          resources:
+            {{- toYaml $m.resources | nindent 12 }}
+          securityContext:
+            {{- include "redlock.containerSecurityContext" . | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /etc/redis}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: {{ quote $m.storage.size }}}
+        {{- with $m.storage.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: {{ $name }}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {app: {{ $name }}}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {app: {{ $prefix }}-proxy}
+      ports:
+        - {port: 6379}
+{{- end }}

@@ -1,0 +1,117 @@
+{{- $v := include "redlock.values" . | fromYaml }}
+{{- include "redlock.validate" $v }}
+{{- $prefix := include "redlock.prefix" . }}
+{{- $name := print $prefix "-proxy" }}
+{{- $replicas := dig "replicaCount" $v.replicas $v }}
+{{- $secrets := dict "tls" $v.tls.existingSecret "acl" $v.acl.existingSecret "masters-tls" $v.masters.tls.existingSecret }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  replicas: {{ toJson $replicas }}
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  minReadySeconds: 5
+  selector:
+    matchLabels: {app: {{ $name }}}
+  template:
+    metadata:
+      labels:
+        {{- merge (dict "app" $name) $v.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict) $v.podAnnotations (dict "prometheus.io/scrape" (not $v.podMonitor.enabled | toString) "prometheus.io/port" "9100") | toYaml | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
+      {{- with $v.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- include "redlock.scheduling" (list $v $name "kubernetes.io/hostname" "topology.kubernetes.io/zone") | nindent 6 }}
+      securityContext:
+        {{- toYaml $v.podSecurityContext | nindent 8 }}
+      containers:
+        - name: proxy
+          {{- include "redlock.image" (list $v.image .Chart.AppVersion) | nindent 10 }}
+          env:
+            {{- include "redlock.env" (list $v $prefix) | nindent 12 }}
+          {{- with $v.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          ports:
+            {{- if not $v.tls.only }}
+            - {name: redis, containerPort: 6379}
+            {{- end }}
+            {{- if $v.tls.existingSecret }}
+            - {name: tls, containerPort: 6380}
+            {{- end }}
+            - {name: status, containerPort: 9100}
+          startupProbe:
+            httpGet: {path: /healthz, port: status}
+            periodSeconds: 1
+            failureThreshold: 30
+          readinessProbe:
+            httpGet: {path: /readyz, port: status}
+            periodSeconds: 2
+            failureThreshold: 2
+          livenessProbe:
+            httpGet: {path: /healthz, port: status}
+            periodSeconds: 10
+            failureThreshold: 3
+          resources:
+            {{- toYaml $v.resources | nindent 12 }}
+          securityContext:
+            {{- include "redlock.containerSecurityContext" . | nindent 12 }}
+          volumeMounts:
+            - {name: passwords, mountPath: /run/secrets/redlock, readOnly: true}
+            {{- range $volume, $secret := $secrets }}
+            {{- if $secret }}
+            - {name: {{ $volume }}, mountPath: /run/secrets/{{ $volume }}, readOnly: true}
+            {{- end }}
+            {{- end }}
+            {{- with $v.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- range $volume, $secret := set $secrets "passwords" (include "redlock.secret" .) }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
+        {{- end }}
+        {{- with $v.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+  {{- with $v.service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- if ne $v.service.type "ClusterIP" }}
+  type: {{ $v.service.type }}
+  {{- end }}
+  selector: {app: {{ $name }}}
+  ports:
+    {{- if not $v.tls.only }}
+    - {name: redis, port: {{ $v.service.port }}, targetPort: redis}
+    {{- end }}
+    {{- if $v.tls.existingSecret }}
+    - {name: tls, port: {{ $v.tls.port }}, targetPort: tls}
+    {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  maxUnavailable: 1 # minAvailable would let a single replica block a node drain
+  selector:
+    matchLabels: {app: {{ $name }}}

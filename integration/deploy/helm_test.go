@@ -1,0 +1,86 @@
+package deploy
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+type customResource struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata"`
+	Spec              json.RawMessage `json:"spec"`
+}
+
+type (
+	podMonitor     customResource
+	prometheusRule customResource
+)
+
+// helmTemplate renders a chart as the release "shop". Helm gets an empty
+// environment, so it cannot find the developer's cluster.
+func helmTemplate(t *testing.T, chart, values string, flags ...string) ([]byte, error) {
+	t.Helper()
+	requireTools(t, "helm")
+	cmd := exec.Command("helm", append([]string{"template", "shop", chart, "--namespace", "prod", "--values", "-"}, flags...)...)
+	var stderr strings.Builder
+	cmd.Env, cmd.Stdin, cmd.Stderr = []string{"HOME=" + t.TempDir()}, strings.NewReader(values), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("helm template: %w\n%s", err, &stderr)
+	}
+	return out, nil
+}
+
+func render(t *testing.T, chart, values string, flags ...string) []any {
+	t.Helper()
+	out, err := helmTemplate(t, chart, values, flags...)
+	must(t, err)
+	return decode(t, out)
+}
+
+// releasedChart extracts the last release's chart from git history.
+func releasedChart(t *testing.T) string {
+	t.Helper()
+	const commit = "e2ac49e"
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		lacks(t, "the git history up to "+commit)
+	}
+	dir := t.TempDir()
+	runIn(t, ".", "git", "archive", "--output", filepath.Join(dir, "chart.tar"), commit, "helm", "kubernetes")
+	runIn(t, dir, "tar", "-xf", "chart.tar")
+	return filepath.Join(dir, "helm")
+}
+
+// fakeCluster serves enough of the Kubernetes API for Helm's lookup function, and
+// returns the flags that point Helm at it. Objects are keyed like "services/name".
+func fakeCluster(t *testing.T, objects map[string]string) []string {
+	t.Helper()
+	pages := map[string]string{
+		"/version": `{"major":"1","minor":"33","gitVersion":"v1.33.0"}`,
+		"/api/v1": `{"kind":"APIResourceList","groupVersion":"v1","resources":[
+			{"name":"services","kind":"Service","namespaced":true},{"name":"secrets","kind":"Secret","namespaced":true}]}`,
+	}
+	for path, object := range objects {
+		pages["/api/v1/namespaces/prod/"+path] = object
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		page, found := pages[r.URL.Path]
+		if !found {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, page)
+	}))
+	t.Cleanup(server.Close)
+	return []string{"--dry-run=server", "--kube-apiserver", server.URL}
+}

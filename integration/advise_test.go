@@ -27,13 +27,15 @@ func TestAdvise(t *testing.T) {
 	c := dial(t, r.Addr())
 	expect(t, c, "+OK", "SET", "lock:report", "secret", "PX", "60000")
 	expect(t, c, "+OK", "SET", "app:7:mutex", "secret", "PX", "60000")
-	expect(t, c, "+OK", "SET", "cache:1", "secret")
+	expect(t, c, "+OK", "MSET", "cache:1", "secret", "blocklist:1", "x", "clock:1", "x")
 	expect(t, c, "+OK", "CONFIG", "RESETSTAT")
-	out, err := exec.Command(binary, "advise", "redis://"+r.Addr()).CombinedOutput()
+	expect(t, c, "+OK", "CONFIG", "SET", "requirepass", "secret")
+	expect(t, c, "+OK", "AUTH", "secret")
+	out, err := exec.Command(binary, "advise", "redis://:secret@"+r.Addr()).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for _, want := range []string{"knows: redsync\n", "\"lock:*\"", " --data " + r.Addr() + " --lock-keys '*:mutex,lock:*'\n"} {
+	for _, want := range []string{": redsync\n", "\"lock:*\"", " --lock-keys '*:mutex,lock:*'\n"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("%q is missing in %s", want, out)
 		}
@@ -50,4 +52,10 @@ func TestAdvise(t *testing.T) {
 			t.Errorf("it has sent %s: %s", command, stats)
 		}
 	}
+	_, flags, _ := strings.Cut(string(out), "redis-3:6379 ")
+	p := startProxy(t, startMasters(t, 3), strings.Fields(strings.NewReplacer("'", "", "PASSWORD", "secret").Replace(flags))...)
+	through := dial(t, p.Addr)
+	expect(t, through, `"secret"`, "GET", "cache:1")
+	expect(t, through, "+OK", "SET", "lock:new", "token", "NX", "PX", "60000")
+	expect(t, c, ":0", "EXISTS", "lock:new")
 }

@@ -2,9 +2,11 @@ package data
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,6 +67,9 @@ func (a *adviser) look(ctx context.Context) error {
 		if e.Int() == 1 && !slices.Contains(a.libraries, scripts[i].library) {
 			a.libraries = append(a.libraries, scripts[i].library)
 		}
+	}
+	if replies[1].IsError() {
+		return fmt.Errorf("INFO: %s", replies[1])
 	}
 	databases := databasesOf(replies[1].Text)
 	for first := true; first || time.Now().Before(a.end); first = false {
@@ -157,10 +162,10 @@ func (a *adviser) note(pattern, key string, ttl time.Duration) {
 }
 
 func (a *adviser) write(w io.Writer, addr *dial.Addr) {
-	fmt.Fprintf(w, "Lock libraries whose scripts %s knows: %s\n", addr.Address, orNone(a.libraries))
-	fmt.Fprintln(w, "All of these work with redlock-proxy. Libraries that send other scripts, or none, are not seen.")
+	fmt.Fprintf(w, "Lock libraries with scripts cached on %s: %s\n", addr.Address, orNone(a.libraries))
+	fmt.Fprintln(w, "All of these work with redlock-proxy. Libraries that use other scripts, or none, are not detected.")
 	if len(a.found) == 0 {
-		fmt.Fprintln(w, "\nNo key is named like a lock. Look again when locks are in use, or start with --data alone:\n`redlock status` then names what is taken like a lock.")
+		fmt.Fprintln(w, "\nNo key is named like a lock. Try again while locks are held, or run the proxy with only --data:\nREDLOCK STATUS then lists the keys that clients use as locks.")
 		return
 	}
 	patterns := slices.Sorted(maps.Keys(a.found))
@@ -168,15 +173,57 @@ func (a *adviser) write(w io.Writer, addr *dial.Addr) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "PATTERN\tSEEN\tLONGEST TTL")
 	for _, pattern := range patterns {
-		s, ttl := a.found[pattern], "none: they stay until they are released"
+		s, ttl := a.found[pattern], "no expiry"
 		if !s.endless {
 			ttl = max(s.longest.Round(time.Second), time.Second).String()
 		}
 		fmt.Fprintf(table, "%s\t%d\t%s\n", strconv.QuoteToGraphic(pattern), len(s.keys), ttl)
 	}
 	table.Flush()
-	fmt.Fprintf(w, "\nStart with three Redis servers of their own as masters, and leave out what is no lock:\n"+
-		"redlock-proxy --masters redis-1:6379,redis-2:6379,redis-3:6379 --data %s --lock-keys '%s'\n", addr.Address, strings.Join(patterns, ","))
+	fmt.Fprintf(w, "\nRemove patterns that are not locks, and fill in your three masters and any placeholder in capitals.\n"+
+		"If clients hold locks during the switch, follow docs/migration.md.\n"+
+		"redlock-proxy --masters redis-1:6379,redis-2:6379,redis-3:6379 %s --lock-keys '%s'\n", dataFlags(addr), strings.Join(patterns, ","))
+}
+
+// dataFlags returns shell-quoted flags that connect to addr, with placeholders for
+// credentials and files.
+func dataFlags(addr *dial.Addr) string {
+	u, more := url.URL{Scheme: "redis", Host: addr.Address}, ""
+	switch {
+	case addr.Password != "" && addr.Username != "":
+		u.User = url.UserPassword("USER", "PASSWORD")
+	case addr.Password != "":
+		u.User = url.UserPassword("", "PASSWORD")
+	case addr.Username != "":
+		u.User = url.User("USER")
+	}
+	if addr.TLS != nil {
+		config := addr.TLS()
+		u.Scheme, more = "rediss", tlsFlags(config)
+		if name := config.ServerName; name != "" && !strings.EqualFold(name, u.Hostname()) {
+			u.RawQuery = "server-name=" + url.QueryEscape(name)
+		}
+	}
+	switch {
+	case u.User != nil || addr.TLS != nil:
+		return "--data '" + u.String() + "'" + more
+	case strings.HasPrefix(addr.Address, "["):
+		return "--data '" + addr.Address + "'"
+	}
+	return "--data " + addr.Address
+}
+
+func tlsFlags(config *tls.Config) (flags string) {
+	switch {
+	case config.InsecureSkipVerify:
+		flags = " --data-tls-skip-verify"
+	case config.RootCAs != nil:
+		flags = " --data-tls-ca-cert-file CA_FILE"
+	}
+	if len(config.Certificates) > 0 || config.GetClientCertificate != nil {
+		flags += " --masters-tls-cert-file CERT_FILE --masters-tls-key-file KEY_FILE"
+	}
+	return flags
 }
 
 func orNone(list []string) string {

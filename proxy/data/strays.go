@@ -141,14 +141,7 @@ func patternOf(key string) string {
 		return strings.Join(parts[:named+1], ":") + ":*"
 	}
 	for i, part := range parts {
-		if digit := strings.IndexAny(part, "0123456789"); digit >= 0 {
-			parts[i] = part[:strings.LastIndexAny(part[:digit], ".-_")+1] + "*"
-		}
+		parts[i] = withoutID(part)
 	}
 	return strings.Join(parts, ":")
-}
-
-func soundsLikeLock(name string) bool {
-	name = strings.ToLower(name)
-	return strings.Contains(name, "lock") || strings.Contains(name, "mutex")
 }

@@ -12,6 +12,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // gcPercent makes the collector run less often than Go's default of 100 does:
@@ -27,14 +29,27 @@ const ownMemory = 256 << 20
 // again would be too much. It reports whether it has: how much garbage there may
 // be is ours to say then, also without load, see [Trim].
 func Relax(maxMemory int) (relaxed bool) {
-	if os.Getenv("GOMEMLIMIT") == "" && maxMemory > 0 {
-		debug.SetMemoryLimit(ownMemory + 2*int64(maxMemory))
+	if os.Getenv("GOMEMLIMIT") == "" {
+		limitHeap(maxMemory)
 	}
 	if os.Getenv("GOGC") != "" {
 		return false
 	}
 	debug.SetGCPercent(gcPercent)
 	return true
+}
+
+// limitHeap sets the runtime's soft memory limit. It leaves a quarter of the cgroup's
+// limit for what the runtime does not count, such as socket buffers.
+func limitHeap(maxMemory int) {
+	limit := uint64(debug.SetMemoryLimit(-1))
+	if maxMemory > 0 {
+		limit = ownMemory + 2*uint64(maxMemory)
+	}
+	if cgroup, err := memlimit.FromCgroup(); err == nil && cgroup > 0 {
+		limit = min(limit, cgroup/4*3)
+	}
+	debug.SetMemoryLimit(int64(limit))
 }
 
 // trimmer gives memory back to the system when the proxy has become quiet.

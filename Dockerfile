@@ -9,6 +9,8 @@ COPY . .
 ARG VERSION=
 ARG REVISION=
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
+# Commands and health checks written for the Redis image use these names.
+RUN mkdir /links && ln -s /redlock-proxy /links/redis-server && ln -s /redlock-proxy /links/redis-cli
 
 # No shell, no package manager, nothing to update but the program itself.
 FROM scratch
@@ -21,6 +23,7 @@ LABEL org.opencontainers.image.title="redlock-proxy" \
       org.opencontainers.image.revision="${REVISION}"
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /redlock-proxy /redlock-proxy
+COPY --from=build /links /usr/local/bin
 USER 65532:65532
 # Like the official Redis image: reachable from other containers. Set
 # REDLOCK_REQUIREPASS_FILE, or keep it on a trusted network.

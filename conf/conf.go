@@ -101,13 +101,18 @@ func Parse(args, environ []string, readFile func(string) ([]byte, error)) (Confi
 	p := parser{readFile: readFile}
 	p.options = options(&p)
 	p.defaults()
+	redis, args := p.takeRedisArgs(args)
 	p.readArgs(args)
 	if p.Command == Help || p.Command == Version {
 		return p.Config, nil
 	}
 	p.readEnvironment(environ)
 	p.apply()
+	p.applyRedisAddress(redis)
+	p.fitMemoryLimit()
 	p.finish()
+	p.checkMasterFlags(redis)
+	p.checkRedisPassword(redis, environ)
 	if len(p.faults) > 0 {
 		return Config{}, p.faults
 	}

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// redisCLI is the part of redis-cli that container health checks use: it sends one
+// command and prints the reply.
+type redisCLI struct {
+	host, port, db string
+	user, password string
+	failOnError    bool
+	tls, insecure  bool
+	ca, cert, key  string
+	serverName     string
+}
+
+func (c *redisCLI) flags() *pflag.FlagSet {
+	set := pflag.NewFlagSet("redis-cli", pflag.ContinueOnError)
+	set.SetInterspersed(false)
+	set.Usage = func() {}
+	set.StringVarP(&c.host, "host", "h", "127.0.0.1", "server host")
+	set.StringVarP(&c.port, "port", "p", "6379", "server port")
+	set.StringVarP(&c.db, "db", "n", "0", "database number")
+	set.StringVar(&c.user, "user", "", "user name")
+	set.StringVarP(&c.password, "pass", "a", "", "password; or set REDISCLI_AUTH")
+	set.BoolVarP(&c.failOnError, "fail", "e", false, "exit 1 on an error reply")
+	set.BoolVar(&c.tls, "tls", false, "connect with TLS")
+	set.BoolVar(&c.insecure, "insecure", false, "skip certificate verification")
+	set.StringVar(&c.ca, "cacert", "", "CA file")
+	set.StringVar(&c.cert, "cert", "", "client certificate file")
+	set.StringVar(&c.key, "key", "", "client key file")
+	set.StringVar(&c.serverName, "sni", "", "name in the server's certificate, if not the host")
+	set.Bool("raw", false, "always on")
+	set.Bool("no-auth-warning", false, "always on")
+	return set
+}
+
+func runRedisCLI(ctx context.Context, args []string) error {
+	var c redisCLI
+	set := c.flags()
+	if err := set.Parse(args); err != nil || set.NArg() == 0 {
+		return errors.Join(err, fmt.Errorf("this redis-cli sends a single command: redis-cli [flags] COMMAND [ARG...]\n%s", strings.TrimRight(set.FlagUsages(), "\n")))
+	}
+	addr := dial.Addr{Address: net.JoinHostPort(c.host, c.port)}
+	if c.tls {
+		config, err := c.tlsConfig()
+		if err != nil {
+			return err
+		}
+		addr.TLS = func() *tls.Config { return config }
+	}
+	conn, err := dial.Open(ctx, &addr)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	return c.send(&dial.Conn{Conn: conn}, set.Args())
+}
+
+// send runs the command. Like redis-cli, it succeeds on an error reply unless -e is
+// given: many health checks ping a password-protected server without logging in.
+func (c *redisCLI) send(conn *dial.Conn, command []string) error {
+	for _, setup := range c.handshake() {
+		replies, err := conn.Do(setup)
+		switch {
+		case err != nil:
+			return err
+		case !replies[0].IsError():
+		case setup[0] == "AUTH":
+			fmt.Fprintln(os.Stderr, "AUTH failed:", replies[0])
+		default:
+			return fmt.Errorf("%s failed: %s", setup[0], replies[0])
+		}
+	}
+	replies, err := conn.Do(command)
+	if err != nil {
+		return err
+	}
+	if c.failOnError && replies[0].IsError() {
+		return errors.New(replies[0].Text)
+	}
+	printReply(replies[0])
+	return nil
+}
+
+func (c *redisCLI) handshake() (commands [][]string) {
+	switch password := cmp.Or(c.password, os.Getenv("REDISCLI_AUTH")); {
+	case password == "":
+	case c.user == "":
+		commands = append(commands, []string{"AUTH", password})
+	default:
+		commands = append(commands, []string{"AUTH", c.user, password})
+	}
+	if c.db != "0" {
+		commands = append(commands, []string{"SELECT", c.db})
+	}
+	return commands
+}
+
+func printReply(r dial.Reply) {
+	if r.Kind != '*' {
+		fmt.Println(r.Text)
+		return
+	}
+	for _, element := range r.Elements() {
+		printReply(element)
+	}
+}
+
+func (c *redisCLI) tlsConfig() (*tls.Config, error) {
+	config := &tls.Config{ServerName: c.serverName, InsecureSkipVerify: c.insecure}
+	if c.ca != "" {
+		pem, err := os.ReadFile(c.ca)
+		if err != nil {
+			return nil, err
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s contains no PEM certificate", c.ca)
+		}
+	}
+	if c.cert != "" {
+		pair, err := tls.LoadX509KeyPair(c.cert, c.key)
+		if err != nil {
+			return nil, err
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}

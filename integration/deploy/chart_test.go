@@ -142,7 +142,7 @@ func TestChartWithOneReplicaAllowsNodeDrain(t *testing.T) {
 
 func TestChartReleasesShareANamespace(t *testing.T) {
 	ownedBy := func(release string) string {
-		return `{"apiVersion":"v1","kind":"Service","metadata":{"annotations":{"meta.helm.sh/release-name":"` + release + `"}}}`
+		return `{"apiVersion":"v1","kind":"Service",` + ownership(release) + `}`
 	}
 	for name, test := range map[string]struct {
 		cluster        map[string]string
@@ -174,10 +174,13 @@ func TestChartMakesTheSecret(t *testing.T) {
 	if clients, masters := secret["clients"], secret["masters"]; len(clients) < 32 || len(masters) < 32 || bytes.Equal(clients, masters) {
 		t.Errorf("passwords %q and %q", clients, masters)
 	}
-	cluster := fakeCluster(t, map[string]string{"secrets/redlock": `{"apiVersion":"v1","kind":"Secret","data":{"clients":"YQ==","masters":"Yg=="}}`})
-	secret = of[*corev1.Secret](t, render(t, "helm", "", cluster...), "redlock").Data
-	if string(secret["clients"]) != "a" || string(secret["masters"]) != "b" {
-		t.Errorf("an upgrade changed the passwords to %q", secret)
+	cluster := fakeCluster(t, map[string]string{"secrets/redlock": `{"apiVersion":"v1","kind":"Secret",` + ownership("shop") + `,
+		"data":{"clients":"YQ==","masters":"Yg=="}}`})
+	for _, values := range []string{"", "existingSecret: redlock"} {
+		secret = of[*corev1.Secret](t, render(t, "helm", values, cluster...), "redlock").Data
+		if string(secret["clients"]) != "a" || string(secret["masters"]) != "b" {
+			t.Errorf("an upgrade with %q changed the passwords to %q", values, secret)
+		}
 	}
 }
 

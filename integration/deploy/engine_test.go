@@ -140,7 +140,7 @@ func (e *engine) importGolang(t *testing.T, name string) {
 	script := `
 		mkdir -p "$1/bin" "$1/tmp" "$1/etc/ssl/certs"
 		cp -L "$(command -v busybox)" "$1/bin/busybox"
-		ln -s busybox "$1/bin/sh"
+		for name in sh mkdir ln; do ln -s busybox "$1/bin/$name"; done
 		cp -L /etc/ssl/certs/ca-certificates.crt "$1/etc/ssl/certs/"
 		goroot=$(go env GOROOT)
 		tar -c -C "$1" . -C "$(dirname "$goroot")" --transform "s,^$(basename "$goroot"),usr/local/go," \

@@ -148,7 +148,7 @@ func (e *engine) run(t *testing.T, args ...string) container {
 	return c
 }
 
-func freePort(t *testing.T) string {
+func freePort(t testing.TB) string {
 	t.Helper()
 	port, err := harness.FreePort()
 	if err != nil {
@@ -174,6 +174,9 @@ func (c container) redisCLI(t *testing.T, args ...string) string {
 
 func testEmbedded(t *testing.T, e *engine) {
 	c := e.run(t)
+	if got := c.do(t, "exec", c.id, "redis-cli", "-p", c.port, "ping"); got != "PONG" {
+		t.Errorf("redis-cli in the image: got %q, want PONG", got)
+	}
 	for _, want := range []string{"OK", ""} {
 		if got := c.redisCLI(t, "set", "my-lock", "token", "NX", "PX", "30000"); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -187,15 +190,7 @@ func testEmbedded(t *testing.T, e *engine) {
 
 // testRealMasters: the password comes from a file; docker stop drains.
 func testRealMasters(t *testing.T, e *engine) {
-	masters := make([]string, 3)
-	for i := range masters {
-		r, err := harness.StartRedis(t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(r.Kill)
-		masters[i] = r.Addr()
-	}
+	masters := startServers(t, 3)
 	secret := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(secret, []byte("hush\n"), 0o444); err != nil {
 		t.Fatal(err)

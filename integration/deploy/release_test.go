@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"strings"
 	"testing"
 )
 
@@ -39,13 +38,7 @@ func TestRelease(t *testing.T) {
 	dist := release(t)
 	do := func(name string, args ...string) string {
 		t.Helper()
-		cmd := exec.Command(name, args...)
-		cmd.Dir = dist
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s %q: %v\n%s", name, args, err, out)
-		}
-		return strings.TrimSpace(string(out))
+		return runIn(t, dist, name, args...)
 	}
 	do("sha256sum", "--check", "SHA256SUMS")
 	archive := "redlock-proxy_1.2.3_" + platform
@@ -61,6 +54,13 @@ func TestRelease(t *testing.T) {
 		t.Error(err)
 	}
 	checkNotes(t, dist)
+	t.Run("binary", func(t *testing.T) { checkLocksOnThreeMasters(t, filepath.Join(dist, archive, "redlock-proxy")) })
+	t.Run("manual", func(t *testing.T) { checkManual(t, filepath.Join(dist, archive)) })
+	t.Run("chart", func(t *testing.T) {
+		all := render(t, filepath.Join(dist, "redlock-proxy-1.2.3.tgz"), "prometheusRule: {enabled: true}")
+		checkContains(t, toYAML(t, all), "image: redlock-proxy:1.2.3", "alert: RedlockNoQuorum")
+	})
+	t.Run("image", func(t *testing.T) { testImageWithoutEngine(t, filepath.Join(dist, archive+".image.tar.gz")) })
 }
 
 // checkNotes: they name files of the release, whatever this machine is.

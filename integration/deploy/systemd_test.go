@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // maxExposure is how open the unit may be, of 10.
@@ -55,4 +57,18 @@ func TestSystemdUnit(t *testing.T) {
 	}
 	checkDrainFits(t, env["REDLOCK_DRAIN_TIME"], grace)
 	checkSettings(t, env)
+}
+
+func TestUnitReloadCommandReloadsACL(t *testing.T) {
+	command := regexp.MustCompile(`(?m)^ExecReload=/bin/sh -c '(.*)'$`).FindStringSubmatch(readFile(t, "redlock-proxy.service"))
+	if command == nil {
+		t.Fatal("the unit has no ExecReload")
+	}
+	dir := t.TempDir()
+	p, err := harness.StartProxy(build(t), nil, "--aclfile", writeFile(t, dir, "acl", "user default on >old +@all\n"))
+	must(t, err)
+	t.Cleanup(p.Kill)
+	writeFile(t, dir, "acl", "user default on >new +@all\n")
+	runIn(t, dir, "env", "MAINPID="+strconv.Itoa(p.PID()), "/bin/sh", "-c", strings.ReplaceAll(command[1], "$$", "$"))
+	awaitReply(t, p.Addr, "+OK", "AUTH", "new")
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // lacks skips the test because the machine lacks something. In CI it fails.
-func lacks(t *testing.T, what string) {
+func lacks(t testing.TB, what string) {
 	t.Helper()
 	if os.Getenv("CI") != "" {
 		t.Fatal("this machine lacks", what)
@@ -17,7 +17,7 @@ func lacks(t *testing.T, what string) {
 	t.Skip("NOT RUN, this machine lacks", what)
 }
 
-func requireTools(t *testing.T, names ...string) {
+func requireTools(t testing.TB, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		if _, err := exec.LookPath(name); err != nil {
@@ -27,7 +27,7 @@ func requireTools(t *testing.T, names ...string) {
 }
 
 // runIn runs a command that must succeed and returns its output.
-func runIn(t *testing.T, dir, name string, args ...string) string {
+func runIn(t testing.TB, dir, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir

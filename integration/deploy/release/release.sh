@@ -83,18 +83,30 @@ image() {
 	local image=$work/image-$arch layer
 	install -D "$1" "$image/root/redlock-proxy"
 	install -Dm644 /etc/ssl/certs/ca-certificates.crt -t "$image/root/etc/ssl/certs"
-	pack "$image/root" etc redlock-proxy >"$image/layer.tar"
+	mkdir -p "$image/root/usr/local/bin"
+	ln -s /redlock-proxy "$image/root/usr/local/bin/redis-server"
+	ln -s /redlock-proxy "$image/root/usr/local/bin/redis-cli"
+	pack "$image/root" etc redlock-proxy usr >"$image/layer.tar"
 	layer=$(sha256sum <"$image/layer.tar" | cut -d ' ' -f 1)
 	fill $here/image.json >"$image/config.json"
 	echo "[{\"Config\":\"config.json\",\"RepoTags\":[\"redlock-proxy:$version\"],\"Layers\":[\"layer.tar\"]}]" >"$image/manifest.json"
 	pack "$image" config.json layer.tar manifest.json
 }
 
+# manual FOLDER: copies the docs and every file they link to, at the same paths.
+manual() {
+	{
+		printf '%s\n' README.md CHANGELOG.md CONTRIBUTING.md docs integration/deploy/helm integration/observe/{alerts.yml,dashboard.json}
+		grep -ohP '\]\(\.\./\K[^)#]+' docs/*.md
+	} | xargs -I {} cp -rL --parents --no-preserve=mode {} "$1"
+}
+
 licenses >"$work/LICENSE"
 for target; do
 	os=${target%/*} arch=${target#*/} name=redlock-proxy_${version}_${target/\//_}
 	mkdir "$work/$name"
-	cp "$work/LICENSE" README.md "$work/$name"
+	cp "$work/LICENSE" "$work/$name"
+	manual "$work/$name"
 	GOOS=$os GOARCH=$arch CGO_ENABLED=0 go build -trimpath -buildvcs=false \
 		-ldflags "-s -w -X main.version=$version -X main.commit=$COMMIT" -o "$work/$name/redlock-proxy" .
 	pack "$work" "$name" | gzip -n >"$dist/$name.tar.gz"

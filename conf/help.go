@@ -16,7 +16,7 @@ independent masters instead of one.
 
 Usage:
   redlock-proxy [flags]               run the proxy
-  redlock-proxy redis-server [flags]  the same on port 6379; Redis's --port, --bind and --loglevel work
+  redlock-proxy redis-server [flags]  the same on port 6379, with Redis's --port and --bind
   redlock-proxy healthcheck [flags]   exit 0 if a running proxy answers, else 1
   redlock-proxy advise redis://host   sample a Redis server for 10 s and suggest --lock-keys
 

@@ -36,7 +36,7 @@ func (r *rootfs) testComposeService(t *testing.T) {
 		t.Fatalf("the docs have no service with a health check:\n%s", text)
 	}
 	env := []string{"REDLOCK_MASTERS=" + r.startMasters(t), "REDLOCK_OP_TIMEOUT=2s"}
-	r.start(t, env, slices.Concat(r.Config.Entrypoint, service.Command))
+	awaitLog(t, r.start(t, env, slices.Concat(r.Config.Entrypoint, service.Command)), "Locks work")
 	r.expect(t, env, strings.Join(service.Healthcheck.Test[1:], " "), 0, "PONG")
 	r.expect(t, []string{"REDISCLI_AUTH=secret"}, "redis-cli -h 127.0.0.2 -p 6379 set my-lock token NX PX 30000", 0, "OK")
 	r.expect(t, nil, "redis-cli --user default --pass secret --raw incr ping", 0, "1")
@@ -95,7 +95,7 @@ func (r *rootfs) testChartPod(t *testing.T) {
 	for _, variable := range pod.Containers[0].Env {
 		env = append(env, variable.Name+"="+variable.Value)
 	}
-	r.start(t, env, r.Config.Entrypoint)
+	awaitLog(t, r.start(t, env, r.Config.Entrypoint), "Locks work")
 	const client = "redis-cli -p 6380 --tls --cacert /run/secrets/tls/ca.crt --user app -a pw "
 	r.expect(t, nil, client+"--cert /run/secrets/tls/tls.crt --key /run/secrets/tls/tls.key set my-lock token NX PX 30000", 0, "OK")
 	r.expect(t, nil, client+"ping", 1, "")

@@ -82,12 +82,12 @@ func (r *rootfs) inside(env, command []string) []string {
 }
 
 // start runs the container's main process.
-func (r *rootfs) start(t *testing.T, env, command []string) {
+func (r *rootfs) start(t *testing.T, env, command []string) *harness.Process {
 	t.Helper()
 	writeFile(t, r.dir, "proc/1/cmdline", strings.Join(command, "\x00")+"\x00")
 	p := startProcess(t, "nsenter", r.inside(env, command)...)
-	awaitLog(t, p, "Locks work")
 	awaitLog(t, p, "listening")
+	return p
 }
 
 // expect runs another process in the container and checks its exit code and output.

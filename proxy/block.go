@@ -129,12 +129,10 @@ func (s *session) startChange(db int, group []byte, f func(*keyspace.Keys) any, 
 		done(nil, err)
 		return
 	}
-	r.Do(&register.Op{Group: group, Run: func(value []byte, age time.Duration) register.Result {
-		return runOnKeys(q, group, value, age, f)
-	}, Done: func(r register.Result, err error) {
+	r.Do(keysOp(q, group, f, func(r register.Result, err error) {
 		if fault, bad := r.Reply.(error); bad {
 			err = fault
 		}
 		done(r.Reply, err)
-	}})
+	}))
 }

@@ -241,7 +241,7 @@ func (req *request) runGrouped() {
 		req.runOnAll(r)
 		return
 	}
-	r.Do(&register.Op{Group: g.name, ReadOnly: req.lock.OnlyLooks(), Run: req.runOn, Done: func(r register.Result, err error) {
+	op := keysOp(req.q, g.name, req.runOn, func(r register.Result, err error) {
 		g.err, g.result = err, r
 		g.observer.commit(req, req.lock.DB)
 		switch reply := r.Reply.(type) {
@@ -251,27 +251,14 @@ func (req *request) runGrouped() {
 			g.err = reply
 		}
 		req.finished()
-	}})
+	})
+	op.ReadOnly = req.lock.OnlyLooks()
+	r.Do(op)
 }
 
 // runOn runs the command on what the register holds.
-func (req *request) runOn(value []byte, age time.Duration) register.Result {
-	return runOnKeys(req.q, req.group.name, value, age, func(keys *keyspace.Keys) any {
-		return req.group.observer.run(req, req.lock.DB, keys, func(keys *keyspace.Keys) any { return req.lock.RunOn(keys, req.proto) })
-	})
-}
-
-// runOnKeys runs f on the keys that a value is.
-func runOnKeys(q quorum, group, value []byte, age time.Duration, f func(*keyspace.Keys) any) register.Result {
-	keys, err := keyspace.Decode(group, value, age, q.Grace)
-	if err != nil { // no proxy has made that
-		return register.Result{Reply: err}
-	}
-	r := register.Result{Reply: f(keys)}
-	if keys.Changed() {
-		r.Write, r.Value, r.Life, r.TTL = true, keys.Encode(nil), keys.Life(), keys.Given()
-	}
-	return r
+func (req *request) runOn(keys *keyspace.Keys) any {
+	return req.group.observer.run(req, req.lock.DB, keys, func(keys *keyspace.Keys) any { return req.lock.RunOn(keys, req.proto) })
 }
 
 // composeGrouped makes the reply, or asks a quorum for a plain lock.
@@ -279,7 +266,11 @@ func (req *request) composeGrouped() {
 	g, s := req.group, req.s
 	switch {
 	case g.looks:
-		req.compareWithLock(&req.outs[0])
+		s.scripts.run(func() {
+			req.compareWithLock(&req.outs[0])
+			s.completed(req)
+		})
+		return
 	case errors.Is(g.err, errNotOneGroup):
 		req.reply = resp.AppendError(req.reply[:0], g.all.fault)
 	case errors.Is(g.err, register.ErrString) && g.all != nil:

@@ -3,8 +3,7 @@ package proxy
 import (
 	"bytes"
 	"errors"
-	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/register"
@@ -12,29 +11,29 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// Redisson prolongs all locks of a client by one script. No register can change several
-// groups at once, so a script may do no more to them than look and give TTLs: then it does
-// no harm if each is changed for itself, and perhaps once more. It is run on each as the
-// masters show it, with the others as they were found before. That was right if it does just
-// the same where all are as they were found now; else it is run again.
+// Redisson renews all of a client's locks in one script. The register cannot change several
+// groups atomically, so such a script may only read keys and set TTLs, which is harmless to
+// do group by group, or twice.
+//
+// The script runs once, on a snapshot of each group. Its commands are then replayed on each
+// group that it changed. If a group replies differently, it is left unchanged, its snapshot
+// is replaced, and the script runs again.
 
 // groups are those that a script runs on.
 type groups struct {
 	names [][]byte
 	fault string // for a script that does more
 	tries int
-
-	mu    sync.Mutex
-	found []found
-	left  int // those that are still being asked for
+	found []found // each belongs to its operation while that is pending
 }
 
-// found is a group as the script has met it, and what the script has made of it.
+// found is the snapshot of a group, and what the script has made of it.
 type found struct {
 	value []byte
 	age   time.Duration
-	next  []byte // nil if it was left as it was
-	until time.Duration
+	stale bool          // the script has not run on this snapshot
+	next  []byte        // the snapshot after the last successful replay; nil before
+	until time.Duration // see [register.Result.Until]
 	err   error
 }
 
@@ -45,105 +44,115 @@ const (
 	errKeepsChanging = "NOQUORUM the key keeps changing while it is looked at; try again"
 )
 
-// runOnAll asks the register for each group.
+// runOnAll starts the script, or sets its TTLs again if the reply is late.
 func (req *request) runOnAll(r *register.Register) {
 	all := req.group.all
-	before := slices.Clone(all.found)
-	all.tries++
-	all.left = len(all.names)
-	for i := range all.names {
-		r.Do(&register.Op{Group: all.names[i], Run: func(value []byte, age time.Duration) register.Result {
-			all.mu.Lock()
-			defer all.mu.Unlock()
-			now := slices.Clone(before)
-			now[i] = found{value: bytes.Clone(value), age: age}
-			return req.runAmong(now, i)
-		}, Done: func(result register.Result, err error) {
-			all.mu.Lock()
-			f, _ := result.Reply.(found)
-			if f.until = result.Until; err != nil {
-				f.err = err
-			}
-			all.found[i] = f
-			all.left--
-			last := all.left == 0
-			all.mu.Unlock()
-			if last {
-				req.ranOnAll(r)
-			}
-		}})
-	}
-}
-
-// runAmong runs the script on all groups, for the sake of one.
-func (req *request) runAmong(now []found, i int) (r register.Result) {
-	f := &now[i]
-	keys, _, err := req.runOnFound(now)
-	looked := req.group.all.tries > 1 // else the others are not known, and it may end a lock for nothing
-	if f.err = err; err == nil && looked && keys[i].Changed() {
-		f.next = keys[i].Encode(nil)
-		r = register.Result{Write: true, Value: f.next, Life: keys[i].Life(), TTL: keys[i].Given()}
-	}
-	r.Reply = *f
-	return r
-}
-
-// runOnFound runs the script on all groups as they were found.
-func (req *request) runOnFound(all []found) (keys []*keyspace.Keys, reply []byte, err error) {
-	for i := range all {
-		k, err := keyspace.Decode(req.group.all.names[i], all[i].value, all[i].age, req.q.Grace)
-		if err != nil {
-			return nil, nil, err
+	reads := map[int]*register.Op{}
+	for i, name := range all.names {
+		if all.found[i].next, all.found[i].stale = nil, true; all.tries == 0 {
+			reads[i] = &register.Op{Group: name, ReadOnly: true, Run: snapshot}
 		}
-		keys = append(keys, k)
 	}
-	reply, ok := req.lock.RunOnAll(keys, req.proto)
-	if !ok {
-		err = errNotOneGroup
-	}
-	return keys, reply, err
+	all.tries = 0
+	req.askAll(r, reads)
 }
 
-// ranOnAll is called when all groups were found: it makes the reply, or runs the script again.
+func snapshot(value []byte, age time.Duration) register.Result {
+	return register.Result{Reply: found{value: bytes.Clone(value), age: age, stale: true}}
+}
+
+// askAll runs operations whose reply is a found, by group index, and then ranOnAll.
+func (req *request) askAll(r *register.Register, ops map[int]*register.Op) {
+	var pending atomic.Int32
+	pending.Store(int32(len(ops)) + 1)
+	done := func() {
+		if pending.Add(-1) == 0 {
+			req.s.scripts.run(func() { req.ranOnAll(r) })
+		}
+	}
+	for i, op := range ops {
+		op.Done = func(result register.Result, err error) {
+			f, _ := result.Reply.(found)
+			f.until, f.err = result.Until, err
+			req.group.all.found[i] = f
+			done()
+		}
+		r.Do(op)
+	}
+	done()
+}
+
+// ranOnAll finishes the request, or runs the script if a snapshot is new.
 func (req *request) ranOnAll(r *register.Register) {
 	g := req.group
-	for i := range g.all.found {
-		f := &g.all.found[i]
-		if f.err != nil {
-			g.err = f.err
-			req.finished()
+	switch stale := g.summarize(); {
+	case g.err != nil || !stale:
+	case g.all.tries == mostTries:
+		g.ran.Reply, g.result.Until = resp.AppendError(nil, errKeepsChanging), 0
+	default:
+		g.all.tries++
+		var replays map[int]*register.Op
+		if replays, g.err = req.runOnSnapshots(); g.err == nil {
+			req.askAll(r, replays)
 			return
 		}
-		g.ran.Changed = g.ran.Changed || f.next != nil
-		if i == 0 || f.until < g.result.Until {
-			g.result.Until = f.until
-		}
 	}
-	keys, reply, err := req.runOnFound(g.all.found)
-	switch {
-	case err != nil:
-		g.err = err
-	case g.all.asBefore(keys):
-		g.ran.Reply = reply
-	case g.all.tries < mostTries:
-		req.runOnAll(r)
-		return
-	default:
-		g.ran.Reply = resp.AppendError(nil, errKeepsChanging)
+	if g.err != nil {
+		g.result.Until = 0 // an error promises no TTL
 	}
 	req.finished()
 }
 
-// asBefore reports whether a run has made the same of each group as that which was for its sake.
-func (all *groups) asBefore(keys []*keyspace.Keys) bool {
-	for i, k := range keys {
-		var next []byte
-		if k.Changed() {
-			next = k.Encode(nil)
+// summarize collects the results of all groups and reports whether a snapshot is new.
+func (g *grouped) summarize() (stale bool) {
+	g.result.Until = 0
+	for i := range g.all.found {
+		f := &g.all.found[i]
+		if stale = stale || f.stale; f.err != nil {
+			g.err = f.err
 		}
-		if !bytes.Equal(next, all.found[i].next) {
-			return false
+		if f.next != nil && (g.result.Until == 0 || f.until < g.result.Until) {
+			g.ran.Changed, g.result.Until = true, f.until
 		}
 	}
-	return true
+	return stale
+}
+
+// runOnSnapshots runs the script and returns the replays that are still to be done.
+func (req *request) runOnSnapshots() (ops map[int]*register.Op, err error) {
+	all := req.group.all
+	keys := make([]*keyspace.Keys, len(all.found))
+	replays := make([]func(*keyspace.Keys) bool, len(keys))
+	for i := range keys {
+		f := &all.found[i]
+		if keys[i], err = keyspace.Decode(all.names[i], f.value, f.age, req.q.Grace); err != nil {
+			return nil, err
+		}
+		replays[i], f.stale = keys[i].Record(), false
+	}
+	var ok bool
+	if req.group.ran.Reply, ok = req.lock.RunOnAll(keys, req.proto); !ok {
+		return nil, errNotOneGroup
+	}
+	ops = map[int]*register.Op{}
+	for i, f := range all.found {
+		if !keys[i].Changed() {
+			continue
+		}
+		if f.next = keys[i].Encode(nil); !bytes.Equal(f.next, all.found[i].next) {
+			ops[i] = replayOp(req.q, all.names[i], replays[i], f)
+		}
+	}
+	return ops, nil
+}
+
+// replayOp replies with replayed if the replay succeeds, and otherwise with a new snapshot.
+func replayOp(q quorum, group []byte, replay func(*keyspace.Keys) bool, replayed found) *register.Op {
+	return &register.Op{Group: group, Run: func(value []byte, age time.Duration) register.Result {
+		keys, err := keyspace.Decode(group, value, age, q.Grace)
+		if err != nil || !replay(keys) {
+			return snapshot(value, age)
+		}
+		return register.Result{Write: true, Value: keys.Encode(nil), Life: keys.Life(), TTL: keys.Given(), Reply: replayed}
+	}}
 }

@@ -248,9 +248,7 @@ func TestAMessageOfAReleaseWaitsForNobody(t *testing.T) {
 	ops := q.take(2)
 	ops[1].Outcome = redlock.Outcome{Applied: true, Case: redlock.CaseMine}
 	ops[1].Done(ops[1])
-	if got := heard(); got != "reg:lock" {
-		t.Errorf("heard %q", got)
-	}
+	eventually(t, "the message", func() bool { return heard() == "reg:lock" })
 	done(ops[0])
 	if got := c.read() + c.read(); got != "$4\r\nslow\r\n:1\r\n" || heard() != "" {
 		t.Errorf("%q", got)

@@ -173,20 +173,23 @@ func (req *request) compose() {
 	switch {
 	case req.group != nil:
 		req.composeGrouped()
-		return
 	case req.lapse != nil && !req.lapse.over:
 		req.lapsed()
-		return
 	case req.keeping != nil:
 		req.renewed()
-		return
 	case req.isGroupedToo() && (len(req.ops) > 1 || req.watch != nil):
 		req.regroupEach()
-		return
 	case req.isGroupedToo():
 		req.s.regroup(req)
-		return
+	case req.lock.ReplyRunsScript(req.outs):
+		req.s.scripts.run(req.composePlain)
+	default:
+		req.composePlain()
 	}
+}
+
+// composePlain is compose for the outcomes of plain locks.
+func (req *request) composePlain() {
 	var next redlock.Swap
 	switch more, ok := req.makeReply(&next); {
 	case !ok: // the connection is about to be closed

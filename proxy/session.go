@@ -26,6 +26,7 @@ type session struct {
 	conn     guarded
 	pipeline pipeline
 	out      writer
+	scripts  scriptQueue
 
 	invalidations invalidations
 

@@ -131,6 +131,12 @@ func kindOf(s *redlock.Swap) Kind {
 	return KindRead
 }
 
+// ReplyRunsScript reports whether [Command.Reply] may run a script or a transaction for these
+// outcomes. That can take milliseconds, or wait for [Env.Keys].
+func (c *Command) ReplyRunsScript(outs []redlock.Outcome) bool {
+	return c.isScript && (len(outs) == 0 || !c.plan.remembered(&outs[0]).known)
+}
+
 // replyScript lets the script say what it returns.
 func (c *Command) replyScript(dst []byte, proto int, outs []redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
 	if len(outs) == 0 {

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"time"
 
@@ -92,17 +91,22 @@ func (c *Command) Groups() (groups [][]byte) {
 	if !c.isAlone() {
 		return nil
 	}
+	seen := map[string]bool{}
 	for _, key := range keysOf(c.args) {
-		if c.env.reserves(key) || len(groups) == maxScriptKeys {
-			return nil
+		if group := keyspace.Group(key); !seen[string(group)] {
+			seen[string(group)], groups = true, append(groups, group)
 		}
-		group := keyspace.Group(key)
-		if !slices.ContainsFunc(groups, func(g []byte) bool { return bytes.Equal(g, group) }) {
-			groups = append(groups, group)
+		if c.env.reserves(key) || len(groups) > maxScriptGroups {
+			return nil
 		}
 	}
 	return groups
 }
+
+const (
+	maxScriptGroups = 1024 // of a script that only reads keys and sets TTLs
+	stepsPerGroup   = 100  // that such a script gets on top of the usual budget
+)
 
 // Group returns what all keys of the command are kept under; it is empty if it has none.
 // If they have nothing in common, errText is to be answered.
@@ -210,7 +214,11 @@ func (c *Command) RunOnAll(groups []*keyspace.Keys, proto int) (reply []byte, ok
 		c.env.Scripts.machines.Put(m)
 	}()
 	m.begin(groups[0], c)
-	m.others = groups[1:]
+	m.Allow(len(groups) * stepsPerGroup)
+	m.others = make(map[string]*keyspace.Keys, len(groups))
+	for _, keys := range groups[1:] {
+		m.others[string(keys.Group())] = keys
+	}
 	reply, refusal := m.runCommand(nil, proto, c.args)
 	if fault := c.livesTooLong(groups...); fault != "" {
 		reply = resp.AppendError(nil, fault)

@@ -66,10 +66,8 @@ func (m *machine) groupOf(args [][]byte) *keyspace.Keys {
 		return nil
 	}
 	for _, key := range keyspace.KeysOf(args) {
-		for _, keys := range m.others {
-			if keys.Has(key) {
-				return keys
-			}
+		if keys := m.others[string(keyspace.Group(key))]; keys != nil {
+			return keys
 		}
 	}
 	return m.keys

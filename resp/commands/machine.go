@@ -28,10 +28,10 @@ type machine struct {
 	resp3    bool      // redis.setresp(3)
 	readOnly bool
 
-	keys   *keyspace.Keys   // to run on instead of the model, if not nil
-	keysDB int              // their database
-	others []*keyspace.Keys // of further groups, see [Command.RunOnAll]
-	typed  [][]byte         // the keys of a command that only such keys serve, if a run met one
+	keys   *keyspace.Keys            // to run on instead of the model, if not nil
+	keysDB int                       // their database
+	others map[string]*keyspace.Keys // of further groups, see [Command.RunOnAll]
+	typed  [][]byte                  // the keys of a command that only such keys serve, if a run met one
 
 	published []Publication    // by this run
 	said      []Publication    // by the run that was answered last

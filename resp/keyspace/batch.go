@@ -29,8 +29,7 @@ func (k *Keys) writtenEntries(yield func(*entry) bool) {
 	}
 }
 
-// All yields the name and TYPE of each key, in no particular order. The caller may delete
-// keys while it iterates.
+// All yields the name and TYPE of each key, in no particular order.
 func (k *Keys) All() iter.Seq2[string, string] {
 	return func(yield func(name, typ string) bool) {
 		for name, e := range k.byName {

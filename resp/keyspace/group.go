@@ -12,3 +12,6 @@ func Group(key []byte) []byte {
 	}
 	return key
 }
+
+// Group returns the name of the group.
+func (k *Keys) Group() []byte { return k.group }

@@ -43,8 +43,12 @@ func (s *session) forbidden(req *request, args [][]byte) bool {
 
 // deny answers a command that the user may not run.
 func (s *session) deny(req *request, d acl.Denial, name string, args [][]byte) {
-	text := d.Text(name)
 	s.srv.journal.Denied(s, s.Account.Name, d, name, args)
+	s.rejectCommand(req, name, d.Text(name))
+}
+
+// rejectCommand replies with an error and fails any open transaction.
+func (s *session) rejectCommand(req *request, name, text string) {
 	switch {
 	case name == "exec":
 		s.discardAside()
@@ -65,6 +69,10 @@ func (s *session) forbiddenThere(req *request, r *acl.Rights, args [][]byte) boo
 		return false
 	}
 	d, name := acl.DeniedCommand, shortName(args[0])
+	if err := s.srv.data.AwaitCommands(); err != nil {
+		s.rejectCommand(req, name, err.Error())
+		return true
+	}
 	if c, known := s.srv.data.Describe(args); known {
 		d, name = r.DeniesForeign(&c), c.Name
 	}

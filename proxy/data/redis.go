@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -30,6 +31,9 @@ type Redis struct {
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
 
+	probed     chan struct{} // closed once the first attempt to load the table has ended
+	markProbed func()
+
 	table   atomic.Pointer[table]
 	version atomic.Pointer[string]
 	trying  atomic.Bool // somebody sees whether it is back
@@ -47,6 +51,8 @@ func Open(cfg Config) *Redis {
 	ctx, cancel := context.WithCancel(context.Background())
 	begun := time.Now()
 	r := &Redis{cfg: cfg, cancel: cancel, since: begun, shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
+	r.probed = make(chan struct{})
+	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
 	r.bus = pubsub.Open([]dial.Addr{cfg.Addr}, 0, func() time.Duration { return time.Since(begun) }, cfg.Logger)
 	r.ended.Go(func() {
 		dial.Again(ctx, func() time.Duration {
@@ -54,6 +60,7 @@ func Open(cfg Config) *Redis {
 			if err := r.look(ctx); ctx.Err() == nil {
 				r.tried(err)
 			}
+			r.markProbed()
 			return time.Since(begun)
 		})
 	})
@@ -65,6 +72,22 @@ func (r *Redis) Close() {
 	r.cancel()
 	r.bus.Close()
 	r.ended.Wait()
+}
+
+// AwaitCommands waits for the first attempt to load the server's command table,
+// which [Redis.Describe] needs. Without a table it returns a LOADING error.
+func (r *Redis) AwaitCommands() error {
+	if r.table.Load() != nil {
+		return nil
+	}
+	select {
+	case <-r.probed:
+	case <-time.After(dial.Timeout):
+	}
+	if r.table.Load() == nil {
+		return r.unreachable(errors.New("no connection since the proxy started"))
+	}
+	return nil
 }
 
 // Bus carries the messages that are published there.
@@ -113,6 +136,7 @@ func (r *Redis) look(ctx context.Context) error {
 		r.version.Store(&v)
 	}
 	r.retire()
+	r.markProbed()
 	for r.tried(nil); ; dial.Pause(ctx, dial.AnswerTimeout) {
 		conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
 		if _, err := c.Do([]string{"PING"}); err != nil {

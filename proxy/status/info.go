@@ -60,7 +60,7 @@ func (j *Journal) majority(count func(*health.Master) int64) int64 {
 func (j *Journal) Redlock() Fields {
 	f := Fields{"redlock_version", j.cfg.Version}
 	if locks := j.cfg.Locks; locks != nil {
-		f.quorum(locks)
+		f.quorum(locks, j.Headline())
 		for _, t := range engineTotals(locks, locks.Bus().Stats()) {
 			f.add(t.field, t.value)
 		}
@@ -70,7 +70,7 @@ func (j *Journal) Redlock() Fields {
 	return f
 }
 
-func (f *Fields) quorum(locks Locks) {
+func (f *Fields) quorum(locks Locks, h health.Summary) {
 	reports := locks.Report()
 	votes := 0
 	for _, r := range reports {
@@ -82,7 +82,6 @@ func (f *Fields) quorum(locks Locks) {
 		members, need := q.Size()
 		f.add("masters", members, "quorum", need, "voting", votes)
 	}
-	h := locks.Health()
 	f.add("health", OneLine(h.Sentence))
 	if !h.Ready {
 		f.add("not_ready", OneLine(h.Sentence))

@@ -146,7 +146,8 @@ func (req *request) holdsUp(next *request) bool {
 	return req.blocks() || next.group != nil && !req.ready // for req may have to go to the register, too
 }
 
-// waitsForOther reports whether an operation of req waits for that of another client.
+// waitsForOther reports whether an operation of req waits for that of another client, or
+// may need a second round to find its grant.
 func (req *request) waitsForOther() bool {
 	for i := range req.ops {
 		if req.ops[i].Waiting() {
@@ -180,6 +181,7 @@ func (req *request) unblock(runnable []*request) []*request {
 		}
 		if !joined {
 			req.followed(w.op)
+			w.request.renewDeadline(req)
 		}
 		if w.request.blockers--; w.request.blockers == 0 {
 			w.request.starting = true
@@ -188,6 +190,18 @@ func (req *request) unblock(runnable []*request) []*request {
 	}
 	req.waiters = kept
 	return runnable
+}
+
+// renewDeadline gives req a full op timeout if the request it waited for got its answer from
+// the masters. A long pipeline on one key then times out only if they stop answering.
+func (req *request) renewDeadline(earlier *request) {
+	switch {
+	case req.deadline == 0:
+	case earlier.ready && len(earlier.outs) > 0 && earlier.outs[0].Err == nil:
+		req.deadline = req.s.deadline(req.q)
+	default:
+		req.deadline = max(req.deadline, earlier.deadline)
+	}
 }
 
 // begin starts requests that had to wait, unless they are started already, and those

@@ -75,12 +75,12 @@ func (o *operation) noteFollowed() {
 	}
 }
 
-// Waiting reports whether the operation waits for somebody else's. What comes
-// later on its key, of the same connection, has to wait until it is done:
-// [Op.Follow] does not help.
+// Waiting reports whether the operation waits for somebody else's, or may need a second
+// round to find its grant. What comes later on its key, of the same connection, has to
+// wait until it is done: [Op.Follow] does not help.
 func (op *Op) Waiting() bool {
 	o := op.operation.Load()
-	return o != nil && o.coalesced.joined.Load()
+	return o != nil && (o.aimed || o.coalesced.joined.Load())
 }
 
 // isPlain reports whether an acquire only sets a key that is absent, whatever is

@@ -183,7 +183,7 @@ func TestWhatDoesNotWaitForOthers(t *testing.T) {
 			h.start(plain("a"))
 			op.Done = func(*Op) {}
 			h.q.Start(op, 0)
-			if op.Waiting() || len(h.masters[0].calls) != 2 {
+			if op.operation.Load().coalesced.joined.Load() || len(h.masters[0].calls) != 2 {
 				t.Error("it waits")
 			}
 		})

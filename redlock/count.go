@@ -23,7 +23,9 @@ func (r *round) count(over bool) tally {
 		}
 		t.answered++
 		if a.Applied {
-			t.applied = max(t.applied, r.agreeing(i))
+			if n := r.agreeing(i); n > t.applied {
+				t.applied, t.appliedVote = n, i
+			}
 		}
 		if r.sawNothing(i) {
 			t.absent++
@@ -43,7 +45,7 @@ func (r *round) count(over bool) tally {
 			t.foreign = max(t.foreign, n)
 		}
 	}
-	t.topIsOwn = created && t.topVote >= 0 && r.sawOwn(t.topVote)
+	t.topIsOwn = t.topVote >= 0 && (created && r.sawOwn(t.topVote) || r.sawLeftover(t.topVote))
 	r.countKeys(&t)
 	return t
 }
@@ -59,7 +61,7 @@ func (r *round) agreeing(i int) int {
 	if r.class == classAcquire && r.voteCase(i) > CaseMine && r.table.Leaf(r.voteCase(i)).Effect == Expire {
 		return 0
 	}
-	return r.appliedBy(func(j int) bool { return r.leftSame(i, j) })
+	return r.appliedBy(func(j int) bool { return i == j || r.leftSame(i, j) })
 }
 
 // appliedBy counts the votes that applied the table and are as asked for.
@@ -77,28 +79,33 @@ func (r *round) appliedBy(is func(i int) bool) int {
 // table, but for TTLs.
 func (r *round) leftSame(i, j int) bool {
 	for k := range r.table.Keys() {
-		if string(r.left(i, k)) != string(r.left(j, k)) {
+		value, id := r.left(i, k)
+		if other, otherID := r.left(j, k); string(value) != string(other) || !id.includes(otherID) {
 			return false
 		}
 	}
 	return true
 }
 
-// left is the string that master i holds at key k after it has applied the table,
-// nothing if it holds none.
-func (r *round) left(i, k int) []byte {
-	l := r.table.Leaf(r.voteCase(i))
+// leafOf is the leaf that master i chose for key k.
+func (r *round) leafOf(i, k int) Leaf {
 	if len(r.table.And) > 0 {
-		p := r.table.Part(k)
-		l = p.Leaf(r.voteCase(i))
+		return *r.table.Part(k).Leaf(r.voteCase(i))
 	}
-	switch l.Effect {
-	case Set:
-		return l.Value
-	case Delete:
-		return nil
+	return *r.table.Leaf(r.voteCase(i))
+}
+
+// left is the string that master i holds at key k after it has applied the table,
+// nothing if it holds none, and its grant ID.
+func (r *round) left(i, k int) ([]byte, GrantID) {
+	switch l, before := r.leafOf(i, k), r.valueAt(i, k); {
+	case l.Effect == Delete:
+		return nil, 0
+	case l.Effect == Set && (l.ID != 0 || string(l.Value) != string(before)):
+		return l.Value, l.ID
+	default:
+		return before, r.saw(i, k).ID
 	}
-	return r.valueAt(i, k)
 }
 
 // same counts the votes that saw the same value as vote i.
@@ -137,8 +144,9 @@ func (r *round) sawSame(i, j int) bool {
 	return true
 }
 
+// sameAt reports whether vote j counts towards what vote i saw at key k.
 func (r *round) sameAt(i, j, k int) bool {
-	return r.saw(i, k).Kind == r.saw(j, k).Kind && string(r.valueAt(i, k)) == string(r.valueAt(j, k))
+	return r.saw(i, k).Kind == r.saw(j, k).Kind && r.saw(i, k).ID.includes(r.saw(j, k).ID) && string(r.valueAt(i, k)) == string(r.valueAt(j, k))
 }
 
 // saw is what vote i saw at key k.
@@ -160,7 +168,7 @@ func (r *round) valueAt(i, k int) []byte {
 // sawOwn reports whether vote i saw what this attempt creates.
 func (r *round) sawOwn(i int) bool {
 	for k := range r.table.Keys() {
-		if l := r.table.Part(k).Absent; l.Effect != Set || string(r.valueAt(i, k)) != string(l.Value) {
+		if l := r.table.Part(k).Absent; l.Effect != Set || string(r.valueAt(i, k)) != string(l.Value) || !r.mayBeOwn(r.saw(i, k).ID) {
 			return false
 		}
 	}
@@ -171,7 +179,7 @@ func (r *round) sawOwn(i int) bool {
 // is to be removed.
 func (r *round) holdsToken(i int) bool {
 	for k := range r.table.Keys() {
-		if p := r.table.Part(k); p.HasToken && p.Mine.Effect == Delete && r.saw(i, k).Kind == Text && string(r.valueAt(i, k)) == string(p.Token) {
+		if p := r.table.Part(k); p.HasToken && p.Mine.Effect == Delete && r.sawToken(i, k, p.Token) && p.ID.Matches(r.saw(i, k).ID) {
 			return true
 		}
 	}
@@ -213,7 +221,7 @@ func (r *round) caseOf(t *tally) Case {
 func (r *round) denial(t *tally) Outcome {
 	out := Outcome{Case: r.deniedCase(t), State: r.state(t, 0), Parts: r.parts(t)}
 	out.Applied = t.top >= t.need && !t.several && r.table.Leaf(out.Case).writes()
-	return out
+	return r.missedTarget(out, t)
 }
 
 // deniedCase names the state that stands in the way.
@@ -276,10 +284,13 @@ func (r *round) stateOf(i, k, need int) State {
 		return State{}
 	}
 	var room [spareMasters]int64
-	ttls := room[:0]
+	ttls, exact := room[:0], 0
 	for j := range r.votes {
 		if !r.counts(j) || !r.sameAt(i, j, k) {
 			continue
+		}
+		if r.saw(j, k).ID != 0 {
+			exact++
 		}
 		ttl := r.saw(j, k).TTL
 		if ttl == NoTTL {
@@ -290,6 +301,9 @@ func (r *round) stateOf(i, k, need int) State {
 	slices.Sort(ttls)
 	ttl := ttls[max(len(ttls)-need, 0)]
 	s := State{Kind: r.saw(i, k).Kind, Value: r.valueAt(i, k), TTL: NoTTL}
+	if exact >= need {
+		s.ID = r.saw(i, k).ID
+	}
 	if ttl != 1<<63-1 {
 		s.TTL = r.o.q.pad.unpad(max(ttl-endMargin, 0))
 	}

@@ -38,6 +38,8 @@ type tally struct {
 	unknown  int // masters that will not vote any more
 	pending  int // masters that may still vote
 
+	appliedVote int // index of one of the applied votes
+
 	// top is the state that most votes saw, and its count; absent states do
 	// not take part.
 	top      int

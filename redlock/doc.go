@@ -12,6 +12,7 @@
 //     that did not answer in time, failed, or may not vote is "unknown", and
 //     unknown is never reported as held, free, extended or released.
 //   - A grant is valid only if it is claimed in time: see [Op].
+//   - Every attempt has its own [GrantID], so clients may share or reuse tokens.
 //   - What a failed attempt created is removed again, and only that.
 //   - What a master missed it gets back: see healing.go.
 //   - All time is monotonic, taken from a [Clock].

@@ -30,6 +30,7 @@ type Numbered struct {
 	Mine   bool   // the token holds the lock
 	Given  bool   // number is that of the lock; else it has none, as this one was given before
 	Number int64
+	ID     GrantID // of the copy that holds the token
 }
 
 // Numberer is a [Master] that gives numbers.
@@ -98,23 +99,24 @@ func (f *fencing) answered(try, place int, a Numbered) {
 
 // decide counts the answers that are there.
 func (f *fencing) decide() {
-	mine, not, largest := 0, 0, int64(0)
+	mine, unknown, largest := 0, 0, int64(0)
 	for i, a := range f.answers {
 		switch {
 		case !a.Votes:
+			unknown++
 			continue
 		case !a.Mine:
-			not++
 			continue
 		}
-		mine, largest = mine+1, max(largest, a.Number)
-		if a.Given && f.agree(i) >= f.voters.Need() {
+		copies, numbered := f.agree(i)
+		mine, largest = max(mine, copies), max(largest, a.Number)
+		if a.Given && numbered >= f.voters.Need() {
 			f.finish(a.Number, nil)
 			return
 		}
 	}
 	switch {
-	case len(f.answers)-not < f.voters.Need():
+	case mine+unknown < f.voters.Need():
 		f.finish(0, nil)
 	case f.silent > 0:
 	case mine >= f.voters.Need(): // some have given another number, or a larger one to somebody else
@@ -125,14 +127,18 @@ func (f *fencing) decide() {
 	}
 }
 
-// agree is how many masters have given the same number as the one in place i.
-func (f *fencing) agree(i int) (n int) {
+// agree is how many masters hold the same grant as the one in place i, and how many of
+// them have given it the same number.
+func (f *fencing) agree(i int) (copies, numbered int) {
 	for _, a := range f.answers {
-		if a.Votes && a.Given && a.Number == f.answers[i].Number {
-			n++
+		if !a.Votes || !a.Mine || !f.answers[i].ID.includes(a.ID) {
+			continue
+		}
+		if copies++; a.Given && a.Number == f.answers[i].Number {
+			numbered++
 		}
 	}
-	return n
+	return copies, numbered
 }
 
 func (f *fencing) finish(number int64, err error) {

@@ -70,6 +70,7 @@ type doubt struct {
 type tombstone struct {
 	master int
 	token  string
+	id     GrantID
 	end    int64
 	noted  time.Duration // what was seen at looks that began before tells nothing of it
 }
@@ -79,12 +80,16 @@ type held struct {
 	heard bool
 	kind  Kind
 	token string
+	id    GrantID
 	end   int64 // on the master's clock
 	until int64 // the same in milliseconds of Clock time, about
 	stray int   // at how many looks in a row no quorum could hold it
 }
 
-func (s *held) holds(token string) bool { return s.kind == Text && s.token == token }
+// holds reports whether the copy counts towards a grant.
+func (s *held) holds(token string, id GrantID) bool {
+	return s.kind == Text && s.token == token && id.includes(s.id)
+}
 
 // doubt has a key looked at. If the only reason is that masters did not answer, missed are
 // their places: then it has time until one of them is back.
@@ -216,7 +221,7 @@ func (q *Quorum) look(d *doubt, then func()) {
 
 func (r *repair) answer(place int, a Answer) {
 	if a.Status == Answered && a.Votes {
-		r.saw[place] = held{heard: true, kind: a.Before.Kind, token: string(a.Before.Value), end: a.End,
+		r.saw[place] = held{heard: true, kind: a.Before.Kind, token: string(a.Before.Value), id: a.Before.ID, end: a.End,
 			until: r.q.clock.Now().Milliseconds() + a.Before.TTL}
 	}
 	if r.left.Add(-1) == 0 {
@@ -284,7 +289,8 @@ func (r *repair) compare() (ill, missed membership.Bitset) {
 // heal brings a master to hold what was chosen, and reports whether it did already.
 func (r *repair) heal(place int, chosen *held) (well bool) {
 	s := &r.saw[place]
-	same := s.kind == chosen.kind && s.token == chosen.token
+	// Copies without an ID can complete the quorum of two grants. Either may be the lock.
+	same := s.kind == chosen.kind && s.token == chosen.token && (chosen.id.includes(s.id) || len(r.expiries(s)) >= r.voters.Need())
 	took := r.q.clock.Now() - r.began
 	switch {
 	case same && s.until+took.Milliseconds()+3 >= chosen.until:
@@ -292,11 +298,11 @@ func (r *repair) heal(place int, chosen *held) (well bool) {
 	case same:
 		r.prolong(place, s, chosen.until)
 	case s.kind == Absent:
-		if r.stood(chosen.token) || r.q.off.Stood {
+		if r.stood(chosen) || r.q.off.Stood {
 			r.give(place, chosen)
 		}
 	default:
-		if before := r.before(place); before.token == s.token && before.end == s.end {
+		if before := r.before(place); before.token == s.token && before.id == s.id && before.end == s.end {
 			s.stray = before.stray
 		}
 		if s.stray++; s.stray >= looksAtStray || r.q.off.Twice {
@@ -318,25 +324,30 @@ func (r *repair) chosen() (c held, known bool) {
 		if s.kind == Absent {
 			continue
 		}
-		var ends []int64
-		for i := range r.saw {
-			if o := &r.saw[i]; o.holds(s.token) {
-				ends = append(ends, o.until)
-			}
-		}
+		ends := r.expiries(s)
 		if most = max(most, len(ends)); most >= r.voters.Need() {
 			slices.Sort(ends)
-			return held{kind: Text, token: s.token, until: ends[most-r.voters.Need()]}, true
+			return held{kind: Text, token: s.token, id: s.id, until: ends[most-r.voters.Need()]}, true
 		}
 	}
 	return held{}, most+silent < r.voters.Need()
 }
 
-// stood reports whether a quorum has held a token since the look before.
-func (r *repair) stood(token string) bool {
+// expiries returns until when each copy lives that counts towards the grant of s.
+func (r *repair) expiries(s *held) (ends []int64) {
+	for i := range r.saw {
+		if o := &r.saw[i]; o.holds(s.token, s.id) {
+			ends = append(ends, o.until)
+		}
+	}
+	return ends
+}
+
+// stood reports whether a quorum has held a grant since the look before.
+func (r *repair) stood(g *held) bool {
 	n := 0
 	for place := range r.saw {
-		if before := r.before(place); r.saw[place].holds(token) && before.holds(token) {
+		if before := r.before(place); r.saw[place].holds(g.token, g.id) && before.holds(g.token, g.id) {
 			n++
 		}
 	}
@@ -360,7 +371,7 @@ func (r *repair) justify() {
 		for place := range r.saw {
 			s := &r.saw[place]
 			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool { return x.master == r.voters.Masters[place] })
-			if !given && (!s.heard || s.holds(gift.token)) {
+			if !given && (!s.heard || s.holds(gift.token, gift.id)) {
 				others++
 			}
 		}
@@ -373,13 +384,13 @@ func (r *repair) justify() {
 
 // wasReleased reports whether what masters hold of a lock is left from its release: all are
 // heard, and only some hold it that have missed that, fewer than a lock needs.
-func (r *repair) wasReleased(token string) bool {
-	missed, holds := r.q.missedRelease(r.d.key, token), 0
+func (r *repair) wasReleased(g *held) bool {
+	missed, holds := r.q.missedRelease(r.d.key, g.token, g.id), 0
 	for place, master := range r.voters.Masters {
 		switch s := &r.saw[place]; {
 		case missed == 0, !s.heard && master != membership.Nobody:
 			return false
-		case s.holds(token):
+		case s.kind == Text && s.token == g.token && s.id.Matches(g.id):
 			if holds++; !missed.Has(master) {
 				return false
 			}
@@ -392,12 +403,12 @@ func (r *repair) wasReleased(token string) bool {
 // left of a lock that was released.
 func (r *repair) removeDead(place int, s *held) (found bool) {
 	master := r.voters.Masters[place]
-	found = s.kind == Text && r.wasReleased(s.token)
+	found = s.kind == Text && r.wasReleased(s)
 	r.d.tombstones = slices.DeleteFunc(r.d.tombstones, func(x tombstone) bool {
 		if x.master != master || x.noted > r.began {
 			return false
 		}
-		if s.kind != Text || s.token != x.token || s.end != x.end {
+		if !s.holds(x.token, x.id) || s.end != x.end {
 			return true // it is gone
 		}
 		found = true
@@ -412,7 +423,7 @@ func (r *repair) removeDead(place int, s *held) (found bool) {
 
 func (r *repair) remove(place int, s *held) {
 	r.q.Stats.UndoSent.Add(1)
-	r.change(place, &Call{Table: removalOf(r.d.key, []byte(s.token)), End: s.end}, &r.q.Stats.Undone, nil)
+	r.change(place, &Call{Table: removalOf(r.d.key, []byte(s.token), s.id.only()), End: s.end}, &r.q.Stats.Undone, nil)
 }
 
 func (r *repair) give(place int, chosen *held) {
@@ -420,14 +431,14 @@ func (r *repair) give(place int, chosen *held) {
 	if ttl <= 0 {
 		return
 	}
-	c := &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(chosen.token), TTL: ttl}}}
+	c := &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(chosen.token), TTL: ttl, ID: chosen.id}}}
 	r.change(place, c, &r.q.Stats.Repairs, func() {
-		r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, end: c.EndOf(ttl)})
+		r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, id: chosen.id, end: c.EndOf(ttl)})
 	})
 }
 
 func (r *repair) prolong(place int, s *held, until int64) {
-	t := &Swap{Key: r.d.key, Token: []byte(s.token), HasToken: true, Mine: Leaf{Effect: Expire, TTL: until - r.began.Milliseconds()}}
+	t := &Swap{Key: r.d.key, Token: []byte(s.token), HasToken: true, ID: s.id.only(), Mine: Leaf{Effect: Expire, TTL: until - r.began.Milliseconds()}}
 	r.change(place, &Call{Table: t, End: s.end}, &r.q.Stats.Repairs, nil)
 }
 

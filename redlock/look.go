@@ -3,10 +3,7 @@ package redlock
 // A removal of whatever a key holds (DEL) must not touch what a quorum does
 // not hold: between the master where it freed the lock and the master where it
 // arrives late, somebody else's acquire may have created its first copies. So
-// it looks first, and then removes exactly the value that a quorum showed.
-//
-// A table that removes only its own token needs no such look, as long as a
-// token is not used by two clients, or through two proxies, at once.
+// it looks first, and then removes exactly the grant that a quorum showed.
 
 // NeedsLook reports whether a swap takes two rounds for the reason above; a
 // later operation on the same key has to wait for it.
@@ -37,7 +34,7 @@ func (o *operation) table() *Swap {
 // conclude ends the operation with an outcome, or goes on with its second round.
 func (o *operation) conclude(r *round, out Outcome, do *actions) {
 	switch {
-	case o.op == nil:
+	case o.op == nil, out.Err != nil:
 	case o.look == nil && !out.Applied:
 	case o.look == nil:
 		if aim, ok := r.shorten(&out); ok {
@@ -68,5 +65,5 @@ func aimAt(key []byte, seen *Outcome) Swap {
 	if seen.State.Kind == WrongType {
 		return Swap{Key: key, Wrong: Leaf{Effect: Delete}}
 	}
-	return Swap{Key: key, Token: seen.State.Value, HasToken: true, Mine: Leaf{Effect: Delete}}
+	return Swap{Key: key, Token: seen.State.Value, HasToken: true, ID: seen.State.ID, Mine: Leaf{Effect: Delete}}
 }

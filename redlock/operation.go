@@ -21,6 +21,7 @@ type operation struct {
 	followed  atomic.Bool
 	coalesces bool // may wait for others, and be waited for, see coalesce.go
 	ordered   bool // must not wait for others
+	aimed     bool // may need a second round for its target, see target.go
 	coalesced coalesced
 
 	mu         sync.Mutex
@@ -29,6 +30,11 @@ type operation struct {
 	confirming bool   // the outcome is an error that waits for its undos
 	failure    error  // that outcome
 	look       *look  // nil if it needs none
+
+	id       GrantID            // of the last attempt
+	targets  map[string]GrantID // by key, once a round has read them
+	partial  bool               // that round already changed copies without an ID
+	replaces bool               // see replaceRivals
 
 	first round
 	spare *spare // of the first round, nil if it has none
@@ -196,7 +202,7 @@ func (o *operation) claim() bool {
 	r, now := o.cur, o.q.clock.Now()
 	took := now - r.started
 	late := took > o.validity && !o.q.off.Slack
-	if r.phase != granted || !late && !o.overtaken(r) {
+	if r.phase != granted || !late {
 		o.mu.Unlock()
 		return true
 	}
@@ -204,8 +210,8 @@ func (o *operation) claim() bool {
 	var do actions
 	t := r.count(false)
 	r.close(&do)
-	e := &NoQuorumError{Masters: t.n, Need: t.need, Answered: t.answered, Applied: t.applied, TooSlow: took, Overtaken: !late}
-	if !late || !r.repeatable() || o.followed.Load() || now >= o.deadline {
+	e := &NoQuorumError{Masters: t.n, Need: t.need, Answered: t.answered, Applied: t.applied, TooSlow: took}
+	if !r.repeatable() || o.followed.Load() || now >= o.deadline {
 		o.fail(r, e, &do)
 	} else {
 		do.retry(r, 0)
@@ -214,15 +220,6 @@ func (o *operation) claim() bool {
 	o.mu.Unlock()
 	do.run(o)
 	return false
-}
-
-// overtaken reports whether somebody else's extend or release of the same value
-// was sent behind this acquire and may have hit its copies. That takes clients
-// that share a token, or a client that has given up on this connection and
-// cleans up over another; what the same connection sent behind it does not
-// count. Whoever writes whatever it finds comes after it, as on one Redis.
-func (o *operation) overtaken(r *round) bool {
-	return r.class == classAcquire && !r.table.Mine.writes() && !r.table.Other.writes() && !o.followed.Load() && r.overlap.shared.Load()
 }
 
 // settle: see [Quorum.Settle].

@@ -19,6 +19,9 @@ type Config struct {
 	// Rand returns a number in [0, n); the default is good. The simulation
 	// brings its own to be repeatable.
 	Rand func(n int64) int64
+	// UniqueTokens reports whether clients send a fresh token for every lock on a key.
+	// Such keys need no [GrantID]. The default is false for all keys.
+	UniqueTokens func(key []byte) bool
 
 	// What is known of the masters beside their answers; the defaults are good for
 	// masters that never lose their vote.
@@ -43,6 +46,7 @@ type Quorum struct {
 	opTimeout   time.Duration
 	clock       Clock
 	rand        func(n int64) int64
+	unique      func(key []byte) bool
 	pad         padding
 	off         rules.Off
 	revocations *Revocations
@@ -58,6 +62,7 @@ type Quorum struct {
 	outstanding atomic.Int64 // rounds and side calls that are not answered everywhere
 
 	healing healing
+	hints   hints
 }
 
 // cacheLinePad keeps what every operation writes off the cache lines of what every
@@ -72,6 +77,7 @@ func New(cfg Config) *Quorum {
 		opTimeout:   cfg.OpTimeout,
 		clock:       cfg.Clock,
 		rand:        cfg.Rand,
+		unique:      cfg.UniqueTokens,
 		pad:         padding{ppm: int64(cfg.DriftPPM), maxSlack: cfg.OpTimeout.Milliseconds() / slackShare, off: cfg.Off.Slack},
 		off:         cfg.Off,
 		revocations: cfg.Revocations,
@@ -83,6 +89,9 @@ func New(cfg Config) *Quorum {
 	q.voters.Store(allVote(q.masters))
 	if q.rand == nil {
 		q.rand = rand.Int64N
+	}
+	if q.unique == nil {
+		q.unique = func([]byte) bool { return false }
 	}
 	if q.revocations == nil {
 		q.revocations = NewRevocations(len(q.masters))
@@ -107,7 +116,7 @@ func New(cfg Config) *Quorum {
 func (q *Quorum) Config() Config {
 	return Config{
 		Masters: q.masters, OpTimeout: q.opTimeout, DriftPPM: int(q.pad.ppm), Clock: q.clock, Rand: q.rand,
-		Revocations: q.revocations, RoundsEnd: q.roundsEnd, Wall: q.wall, Stood: q.stood, Off: q.off,
+		Revocations: q.revocations, RoundsEnd: q.roundsEnd, Wall: q.wall, Stood: q.stood, Off: q.off, UniqueTokens: q.unique,
 	}
 }
 
@@ -162,7 +171,7 @@ func (q *Quorum) begin(op *Op, deadline time.Duration) *operation {
 	}
 	o.first.init(o, o.table(), now)
 	o.coalesces = o.first.class == classAcquire && op.Swap.isPlain()
-	o.cur = &o.first
+	o.cur, o.aimed = &o.first, o.first.aimed
 	return o
 }
 

@@ -21,7 +21,7 @@ import (
 // it if our clock has stood still since: nobody knows here how long ago the release was.
 
 // forgetsRelease is after how long what is left is taken for a lock again: so long a token
-// has to rest before it is used through another proxy (README, What it cannot promise).
+// without a grant ID has to rest before it is used through another proxy.
 const forgetsRelease = 1400 * time.Millisecond
 
 // released is a lock that was released, and that masters may still hold.
@@ -53,14 +53,19 @@ func (q *Quorum) remember(r *round) {
 	b := q.bucket(s.Key)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	q.forgetReleases(b)
+	if s.ID > anonymous { // an ID is never used again
+		b.released[uint64(s.ID)^q.lockNumber(s.Key, s.Token)] = released{r.started, missed}
+	}
 	if b.acquires.mayCreate(s.Key, s.Token, r.started) {
 		return
 	}
-	q.forgetReleases(b)
 	b.released[q.lockNumber(s.Key, s.Token)] = released{r.started, missed}
 	for i, master := range r.voters.Masters {
-		if r.votes[i].Status == Failed { // it is sent in the order of what uses the key
-			q.sendSide(&Call{Table: removalOf(s.Key, s.Token), Deadline: r.started + 2*q.opTimeout, index: int32(master), side: func(Answer) {}})
+		// A retargeted release may have spent its time queued behind its own first round.
+		queued := r != &r.o.first && r.votes[i].Status == Unsent && master != membership.Nobody
+		if r.votes[i].Status == Failed || queued { // it is sent in the order of what uses the key
+			q.sendSide(&Call{Table: removalOf(s.Key, s.Token, s.ID), Deadline: r.started + 2*q.opTimeout, index: int32(master), side: func(Answer) {}})
 		}
 	}
 }
@@ -81,11 +86,11 @@ func (q *Quorum) isLongAgo(x released) bool {
 }
 
 // missedRelease returns the masters that have missed the release of a lock.
-func (q *Quorum) missedRelease(key []byte, token string) membership.Bitset {
+func (q *Quorum) missedRelease(key []byte, token string, id GrantID) membership.Bitset {
 	b := q.bucket(key)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if x := b.released[q.lockNumber(key, []byte(token))]; !q.isLongAgo(x) {
+	if x := b.released[uint64(id)^q.lockNumber(key, []byte(token))]; !q.isLongAgo(x) {
 		return x.missed
 	}
 	return 0

@@ -50,7 +50,12 @@ type round struct {
 	undos     int  // undo calls not answered yet
 	resending bool // a keeper's second try is on its way
 
-	overlap  overlap
+	id       GrantID // of the copies that it creates, 0 if they have none
+	aimed    bool    // the engine chose a target: see target.go
+	surplus  bool    // it succeeded without the copies that it creates
+	patience patience
+
+	listings listings
 	unwanted atomic.Bool // unsent calls of this round are pointless
 
 	calls []Call
@@ -78,6 +83,7 @@ func (r *round) init(o *operation, swap *Swap, now time.Duration) {
 		r.voteBy = max(o.deadline-o.q.opTimeout/10, min(now+time.Millisecond, o.deadline))
 	}
 	o.q.padTable(&r.table)
+	r.stamp()
 	switch {
 	case n <= inlineMasters:
 		r.calls, r.votes, r.voted = r.store.calls[:n], r.store.votes[:n], r.store.voted[:n]
@@ -174,6 +180,7 @@ func (r *round) vote(i int, a Answer) {
 		o.confirm(r, &do)
 	}
 	if answered {
+		r.undoSurplus(&do)
 		r.differ(&do)
 	}
 	r.forget(&do)
@@ -224,6 +231,9 @@ func (r *round) decided(t tally, over bool, do *actions) {
 		r.close(do) // superseded
 		return
 	}
+	if o.retarget(r, &t, over, do) {
+		return
+	}
 	switch decide(r.class, &t) {
 	case wait:
 	case applied:
@@ -232,7 +242,9 @@ func (r *round) decided(t tally, over bool, do *actions) {
 		r.close(do)
 		o.conclude(r, r.denial(&t), do)
 	case split:
-		o.split(r, &t, over, do)
+		if !o.replaceRivals(r, &t, do) {
+			o.split(r, &t, over, do)
+		}
 	case unknown:
 		o.undecided(r, &t, over, do)
 	}
@@ -245,6 +257,10 @@ func (r *round) succeed(t *tally, do *actions) {
 	r.phase = closed
 	if r.class == classAcquire || r.class == classModify {
 		r.phase = granted
+		if r.id != 0 || r.aimed {
+			r.noteGrant(t.appliedVote)
+			r.surplus = r.aimed && r.table.Absent.ID != 0 && out.Case == CaseMine
+		}
 	}
 	o.conclude(r, out, do)
 }

@@ -18,6 +18,7 @@ type Part struct {
 	Key       []byte
 	Token     []byte
 	HasToken  bool
+	ID        GrantID
 	TTLAtMost int64
 	Absent    Leaf
 	Mine      Leaf
@@ -39,7 +40,7 @@ func (s *Swap) Part(k int) Part {
 	if k > 0 {
 		return s.And[k-1]
 	}
-	return Part{Key: s.Key, Token: s.Token, HasToken: s.HasToken, TTLAtMost: s.TTLAtMost, Absent: s.Absent, Mine: s.Mine}
+	return Part{Key: s.Key, Token: s.Token, HasToken: s.HasToken, ID: s.ID, TTLAtMost: s.TTLAtMost, Absent: s.Absent, Mine: s.Mine}
 }
 
 // Leaf is what is done to the key in a case.
@@ -58,7 +59,7 @@ func (p *Part) expects(st *State) bool {
 	if !p.HasToken {
 		return st.Kind == Absent
 	}
-	return st.Kind == Text && string(st.Value) == string(p.Token) && within(st.TTL, p.TTLAtMost)
+	return st.Kind == Text && string(st.Value) == string(p.Token) && p.ID.Matches(st.ID) && within(st.TTL, p.TTLAtMost)
 }
 
 // created is the value that a case gives a key which does not exist.

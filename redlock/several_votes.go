@@ -63,7 +63,7 @@ func (r *round) isOwnAt(i, k int) bool {
 		return false
 	}
 	return p.HasToken && string(v) == string(p.Token) ||
-		p.Absent.Effect == Set && string(v) == string(p.Absent.Value)
+		p.Absent.Effect == Set && string(v) == string(p.Absent.Value) && r.mayBeOwn(r.saw(i, k).ID)
 }
 
 // keyState is the state of key k where no quorum saw the same at all keys. A

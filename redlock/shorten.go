@@ -39,7 +39,7 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 		if found.Kind != Text || !given.Renews(found.Value, out.Case == CaseMine) {
 			continue
 		}
-		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
+		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, ID: found.ID, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
 		if found.Longest > given.TTL+unsure {
 			key.TTLAtMost, ok = found.Longest, true
 		}
@@ -49,5 +49,5 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 		return aim, false
 	}
 	first := &keys[0]
-	return Swap{Key: first.Key, Token: first.Token, HasToken: true, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
+	return Swap{Key: first.Key, Token: first.Token, HasToken: true, ID: first.ID, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
 }

@@ -10,6 +10,7 @@ import (
 // created the key on the lowest-numbered answering master keeps its copies and
 // asks the others again, everyone else gives way (design §4.4).
 func (o *operation) split(r *round, t *tally, over bool, do *actions) {
+	r.dropHints()
 	now := o.q.clock.Now()
 	took := max(now-r.started, time.Millisecond/2)
 	keeper := r.isKeeper()
@@ -55,14 +56,16 @@ func (r *round) isKeeper() bool {
 // is somebody else's, or about to be. Never that it is its own: what holds the
 // contender's token already, as the leftover of an earlier attempt may, is no
 // majority. But it may be one together with masters that did not answer: then nobody
-// knows whose the lock is.
+// knows whose the lock is. An attempt that met nobody else's copy is not denied either.
 func (r *round) heldBySplit(t *tally) Outcome {
-	if r.table.Mine.writes() && t.mine > 0 && t.mine+t.n-t.answered >= t.need {
-		return Outcome{Err: r.noQuorum(t)}
+	i, mine := r.mostInTheWay(), 0
+	for j := range r.votes {
+		if r.sawExpected(j) {
+			mine++
+		}
 	}
-	i := r.mostInTheWay()
-	if i < 0 {
-		return Outcome{Case: CaseOther, State: State{Kind: Text, TTL: 1}, Parts: make([]State, len(r.table.And))}
+	if i < 0 || r.table.Mine.writes() && mine > 0 && mine+t.n-t.answered >= t.need {
+		return Outcome{Err: r.noQuorum(t)}
 	}
 	out := Outcome{Case: r.voteCase(i), State: r.stateOf(i, 0, t.need), Parts: r.partsOf(i, t)}
 	if r.table.isPlain() {
@@ -76,7 +79,7 @@ func (r *round) heldBySplit(t *tally) Outcome {
 func (r *round) mostInTheWay() int {
 	most, vote := 0, -1
 	for i := range r.votes {
-		if !r.counts(i) || r.sawNothing(i) || r.voteCase(i) == CaseMine {
+		if !r.counts(i) || r.sawNothing(i) || r.sawExpected(i) || r.sawLeftover(i) {
 			continue
 		}
 		if n := r.same(i); n > most {
@@ -86,9 +89,13 @@ func (r *round) mostInTheWay() int {
 	return vote
 }
 
-// resend asks the masters again that were in a keeper's way. If a removal of
-// the same value has been sent since, it may have hit the copies that were to
-// be kept: then everything starts afresh.
+// sawExpected reports whether vote i counts and saw the table's token, from any grant that
+// could become its target.
+func (r *round) sawExpected(i int) bool {
+	return r.counts(i) && r.voteCase(i) == CaseMine || r.aimed && len(r.table.And) == 0 && r.sawToken(i, 0, r.table.Token)
+}
+
+// resend asks the masters again that were in a keeper's way.
 func (r *round) resend() {
 	o, q := r.o, r.o.q
 	var refused membership.Bitset
@@ -103,10 +110,6 @@ func (r *round) resend() {
 		r.close(&do)
 		o.finish(r.heldBySplit(&t), &do)
 		r.forget(&do)
-	case r.overlap.shared.Load():
-		r.close(&do)
-		r.forget(&do)
-		do.retry(r, 0)
 	default:
 		again := r.inTheWay()
 		o.mu.Unlock()

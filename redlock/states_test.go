@@ -94,20 +94,18 @@ func TestAnAnswerThatNamesNoStateWaitsForNone(t *testing.T) {
 	}
 }
 
-// Who writes whatever it finds comes after what was sent before, as on one Redis;
-// who has the same token may take away what an acquire has just got.
-func TestOnlyTheSameTokenOvertakesAnAcquire(t *testing.T) {
+// An operation that is sent after an acquire takes effect after it, as on one Redis.
+func TestLaterOperationsDoNotInvalidateAnAcquire(t *testing.T) {
 	set := Leaf{Effect: Set, Value: []byte("b"), TTL: 30_000}
 	overwrite := Swap{Key: []byte("k"), Absent: set, Other: set, Alike: true}
 	for name, test := range map[string]struct {
 		first, second Swap
-		want          bool
 	}{
-		"two SETs":                           {overwrite, overwrite, true},
-		"a SET behind an acquire":            {acquireOf("a"), overwrite, true},
-		"a release of the same token":        {acquireOf("a"), releaseOf("a"), false},
-		"a release of another one":           {acquireOf("a"), releaseOf("b"), true},
-		"a release of what a SET has stored": {overwrite, releaseOf("b"), true},
+		"two SETs":                           {overwrite, overwrite},
+		"a SET behind an acquire":            {acquireOf("a"), overwrite},
+		"a release of the same token":        {acquireOf("a"), releaseOf("a")},
+		"a release of another one":           {acquireOf("a"), releaseOf("b")},
+		"a release of what a SET has stored": {overwrite, releaseOf("b")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHandDriven(t, 3)
@@ -116,8 +114,8 @@ func TestOnlyTheSameTokenOvertakesAnAcquire(t *testing.T) {
 			h.saw(0, "")
 			h.saw(1, "")
 			h.wantDone(1)
-			if got := h.q.Claim(op); got != test.want {
-				t.Errorf("granted: %v, want %v", got, test.want)
+			if !h.q.Claim(op) {
+				t.Error("not granted")
 			}
 		})
 	}

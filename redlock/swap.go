@@ -36,6 +36,8 @@ type State struct {
 	Kind  Kind
 	Value []byte // the string, if Kind is Text; shared, not to be modified
 	TTL   int64  // remaining milliseconds, NoTTL without expiry; 0 if absent
+	// ID is the grant ID of the copy. In an [Outcome] it is 0 unless a quorum showed it.
+	ID GrantID
 
 	// Longest, in an [Outcome], is the remaining time of the copy that lives
 	// longest among those counted, 0 if one has no expiry. It is longer than TTL:
@@ -60,6 +62,9 @@ type Leaf struct {
 	Effect Effect
 	Value  []byte // for Set
 	TTL    int64  // milliseconds > 0 for Set and Expire; KeepTTL allowed for Set
+	// ID is what Set stores with Value; the engine fills it in. With 0, a key whose value
+	// does not change keeps its ID.
+	ID GrantID
 }
 
 // timed reports whether the leaf gives a key a TTL.
@@ -80,6 +85,9 @@ type Swap struct {
 	// Token is what Mine compares with, if HasToken; it may be empty.
 	Token    []byte
 	HasToken bool
+	// ID, if not 0, makes a copy of Token from another grant count as Other. With 0 the
+	// engine names the grant that holds the lock: see target.go.
+	ID GrantID
 	// TTLAtMost, if not 0, makes a key that holds Token count as Other if it
 	// has no expiry, or a longer one than so many milliseconds: it was renewed,
 	// or set again, since that was seen.
@@ -118,7 +126,7 @@ func (s *Swap) Case(st *State) Case {
 		return CaseAbsent
 	case st.Kind == WrongType:
 		return CaseWrong
-	case s.HasToken && string(s.Token) == string(st.Value) && within(st.TTL, s.TTLAtMost):
+	case s.HasToken && string(s.Token) == string(st.Value) && s.ID.Matches(st.ID) && within(st.TTL, s.TTLAtMost):
 		return CaseMine
 	}
 	return CaseOther

@@ -8,6 +8,7 @@ const undoTimeout = 30 * time.Second
 // piece is what an attempt creates at one key.
 type piece struct {
 	key, value []byte
+	id         GrantID
 	end        int64 // on the master's clock
 }
 
@@ -21,7 +22,7 @@ func (r *round) piece(i, k int) (c piece, created, possible bool) {
 		if !creates {
 			continue
 		}
-		c, possible = piece{p.Key, value, r.calls[i].EndOf(ttl)}, true
+		c, possible = piece{p.Key, value, p.Leaf(which).ID, r.calls[i].EndOf(ttl)}, true
 		if created = answered && a.Applied && r.saw(i, k).Kind == Absent && r.voteCase(i) == which; created {
 			break
 		}
@@ -70,7 +71,7 @@ func (r *round) sharesToken() bool {
 }
 
 func (r *round) tombstone(i int, c piece) tombstone {
-	return tombstone{master: r.voters.Masters[i], token: string(c.value), end: c.end}
+	return tombstone{master: r.voters.Masters[i], token: string(c.value), id: c.id, end: c.end}
 }
 
 func (r *round) sendUndo(i int, c piece, do *actions) {
@@ -82,7 +83,7 @@ func (r *round) sendUndo(i int, c piece, do *actions) {
 		end = 0
 	}
 	do.send(r.voters.Masters[i], &Call{
-		Table: removalOf(c.key, c.value), End: end, Deadline: q.clock.Now() + undoTimeout,
+		Table: removalOf(c.key, c.value, c.id.only()), End: end, Deadline: q.clock.Now() + undoTimeout,
 		side: func(a Answer) {
 			if a.Status == Answered && a.Applied {
 				q.Stats.Undone.Add(1)
@@ -95,8 +96,8 @@ func (r *round) sendUndo(i int, c piece, do *actions) {
 }
 
 // removalOf is a compare-and-delete.
-func removalOf(key, token []byte) *Swap {
-	return &Swap{Key: key, Token: token, HasToken: true, Mine: Leaf{Effect: Delete}}
+func removalOf(key, token []byte, id GrantID) *Swap {
+	return &Swap{Key: key, Token: token, HasToken: true, ID: id, Mine: Leaf{Effect: Delete}}
 }
 
 // undone records the end of an undo.

@@ -43,7 +43,6 @@ type failure struct {
 // Reasons beside those of result.
 const (
 	reasonTooSlow      = "too_slow"
-	reasonOvertaken    = "overtaken"
 	reasonNotServed    = "not_served"
 	reasonAuth         = "auth"
 	reasonNoPermission = "no_permission"
@@ -137,8 +136,6 @@ func (l *byMinute) advance(now time.Time) {
 func reasonOf(err error) string {
 	var none *redlock.NoQuorumError
 	switch {
-	case errors.As(err, &none) && none.Overtaken:
-		return reasonOvertaken
 	case errors.As(err, &none) && none.TooSlow > 0:
 		return reasonTooSlow
 	}

@@ -22,7 +22,6 @@ const pageExamples = 5
 var adviceOnFailures = map[string]struct{ what, remedy string }{
 	resultNoQuorum.String():  {"Too few masters voted in time", "If all masters are well: is one of them slow, or this machine busy? Masters far away need a longer --op-timeout."},
 	reasonTooSlow:            {"Granted too late, and given back", "The masters are slow: look at their disks (appendfsync always) and at the network."},
-	reasonOvertaken:          {"Overtaken by another command for the same key", "Nothing, if it is rare: the client tries again."},
 	reasonNotServed:          {"Not a lock command", "Give these clients another Redis for everything but locks."},
 	resultInvalid.String():   {"Lock commands with wrong options", "Correct the client; the text says what is wrong."},
 	resultAbandoned.String(): {"The client left before its answer", "If it is frequent: the client's timeout has to be longer than --op-timeout. What it was granted is given back."},

@@ -156,7 +156,7 @@ func TestFailuresAreCountedForTheLastMinutes(t *testing.T) {
 }
 
 func TestThePageSaysWhatToDoAboutEveryFailure(t *testing.T) {
-	reasons := []string{resultNoQuorum.String(), resultInvalid.String(), resultAbandoned.String(), reasonTooSlow, reasonOvertaken, reasonNotServed, reasonAuth, reasonNoPermission}
+	reasons := []string{resultNoQuorum.String(), resultInvalid.String(), resultAbandoned.String(), reasonTooSlow, reasonNotServed, reasonAuth, reasonNoPermission}
 	for what := range overruns {
 		reasons = append(reasons, what.String())
 	}

@@ -10,8 +10,8 @@ import (
 //go:embed canonical.lua
 var canonicalScript string
 
-//go:embed canonical_many.lua
-var canonicalManyScript string
+//go:embed acquire.lua
+var acquireScript string
 
 // isCanonical reports whether a call is a compare-and-delete or a
 // compare-and-expire and nothing else, which canonicalScript does.
@@ -23,51 +23,76 @@ func isCanonical(c *redlock.Call) bool {
 		t.Absent.Effect == redlock.Keep && t.Other.Effect == redlock.Keep && t.Wrong.Effect == redlock.Keep
 }
 
-// canonical encodes such a call.
-func (e *encoder) canonical(c *redlock.Call, d *dialect) {
-	t := c.Table
-	if t.Mine.Effect == redlock.Expire {
-		e.command("EVALSHA", d.canonical, "1", share(t.Key), share(t.Token), e.notAfter(c), e.spell(c, t.Mine.TTL))
-	} else {
-		e.command("EVALSHA", d.canonical, "1", share(t.Key), share(t.Token), e.notAfter(c))
-	}
-}
-
 // notAfter is the time on the master's clock after which a call must not be
 // executed.
 func (e *encoder) notAfter(c *redlock.Call) string {
 	return e.digitsOf(e.latest(c.Deadline).Milliseconds(), &e.limit)
 }
 
-// canonicalMany encodes several such calls, on keys of their own, as one command.
-func (e *encoder) canonicalMany(calls []*redlock.Call, d *dialect) {
+// combined encodes calls of one combinable form, on different keys, as one command.
+func (e *encoder) combined(calls []*redlock.Call, d *dialect) {
+	f, n := formOf(calls[0]), len(calls)
+	e.findRuns(calls, f)
+	script, args := d.canonical, 2*n+1
+	switch f {
+	case formAcquire:
+		script, args = d.acquire, 3*n
+	case formTargeted:
+		args += n
+	}
+	e.out = dial.AppendHead(e.out, '*', 3+args+len(e.runs))
+	e.out = dial.AppendArgs(e.out, "EVALSHA", script, e.digitsOf(int64(n), &e.count))
+	for _, c := range calls {
+		e.out = dial.AppendArgs(e.out, share(c.Table.Key))
+	}
+	if f == formAcquire {
+		for _, c := range calls {
+			e.out = dial.AppendArgs(e.out, share(c.Table.Absent.Value), e.grant(c.Table.Absent.ID))
+		}
+	} else {
+		e.tokens(calls, f)
+	}
+	e.out = dial.AppendArgs(e.out, e.runs...)
+}
+
+// tokens appends what canonicalScript compares.
+func (e *encoder) tokens(calls []*redlock.Call, f form) {
+	for _, c := range calls {
+		e.out = dial.AppendArgs(e.out, share(c.Table.Token))
+	}
+	if f != formTargeted {
+		e.out = dial.AppendArgs(e.out, "")
+		return
+	}
+	e.out = dial.AppendArgs(e.out, "ids")
+	for _, c := range calls {
+		e.out = dial.AppendArgs(e.out, e.grant(c.Table.ID))
+	}
+}
+
+// findRuns fills e.runs with the treatments of the calls, run-length encoded.
+func (e *encoder) findRuns(calls []*redlock.Call, f form) {
 	e.runs = e.runs[:0]
 	run := treatment{}
 	n := 0 // how many calls of the run there are
 	for _, c := range calls {
-		if next := e.treatment(c); next != run {
+		if next := e.treatment(c, f); next != run {
 			e.endRun(run, n)
 			run, n = next, 0
 		}
 		n++
 	}
 	e.endRun(run, n)
-	e.out = dial.AppendHead(e.out, '*', 3+2*len(calls)+len(e.runs))
-	e.out = dial.AppendArgs(e.out, "EVALSHA", d.canonicalMany, e.digitsOf(int64(len(calls)), &e.count))
-	for _, c := range calls {
-		e.out = dial.AppendArgs(e.out, share(c.Table.Key))
-	}
-	for _, c := range calls {
-		e.out = dial.AppendArgs(e.out, share(c.Table.Token))
-	}
-	e.out = dial.AppendArgs(e.out, e.runs...)
 }
 
-// treatment is what canonicalManyScript does to some keys: it has them end at a time,
-// or deletes them if there is none, unless it is too late.
+// treatment is what a script does to some keys: it has them end at a time, or deletes
+// them if there is none, unless it is too late. An acquire is never too late.
 type treatment struct{ notAfter, end string }
 
-func (e *encoder) treatment(c *redlock.Call) treatment {
+func (e *encoder) treatment(c *redlock.Call, f form) treatment {
+	if f == formAcquire {
+		return treatment{end: e.spell(c, c.Table.Absent.TTL)}
+	}
 	t := treatment{notAfter: e.notAfter(c)}
 	if c.Table.Mine.Effect == redlock.Expire {
 		t.end = e.spell(c, c.Table.Mine.TTL)
@@ -77,41 +102,60 @@ func (e *encoder) treatment(c *redlock.Call) treatment {
 
 // endRun notes that n calls are treated alike.
 func (e *encoder) endRun(t treatment, n int) {
-	if n > 0 {
+	switch {
+	case n == 0:
+	case t.notAfter == "":
+		e.runs = append(e.runs, e.digitsOf(int64(n), &e.count), t.end)
+	default:
 		e.runs = append(e.runs, e.digitsOf(int64(n), &e.count), t.notAfter, t.end)
 	}
 }
 
-// decodeCanonical reads the answer to a call.
-func decodeCanonical(c *redlock.Call, r dial.Reply) redlock.Answer {
+// decodeCombined reads the answers to combined calls, and gives add each. An
+// error of all of them says that the script did not begin.
+func decodeCombined(calls []*redlock.Call, r dial.Reply, add func(redlock.Answer)) {
+	all, rest := r.Kind == ':' && r.Int() == int64(len(calls)), r.Text
+	for _, c := range calls {
+		switch {
+		case all:
+			add(appliedAnswer(c, redlock.NoTTL, c.Table.ID))
+		case r.Kind != '*' || r.N != len(calls):
+			add(refused(r))
+		default:
+			var one dial.Reply
+			one, rest = dial.Cut(rest)
+			add(decodeElement(c, one))
+		}
+	}
+}
+
+// decodeElement reads the answer to one of the combined calls.
+func decodeElement(c *redlock.Call, r dial.Reply) redlock.Answer {
 	switch {
 	case r.IsWrongType():
 		return redlock.Answer{Status: redlock.Answered, Before: redlock.State{Kind: redlock.WrongType, TTL: redlock.NoTTL}}
-	case r.Kind == '$':
-		return redlock.Answer{Status: redlock.Answered, Before: stateOf(r)}
+	case r.Kind == '*' && r.N == 3:
+		f := r.Elements()
+		return appliedAnswer(c, f[1].Int(), parseTag(f[2].Text).id)
+	case r.Kind == '*' && r.N == 4:
+		f := r.Elements()
+		before := stateOf(f[3])
+		before.ID = parseTag(f[2].Text).id
+		return redlock.Answer{Status: redlock.Answered, Before: before, Mine: c.Table.Case(&before) == redlock.CaseMine}
 	case r.Kind != ':':
 		return refused(r)
-	}
-	switch r.Int() {
-	case -9:
+	case r.Int() == -9:
 		return redlock.Answer{Status: redlock.Failed, Reason: redlock.ReasonTooLate}
-	case -2:
+	case r.Int() == -2:
 		return redlock.Answer{Status: redlock.Answered}
 	}
-	return redlock.Answer{Status: redlock.Answered, Before: redlock.State{Kind: redlock.Text, Value: c.Table.Token, TTL: r.Int()}, Mine: true, Applied: true}
+	return appliedAnswer(c, r.Int(), c.Table.ID)
 }
 
-// decodeCanonicalMany reads the answers to several calls, and gives add each. An
-// error of all of them says that the script did not begin.
-func decodeCanonicalMany(calls []*redlock.Call, r dial.Reply, add func(redlock.Answer)) {
-	rest := r.Text
-	for _, c := range calls {
-		if r.N != len(calls) {
-			add(refused(r))
-			continue
-		}
-		var one dial.Reply
-		one, rest = dial.Cut(rest)
-		add(decodeCanonical(c, one))
+// appliedAnswer is that of a call that created its key, or changed a copy with this TTL and ID.
+func appliedAnswer(c *redlock.Call, ttl int64, id redlock.GrantID) redlock.Answer {
+	if c.Table.Absent.Effect == redlock.Set {
+		return redlock.Answer{Status: redlock.Answered, Applied: true}
 	}
+	return redlock.Answer{Status: redlock.Answered, Before: redlock.State{Kind: redlock.Text, Value: c.Table.Token, TTL: ttl, ID: id}, Mine: true, Applied: true}
 }

@@ -1,21 +1,77 @@
--- The two changes of an existing key that most calls are: compare-and-delete,
--- and with ARGV[3] compare-and-expire. What swap.lua would do, in half the time.
+-- Compare-and-delete and compare-and-expire, for each of some keys independently. It does
+-- what swap.lua would, but reads and deletes all keys at once.
 --
--- KEYS[1] the key  ARGV[1] the token  ARGV[2] do nothing after this time
--- ARGV[3] when the key ends then
+-- KEYS  the keys, all different
+-- ARGV  their tokens; 'ids' and their grant IDs, or '' to match any grant; then, for each
+--       run of keys that are treated alike, its length, the deadline, and the new expiry or
+--       '' to delete
 --
--- Answers the TTL that a key had which was extended, -1 if it had none or was deleted,
--- -2 if it is absent, -9 if it is too late, or the other string that it holds.
-local time = redis.call('TIME')
-if time[1] * 1000 + time[2] / 1000 > tonumber(ARGV[2]) then return -9 end
-local held = redis.pcall('GET', KEYS[1])
-if held ~= ARGV[1] then return held or -2 end
-if not ARGV[3] then
-  redis.call('DEL', KEYS[1])
-  return -1
+-- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
+-- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
+-- none or was deleted, -2 if the key is absent, -9 after the deadline, an error,
+-- {1, TTL, ID} if it changed a copy with another ID, or {0, -1, ID, value} if it did nothing.
+local keys, argv = KEYS, ARGV
+local n, time = #keys, call('TIME')
+local now, named = time[1] * 1000 + time[2] / 1000, argv[n + 1] ~= ''
+local values = try('MGET', unpack(keys))
+if values.err then return values end
+
+-- A lock without an ID has a companion only if fencing tokens are in use.
+local names, tags = {}, {}
+if named or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 then
+  for i = 1, n do names[i] = companion .. keys[i] end
+  tags = call('MGET', unpack(names))
 end
-local ttl = redis.call('PTTL', KEYS[1])
-if redis.call('PEXPIREAT', KEYS[1], ARGV[3], ttl < 0 and 'NX' or 'GT') == 0 then -- see ../shorten.go
-  redis.call('PEXPIREAT', KEYS[1], string.format('%.0f', redis.call('PEXPIRETIME', KEYS[1]) + 1))
+
+-- extend never reduces a TTL: see ../shorten.go.
+local function extend(key, ends, tagged)
+  local ttl, tag = call('PTTL', key), tagged and select(2, grantOf(key))
+  local done = try('PEXPIREAT', key, ends, ttl < 0 and 'NX' or 'GT')
+  if done == 0 then
+    ends = string.format('%.0f', call('PEXPIRETIME', key) + 1)
+    done = try('PEXPIREAT', key, ends)
+  end
+  if type(done) ~= 'number' then return done end
+  if tagged then follow(key, ends, tag) end
+  return ttl
 end
-return ttl
+
+local out, doomed, count, first = {}, {}, 0, 1
+for run = named and 2 * n + 2 or n + 2, #argv, 3 do
+  local last, late, ends = first + argv[run] - 1, now > tonumber(argv[run + 1]), argv[run + 2]
+  for i = first, last do
+    local key, held, target = keys[i], values[i], named and argv[n + 1 + i] or '0'
+    -- A companion that shows the target needs no check: the empty ID would match too.
+    local id = tags[i] or '0'
+    if held and id ~= '0' and (id ~= target or held ~= argv[i]) then id = grantOf(key) end
+    if late then
+      out[i] = -9
+    elseif not held then
+      out[i] = try('GET', key) or -2 -- MGET hides other types
+    elseif held ~= argv[i] or id ~= target and not matches(id, target) then
+      out[i] = {0, -1, id, held}
+    elseif ends == '' then
+      if id ~= target then out[i] = {1, -1, id} end
+      count = count + 1
+      doomed[count] = i
+    else
+      local ttl = extend(key, ends, tags[i])
+      out[i] = id ~= target and type(ttl) == 'number' and {1, ttl, id} or ttl
+    end
+  end
+  first = last + 1
+end
+
+if count < n then
+  keys = {}
+  for j = 1, count do keys[j], names[j] = KEYS[doomed[j]], names[doomed[j]] end
+end
+local done = count == 0 and 0 or try('DEL', unpack(keys))
+if type(done) ~= 'number' then
+  for j = 1, count do out[doomed[j]] = done end
+elseif count > 0 and names[1] then
+  call('DEL', unpack(names, 1, count))
+end
+if next(out) == nil then return n end
+for i = 1, n do out[i] = out[i] or -1 end
+return out

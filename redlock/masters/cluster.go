@@ -27,6 +27,8 @@ type Config struct {
 	DriftPPM  int           // see [redlock.Config]; also bounds how far masters' clocks may drift (500)
 	Logger    *slog.Logger  // (slog.Default())
 	Clock     redlock.Clock // ([redlock.SystemClock])
+	// UniqueTokens are patterns of the keys that need no grant IDs, see [redlock.Config].
+	UniqueTokens []string
 }
 
 // Addr is how to reach one master.
@@ -164,7 +166,7 @@ func (c *Cluster) open(n int) *database {
 	} else {
 		c.connect(d, n)
 	}
-	cfg := redlock.Config{OpTimeout: c.cfg.OpTimeout, DriftPPM: c.cfg.DriftPPM, Clock: c.cfg.Clock}
+	cfg := redlock.Config{OpTimeout: c.cfg.OpTimeout, DriftPPM: c.cfg.DriftPPM, Clock: c.cfg.Clock, UniqueTokens: uniqueKeys(c.cfg.UniqueTokens)}
 	for _, m := range d.masters {
 		cfg.Masters = append(cfg.Masters, m)
 	}

@@ -6,13 +6,37 @@ import (
 	"redlock-proxy/redlock"
 )
 
-// Calls of a batch that compare and delete, or compare and expire, are combined to
-// one command: what a master spends on such a call is mostly the start of a
-// script.
+// Calls of a batch that have the same form are combined to one command: what a master
+// spends on such a call is mostly the start of a script.
 const (
-	combineFrom = 4   // fewer take as long one by one
+	combineFrom = 2
 	combineMost = 128 // a script is not interrupted, and looks at the clock once
 )
+
+// form is the kind of command that executes a call.
+type form uint8
+
+const (
+	formNative    form = iota // SET … NX, without a grant ID
+	formAcquire               // acquireScript
+	formCanonical             // canonicalScript, for any grant of the token
+	formTargeted              // canonicalScript, for one grant
+	formGeneral               // any other script; never combined or reordered
+)
+
+func formOf(c *redlock.Call) form {
+	switch acquire := isPlainAcquire(c); {
+	case acquire && c.Table.Absent.ID == 0:
+		return formNative
+	case acquire:
+		return formAcquire
+	case !isCanonical(c):
+		return formGeneral
+	case c.Table.ID == 0:
+		return formCanonical
+	}
+	return formTargeted
+}
 
 // combine brings the batch into the order in which it is to be executed, and notes
 // how many calls each command takes. Calls change places only if each has a key
@@ -35,42 +59,33 @@ func (w *worker) combine(conn *masterConn) {
 }
 
 // simple is how many calls the batch begins with that are plain acquires, or
-// canonical, of different keys.
+// canonical, of different keys. It sorts them into w.forms.
 func (w *worker) simple(batch []*redlock.Call) int {
 	w.seen.empty()
 	for i, c := range batch {
-		if !isPlainAcquire(c) && !isCanonical(c) || !w.seen.add(c.Table.Key) {
+		f := formOf(c)
+		if f == formGeneral || !w.seen.add(c.Table.Key) {
 			return i
 		}
+		w.forms[f] = append(w.forms[f], c)
 	}
 	return len(batch)
 }
 
-// gather puts the canonical ones of some calls behind the others.
+// gather moves w.forms back into the calls that they came from, form by form.
 func (w *worker) gather(calls []*redlock.Call) {
-	w.behind = w.behind[:0]
-	first := 0
-	for _, c := range calls {
-		if isPlainAcquire(c) {
-			calls[first] = c
-			first++
-		} else {
-			w.behind = append(w.behind, c)
+	for f, same := range w.forms {
+		calls = calls[copy(calls, same):]
+		most := combineMost
+		if form(f) == formNative {
+			most = 1
 		}
-	}
-	copy(calls[first:], w.behind)
-	for range first {
-		w.sizes = append(w.sizes, 1)
-	}
-	for rest := len(w.behind); rest > 0; {
-		n := min(rest, combineMost)
-		if rest < combineFrom {
-			n = 1
+		for rest := len(same); rest > 0; rest -= most {
+			w.sizes = append(w.sizes, min(rest, most))
 		}
-		w.sizes = append(w.sizes, n)
-		rest -= n
+		clear(same)
+		w.forms[f] = same[:0]
 	}
-	clear(w.behind)
 }
 
 // keySet is a set of up to batchLimit keys that is emptied in no time. Two keys

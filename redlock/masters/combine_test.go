@@ -60,9 +60,9 @@ func TestCombinedCallsAnswerAsIfAlone(t *testing.T) {
 			calls, want = append(calls, c), append(want, a)
 		}
 		e.begin()
-		e.canonicalMany(calls, d)
+		e.combined(calls, d)
 		i := 0
-		decodeCanonicalMany(calls, say(t, client, &e), func(got redlock.Answer) {
+		decodeCombined(calls, say(t, client, &e), func(got redlock.Answer) {
 			w, leaf := want[i], &calls[i].Table.Mine
 			if got.Status != w.Status || got.Reason != w.Reason || got.Applied != w.Applied || got.Mine != w.Mine {
 				t.Fatalf("call %d of %d: %+v, want %+v", i, len(calls), got, w)
@@ -107,8 +107,8 @@ func TestWhatAServerRefusesIsRefusedForEachCombinedCall(t *testing.T) {
 		}
 		s.Must(set)
 		e := encoderNow()
-		e.canonicalMany(calls, d)
-		decodeCanonicalMany(calls, say(t, client, &e), func(a redlock.Answer) {
+		e.combined(calls, d)
+		decodeCombined(calls, say(t, client, &e), func(a redlock.Answer) {
 			if a.Status != redlock.Failed || dial.ErrorCode(a.Reason) != want || a.Applied {
 				t.Errorf("%s: %+v", set, a)
 			}
@@ -145,6 +145,11 @@ func TestCombiningKeepsTheOrderOfEachKey(t *testing.T) {
 					s = lockSwap(string(key), "t")
 				}
 			}
+			if s.HasToken {
+				s.ID = testIDs[rnd.IntN(len(testIDs))]
+			} else {
+				s.Absent.ID = testIDs[rnd.IntN(len(testIDs))]
+			}
 			c := &redlock.Call{Table: &s}
 			w.batch, order[string(key)] = append(w.batch, c), append(order[string(key)], c)
 		}
@@ -160,7 +165,7 @@ func TestCombiningKeepsTheOrderOfEachKey(t *testing.T) {
 					t.Fatalf("a call on %q comes before an earlier one", key)
 				}
 				order[key] = order[key][1:]
-				if size > 1 && (seen[key] || !isCanonical(c)) {
+				if size > 1 && (seen[key] || formOf(c) != formOf(rest[0]) || formOf(c) == formNative || formOf(c) == formGeneral) {
 					t.Fatalf("a command of %d calls has %+v", size, c.Table)
 				}
 				seen[key] = true
@@ -173,7 +178,7 @@ func TestCombiningKeepsTheOrderOfEachKey(t *testing.T) {
 			}
 		}
 	}
-	if largest < 2*combineFrom || largest > combineMost {
+	if largest < 8 || largest > combineMost {
 		t.Errorf("the largest command has %d calls", largest)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/membership"
 )
 
 // When a connection is looked at.
@@ -57,27 +58,27 @@ type masterConn struct {
 }
 
 // connect opens a connection to a master and verifies it.
-func connect(ctx context.Context, addr *Addr, db int, key string, old previous, now func() time.Duration) (*masterConn, error) {
+func connect(ctx context.Context, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
 	conn, err := dial.Open(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	return open(conn, addr, db, key, old, now)
+	return open(conn, addr, db, quorum, old, now)
 }
 
 // open verifies the connection and gives it to a rueidis client, too. It closes one
 // that is of no use.
-func open(socket net.Conn, addr *Addr, db int, key string, old previous, now func() time.Duration) (*masterConn, error) {
+func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
 	conn := &masterConn{Conn: dial.Conn{Conn: socket}, hangUp: newHangUp(socket), gone: make(chan struct{})}
 	var err error
-	if conn.facts, err = verify(&conn.Conn, addr, db, key, old, now); err != nil {
+	if conn.facts, err = verify(&conn.Conn, addr, db, quorum, old, now); err != nil {
 		conn.lose(closedReason)
 		return nil, err
 	}
 	socket.SetDeadline(time.Time{})
-	conn.ending = dial.AppendCommand(dial.AppendCommand(nil, "TIME"), "GET", key)
+	conn.ending = dial.AppendCommand(dial.AppendCommand(nil, "TIME"), "GET", membership.RecordKey(quorum))
 	conn.brief = len(conn.ending)
 	conn.ending = dial.AppendCommand(conn.ending, "INFO", "replication")
 	var taken atomic.Bool

@@ -2,25 +2,30 @@
 --
 -- KEYS[1] the record, then the keys
 -- ARGV[1] 'bare' if the master must have no record, 'again' if another value is to
---         be overwritten, too, or nothing; then value and TTL of each key
+--         be overwritten, too, or nothing; then value, TTL and tag of each key
 --
--- Answers the places of the keys that it holds with another value.
+-- Answers the places of the keys that it holds with another value or grant.
 --
 -- What holds the value already may be the copy of a failed attempt that used
 -- the same token, with its undo under way: two seconds more than needed, longer
 -- than any answer is waited for, make it another copy than the one to be undone.
 if ARGV[1] ~= '' and redis.call('EXISTS', KEYS[1]) == 1 then return redis.error_reply('ADMITTED') end
-local disputed = {}
+local disputed, time = {}, call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
 for i = 2, #KEYS do
-  local key, value, ttl = KEYS[i], ARGV[2 * i - 2], ARGV[2 * i - 1]
-  local held = redis.pcall('GET', key)
-  if not held or held ~= value and ARGV[1] == 'again' then
-    redis.call('SET', key, value, 'PX', ttl)
-  elseif held ~= value then
+  local key, value, ends, tag = KEYS[i], ARGV[3 * i - 4], now + ARGV[3 * i - 3], ARGV[3 * i - 2]
+  local held, id, present = try('GET', key)
+  if held == value then id, present = grantOf(key) end
+  local same = id and matches(id, string.match(tag, '^%d+'))
+  if not held or not same and ARGV[1] == 'again' then
+    store(key, value, string.format('%.0f', ends), tag)
+  elseif not same then
     disputed[#disputed + 1] = i - 1
-  else
-    local left = redis.call('PTTL', key)
-    if left >= 0 then redis.call('PEXPIRE', key, string.format('%.0f', math.max(left, tonumber(ttl)) + 2000)) end
+  elseif call('PTTL', key) >= 0 then
+    ends = string.format('%.0f', math.max(call('PEXPIRETIME', key), ends) + 2000)
+    call('PEXPIREAT', key, ends)
+    follow(key, ends, present)
+    if string.find(tag, ' ') then call('SET', companion .. key, tag, 'PXAT', ends) end
   end
 end
 return disputed

@@ -17,10 +17,18 @@ var swapOne string
 //go:embed several.lua
 var swapSeveral string
 
-var swapScript = swapSeveral + swapOne
+//go:embed leaf.lua
+var swapLeaves string
+
+var swapScript = swapLeaves + swapSeveral + swapOne
+
+// scripts returns the scripts of a [dialect], in the order of its fields.
+func scripts(quorum string) [4]string {
+	return [...]string{withGrants(quorum, swapScript), withGrants(quorum, canonicalScript), withGrants(quorum, acquireScript), registerScript}
+}
 
 // dialect is how a server knows our scripts.
-type dialect struct{ swap, canonical, canonicalMany, register string }
+type dialect struct{ swap, canonical, acquire, register string }
 
 // encoder turns the calls of a batch into commands. It remembers the last TTL and
 // shape it spelled out, because most callers use one.
@@ -35,7 +43,7 @@ type encoder struct {
 	count    spelled
 	shape    string
 	digits   []byte   // of the numbers of the batch
-	runs     []string // see canonicalMany
+	runs     []string // see findRuns
 }
 
 // spelled is a number and its digits, which belong to the batch.
@@ -66,26 +74,29 @@ func (e *encoder) digitsOf(n int64, last *spelled) string {
 	return last.text
 }
 
+// grant spells a grant ID out.
+func (e *encoder) grant(id redlock.GrantID) string { return e.digitsOf(int64(id), &spelled{}) }
+
 // isPlainAcquire reports whether the call is SET … NX: it creates an absent
 // key, and nothing else.
 func isPlainAcquire(c *redlock.Call) bool {
 	t := c.Table
-	return len(t.And) == 0 && t.Absent.Effect == redlock.Set && t.Absent.TTL != redlock.KeepTTL && t.TTLAtMost == 0 && c.End == 0 &&
+	return len(t.And) == 0 && t.Absent.Effect == redlock.Set && t.Absent.TTL != redlock.KeepTTL && t.TTLAtMost == 0 && t.ID == 0 && c.End == 0 &&
 		t.Mine.Effect == redlock.Keep && t.Other.Effect == redlock.Keep && t.Wrong.Effect == redlock.Keep
 }
 
 // encode appends the one command that a call is.
 func (e *encoder) encode(c *redlock.Call, d *dialect) {
 	t := c.Table
-	switch {
+	switch f := formOf(c); {
 	case c.Step != nil:
 		e.step(c, d)
 	case len(t.And) > 0:
 		e.encodeSeveral(c, d)
-	case isPlainAcquire(c):
+	case f == formNative:
 		e.command("SET", share(t.Key), share(t.Absent.Value), "NX", "GET", "PXAT", e.spell(c, t.Absent.TTL))
-	case isCanonical(c):
-		e.canonical(c, d)
+	case f != formGeneral:
+		e.combined([]*redlock.Call{c}, d)
 	default:
 		e.script(c, d)
 	}
@@ -95,7 +106,7 @@ func (e *encoder) encode(c *redlock.Call, d *dialect) {
 func (e *encoder) script(c *redlock.Call, d *dialect) {
 	t := c.Table
 	var shape [7]byte
-	var args [12]string
+	var args [16]string
 	rest := args[:0]
 	for i, leaf := range [...]*redlock.Leaf{&t.Absent, &t.Mine, &t.Other, &t.Wrong} {
 		shape[i], rest = e.leaf(c, leaf, rest)
@@ -121,8 +132,8 @@ func (e *encoder) script(c *redlock.Call, d *dialect) {
 	if string(shape[:]) != e.shape {
 		e.shape = string(shape[:])
 	}
-	e.out = dial.AppendHead(e.out, '*', 6+len(rest))
-	e.out = dial.AppendArgs(e.out, "EVALSHA", d.swap, "1", share(t.Key), e.shape, share(t.Token))
+	e.out = dial.AppendHead(e.out, '*', 7+len(rest))
+	e.out = dial.AppendArgs(e.out, "EVALSHA", d.swap, "1", share(t.Key), e.shape, share(t.Token), e.grant(t.ID))
 	e.out = dial.AppendArgs(e.out, rest...)
 }
 
@@ -139,9 +150,9 @@ func (e *encoder) leaf(c *redlock.Call, l *redlock.Leaf, args []string) (byte, [
 	switch l.Effect {
 	case redlock.Set:
 		if l.TTL == redlock.KeepTTL {
-			return 'r', append(args, share(l.Value))
+			return 'r', append(args, share(l.Value), e.grant(l.ID))
 		}
-		return 's', append(args, share(l.Value), e.spell(c, l.TTL))
+		return 's', append(args, share(l.Value), e.grant(l.ID), e.spell(c, l.TTL))
 	case redlock.Expire:
 		return 'e', append(args, e.spell(c, l.TTL))
 	case redlock.Delete:
@@ -161,16 +172,17 @@ func (e *encoder) spell(c *redlock.Call, ttl int64) string {
 func share(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // decode reads the answer to the command of encode, without Votes.
-func decode(c *redlock.Call, r dial.Reply) redlock.Answer {
-	switch {
+func decode(c *redlock.Call, r dial.Reply) (a redlock.Answer) {
+	switch f := formOf(c); {
 	case c.Step != nil:
 		return decodeStep(r)
 	case len(c.Table.And) > 0:
 		return decodeSeveral(c, r)
-	case isPlainAcquire(c):
+	case f == formNative:
 		return decodeSet(c, r)
-	case isCanonical(c):
-		return decodeCanonical(c, r)
+	case f != formGeneral:
+		decodeCombined([]*redlock.Call{c}, r, func(one redlock.Answer) { a = one })
+		return a
 	}
 	return decodeScript(c, r)
 }
@@ -197,7 +209,7 @@ func decodeScript(c *redlock.Call, r dial.Reply) redlock.Answer {
 		return refused(r)
 	}
 	code, remaining := fields[0].Int(), fields[1].Int()
-	if code == 0 || len(fields) < 3 {
+	if code == 0 || len(fields) < 4 {
 		return redlock.Answer{Status: redlock.Failed, Reason: redlock.ReasonTooLate}
 	}
 	a := redlock.Answer{Status: redlock.Answered, Applied: code%2 == 1, End: fields[2].Int()}
@@ -209,10 +221,11 @@ func decodeScript(c *redlock.Call, r dial.Reply) redlock.Answer {
 		a.Before = redlock.State{Kind: redlock.WrongType, TTL: remaining}
 	default:
 		a.Before = redlock.State{Kind: redlock.Text, TTL: remaining}
-		if len(fields) > 3 {
-			a.Before.Value = []byte(fields[3].Text)
+		if len(fields) > 4 {
+			a.Before.Value = []byte(fields[4].Text)
 		}
 	}
+	a.Before.ID = parseTag(fields[3].Text).id
 	return a
 }
 

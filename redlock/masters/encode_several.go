@@ -18,7 +18,7 @@ func (e *encoder) encodeSeveral(c *redlock.Call, d *dialect) {
 		keys = append(keys, share(p.Key))
 		expects := byte('-')
 		if p.HasToken {
-			expects, args = '=', append(args, share(p.Token))
+			expects, args = '=', append(args, share(p.Token), e.grant(p.ID))
 			if p.TTLAtMost > 0 {
 				expects, args = '<', append(args, strconv.FormatInt(p.TTLAtMost, 10))
 			}
@@ -48,22 +48,22 @@ func decodeSeveral(c *redlock.Call, r dial.Reply) redlock.Answer {
 	switch code := fields[0].Int(); {
 	case code == 0 && len(fields) == 1:
 		return redlock.Answer{Status: redlock.Failed, Reason: redlock.ReasonTooLate}
-	case code < 2 || len(fields) != 1+3*n:
+	case code < 2 || len(fields) != 1+4*n:
 		return refused(r)
 	default:
 		a := redlock.Answer{Status: redlock.Answered, Applied: code%2 == 1, Mine: redlock.Case(code/2-1) == redlock.CaseMine, And: make([]redlock.State, n-1)}
 		a.Before = decodeState(c.Table, 0, fields[1:])
 		for k := range a.And {
-			a.And[k] = decodeState(c.Table, k+1, fields[4+3*k:])
+			a.And[k] = decodeState(c.Table, k+1, fields[5+4*k:])
 		}
 		return a
 	}
 }
 
-// decodeState reads the three fields of key k.
+// decodeState reads the four fields of key k.
 func decodeState(t *redlock.Swap, k int, fields []dial.Reply) redlock.State {
 	const absent, text, wrong, token = 0, 1, 2, 3
-	s := redlock.State{Kind: redlock.Text, TTL: fields[1].Int()}
+	s := redlock.State{Kind: redlock.Text, TTL: fields[1].Int(), ID: parseTag(fields[2].Text).id}
 	switch fields[0].Int() {
 	case absent:
 		s.Kind = redlock.Absent
@@ -72,7 +72,7 @@ func decodeState(t *redlock.Swap, k int, fields []dial.Reply) redlock.State {
 	case token:
 		s.Value = t.Part(k).Token
 	default:
-		s.Value = []byte(fields[2].Text)
+		s.Value = []byte(fields[3].Text)
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 // TestServerAndStoreAgreeOnRandomTablesOfSeveralKeys applies the same tables to
 // a real server and to the store.
 func TestServerAndStoreAgreeOnRandomTablesOfSeveralKeys(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	d, rnd := dialectOf(t, c), rand.New(rand.NewPCG(3, 4))
 	cases := map[redlock.Case]int{}

@@ -19,7 +19,7 @@ import (
 func dialectOf(t *testing.T, c rueidis.Client) *dialect {
 	t.Helper()
 	var shas []string
-	for _, script := range [...]string{swapScript, canonicalScript, canonicalManyScript, registerScript} {
+	for _, script := range scripts(oddQuorum) {
 		sha, err := do(t, c, "SCRIPT", "LOAD", script).ToString()
 		if err != nil {
 			t.Fatal(err)
@@ -61,8 +61,10 @@ func say(t *testing.T, c testClient, e *encoder) dial.Reply {
 // TestServerAndStoreAgreeOnRandomTables applies the same tables to a real
 // server and to the store, whose time is 0.
 func TestServerAndStoreAgreeOnRandomTables(t *testing.T) {
+	t.Parallel()
 	c := clientOf(t, realredis.Run(t))
 	d, rnd := dialectOf(t, c), rand.New(rand.NewPCG(1, 2))
+	do(t, c, "SET", fenceKeys(oddQuorum, nil)[1], "1") // so that every form maintains companions
 	for i := range 4000 {
 		call, s, now := randomCall(rnd), newStore(), time.Now().UnixMilli()
 		prepareKey(t, c, s, rnd, string(call.Table.Key), now)
@@ -81,6 +83,11 @@ func TestServerAndStoreAgreeOnRandomTables(t *testing.T) {
 
 var testValues = [][]byte{{}, []byte("1"), []byte("token"), []byte("a\r\nb\x00\xff"), bytes.Repeat([]byte("x"), 5000)}
 
+var testIDs = []redlock.GrantID{0, 1<<63 - 1, 1<<63 - 2}
+
+// oddQuorum is a quorum name that would end a Lua string.
+const oddQuorum = "a'\"\\]]\n1"
+
 func randomCall(rnd *rand.Rand) *redlock.Call {
 	value := func() []byte { return testValues[rnd.IntN(len(testValues))] }
 	leaf := func() redlock.Leaf {
@@ -98,6 +105,10 @@ func randomCall(rnd *rand.Rand) *redlock.Call {
 	if rnd.IntN(3) == 0 {
 		t.TTLAtMost = []int64{30_000, 90_000, 500_000}[rnd.IntN(3)]
 	}
+	t.ID, t.Absent.ID = testIDs[rnd.IntN(3)], testIDs[rnd.IntN(3)]
+	if !bytes.Equal(t.Mine.Value, t.Token) {
+		t.Mine.ID = t.Absent.ID
+	}
 	c := &redlock.Call{Table: t}
 	if rnd.IntN(3) == 0 {
 		c.End = []int64{-1, 60_000, 160_000}[rnd.IntN(3)]
@@ -107,7 +118,7 @@ func randomCall(rnd *rand.Rand) *redlock.Call {
 
 // prepareKey brings the key into the same random state on both sides, where it is now.
 func prepareKey(t *testing.T, c rueidis.Client, s *store, rnd *rand.Rand, key string, now int64) {
-	do(t, c, "DEL", key)
+	do(t, c, "DEL", key, companionKey(oddQuorum, key))
 	if rnd.IntN(4) == 0 {
 		return
 	}
@@ -122,6 +133,13 @@ func prepareKey(t *testing.T, c rueidis.Client, s *store, rnd *rand.Rand, key st
 		e.expiry = int64(rnd.IntN(2))*100_000 + 60_000
 		do(t, c, "PEXPIREAT", key, fmt.Sprint(now+e.expiry))
 	}
+	if id := testIDs[rnd.IntN(3)]; id != 0 && e.kind == redlock.Text && e.expiry != 0 {
+		stale := int64(rnd.IntN(4) / 3) // as after an older proxy's extend
+		do(t, c, "SET", companionKey(oddQuorum, key), fmt.Sprint(id), "PXAT", fmt.Sprint(now+e.expiry+stale))
+		if stale == 0 {
+			e.id = id
+		}
+	}
 	s.entries[key] = e
 }
 
@@ -134,6 +152,8 @@ func differ(call *redlock.Call, got redlock.Answer, want verdict, now int64) str
 		return "kind"
 	case !bytes.Equal(got.Before.Value, want.before.Value):
 		return "value"
+	case got.Before.ID != want.before.ID && (scripted || formOf(call) == formAcquire || formOf(call) == formTargeted && !got.Mine):
+		return "grant ID"
 	case got.Mine != want.mine:
 		return "mine"
 	case got.Applied != want.applied:
@@ -170,6 +190,9 @@ func compareKey(t *testing.T, c rueidis.Client, s *store, key string) {
 	if e.kind == redlock.Text {
 		if v, err := do(t, c, "GET", key).ToString(); err != nil || v != string(e.value) {
 			t.Fatalf("afterwards the server has %.20q %v, the store %.20q", v, err, e.value)
+		}
+		if id, err := do(t, c, "EVAL", withGrants(oddQuorum, "return (grantOf(KEYS[1]))"), "1", key).ToString(); id != fmt.Sprint(e.id) {
+			t.Fatalf("afterwards the server has grant ID %s %v, the store %d", id, err, e.id)
 		}
 	}
 }
@@ -294,7 +317,7 @@ func TestScriptSendsOnlyWhatTheTableNeeds(t *testing.T) {
 	unlock := unlockSwap("k", "t")
 	removal := &redlock.Call{Table: &unlock, End: 7}
 	e.encode(removal, &dialect{swap: "sha"})
-	if want := dial.AppendCommand(nil, "EVALSHA", "sha", "1", "k", "kdkk=p-", "t", "7"); !bytes.Equal(e.out, want) {
+	if want := dial.AppendCommand(nil, "EVALSHA", "sha", "1", "k", "kdkk=p-", "t", "0", "7"); !bytes.Equal(e.out, want) {
 		t.Errorf("got %q, want %q", e.out, want)
 	}
 }

@@ -35,7 +35,8 @@ func (u *upstream) ownKeys() []string {
 // master's vote if it has evicted some since its connection was opened.
 func (u *upstream) countKeys(conn *masterConn) error {
 	replies := conn.client.DoMulti(context.Background(), conn.client.B().Arbitrary("INFO", "stats", "keyspace").Build(),
-		conn.client.B().Arbitrary(u.ownKeys()...).Build())
+		conn.client.B().Arbitrary(u.ownKeys()...).Build(),
+		conn.client.B().Arbitrary("EVAL", withGrants(u.config.Name, sampleScript), "0").Build())
 	text, err := replies[0].ToString()
 	if err != nil {
 		return err
@@ -46,11 +47,12 @@ func (u *upstream) countKeys(conn *masterConn) error {
 		return err // not told
 	}
 	own, _ := replies[1].AsInt64()
+	sample, _ := replies[2].AsIntSlice()
 	keys := int64(0)
 	fmt.Sscanf(info[fmt.Sprint("db", u.db)], "keys=%d", &keys) // none: no field
 	expired, _ := strconv.ParseInt(info["expired_keys"], 10, 64)
 	u.mu.Lock()
-	u.keys, u.expired = max(keys-own, 0), expired
+	u.keys, u.expired = u.census.update(sample, max(keys-own, 0), expired)
 	lost := evicted - conn.facts.evicted
 	conn.facts.evicted = evicted
 	emptied := keys == 0 && conn.facts.keys > 0 // then it may be for a first start

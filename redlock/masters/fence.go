@@ -34,7 +34,7 @@ func (u *upstream) Fence(n redlock.Numbering, answer func(redlock.Numbered)) {
 		if n.Anew {
 			word = "anew"
 		}
-		command := dial.AppendCommand(nil, "EVAL", fenceScript, "4", string(n.Key), keys[0], keys[1], keys[2], strconv.FormatInt(n.Number, 10), word, string(n.Token))
+		command := dial.AppendCommand(nil, "EVAL", withGrants(u.config.Name, fenceScript), "4", string(n.Key), keys[0], keys[1], keys[2], strconv.FormatInt(n.Number, 10), word, string(n.Token))
 		sent := u.clock.Now()
 		replies, end, err := conn.exchange(command, 1, true)
 		if err != nil {
@@ -44,7 +44,7 @@ func (u *upstream) Fence(n redlock.Numbering, answer func(redlock.Numbered)) {
 		r, _ := dial.Cut(replies)
 		a := []redlock.Answer{{Status: redlock.Answered}}
 		fields := r.Elements()
-		if len(fields) != 2 {
+		if len(fields) != 3 {
 			a[0] = refused(r)
 		}
 		u.judge(conn, []*redlock.Call{{Table: &redlock.Swap{}}}, voted, a, sent, u.clock.Now(), end)
@@ -52,7 +52,7 @@ func (u *upstream) Fence(n redlock.Numbering, answer func(redlock.Numbered)) {
 			answer(redlock.Numbered{Reason: a[0].Reason})
 			return
 		}
-		answer(redlock.Numbered{Votes: true, Mine: fields[0].Int() > 0, Given: fields[0].Int() == 1, Number: fields[1].Int()})
+		answer(redlock.Numbered{Votes: true, Mine: fields[0].Int() > 0, Given: fields[0].Int() == 1, Number: fields[1].Int(), ID: parseTag(fields[2].Text).id})
 	}()
 }
 
@@ -77,15 +77,15 @@ func (s *store) fence(now int64, quorum string, n redlock.Numbering) redlock.Num
 	keys := fenceKeys(quorum, n.Key)
 	switch floor := max(s.numberAt(now, keys[0]), s.numberAt(now, keys[2])); {
 	case e.number > 0 && !n.Anew:
-		return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: e.number}
+		return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: e.number, ID: e.id}
 	case n.Number <= floor:
-		return redlock.Numbered{Votes: true, Mine: true, Number: floor}
+		return redlock.Numbered{Votes: true, Mine: true, Number: floor, ID: e.id}
 	}
 	e.number = n.Number
 	s.put(now, n.Key, e)
 	s.put(now, []byte(keys[0]), entry{kind: redlock.Text, value: fmt.Append(nil, n.Number), expiry: e.expiry + time.Hour.Milliseconds()})
 	s.put(now, []byte(keys[1]), entry{kind: redlock.Text, value: fmt.Append(nil, max(s.numberAt(now, keys[1]), n.Number))})
-	return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: n.Number}
+	return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: n.Number, ID: e.id}
 }
 
 // numberAt is the number that a key holds, 0 for none.
@@ -99,7 +99,7 @@ func (s *store) numberAt(now int64, key string) (number int64) {
 func (c *scanConn) numbers(locks []copied) ([]int64, error) {
 	numbers := make([]int64, len(locks))
 	c.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
-	replies, err := c.Do([]string{"EXISTS", fenceKeys(c.quorum, nil)[1]}, []string{"SCRIPT", "LOAD", fenceScript})
+	replies, err := c.Do([]string{"EXISTS", fenceKeys(c.quorum, nil)[1], fenceKeys(c.quorum, nil)[2]}, []string{"SCRIPT", "LOAD", withGrants(c.quorum, fenceScript)})
 	if err != nil || replies[0].Int() == 0 { // nobody has ever asked for one
 		return numbers, err
 	}
@@ -111,7 +111,7 @@ func (c *scanConn) numbers(locks []copied) ([]int64, error) {
 	c.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
 	replies, err = c.Do(commands...)
 	for i, r := range replies {
-		if f := r.Elements(); len(f) == 2 && f[0].Int() == 1 {
+		if f := r.Elements(); len(f) == 3 && f[0].Int() == 1 {
 			numbers[i] = f[1].Int()
 		}
 	}

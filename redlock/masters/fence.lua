@@ -1,37 +1,43 @@
--- Answers the fencing number of a lock, if the token holds it here.
+-- Returns the fencing token of a lock, if the client's token holds it here.
 --
 -- KEYS[1] the lock
--- KEYS[2] its last number, how to know the holding that has it, and the token
--- KEYS[3] the largest number of any lock
--- KEYS[4] a number that all that are given have to exceed: others may be forgotten
--- ARGV[1] the number that the lock gets if it has none
+-- KEYS[2] its last fencing token, the lock's expiry at that time, and the client's token
+-- KEYS[3] the largest fencing token of any lock
+-- KEYS[4] a floor that all new ones must exceed: others may be forgotten
+-- ARGV[1] the fencing token that the lock gets if it has none
 -- ARGV[2] 'anew' if it is to get that in any case
--- ARGV[3] the token
+-- ARGV[3] the client's token
 --
--- Answers 0 if the token does not hold the lock, 1 and its number, or 2 and the
--- number that is too large for the new one.
+-- Returns 0 if the token does not hold the lock, 1 and its fencing token, or 2 and the
+-- value that a new one must exceed; then the grant ID.
 --
--- How to know whether it is still the same holding, or the token was used again? SET
--- stores a short string in a form that can not be changed ('embstr' or 'int'), and APPEND
--- makes another one of it, even if it adds nothing. An extend leaves that as it is. Long
--- tokens, of more than 44 bytes, have that form at once: such a lock is known by its end.
-local held = redis.pcall('GET', KEYS[1])
+-- The fencing token is part of the lock's tag, so it lasts exactly as long as the grant.
+local key = KEYS[1]
+local held = try('GET', key)
 if type(held) == 'table' and not string.find(held.err, 'WRONGTYPE', 1, true) then return held end
-if held ~= ARGV[3] then return {0, 0} end
-local function raw() return redis.call('OBJECT', 'ENCODING', KEYS[1]) == 'raw' end
-local last, known, token = string.match(redis.call('GET', KEYS[2]) or '', '^(%d+) (%S+) (.*)$')
-local ends, life = tostring(redis.call('PEXPIRETIME', KEYS[1])), math.max(redis.call('PTTL', KEYS[1]), 0) + 3600000
-local marked = known == 'marked' and token == held and raw()
-if (marked or known == ends and token == held) and ARGV[2] ~= 'anew' then
-  redis.call('PEXPIRE', KEYS[2], life)
-  return {1, tonumber(last)}
+if held ~= ARGV[3] then return {0, 0, '0'} end
+local id, tag = grantOf(key)
+local last, known, token = string.match(call('GET', KEYS[2]) or '', '^(%d+) (%S+) (.*)$')
+local ends, life = call('PEXPIRETIME', key), math.max(call('PTTL', key), 0) + 3600000
+local number = tag and (id ~= '0' or not token or token == held) and string.match(tag, ' (%d+)')
+
+-- Releases without grant IDs recognize a fenced lock by its expiry, or mark it by its
+-- encoding. Their entries in KEYS[2] lack the leading zero that is written below.
+local inherited = token == held and string.sub(last, 1, 1) ~= '0' and
+  (known == tostring(ends) or known == 'marked' and try('OBJECT', 'ENCODING', key) == 'raw')
+if inherited then number = last end
+
+if number and ARGV[2] ~= 'anew' then
+  call('PEXPIRE', KEYS[2], life)
+else
+  local floor = math.max(tonumber(last or 0), tonumber(call('GET', KEYS[4]) or 0))
+  if tonumber(ARGV[1]) <= floor then return {2, floor, id} end
+  number = ARGV[1]
+  call('SET', KEYS[2], '0' .. number .. ' ' .. tostring(ends) .. ' ' .. held, 'PX', life)
+  if tonumber(number) > tonumber(call('GET', KEYS[3]) or 0) then call('SET', KEYS[3], number) end
 end
-local floor = math.max(tonumber(last or 0), tonumber(redis.call('GET', KEYS[4]) or 0))
-if tonumber(ARGV[1]) <= floor then return {2, floor} end
-if not marked and not raw() then
-  redis.call('APPEND', KEYS[1], '')
-  marked = raw()
+if tag ~= id .. ' ' .. number then
+  call('SET', companion .. key, id .. ' ' .. number)
+  if ends > 0 then follow(key, string.format('%.0f', ends), true) end
 end
-redis.call('SET', KEYS[2], ARGV[1] .. ' ' .. (marked and 'marked' or ends) .. ' ' .. held, 'PX', life)
-if tonumber(ARGV[1]) > tonumber(redis.call('GET', KEYS[3]) or 0) then redis.call('SET', KEYS[3], ARGV[1]) end
-return {1, tonumber(ARGV[1])}
+return {1, tonumber(number), id}

@@ -32,6 +32,7 @@ func fence(t *testing.T, c *Cluster, token string, taken bool) int64 {
 // Numbers grow with every holder, whichever proxy is asked and whichever master has
 // been restarted.
 func TestFencingNumbersGrow(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	a, b := openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, a, "123", "")
@@ -77,6 +78,7 @@ func TestFencingNumbersGrow(t *testing.T) {
 // A lock is known by more than its token: that may be used again, by somebody who then
 // asks for the number of a lock that was taken in the usual way.
 func TestATokenThatIsUsedAgainGetsALargerNumber(t *testing.T) {
+	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

@@ -1,4 +1,4 @@
--- Answers value and remaining TTL of each key. The value of a register's record is a list:
+-- Answers value, remaining TTL and tag of each key. The value of a register's record is a list:
 -- the ballots promised and accepted, its age in microseconds, and the value proper. It is
 -- false for what is not there, or anything else.
 --
@@ -30,7 +30,8 @@ for i, key in ipairs(KEYS) do
     value = string.sub(value, 1, most)
     room = room - #value
   end
-  out[2 * i - 1] = value
-  out[2 * i] = redis.call('PTTL', key)
+  out[3 * i - 2] = value
+  out[3 * i - 1] = redis.call('PTTL', key)
+  out[3 * i] = type(value) == 'string' and select(2, grantOf(key)) or '0'
 end
 return out

@@ -41,6 +41,8 @@ type copied struct {
 	key   string
 	kind  redlock.Kind
 	value string
+	tag   tag
+	peer  int   // set by readPeers: which of them holds it
 	ttl   int64 // remaining milliseconds, or NoTTL
 	// record is set if it is that of a register, whose kind is WrongType. It was born
 	// about so many microseconds before Clock time 0 of the reader.
@@ -276,20 +278,21 @@ func withoutOwn(keys []string) []string {
 func (c *scanConn) copies(keys []string, bytes int, take func(batch []copied)) error {
 	for len(keys) > 0 {
 		n := batchOf(keys)
-		command := append([]string{"EVAL", readScript, strconv.Itoa(n)}, keys[:n]...)
+		command := append([]string{"EVAL", withGrants(c.quorum, readScript), strconv.Itoa(n)}, keys[:n]...)
 		answer, err := c.ask(append(command, strconv.Itoa(readBytes), strconv.Itoa(bytes)))
 		if err != nil {
 			return err
 		}
-		n = len(answer) / 2
+		n = len(answer) / 3
 		if n == 0 || n > len(keys) {
 			return dial.ErrOutOfStep
 		}
 		batch := make([]copied, n)
 		for i := range batch {
-			if batch[i], err = copyOf(keys[i], answer[2*i], answer[2*i+1]); err != nil {
+			if batch[i], err = copyOf(keys[i], answer[3*i], answer[3*i+1]); err != nil {
 				return err
 			}
+			batch[i].tag = parseTag(answer[3*i+2].Text)
 		}
 		take(batch)
 		keys = keys[n:]

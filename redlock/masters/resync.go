@@ -48,9 +48,11 @@ import (
 // found is a key as the peers have it.
 type found struct {
 	value    string
-	record   *acceptor.Record // of a register; born in microseconds of Clock time
-	ttl      int64            // milliseconds, the largest
-	disputed bool             // different values
+	tag      tag
+	fencedBy membership.Bitset // peers that show tag.fence
+	record   *acceptor.Record  // of a register; born in microseconds of Clock time
+	ttl      int64             // milliseconds, the largest
+	disputed bool              // different values or grants
 }
 
 const (
@@ -135,7 +137,7 @@ func resync(ctx context.Context, to peer, peers []peer, m *meter) (int, error) {
 	if !bare {
 		return len(given), nil
 	}
-	return len(given), tidy(ctx, to, peers, given, dropScript, "", asString)
+	return len(given), tidy(ctx, to, peers, given, withGrants(to.u.config.Name, dropScript), "", asString)
 }
 
 // dropStale removes values of registers that a master has and none of its peers.
@@ -177,9 +179,12 @@ func readPeers(ctx context.Context, peers []peer, names []string, take func(batc
 	for i := range peers {
 		masters[i] = peers[i].visit
 	}
-	why := readAll(ctx, masters, len(peers), func(_ int, r reader) error {
+	why := readAll(ctx, masters, len(peers), func(place int, r reader) error {
 		read := func(names []string) error {
 			return r.copies(names, wholeValue, func(batch []copied) {
+				for i := range batch {
+					batch[i].peer = place
+				}
 				mu.Lock()
 				defer mu.Unlock()
 				take(batch)
@@ -211,12 +216,24 @@ func collect(ctx context.Context, peers []peer, names []string, m *meter) (map[s
 				c.record.Born += now
 			}
 			if c.isLock() {
-				merge(keys, c.key, found{value: c.value, record: c.record, ttl: c.remaining()})
+				merge(keys, c.key, found{value: c.value, tag: c.tag, fencedBy: 1 << c.peer, record: c.record, ttl: c.remaining()})
 			}
 		}
 		m.read(len(keys))
 	})
+	dropUncertainFences(keys, len(peers))
 	return keys, err
+}
+
+// dropUncertainFences keeps a fencing token only if every peer that was read has it. One that
+// a minority proposed may be smaller than an earlier holder's, and must not gain a quorum.
+func dropUncertainFences(keys map[string]found, peers int) {
+	for name, f := range keys {
+		if f.tag.fence != 0 && f.fencedBy != 1<<peers-1 {
+			f.tag.fence = 0
+			keys[name] = f
+		}
+	}
 }
 
 // tidy removes what a master was given, or had, and none of the peers holds any more.
@@ -226,7 +243,7 @@ func tidy(ctx context.Context, to peer, peers []peer, held map[string]found, scr
 	for i := 0; i < len(peers) && len(gone) > 0; i++ {
 		err := readPeers(ctx, peers[i:i+1], slices.Collect(maps.Keys(gone)), func(batch []copied) {
 			for _, c := range batch {
-				if f := held[c.key]; f.record != nil && c.isAccepted() || f.record == nil && c.kind == redlock.Text && c.value == f.value {
+				if f := held[c.key]; f.record != nil && c.isAccepted() || f.record == nil && c.kind == redlock.Text && c.value == f.value && c.tag.id.Matches(f.tag.id) {
 					delete(gone, c.key)
 				}
 			}
@@ -255,7 +272,10 @@ func (f found) merge(o found) found {
 		both := f.record.Merge(*o.record)
 		f.record = &both
 	case f.record == nil && o.record == nil:
-		disputed = disputed || f.value != o.value
+		disputed = disputed || f.value != o.value || !f.tag.id.Matches(o.tag.id)
+		if f.tag.id = cmp.Or(f.tag.id, o.tag.id); f.tag.fence == o.tag.fence {
+			f.fencedBy |= o.fencedBy
+		}
 	case f.promisesOnly():
 		f = o // nobody can have gone on from that: a plain lock is in the way
 	case !o.promisesOnly():
@@ -275,7 +295,7 @@ func (f *found) promisesOnly() bool {
 func (p *peer) copyAll(ctx context.Context, keys map[string]found, word string, m *meter) ([]string, error) {
 	m.copied = 0
 	copied := func(n int) { m.copy(n, len(keys)) }
-	disputed, err := p.each(ctx, copyScript, word, keys, asString, copied)
+	disputed, err := p.each(ctx, withGrants(p.u.config.Name, copyScript), word, keys, asString, copied)
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +320,7 @@ func asString(f *found) []string {
 	if f.record != nil {
 		return nil
 	}
-	return []string{f.value, strconv.FormatInt(min(f.ttl, redlock.MaxTTL), 10)}
+	return []string{f.value, strconv.FormatInt(min(f.ttl, redlock.MaxTTL), 10), f.tag.String()}
 }
 
 // asBallot is what staleScript gets.

@@ -153,5 +153,5 @@ func (s *scrubber) differing(masters []reader, names []string, deep bool) (keys,
 
 // alike reports whether two masters hold the same at a key, until about the same time.
 func (c *copied) alike(other *copied, apart int64) bool {
-	return c.kind == other.kind && c.value == other.value && c.accepted() == other.accepted() && max(c.ttl-other.ttl, other.ttl-c.ttl) <= apart
+	return c.kind == other.kind && c.value == other.value && c.tag.id == other.tag.id && c.accepted() == other.accepted() && max(c.ttl-other.ttl, other.ttl-c.ttl) <= apart
 }

@@ -39,26 +39,27 @@ func (c *simClient) over(s redlock.Swap) redlock.Swap {
 // until is the end of what it believes to hold, counted as the design
 // promises: from the reply on its socket.
 type simClient struct {
-	s       *sim
-	index   int
-	name    string
-	attempt int // the number of the present token
-	held    int // the last token that got the lock
-	token   []byte
-	ttl     int64
-	until   time.Duration // entitled before this time
-	since   time.Duration // when it got the lock
-	sent    time.Duration // when the present request was sent
-	asked   time.Duration // and the last acquire
-	by      *simProxy     // that the lock was acquired through
-	unknown []sending     // acquires whose reply never came
-	got     bool          // the present token was granted some time
-	renewed bool          // or somebody tried to extend it
-	pair    [2][]byte     // its keys, where there are several
-	turn    int           // counts acquires
-	fenced  bool          // it has not released the lock since
-	last    *simProxy     // of the last operation
-	mixed   bool          // the present token was used again through another proxy, a second after another one
+	s         *sim
+	index     int
+	name      string
+	attempt   int // the number of the present token
+	held      int // the last token that got the lock
+	token     []byte
+	ttl       int64
+	until     time.Duration // entitled before this time
+	since     time.Duration // when it got the lock
+	sent      time.Duration // when the present request was sent
+	asked     time.Duration // and the last acquire
+	by        *simProxy     // that the lock was acquired through
+	unknown   []sending     // acquires whose reply never came
+	got       bool          // the present token was granted some time
+	renewed   bool          // or somebody tried to extend it
+	pair      [2][]byte     // its keys, where there are several
+	turn      int           // counts acquires
+	fenced    bool          // it has not released the lock since
+	last      *simProxy     // of the last operation
+	releasing bool          // the outcome of its last release is unknown
+	mixed     bool          // the present token was used again through another proxy, a second after another one
 }
 
 func newSimClient(s *sim, i int) *simClient {
@@ -89,16 +90,15 @@ func (c *simClient) step() {
 		left = s.cfg.length - s.now + time.Millisecond
 	}
 	switch {
+	case s.cfg.tokens.shared() && left < simRest:
+		// A late release or extend of a shared token hits the next holder on one Redis too.
+		c.wait(left)
 	case s.chance(0.3):
 		c.extend()
 	case s.chance(0.2):
 		c.read()
 	case s.chance(0.15):
 		c.wait(left) // lets it lapse
-	case s.cfg.tokens == constantToken && left < time.Second:
-		// A late release of a token that others use too is the client's own
-		// fault, on one Redis as well.
-		c.wait(left)
 	default:
 		c.release()
 	}
@@ -111,11 +111,15 @@ func (c *simClient) wait(d time.Duration) { c.s.AfterFunc(d, c.step) }
 // where the next use may go through another proxy.
 func (c *simClient) next() {
 	low := 0.0
-	if c.usesTokensAgain() && (c.s.cfg.proxies > 1 || c.s.cfg.deaths) {
+	if c.rests() && c.usesTokensAgain() && (c.s.cfg.proxies > 1 || c.s.cfg.deaths) {
 		low = float64(simRest / time.Millisecond)
 	}
 	c.wait(c.s.between(low, low+60))
 }
+
+// rests reports whether the client pauses before it uses a token through another proxy. With
+// grant IDs it does so only while its release may still be under way, as with one Redis.
+func (c *simClient) rests() bool { return c.s.cfg.unique || c.s.cfg.legacy || c.releasing }
 
 // usesTokensAgain reports whether a token of the client's own may be sent again after
 // it was released, or not got.
@@ -146,6 +150,10 @@ func (c *simClient) newToken() {
 		c.token = fmt.Appendf(nil, "%s-%d", c.name, c.attempt)
 	case constantToken:
 		c.token = []byte("1")
+	case longConstant:
+		c.token = []byte("8f14e45f-ceea-467f-a34e-9b0c5d2a7e61:d41d8cd98f00b204e9800998ecf8427e")
+	case processTokens:
+		c.token = fmt.Appendf(nil, "process-%d", c.index/2)
 	default:
 		c.token = []byte(c.name)
 	}
@@ -154,8 +162,8 @@ func (c *simClient) newToken() {
 		return
 	}
 	ttls := []int64{20, 60, 120, 300, 800}
-	if c.s.cfg.tokens == constantToken {
-		ttls = []int64{120, 1500, 2500}
+	if c.s.cfg.tokens.shared() {
+		ttls = []int64{120, 300, 500, 1500}
 	}
 	if c.s.cfg.far {
 		ttls = append(ttls, 4000)
@@ -294,10 +302,11 @@ func (c *simClient) release() {
 		c.next()
 		return
 	}
-	if s.cfg.lock == byGetSet || s.cfg.tokens == uniqueTokens && !late && !s.cfg.several && s.chance(0.3) {
+	if s.cfg.lock == byGetSet || (s.cfg.tokens == uniqueTokens || s.cfg.tokens.shared()) && !late && !s.cfg.several && s.chance(0.3) {
 		swap = redlock.Swap{Key: simKey, Other: redlock.Leaf{Effect: redlock.Delete}, Wrong: redlock.Leaf{Effect: redlock.Delete}} // DEL
 	}
 	c.send("release", swap, func(out *redlock.Outcome, replied bool) {
+		c.releasing = !replied || out.Err != nil
 		if replied && out.Err == nil && out.Applied && known {
 			s.end.released(c)
 		}
@@ -329,16 +338,16 @@ func readSwap(token []byte) redlock.Swap {
 // client is gone before the reply, or the reply is lost behind the socket.
 func (c *simClient) send(what string, swap redlock.Swap, then func(out *redlock.Outcome, replied bool)) {
 	s, p := c.s, c.proxy()
-	if what == "extend" && s.now < c.sent+simRest && p != c.last && c.last != nil {
+	if what == "extend" && c.rests() && s.now < c.sent+simRest && p != c.last && c.last != nil {
 		if p = c.last; p.away() { // it must not use the token through another one yet
 			s.AfterFunc(c.sent+simRest-s.now, func() { then(nil, false) })
 			return
 		}
 	}
-	if !s.cfg.hasty && c.usesTokensAgain() && c.last != nil && p != c.last && !c.last.away() && s.now < c.sent+simLate && c.last.silent(c.sent) {
+	if !s.cfg.hasty && c.rests() && c.usesTokensAgain() && c.last != nil && p != c.last && !c.last.away() && s.now < c.sent+simLate && c.last.silent(c.sent) {
 		p = c.last // nor for longer if a master did not answer there
 	}
-	c.mixed = c.mixed || c.last != nil && p != c.last && s.now < c.sent+simLate && s.cfg.tokens == retriedTokens
+	c.mixed = c.mixed || c.rests() && c.last != nil && p != c.last && s.now < c.sent+simLate && s.cfg.tokens == retriedTokens
 	c.sent = s.now
 	if p == nil {
 		s.AfterFunc(s.between(10, 100), func() { then(nil, false) })

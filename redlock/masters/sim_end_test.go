@@ -45,7 +45,7 @@ func (s *sim) scrub() {
 		holds := make(map[string]bool)
 		for _, m := range s.members() {
 			value, _, _ := m.get(name)
-			holds[string(value)] = true
+			holds[string(value)+" "+tag{id: m.tagOf(name).id}.String()] = true
 		}
 		if len(holds) > 1 {
 			s.proxies[0].quorum.Heal([]byte(name))

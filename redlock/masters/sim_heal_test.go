@@ -68,6 +68,7 @@ func (s *sim) ask(at time.Duration, p int, swap redlock.Swap, check func(*redloc
 // TestAReleasedLockIsNotBack: a master misses the release of a lock, and what it holds is
 // a majority together with a copy that another one gets.
 func TestAReleasedLockIsNotBack(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		scene func(*sim)

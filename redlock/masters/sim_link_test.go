@@ -288,7 +288,13 @@ func (g *simMessage) execute() {
 		m.take(g)
 		return
 	}
+	if g.link.proxy.legacy() {
+		c = withoutTarget(c)
+	}
 	v := m.apply(c)
+	if g.link.proxy.legacy() {
+		m.ignoreIDs(c.Table, &v)
+	}
 	if g.link.s.cfg.verbose {
 		m.s.note("m%d p%d executes %s: saw %s, which ends at %d, applied %v, sent at %v", m.index, g.link.proxy.slot, describe(c), describeStates(&v), v.end, v.applied, g.at)
 	}
@@ -472,7 +478,7 @@ func (l *simLink) probe() {
 }
 
 func describe(c *redlock.Call) string {
-	text := describeTable(c)
+	text := describeTable(c) + fmt.Sprintf(" (target %x, new %x)", c.Table.ID&0xfffff, c.Table.Absent.ID&0xfffff)
 	for k := range c.Table.And {
 		text += fmt.Sprintf(" on %q and %q", c.Table.Key, c.Table.And[k].Key)
 	}
@@ -520,5 +526,5 @@ func describeState(s redlock.State) string {
 	if s.Kind == redlock.Absent {
 		return "nothing"
 	}
-	return fmt.Sprintf("%q ttl %d", s.Value, s.TTL)
+	return fmt.Sprintf("%q#%x ttl %d", s.Value, s.ID&0xfffff, s.TTL)
 }

@@ -228,14 +228,21 @@ func (m *simMaster) give(name string, f *found, again bool) bool {
 	}
 	value, left, held := m.get(name)
 	m.s.end.isBack(f.value)
+	present := m.tagOf(name)
+	same := string(value) == f.value && present.id.Matches(f.tag.id)
 	switch {
-	case !held || string(value) != f.value && again:
+	case !held || !same && again:
 		m.s.created++
 		m.set(name, []byte(f.value), f.ttl)
-	case string(value) != f.value:
+		m.setTag(name, f.tag)
+	case !same:
 		return m.s.cfg.skip.disputed
 	case left >= 0 && !m.s.cfg.skip.raise:
+		if f.tag.fence != 0 {
+			present = f.tag
+		}
 		m.set(name, value, max(left, f.ttl)+2000)
+		m.setTag(name, present)
 	}
 	return true
 }

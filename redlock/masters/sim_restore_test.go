@@ -213,7 +213,7 @@ func (x *simRestore) dump(l *simLink, names []string) {
 					seen[name] = found{record: r, ttl: ttl}
 					continue
 				}
-				seen[name] = found{value: string(value), ttl: ttl}
+				seen[name] = found{value: string(value), ttl: ttl, tag: x.p.readTag(l.master, name), fencedBy: 1 << (x.read - 1)}
 				x.p.s.note("m%d p%d read for m%d: %s is %q ttl %d", l.master.index, x.p.slot, x.index, name, value, ttl)
 			}
 		}
@@ -245,6 +245,7 @@ func (x *simRestore) copy() {
 			return
 		}
 	}
+	dropUncertainFences(x.keys, len(x.peers))
 	var disputed, names []string
 	admitted := false
 	for name, f := range x.keys {
@@ -273,6 +274,8 @@ func (x *simRestore) copy() {
 			x.given[name] = f
 			if !m.give(name, &f, x.bare && x.pauses > 0) {
 				disputed = append(disputed, name)
+			} else if x.p.legacy() {
+				m.setTag(name, tag{})
 			}
 		}
 	}, func() {
@@ -331,7 +334,7 @@ func (x *simRestore) tidy(k int) {
 			for name, f := range x.given {
 				value, _, ok := l.master.get(name)
 				r := l.master.recordAt(name)
-				if f.record != nil && r != nil && r.Accepted != (acceptor.Ballot{}) || f.record == nil && ok && string(value) == f.value {
+				if f.record != nil && r != nil && r.Accepted != (acceptor.Ballot{}) || f.record == nil && ok && string(value) == f.value && f.tag.id.Matches(l.master.tagOf(name).id) {
 					delete(x.given, name)
 				}
 			}
@@ -356,7 +359,7 @@ func (x *simRestore) tidy(k int) {
 				m.forgetValue(name, f.record.Accepted)
 				continue
 			}
-			if value, _, ok := m.get(name); f.record == nil && ok && string(value) == f.value {
+			if value, _, ok := m.get(name); f.record == nil && ok && string(value) == f.value && f.tag.id.Matches(m.tagOf(name).id) {
 				m.del(name)
 				s.count.dropped++
 			}

@@ -12,6 +12,7 @@ import (
 // instant, through several proxies. All others are told that it is held, none
 // gets an error (pitfall 6, design §4.4).
 func TestOneOfManySimultaneousContendersWins(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{2, 3, 4, 5, 7} {
 		for _, down := range []int{0, 1} {
 			if n-down < n/2+1 {

@@ -80,11 +80,14 @@ type simConfig struct {
 	off        rules.Off
 	skip       skips
 	registers  bool // and others count and lock by a register
+	unique     bool // --unique-tokens on all proxies
+	legacy     bool // the first proxy is a release without grant IDs
 	fences     bool // holders ask for fencing numbers
 }
 
 // skips are rules outside of the rounds that a test can switch off.
 type skips struct {
+	ids         bool // let clients share tokens without grant IDs
 	scrub       bool // nobody reads the masters for what nobody has in doubt
 	records     bool // give a master that gets its locks back no records of registers
 	fence       bool // give any number
@@ -153,8 +156,13 @@ const (
 	retriedTokens                   // one per lock, tried again through other proxies until it is got
 	constantToken                   // "1" for everybody
 	renewingTokens                  // one per client, acquired by acquire-or-renew
-	tokenKinds
+	tokenKinds                      // a seed draws one of the above
+	longConstant                    // looks like a random token, but is the same for everybody
+	processTokens                   // one per process, shared by two clients
 )
+
+// shared reports whether several clients send the same token.
+func (k tokenKind) shared() bool { return k == constantToken || k > tokenKinds }
 
 // lockKind is by what clients acquire.
 type lockKind int
@@ -269,9 +277,10 @@ func runSeed(seed uint64, fix func(*simConfig)) *sim {
 		s.cfg.moves = true
 	}
 	s.cfg.sluggish, s.cfg.keep = s.rand.IntN(8) == 0, seed%2 == 0
+	s.cfg.unique, s.cfg.legacy = seed%5 == 0, seed%5 == 1
 	fix(&s.cfg)
-	if s.cfg.tokens == constantToken {
-		s.cfg.proxies = 1 // the README says: through one proxy only
+	if s.cfg.tokens.shared() && !s.cfg.skip.ids {
+		s.cfg.unique, s.cfg.legacy = false, false // neither supports shared tokens
 	}
 	s.start()
 	s.run(s.cfg.length)

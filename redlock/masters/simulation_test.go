@@ -177,6 +177,8 @@ var noticed = map[string]uint64{
 	"what comes after its deadline":           8_800,
 }
 
+// catches runs without grant IDs unless clients share tokens: IDs hide the loss of the rules
+// that protect copies without one.
 func catches(t *testing.T, tests map[string]func(*simConfig)) {
 	if *simSchedules < fullSimulation {
 		t.Skipf("takes minutes: run with -sim.schedules=%d, as integration/run.sh does", fullSimulation)
@@ -187,7 +189,7 @@ func catches(t *testing.T, tests map[string]func(*simConfig)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for seed := max(noticed[name], 1); seed <= noticed[name]+20_000; seed++ {
-				if s := runSeed(seed, off); len(s.faults) > 0 {
+				if s := runSeed(seed, func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }); len(s.faults) > 0 {
 					t.Logf("found with seed %d: %s", seed, s.faults[0])
 					return
 				}

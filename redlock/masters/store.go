@@ -22,7 +22,8 @@ type entry struct {
 	value  []byte
 	expiry int64            // absolute milliseconds, 0 for none
 	record *acceptor.Record // of a register, whose kind is WrongType
-	number int64            // of the lock, for fencing; 0 for none: whoever takes it next has another
+	id     redlock.GrantID
+	number int64 // of the lock, for fencing; 0 for none: whoever takes it next has another
 }
 
 // verdict is what a store says to one table.
@@ -46,7 +47,7 @@ func (s *store) apply(now int64, c *redlock.Call) verdict {
 	e, exists := s.find(now, table.Key)
 	var v verdict
 	if exists {
-		v.before, v.end = redlock.State{Kind: e.kind, Value: e.value, TTL: e.remaining(now)}, e.expiry
+		v.before, v.end = redlock.State{Kind: e.kind, Value: e.value, TTL: e.remaining(now), ID: e.id}, e.expiry
 		if v.end == 0 {
 			v.end = -1
 		}
@@ -68,12 +69,15 @@ func (s *store) change(now int64, c *redlock.Call, key []byte, l *redlock.Leaf, 
 	switch {
 	case renews && exists:
 		e.expiry = max(c.EndOf(l.TTL), e.expiry+1)
-	case l.Effect == redlock.Set && l.TTL == redlock.KeepTTL:
-		if e = (entry{kind: redlock.Text, value: bytes.Clone(l.Value), expiry: e.expiry}); e.expiry == 0 {
+	case l.Effect == redlock.Set:
+		if e.kind != redlock.Text || l.ID != 0 || !bytes.Equal(e.value, l.Value) {
+			e = entry{kind: redlock.Text, value: bytes.Clone(l.Value), expiry: e.expiry, id: l.ID}
+		}
+		if l.TTL != redlock.KeepTTL {
+			e.expiry = c.EndOf(l.TTL)
+		} else if e.expiry == 0 {
 			e.expiry = now + redlock.Forever
 		}
-	case l.Effect == redlock.Set:
-		e = entry{kind: redlock.Text, value: bytes.Clone(l.Value), expiry: c.EndOf(l.TTL)}
 	case l.Effect == redlock.Expire && exists:
 		e.expiry = c.EndOf(l.TTL)
 	case l.Effect == redlock.Delete && exists:

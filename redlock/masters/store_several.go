@@ -10,7 +10,7 @@ func (s *store) applySeveral(now int64, c *redlock.Call) verdict {
 	entries, states := make([]entry, n), make([]redlock.State, n)
 	for k := range n {
 		if e, exists := s.find(now, table.Part(k).Key); exists {
-			entries[k], states[k] = e, redlock.State{Kind: e.kind, Value: e.value, TTL: e.remaining(now)}
+			entries[k], states[k] = e, redlock.State{Kind: e.kind, Value: e.value, TTL: e.remaining(now), ID: e.id}
 		}
 	}
 	which := table.CaseOf(&states[0], states[1:])

@@ -76,8 +76,9 @@ type upstream struct {
 	shownAt    time.Duration    // … since this Clock time
 	took       time.Duration    // moving average of a batch
 	lastAt     time.Duration    // when the last batch ended
-	keys       int64            // of clients
-	expired    int64            // of all, since the server was started
+	census     census
+	keys       int64 // of clients
+	expired    int64 // of all, since the server was started
 }
 
 // horizonPeriod is how often the horizon is read, for those that other proxies
@@ -158,7 +159,7 @@ func (u *upstream) supervise(ctx context.Context) {
 // serve opens a connection and returns when it is gone; it tells how long it
 // was open.
 func (u *upstream) serve(ctx context.Context) time.Duration {
-	conn, err := connect(ctx, &u.addr, u.db, membership.RecordKey(u.config.Name), u.replaces(), u.clock.Now)
+	conn, err := connect(ctx, &u.addr, u.db, u.config.Name, u.replaces(), u.clock.Now)
 	if err != nil {
 		cause, why := causeOf(err)
 		if u.setDown(cause, why); cause == membership.NothingListens {

@@ -36,7 +36,7 @@ type previous struct {
 // verify logs in on a fresh connection and learns what decides whether the
 // server may vote. Nothing else has used the connection yet, and nothing is
 // left unread on it. The error tells an operator why the server is refused.
-func verify(r *dial.Conn, addr *Addr, db int, key string, old previous, now func() time.Duration) (*facts, error) {
+func verify(r *dial.Conn, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*facts, error) {
 	if err := r.Login(addr, db); err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func verify(r *dial.Conn, addr *Addr, db int, key string, old previous, now func
 	}
 	f.id.Replication = replicationOf(replies[0].Text)
 	f.clientID = f.known("CLIENT ID", replies[1])
-	if err := f.readRest(r, key, old, now); err != nil {
+	if err := f.readRest(r, quorum, old, now); err != nil {
 		return nil, err
 	}
 	f.durable = f.durable && info["aof_enabled"] == "1" && !wasReplica(info)
@@ -100,19 +100,19 @@ func (f *facts) readInfo(info map[string]string) error {
 //
 // Client ids begin anew when a server restarts, so an old connection is killed
 // only in the life of the server that gave it its id.
-func (f *facts) readRest(r *dial.Conn, key string, old previous, now func() time.Duration) error {
-	commands := [][]string{
-		{"SCRIPT", "LOAD", swapScript},
-		{"SCRIPT", "LOAD", canonicalScript},
-		{"SCRIPT", "LOAD", canonicalManyScript},
-		{"SCRIPT", "LOAD", registerScript},
+func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() time.Duration) error {
+	var commands [][]string
+	for _, script := range scripts(quorum) {
+		commands = append(commands, []string{"SCRIPT", "LOAD", script})
+	}
+	commands = append(commands, [][]string{
 		{"DBSIZE"},
 		{"CONFIG", "GET", "appendfsync"},
 		{"CONFIG", "GET", "no-appendfsync-on-rewrite"},
 		{"CLIENT", "SETNAME", "redlock-proxy"},
 		{"TIME"},
-		{"GET", key},
-	}
+		{"GET", membership.RecordKey(quorum)},
+	}...)
 	if old.clientID != "" && old.run == f.id.Run {
 		replies, err := r.Do([]string{"CLIENT", "KILL", "ID", old.clientID})
 		if err != nil {
@@ -132,7 +132,7 @@ func (f *facts) readRest(r *dial.Conn, key string, old previous, now func() time
 			return refusedBy("SCRIPT LOAD", loaded.Text)
 		}
 	}
-	f.dialect = dialect{swap: scripts[0].Text, canonical: scripts[1].Text, canonicalMany: scripts[2].Text, register: scripts[3].Text}
+	f.dialect = dialect{swap: scripts[0].Text, canonical: scripts[1].Text, acquire: scripts[2].Text, register: scripts[3].Text}
 	if size := f.known("DBSIZE", replies[0]); size != "" {
 		f.keys, _ = strconv.ParseInt(size, 10, 64)
 	}

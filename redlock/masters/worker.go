@@ -34,13 +34,13 @@ type worker struct {
 	sizes    []int // how many calls of the batch each command takes
 	answers  []redlock.Answer
 	enc      encoder
-	seen     keySet          // see combine
-	behind   []*redlock.Call // see combine
-	unloaded []*redlock.Call // to be sent again, see unload
-	answered int             // how long answers are, about
-	raise    int64           // TTL of the horizon that the batch raises, 0 for none
-	voted    bool            // the master voted when the batch was encoded
-	alone    int64           // upstream.alone then
+	seen     keySet                       // see combine
+	forms    [formGeneral][]*redlock.Call // see combine
+	unloaded []*redlock.Call              // to be sent again, see unload
+	answered int                          // how long answers are, about
+	raise    int64                        // TTL of the horizon that the batch raises, 0 for none
+	voted    bool                         // the master voted when the batch was encoded
+	alone    int64                        // upstream.alone then
 }
 
 func newWorker(up *upstream) *worker {
@@ -284,7 +284,7 @@ func (w *worker) encode(conn *masterConn, calls []*redlock.Call, now time.Durati
 	w.enc.offset, w.enc.ppm, w.voted = w.up.present()
 	w.enc.patience = time.Duration(w.up.config.OpTimeout) * time.Millisecond
 	if reload {
-		for _, script := range [...]string{swapScript, canonicalScript, canonicalManyScript, registerScript} {
+		for _, script := range scripts(w.up.config.Name) {
 			w.enc.command("SCRIPT", "LOAD", script)
 			ahead++
 		}
@@ -320,7 +320,7 @@ func (w *worker) encode(conn *masterConn, calls []*redlock.Call, now time.Durati
 		if n == 1 {
 			w.enc.encode(rest[0], &conn.facts.dialect)
 		} else {
-			w.enc.canonicalMany(rest[:n], &conn.facts.dialect)
+			w.enc.combined(rest[:n], &conn.facts.dialect)
 		}
 		rest = rest[n:]
 	}
@@ -347,7 +347,7 @@ func (w *worker) decode(conn *masterConn, replies string) {
 		calls := w.batch[len(w.answers):][:n]
 		var r dial.Reply
 		if r, replies = dial.Cut(replies); n > 1 {
-			decodeCanonicalMany(calls, r, add)
+			decodeCombined(calls, r, add)
 		} else {
 			add(decode(calls[0], r))
 		}

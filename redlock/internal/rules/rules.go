@@ -18,6 +18,8 @@ type Off struct {
 	Released    bool // remove what is left of locks that were released
 	Late        bool // look at keys of which an answer came after the deadline
 	States      bool // count votes together only if the masters did the same
+	Target      bool // name one grant in a release or an extend
+	Candidate   bool // change the target only to a grant that the votes identify
 
 	// Of package register.
 	Chosen bool // answer only with what a quorum has accepted with one ballot

@@ -5,14 +5,8 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
-
-// An acquire that is not answered everywhere may have created copies that this
-// proxy will count. A later operation with the same token may renew or remove them:
-// then they must not be counted. So every operation that is sent tells the unanswered
-// acquires of its key.
 
 // unanswered are the acquires that some master still owes an answer, by a hash
 // of their key. Its locks also serialise the sending of operations on one key.
@@ -28,12 +22,8 @@ type bucket struct {
 	swept    time.Duration       // Clock time at which the old ones were forgotten
 }
 
-// overlap is what an unanswered acquire was told.
-type overlap struct {
-	// shared is set when an operation with the same token was sent since that may have
-	// renewed or removed a copy: its client knows the value, too.
-	shared atomic.Bool
-
+// listings are the places of a round among the unanswered.
+type listings struct {
 	first listing   // of the round's key
 	more  []listing // of its further keys
 }
@@ -48,7 +38,7 @@ type listing struct {
 }
 
 // place is where a round is listed for its key k.
-func (o *overlap) place(k int) *listing {
+func (o *listings) place(k int) *listing {
 	if k == 0 {
 		return &o.first
 	}
@@ -97,24 +87,21 @@ func (l *keyLock) unlock() {
 	}
 }
 
-// enter tells the unanswered acquires about a round that is about to be sent, and
-// lists it if it is one. The round's keys are locked.
+// enter lists a round that is about to be sent, if it is an acquire. The round's keys are
+// locked.
 func (q *Quorum) enter(r *round) {
-	if r.class == classRead {
+	if r.class == classRead || r.class == classDelete {
 		return
 	}
 	if n := len(r.table.And); n > 0 {
-		r.overlap.more = make([]listing, n)
+		r.listings.more = make([]listing, n)
 	}
 	for k := range r.table.Keys() {
 		b := q.bucket(r.table.key(k))
-		if p := r.table.Part(k); p.HasToken && p.Mine.writes() {
-			b.acquires.tell(&p)
-		}
 		if r.class == classAcquire {
 			r.register(&b.acquires, k)
 		}
-		if len(b.released) > 0 && r.class != classDelete {
+		if len(b.released) > 0 {
 			q.reuse(b, r, k)
 		}
 	}
@@ -122,22 +109,12 @@ func (q *Quorum) enter(r *round) {
 
 // register puts a round on a list for its key k.
 func (r *round) register(head **listing, k int) {
-	l := r.overlap.place(k)
+	l := r.listings.place(k)
 	*l = listing{r: r, k: k, head: head, next: *head}
 	if *head != nil {
 		(*head).prev = l
 	}
 	*head = l
-}
-
-// tell tells those of a list, from l on, whose copies a change may hit that is made
-// where the key holds the token of p.
-func (l *listing) tell(p *Part) {
-	for ; l != nil; l = l.next {
-		if bytes.Equal(l.r.table.key(l.k), p.Key) && l.r.mayCreate(l.k, p.Token) {
-			l.r.overlap.shared.Store(true)
-		}
-	}
 }
 
 // mayCreate reports whether a round gives its key k this value. It only looks at
@@ -155,12 +132,12 @@ func (r *round) mayCreate(k int, value []byte) bool {
 // leave takes a round that is answered everywhere off the lists.
 func (q *Quorum) leave(r *round) {
 	for k := range r.table.Keys() {
-		if k > len(r.overlap.more) {
+		if k > len(r.listings.more) {
 			return // it was never sent
 		}
 		b := q.bucket(r.table.key(k))
 		b.mu.Lock()
-		r.overlap.place(k).unlist()
+		r.listings.place(k).unlist()
 		b.mu.Unlock()
 	}
 }

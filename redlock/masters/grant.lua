@@ -1,0 +1,34 @@
+-- Helpers for grant IDs, included in every script that reads or writes a lock.
+--
+-- A lock's key holds the client's bare token. Its companion key holds the tag: the grant ID
+-- and, once requested, a space and the fencing token. The companion counts only while both
+-- keys have the same expiry, because other programs change the lock without it. '0' is the
+-- empty ID. withGrants defines `own` and `companion`, the two key prefixes.
+local call, try = redis.call, redis.pcall
+
+-- grantOf returns the ID of an existing key and, if it has a valid companion, the tag.
+local function grantOf(key)
+  local name = companion .. key
+  local tag = call('GET', name)
+  if not tag or call('PEXPIRETIME', name) ~= call('PEXPIRETIME', key) then return '0' end
+  return string.match(tag, '^%d*'), tag
+end
+
+-- matches is GrantID.Matches.
+local function matches(a, b) return a == b or a == '0' or b == '0' end
+
+-- store writes a lock that expires at a time.
+local function store(key, value, ends, tag)
+  call('SET', key, value, 'PXAT', ends)
+  if tag and tag ~= '0' then
+    call('SET', companion .. key, tag, 'PXAT', ends)
+  else
+    call('DEL', companion .. key)
+  end
+end
+
+-- follow gives the companion the key's new expiry. tag is from grantOf before the change.
+local function follow(key, ends, tag)
+  if tag then call('PEXPIREAT', companion .. key, ends) else call('DEL', companion .. key) end
+end
+

@@ -1,0 +1,65 @@
+-- What swap.lua and several.lua share: reading arguments, and reading and changing one key.
+--
+-- A leaf is a letter with its arguments:
+--   k  keep the key                 d  delete it
+--   e  expiry: change its expiry    r  value, ID: set it and keep its expiry
+--   s  value, ID, expiry: set it
+-- Expiries stay strings: a Lua number cannot hold all of them.
+local shape, at = ARGV[1], 1
+
+local function letter(i) return string.sub(shape, i, i) end
+
+local function argument()
+  at = at + 1
+  return ARGV[at]
+end
+
+local function leaf(i)
+  local l = {effect = letter(i)}
+  if l.effect == 's' or l.effect == 'r' then l.value, l.id = argument(), argument() end
+  if l.effect == 's' or l.effect == 'e' then l.ends = argument() end
+  return l
+end
+
+local function now()
+  local time = call('TIME')
+  return time[1] * 1000 + math.floor(time[2] / 1000)
+end
+
+-- read returns the state of a key, whose value is nil unless it is a string, or an error.
+local function read(key)
+  local held = try('GET', key)
+  if not held then return {ttl = 0, ends = 0, id = '0'} end
+  if type(held) == 'table' and string.sub(held.err, 1, 9) ~= 'WRONGTYPE' then return held end
+  local s = {exists = true, ttl = call('PTTL', key), ends = call('PEXPIRETIME', key), id = '0'}
+  if type(held) == 'string' then s.value, s.id, s.tag = held, grantOf(key) end
+  return s
+end
+
+-- holds reports whether a state is the expected grant, with a TTL of at most `longest`.
+local function holds(s, token, id, longest)
+  return s.value == token and matches(id, s.id) and (not longest or s.ttl >= 0 and s.ttl <= longest)
+end
+
+-- apply applies a leaf to a key in state s, and returns 1 if it did anything. Setting the
+-- token that the caller holds (mine) is an extend. An extend reduces the TTL only with
+-- `shortens`: see ../shorten.go.
+local function apply(key, s, l, mine, shortens)
+  local effect, ends = l.effect, l.ends
+  if effect == 's' and mine and l.value == s.value then effect = 'e' end
+  if effect == 'k' or not s.exists and (effect == 'd' or effect == 'e') then return 0 end
+  if effect == 'd' then
+    call('DEL', key, companion .. key)
+  elseif effect == 'e' then
+    if s.value and not shortens and s.ends >= tonumber(ends) then ends = string.format('%.0f', s.ends + 1) end
+    call('PEXPIREAT', key, ends)
+    follow(key, ends, s.tag)
+  else
+    -- A full server refuses even to replace a string, unless the script has already written.
+    if s.exists then call('DEL', key) end
+    ends = ends or string.format('%.0f', s.ends > 0 and s.ends or now() + 2 ^ 52)
+    store(key, l.value, ends, l.id == '0' and l.value == s.value and s.tag or l.id)
+  end
+  return 1
+end
+

@@ -1,0 +1,75 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/redlock"
+)
+
+// sharing configures three proxies whose clients share tokens.
+func sharing(tokens tokenKind) func(*simConfig) {
+	return func(c *simConfig) { c.tokens, c.proxies, c.clients = tokens, 3, c.clients+1 }
+}
+
+// TestSimulationOfSharedTokens checks that a lock has one holder even when clients on
+// different proxies send the same token.
+func TestSimulationOfSharedTokens(t *testing.T) {
+	for name, tokens := range map[string]tokenKind{"short": constantToken, "long": longConstant, "process": processTokens} {
+		t.Run(name, func(t *testing.T) {
+			n := *simSchedules / 10
+			if c := simulate(t, n, sharing(tokens)); *simSeed == 0 && !t.Failed() && c.grants < 5*n {
+				t.Errorf("only %d grants in %d schedules", c.grants, n)
+			}
+		})
+	}
+}
+
+func TestSimulationOfSharedTokensCatches(t *testing.T) {
+	constant := sharing(constantToken)
+	catches(t, map[string]func(*simConfig){
+		"no grant IDs":                 func(c *simConfig) { constant(c); c.skip.ids = true },
+		"release without a target":     func(c *simConfig) { constant(c); c.off.Target = true },
+		"target chosen from one reply": func(c *simConfig) { constant(c); c.off.Candidate = true },
+	})
+}
+
+// legacy reports whether the proxy stands for a release without grant IDs.
+func (p *simProxy) legacy() bool { return p.s.cfg.legacy && p.slot == 0 }
+
+// withoutTarget makes a rollback or repair match any grant, as a legacy proxy's does.
+func withoutTarget(c *redlock.Call) *redlock.Call {
+	call, table := *c, *c.Table
+	table.ID, call.Table = 0, &table
+	return &call
+}
+
+// ignoreIDs completes a legacy proxy's call: it sees no IDs, and its writes empty them.
+func (m *simMaster) ignoreIDs(table *redlock.Swap, v *verdict) {
+	v.before.ID = 0
+	for i := range v.and {
+		v.and[i].ID = 0
+	}
+	for k := 0; v.applied && k < table.Keys(); k++ {
+		m.setTag(string(table.Part(k).Key), tag{})
+	}
+}
+
+// readTag is the tag of a lock as this proxy's resync reads it.
+func (p *simProxy) readTag(m *simMaster, key string) tag {
+	if p.legacy() {
+		return tag{}
+	}
+	return m.tagOf(key)
+}
+
+func (m *simMaster) tagOf(key string) tag {
+	e := m.store.entries[key]
+	return tag{e.id, e.number}
+}
+
+func (m *simMaster) setTag(key string, t tag) {
+	if e, ok := m.store.entries[key]; ok {
+		e.id, e.number = t.id, t.fence
+		m.store.entries[key] = e
+	}
+}

@@ -1,0 +1,164 @@
+package redlock
+
+import (
+	"bytes"
+	"cmp"
+)
+
+// A release or an extend names one grant, its target. Otherwise a release that reaches one
+// master late would delete the copy that the next holder of the same token has just created.
+//
+// The first round names this proxy's hint, or no grant if there is none. If that guess was
+// wrong, the round has served as a read: its votes show which grant of the token holds the
+// lock, and a second round names that one. A release or extend changes its target only once,
+// because any later grant belongs to the next holder.
+
+// patienceShare is the fraction of the op timeout after which a round chooses its target
+// without the masters that have not answered.
+const patienceShare = 4
+
+// patience is how far a round is in waiting for the votes that identify its target.
+type patience uint8
+
+const (
+	notWaiting patience = iota
+	waiting
+	waited
+)
+
+// aim sets the target of one key, unless the caller has named one.
+func (r *round) aim(p *Part) {
+	q := r.o.q
+	hint := q.hints.get(q.lockNumber(p.Key, p.Token), p.Mine.Effect == Delete || p.Mine.ID != 0)
+	if p.ID == 0 && !q.off.Target {
+		p.ID = cmp.Or(r.o.targets[string(p.Key)], hint, anonymous)
+		r.aimed = true
+	}
+}
+
+// candidate is the grant of a token that most votes saw at one key.
+type candidate struct {
+	id     GrantID
+	copies int  // with this ID
+	empty  int  // copies of the token without an ID
+	alone  bool // no other grant of the token may have a quorum
+}
+
+// rival returns a grant other than the target that may hold key k with the same token.
+func (r *round) rival(k int, t *tally) (best candidate, found bool) {
+	p := r.table.Part(k)
+	if p.ID == 0 || r.o.table().Part(k).ID != 0 {
+		return best, false
+	}
+	best.empty, best.alone = r.copiesOf(k, p.Token, 0), true
+	for i := range r.votes {
+		if !r.sawToken(i, k, p.Token) {
+			continue
+		}
+		id := r.saw(i, k).ID
+		n := r.copiesOf(k, p.Token, id)
+		if id == 0 || id == best.id || r.o.issued(id) || n+best.empty+t.unknown+t.pending < t.need {
+			continue
+		}
+		if id == p.ID || found {
+			best.alone = false
+		}
+		if id != p.ID && n > best.copies {
+			best.id, best.copies, found = id, n, true
+		}
+	}
+	return best, found
+}
+
+// sawToken reports whether vote i counts and saw the token at key k, with any ID.
+func (r *round) sawToken(i, k int, token []byte) bool {
+	return r.counts(i) && r.saw(i, k).Kind == Text && bytes.Equal(r.valueAt(i, k), token)
+}
+
+// copiesOf counts the votes that saw exactly this token and ID at key k.
+func (r *round) copiesOf(k int, token []byte, id GrantID) (n int) {
+	for i := range r.votes {
+		if r.sawToken(i, k, token) && r.saw(i, k).ID == id {
+			n++
+		}
+	}
+	return n
+}
+
+// identifies reports whether the votes so far justify making c the target.
+func (r *round) identifies(c *candidate, t *tally) bool {
+	held := c.copies+c.empty >= t.need
+	switch {
+	case c.copies >= t.need, r.o.q.off.Candidate:
+		return true
+	case r.table.Absent.writes():
+		return held
+	}
+	// The holder's grant has a quorum, so any quorum of votes shows it as a candidate.
+	return (t.pending == 0 || r.patience == waited) && t.answered >= t.need && (held || c.alone)
+}
+
+// retarget handles a round that may have named the wrong grant. It reports false if the
+// votes are to be counted as they are.
+func (o *operation) retarget(r *round, t *tally, over bool, do *actions) bool {
+	if !r.aimed || t.applied >= t.need || o.op == nil || o.targets != nil && !r.table.Absent.writes() {
+		return false
+	}
+	targets, changed, partial := make(map[string]GrantID), false, false
+	for k := range r.table.Keys() {
+		c, found := r.rival(k, t)
+		if found && !r.identifies(&c, t) {
+			return o.awaitTarget(r, t, over, do)
+		}
+		targets[string(r.table.key(k))] = cmp.Or(c.id, r.table.Part(k).ID)
+		changed, partial = changed || found, partial || c.empty > 0 && t.applied > 0
+	}
+	if changed {
+		o.targets, o.partial = targets, partial && !r.repeatable()
+		r.close(do)
+		do.retry(r, 0)
+	}
+	return changed
+}
+
+// awaitTarget is retarget while it is unknown which grant holds the lock.
+func (o *operation) awaitTarget(r *round, t *tally, over bool, do *actions) bool {
+	switch {
+	case r.table.Absent.writes():
+		return false // a split vote, which is retried
+	case t.pending == 0:
+		o.undecided(r, t, over, do)
+	case r.patience == notWaiting:
+		r.patience = waiting
+		o.q.clock.AfterFunc(o.q.opTimeout/patienceShare, r.stopWaiting)
+	}
+	return true
+}
+
+func (r *round) stopWaiting() {
+	var do actions
+	r.o.mu.Lock()
+	if r.patience = waited; r.phase == voting {
+		r.dropRevoked()
+		r.evaluate(&do)
+	}
+	r.o.mu.Unlock()
+	do.run(r.o)
+}
+
+// missedTarget corrects the outcome of a round whose target had no quorum.
+func (r *round) missedTarget(out Outcome, t *tally) Outcome {
+	s := &r.table
+	switch {
+	case r.o.partial && r.class == classDelete && !t.several:
+		// The first round deleted the grant's copies without an ID, and this one the rest.
+		return Outcome{Case: CaseMine, State: State{Kind: Text, Value: s.Token, TTL: 1}, Applied: true}
+	case r.o.partial:
+		return Outcome{Err: r.noQuorum(t)}
+	case r.aimed && !t.several && r.class != classAcquire && t.top >= t.need &&
+		r.sawToken(t.topVote, 0, s.Token) && !s.ID.Matches(r.saw(t.topVote, 0).ID):
+		// The operation takes effect between the end of its target and the next grant.
+		return Outcome{Case: CaseAbsent}
+	}
+	return out
+}

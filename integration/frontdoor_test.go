@@ -215,7 +215,8 @@ func TestAClientThatNeverReads(t *testing.T) {
 	}{{"without a password", nil}, {"before it has logged in", []string{"--requirepass", "secret"}}} {
 		t.Run(test.name, func(t *testing.T) {
 			m := startMasters(t, 3)
-			p := startProxy(t, m, test.flags...)
+			// The default timeout would fail a command that is within this test's bound.
+			p := startProxy(t, m, append(test.flags, "--op-timeout", late.String())...)
 			other := dial(t, p.Addr)
 			if test.flags != nil {
 				expect(t, other, "+OK", "AUTH", "secret")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -26,11 +27,11 @@ func pipeline(seed uint64, n, keys int) [][]string {
 func pipelineCommand(kind, i int, key, token string) []string {
 	switch kind {
 	case 0, 1, 2, 3:
-		return acquire(key, token, lockTTL)
+		return acquire(key, token, pipelineTTL)
 	case 4, 5, 6:
 		return release(key, token)
 	case 7:
-		return extend(key, token, lockTTL)
+		return extend(key, token, pipelineTTL)
 	case 8, 9:
 		return []string{"GET", key}
 	case 10:
@@ -38,13 +39,13 @@ func pipelineCommand(kind, i int, key, token string) []string {
 	case 11:
 		return []string{"EXISTS", key}
 	case 12:
-		return []string{"SET", key, token, "PX", lockTTL}
+		return []string{"SET", key, token, "PX", pipelineTTL}
 	case 13:
-		return []string{"SET", key, token, "XX", "EX", "60"}
+		return []string{"SET", key, token, "XX", "EX", "600"}
 	case 14:
 		return []string{"ECHO", fmt.Sprint(i)}
 	case 15:
-		return []string{"PEXPIRE", key, lockTTL}
+		return []string{"PEXPIRE", key, pipelineTTL}
 	}
 	return nil
 }
@@ -61,18 +62,25 @@ func secondRound(kind int, key, other, token string) []string {
 	case 3:
 		return []string{"PEXPIRE", key, "1", "GT"}
 	case 4: // the second key is known only when the first has been read
-		return []string{"EVAL", `if redis.call('get', KEYS[1]) then return redis.call('del', KEYS[2]) end return redis.call('set', KEYS[2], ARGV[1], 'px', 60000)`, "2", key, other, token}
+		return []string{"EVAL", `if redis.call('get', KEYS[1]) then return redis.call('del', KEYS[2]) end return redis.call('set', KEYS[2], ARGV[1], 'px', 600000)`, "2", key, other, token}
 	case 5:
-		return []string{"EVAL", `local v = redis.call('get', KEYS[1]) if v and string.sub(v, 2) == '1' then return redis.call('set', KEYS[2], 't' .. #v, 'px', 60000) end return 0`, "2", key, other}
+		return []string{"EVAL", `local v = redis.call('get', KEYS[1]) if v and string.sub(v, 2) == '1' then return redis.call('set', KEYS[2], 't' .. #v, 'px', 600000) end return 0`, "2", key, other}
 	case 6:
-		return []string{"EVAL", `local v = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], (v or '') .. '', 'px', 60000) return v`, "1", key}
+		return []string{"EVAL", `local v = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], (v or '') .. '', 'px', 600000) return v`, "1", key}
 	}
-	return []string{"EVAL", `local n = redis.call('setnx', KEYS[1], ARGV[1]) redis.call('pexpire', KEYS[1], 60000) return n`, "1", key, token}
+	return []string{"EVAL", `local n = redis.call('setnx', KEYS[1], ARGV[1]) redis.call('pexpire', KEYS[1], 600000) return n`, "1", key, token}
 }
 
 // pipelineTimeout is enough for all commands of a pipeline: some wait for all that
 // came before them.
 const pipelineTimeout = "10s"
+
+// repairTime covers anti-entropy repair of a master that stalled long enough to lose its
+// connection. Replacing a stale value takes up to five passes, one pipelineTimeout apart.
+const repairTime = soon + 5*10*time.Second
+
+// pipelineTTL outlasts all repairs of a test.
+const pipelineTTL = "600000"
 
 // runPipeline sends all commands at once and returns the replies.
 func runPipeline(t *testing.T, addr string, commands [][]string) []string {
@@ -139,7 +147,7 @@ func compareState(t *testing.T, plain *harness.Redis, m masters, keys int) {
 		key := fmt.Sprintf("k%d", k)
 		want := do(t, plain.Addr(), "GET", key)
 		for _, r := range m {
-			eventually(t, soon, func() error {
+			eventually(t, repairTime, func() error {
 				if got := do(t, r.Addr(), "GET", key); got != want {
 					return fmt.Errorf("master %s holds %s at %s, want %s", r.Addr(), got, key, want)
 				}

@@ -23,7 +23,7 @@ EOF
 }
 
 all_steps=(
-	tools gofmt vet staticcheck lint vulncheck
+	tools gofmt vet staticcheck lint apidiff vulncheck
 	libraries unit models race fuzz
 	simulation integration image torture attack clients upstream bench
 )
@@ -82,6 +82,10 @@ step_staticcheck() { # staticcheck
 
 step_lint() { # each language's linter, on files added since the baseline release
 	.ci/lint
+}
+
+step_apidiff() { # compatibility of the exported Go API with each release
+	integration/apidiff.sh
 }
 
 step_vulncheck() { # govulncheck

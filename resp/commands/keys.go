@@ -2,6 +2,8 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,7 +115,7 @@ const (
 func (c *Command) Group() (group []byte, errText string) {
 	keys := c.plan.typed // by which a script that was given no keys is known
 	for _, args := range c.commands() {
-		if named := keysOf(args); len(named) > 0 {
+		if named := keysOf(args); len(named) > 0 && !c.derivesKeys(named) {
 			keys = append(keys[:len(keys):len(keys)], named...)
 		}
 	}
@@ -131,6 +133,16 @@ func (c *Command) Group() (group []byte, errText string) {
 		}
 	}
 	return group, ""
+}
+
+// derivesKeys reports whether a script works on a group that none of its KEYS is in.
+// MediaWiki passes the lock mode and the real key together as one element of KEYS.
+func (c *Command) derivesKeys(named [][]byte) bool {
+	if len(c.plan.typed) == 0 || !c.isAlone() {
+		return false
+	}
+	group := keyspace.Group(c.plan.typed[0])
+	return !slices.ContainsFunc(named, func(key []byte) bool { return bytes.Equal(keyspace.Group(key), group) })
 }
 
 // Name is that of the command, in lower case; it is empty for a transaction.
@@ -269,7 +281,7 @@ func (m *machine) begin(keys *keyspace.Keys, c *Command) {
 	m.Start()
 	m.Allow(keys.Size() / bytesAllowStep)
 	m.model.start(redlock.State{}, true)
-	m.published = nil
+	m.published, m.otherGroup = nil, ""
 	if m.model.db = c.DB; c.isScript {
 		m.model.db = c.plan.db // and the script selects the other one
 	}
@@ -302,7 +314,7 @@ func (m *machine) runCommand(dst []byte, proto int, args [][]byte) (reply []byte
 		}
 	}
 	if err != nil && err != lua.ErrThrown {
-		return nil, refusedText(m.Refusal)
+		return nil, cmp.Or(m.otherGroup, refusedText(m.Refusal))
 	}
 	return m.appendResult(dst, proto, q.script, &v, err), ""
 }

@@ -36,7 +36,8 @@ func (m *machine) unknown() error {
 
 // runOnKeys runs a command on the keys of a group.
 func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
-	for _, key := range keyspace.KeysOf(args) {
+	names := keyspace.KeysOf(args)
+	for _, key := range names {
 		if m.env.reserves(key) {
 			return lua.Value{}, m.reserved()
 		}
@@ -48,8 +49,13 @@ func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
 	if keys == nil {
 		return lua.Value{}, m.Refuse("changes keys that are not in one group")
 	}
-	const bytesAStep = 32 << 10
-	if err := m.Step(len(args) + keys.Size()/bytesAStep); err != nil {
+	for _, key := range names {
+		if !keys.Has(key) { // not an error of the command, which would leave the script half applied
+			m.otherGroup = keyspace.OtherGroup(key, keys.Group())
+			return lua.Value{}, lua.ErrRefused
+		}
+	}
+	if err := m.Step(keys.Cost(args)); err != nil {
 		return lua.Value{}, err
 	}
 	r := keys.Do(args, m.wall())

@@ -33,6 +33,8 @@ type machine struct {
 	others map[string]*keyspace.Keys // of further groups, see [Command.RunOnAll]
 	typed  [][]byte                  // the keys of a command that only such keys serve, if a run met one
 
+	otherGroup string // the error reply, if the run was refused for a key outside these groups
+
 	published []Publication    // by this run
 	said      []Publication    // by the run that was answered last
 	heard     map[string]int64 // receivers of the channels that were published to

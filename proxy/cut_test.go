@@ -82,7 +82,7 @@ func TestHalfACommandEndsTheConnection(t *testing.T) {
 	later.wantEnd()
 	silent.send("PING")
 	silent.want("+PONG")
-	if n := strings.Count(log.String(), "did not finish a command"); n != 1 {
+	if n := strings.Count(log.String(), "timed out reading a command"); n != 1 {
 		t.Errorf("logged %d times, want once:\n%s", n, log)
 	}
 }

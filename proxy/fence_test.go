@@ -10,7 +10,7 @@ import (
 func TestFencingNumberIsTheReply(t *testing.T) {
 	const (
 		badOption = "-ERR syntax error: REDLOCK LOCK key token ttl-ms [WAIT ms]"
-		badWait   = "-ERR WAIT takes whole milliseconds, from 1 to 86400000, which is a day"
+		badWait   = "-ERR WAIT must be an integer from 1 to 86400000 milliseconds (one day)"
 	)
 	for _, tt := range []struct {
 		command, want string

@@ -71,7 +71,7 @@ func TestALookIsNotOvertakenByADel(t *testing.T) {
 func TestKeysThatDoNotBelongTogether(t *testing.T) {
 	c := dialReal(t, serveEmbedded(t))
 	for _, step := range []struct{ line, want string }{
-		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: keys that are used together need the same hash tag"},
+		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: keys used together must share a hash tag"},
 		{"SET lock 5 NX PX 9000", "+OK"}, {"INCR lock", "-" + errLockAndMore}, {"GET lock", "$1\r\n5"},
 		{"DEL {lock}x", ":0"}, {"EXISTS {lock}x {other}x", ":0"}, // though what they would belong to is a lock
 		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 9000", "+QUEUED"}, {"EXEC", "-ERR the key '{h}x' is not in the group {other}"},
@@ -147,7 +147,7 @@ func TestScriptReleasesAllLocks(t *testing.T) {
 	for i := range 9 {
 		c.say(t, fmt.Sprintf("SET lock:%d x NX PX 90000", i))
 	}
-	if got := c.say(t, resetAll); !strings.Contains(got, "more than 8 lists: end fewer locks at a time") || c.say(t, "EXISTS lock:0") != ":1\r\n" {
+	if got := c.say(t, resetAll); !strings.Contains(got, "more than 8 lists; release fewer locks per call") || c.say(t, "EXISTS lock:0") != ":1\r\n" {
 		t.Errorf("with 9 locks: %q", got)
 	}
 }

@@ -45,9 +45,9 @@ func errNoBulk(got byte) *ProtocolError {
 var ErrNotRedis = errors.New("not a Redis client")
 
 var (
-	errHTTP   = fmt.Errorf("%w: it sent an HTTP request, which may be an attack through a browser", ErrNotRedis)
-	errTLS    = fmt.Errorf("%w: it began a TLS handshake, but this port does not use TLS", ErrNotRedis)
-	errBinary = fmt.Errorf("%w: it sent binary data", ErrNotRedis)
+	errHTTP   = fmt.Errorf("%w: received an HTTP request (possible cross-protocol attack)", ErrNotRedis)
+	errTLS    = fmt.Errorf("%w: received a TLS handshake on a plaintext port", ErrNotRedis)
+	errBinary = fmt.Errorf("%w: received binary data", ErrNotRedis)
 )
 
 // PanicError is a panic that was contained to one connection. It is a fault of

@@ -20,8 +20,8 @@ var ErrWoken = errors.New("the reader was woken")
 var longAgo = time.Unix(1, 0)
 
 var (
-	errHalfCommand = fmt.Errorf("%w: it did not finish a command", ErrSlow)
-	errNoLogin     = fmt.Errorf("%w: it did not log in", ErrSlow)
+	errHalfCommand = fmt.Errorf("%w: timed out reading a command", ErrSlow)
+	errNoLogin     = fmt.Errorf("%w: timed out waiting for authentication", ErrSlow)
 )
 
 // clock keeps the time of one client. The deadline of its connection is set

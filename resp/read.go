@@ -34,7 +34,7 @@ func (p *batchParser) Read(b []byte) (int, error) {
 }
 
 // errParser says that redcon's parser saw other commands than the guard.
-var errParser = errors.New("commands were read differently by guard and parser; this is a bug, please report it")
+var errParser = errors.New("internal error: request validator and parser disagree; please report this bug")
 
 // ReadCommands waits for commands and returns those that came at once, like
 // ReadCommands of a redcon.Reader on the guard, but holds no memory while it

@@ -88,7 +88,7 @@ func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *re
 		return reply, more
 	}
 	if len(outs) != len(c.Swaps) {
-		return resp.AppendError(dst, "ERR internal error: the number of outcomes is not that of keys"), false
+		return resp.AppendError(dst, "ERR internal error: result count does not match key count"), false
 	}
 	switch c.shape {
 	case shapeOK:

@@ -29,7 +29,7 @@ func (e *Env) Fence(c *Command, args [][]byte, db int) (errText string) {
 		case !ok:
 			return "ERR syntax error: REDLOCK LOCK key token ttl-ms [WAIT ms]"
 		case ms < 1 || ms > maxWait.Milliseconds():
-			return fmt.Sprintf("ERR WAIT takes whole milliseconds, from 1 to %d, which is a day", maxWait.Milliseconds())
+			return fmt.Sprintf("ERR WAIT must be an integer from 1 to %d milliseconds (one day)", maxWait.Milliseconds())
 		}
 		wait = time.Duration(ms) * time.Millisecond
 	}

@@ -13,8 +13,8 @@ const (
 )
 
 const (
-	errLease    = "ERR the lease has to be 1000 to 86400000 milliseconds: a second to a day"
-	errKeepWait = "ERR syntax error: REDLOCK KEEP key token lease-ms [WAIT ms], where the wait is at least 1 ms and shorter than the lease"
+	errLease    = "ERR the lease must be from 1000 to 86400000 milliseconds (one day)"
+	errKeepWait = "ERR syntax error: REDLOCK KEEP key token lease-ms [WAIT ms]; WAIT must be at least 1 ms and shorter than the lease"
 )
 
 // Keep fills c from REDLOCK KEEP key token lease-ms [WAIT ms]: with the extend that renews

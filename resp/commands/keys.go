@@ -326,5 +326,5 @@ func (c *Command) needsKeys(args [][]byte) (errText string) {
 		return catalog.WrongArity(name)
 	}
 	c.typed = true
-	return "ERR redlock-proxy: " + strings.ToUpper(name) + " is not for a plain lock"
+	return "ERR redlock-proxy: " + strings.ToUpper(name) + " is not supported on a string lock"
 }

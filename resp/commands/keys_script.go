@@ -31,7 +31,7 @@ func (m *machine) unknown() error {
 	if ok, _ := keyspace.Serves(m.words[0]); ok && m.keys == nil {
 		m.typed = append([][]byte{}, keyspace.KeysOf(m.words)...)
 	}
-	return m.Refuse("calls '%.32s', which is not among the commands that scripts may use here", name)
+	return m.Refuse("calls '%.32s', which is not supported in scripts", name)
 }
 
 // runOnKeys runs a command on the keys of a group.
@@ -43,11 +43,11 @@ func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
 		}
 	}
 	if m.model.db != m.keysDB {
-		return lua.Value{}, m.Refuse("touches keys in more than one database (%d and %d)", m.keysDB, m.model.db)
+		return lua.Value{}, m.Refuse("uses keys in more than one database (%d and %d)", m.keysDB, m.model.db)
 	}
 	keys := m.groupOf(args)
 	if keys == nil {
-		return lua.Value{}, m.Refuse("changes keys that are not in one group")
+		return lua.Value{}, m.Refuse("writes keys with different hash tags")
 	}
 	for _, key := range names {
 		if !keys.Has(key) { // not an error of the command, which would leave the script half applied

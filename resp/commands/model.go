@@ -150,12 +150,12 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 	if list, err := m.findList(key); err != nil {
 		return nil, err
 	} else if list != nil {
-		return nil, m.needsList(key, "pushes to %.64q and does more with it than to delete it and to give it an expiry", key)
+		return nil, m.needsList(key, "pushes to %.64q and uses it in commands other than DEL and EXPIRE", key)
 	}
 	for i := range n {
 		k := l.at(i)
 		if k.db != l.db {
-			return nil, m.Refuse("touches keys in more than one database (%d and %d)", k.db, l.db)
+			return nil, m.Refuse("uses keys in more than one database (%d and %d)", k.db, l.db)
 		}
 		if bytes.Equal(k.key, key) {
 			return k, nil
@@ -163,7 +163,7 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 	}
 	switch {
 	case n == maxScriptKeys:
-		return nil, m.Refuse("touches more than %d keys", maxScriptKeys)
+		return nil, m.Refuse("uses more than %d keys", maxScriptKeys)
 	case m.env.reserves(key):
 		return nil, m.reserved()
 	}
@@ -172,7 +172,7 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 
 // reserved refuses to touch a key of the proxy's own.
 func (m *machine) reserved() error {
-	return m.Refuse("touches a key that begins with '%s', where this proxy keeps its own records", m.env.Reserved)
+	return m.Refuse("uses a key with the reserved prefix '%s'", m.env.Reserved)
 }
 
 // add puts a key into the model.
@@ -269,7 +269,7 @@ func (k *modelKey) effect(m *machine) (leaf redlock.Leaf, usedDefault bool, err 
 	case !k.timed:
 		leaf.TTL = redlock.KeepTTL
 	case m.env.MaxTTL > 0 && k.ttl > m.env.MaxTTL:
-		return leaf, false, m.Refuse("asks for a TTL of %d ms, longer than the %d ms of --max-ttl", k.ttl, m.env.MaxTTL)
+		return leaf, false, m.Refuse("sets a TTL of %d ms, longer than the %d ms of --max-ttl", k.ttl, m.env.MaxTTL)
 	default:
 		leaf.TTL = k.ttl
 	}

@@ -25,7 +25,7 @@ import (
 const maxScriptLists = 8
 
 // noLists is why a script that asks more of a list is refused.
-const noLists = "lists are not kept here, and who waits for one has to poll for the lock"
+const noLists = "a script on string locks can use a list only to wake waiters"
 
 // needsList refuses a script for that reason. The keys of a group have such lists.
 func (m *machine) needsList(key []byte, format string, args ...any) error {
@@ -77,7 +77,7 @@ func modelPush(m *machine, args [][]byte) (lua.Value, error) {
 	case list != nil:
 		return list.push(args[0], int64(len(args)-2)), nil
 	case len(l.lists) == maxScriptLists && m.listed != nil: // nor do the keys of one group serve it
-		return lua.Value{}, m.Refuse("pushes to more than %d lists: end fewer locks at a time, in python-redis-lock by reset() of each instead of reset_all()", maxScriptLists)
+		return lua.Value{}, m.Refuse("pushes to more than %d lists; release fewer locks per call (python-redis-lock: use reset() instead of reset_all())", maxScriptLists)
 	case len(l.lists) == maxScriptLists:
 		return lua.Value{}, m.needsList(key, "pushes to more than %d lists", maxScriptLists)
 	case m.env.reserves(key):
@@ -153,7 +153,7 @@ func addNumbers(a, b lua.Value) lua.Value {
 
 // Unlearnable refuses a script that uses such a number.
 func (m *machine) Unlearnable(v lua.Value) error {
-	return m.needsList(m.model.lists[0].key, "uses what %s returns for a list, which depends on what that held", strings.ToUpper(string(v.Str)))
+	return m.needsList(m.model.lists[0].key, "uses what %s returns for a list, which depends on the list's contents", strings.ToUpper(string(v.Str)))
 }
 
 // noteLastingLists remembers the lists that a run pushed to and gave no expiry.
@@ -169,7 +169,7 @@ func (m *machine) noteLastingLists() {
 func (m *machine) noLastingList() error {
 	for i := range m.model.lists {
 		if k := &m.model.lists[i]; k.lasting {
-			return m.needsList(k.key, "pushes to %.64q and gives it no expiry, so it is more than a signal to waiters", k.key)
+			return m.needsList(k.key, "pushes to %.64q without setting a TTL", k.key)
 		}
 	}
 	return nil
@@ -182,5 +182,5 @@ func (m *machine) onlyLists() error {
 		return nil
 	}
 	key := m.model.lists[0].key
-	return m.needsList(key, "pushes to %.64q and touches no lock", key)
+	return m.needsList(key, "pushes to %.64q without using a lock", key)
 }

@@ -188,8 +188,8 @@ func TestListsThatAreOnlyWrittenTakeNoPartInTheSwap(t *testing.T) {
 }
 
 func TestListsAreRefusedWhereOneCouldTell(t *testing.T) {
-	const reply = " returns for a list, which depends on what that held; lists are not kept here, and who waits for one has to poll for the lock; nothing was done"
-	const other = `pushes to "sig" and does more with it than to delete it and to give it an expiry; lists are not kept here`
+	const reply = " returns for a list, which depends on the list's contents; a script on string locks can use a list only to wake waiters; nothing was changed"
+	const other = `pushes to "sig" and uses it in commands other than DEL and EXPIRE; a script on string locks`
 	e := testEnv()
 	e.Reserved = "redlock:"
 	for _, tt := range []struct{ text, want string }{
@@ -226,13 +226,13 @@ func TestListsAreRefusedWhereOneCouldTell(t *testing.T) {
 		{`redis.call('get', 'k') redis.call('lpushx', 'sig', 1)`, "calls 'LPUSHX'"},
 		{`for _, k in ipairs(redis.call('keys', 'lock:*')) do redis.call('lpush', k, 1) end`, "calls 'KEYS'"},
 		// bounds
-		{`redis.call('lpush', 'sig', 1)`, `pushes to "sig" and touches no lock; lists are not kept here`},
-		{`redis.call('get', 'k') redis.call('lpush', 'redlock:x', 1)`, "touches a key that begins with 'redlock:'"},
+		{`redis.call('lpush', 'sig', 1)`, `pushes to "sig" without using a lock; a script on string locks`},
+		{`redis.call('get', 'k') redis.call('lpush', 'redlock:x', 1)`, "uses a key with the reserved prefix 'redlock:'"},
 		{`for i = 1, 8 do redis.call('lpush', 'sig' .. i, i) redis.call('expire', 'sig' .. i, 5) end return redis.call('del', 'k')`, ""},
-		{`redis.call('lpush', 'sig', 1) return redis.call('del', 'k')`, `pushes to "sig" and gives it no expiry`},
-		{`redis.call('lpush', 'sig', 1) redis.call('expire', 'sig', 5, 'XX') return redis.call('del', 'k')`, `pushes to "sig" and gives it no expiry`},
+		{`redis.call('lpush', 'sig', 1) return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
+		{`redis.call('lpush', 'sig', 1) redis.call('expire', 'sig', 5, 'XX') return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
 		{`redis.call('lpush', 'sig', 1) redis.call('expire', 'sig', 5) redis.call('lpush', 'sig', 2) return redis.call('del', 'k')`, ""},
-		{`if redis.call('get', 'k') == 'tok' then redis.call('lpush', 'sig', 1) end`, `pushes to "sig" and gives it no expiry`},
+		{`if redis.call('get', 'k') == 'tok' then redis.call('lpush', 'sig', 1) end`, `pushes to "sig" without setting a TTL`},
 		{`for i = 1, 9 do redis.call('lpush', 'sig' .. i, i) end return redis.call('del', 'k')`, "pushes to more than 8 lists"},
 	} {
 		var c Command
@@ -287,8 +287,8 @@ func TestListsInTransactions(t *testing.T) {
 	}{
 		{"k", []string{"EXISTS", "other"}, "*2\r\n:1\r\n:0\r\n"},
 		{"", []string{"GET", "k"}, "*2\r\n:1\r\n$-1\r\n"},
-		{"", []string{"GET", "sig"}, `-EXECABORT Transaction discarded because of: redlock-proxy: this transaction pushes to "sig" and does more with it`},
-		{"", []string{"EXISTS", "k", "sig"}, `-EXECABORT Transaction discarded because of: redlock-proxy: this transaction pushes to "sig" and does more with it`},
+		{"", []string{"GET", "sig"}, `-EXECABORT Transaction discarded because of: redlock-proxy: this transaction pushes to "sig" and uses it in commands`},
+		{"", []string{"EXISTS", "k", "sig"}, `-EXECABORT Transaction discarded because of: redlock-proxy: this transaction pushes to "sig" and uses it in commands`},
 		{"sig", []string{"EXISTS", "k"}, `-EXECABORT Transaction discarded because of: redlock-proxy: this transaction watches "sig" and pushes to it`},
 	} {
 		m := held(redlock.Text, "tok", 5000)

@@ -195,7 +195,7 @@ func modelType(m *machine, args [][]byte) (lua.Value, error) {
 	case !k.known:
 		return lua.Value{}, lua.ErrUnknown
 	}
-	return lua.Value{}, m.Refuse("asks for the type of a key that is not a string")
+	return lua.Value{}, m.Refuse("calls TYPE on a non-string key")
 }
 
 // databases is how many there are to SELECT.
@@ -227,7 +227,7 @@ func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
 		m.listed = append([]string{string(args[1])}, keys...)
 	}
 	if m.listed[0] != string(args[1]) {
-		return lua.Value{}, m.Refuse("lists the keys of more than one pattern")
+		return lua.Value{}, m.Refuse("calls KEYS with more than one pattern")
 	}
 	t, err := m.NewTable()
 	if err != nil {

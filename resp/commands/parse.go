@@ -222,7 +222,7 @@ func (e *Env) reservedKey(c *Command) (errText string) {
 }
 
 func (e *Env) reservedText() string {
-	return "ERR keys that begin with '" + e.Reserved + "' belong to this proxy, which keeps its own records there"
+	return "ERR keys that begin with '" + e.Reserved + "' belong to this proxy and are reserved; use another prefix"
 }
 
 // reserves reports whether a key is the proxy's own.

@@ -94,7 +94,7 @@ func (r plainReply) append(dst []byte, proto int) []byte {
 // have changed. In practice the deadline of the operation ends it before.
 const maxRounds = 8
 
-const tooManyRounds = "NOQUORUM the key keeps changing while it is looked at; nothing was done, try again"
+const tooManyRounds = "NOQUORUM the key keeps changing under concurrent writes; nothing was changed, try again"
 
 // plan derives the table of one run. If errText is not empty it is to be
 // answered (as "-" + errText), and nothing is to be sent.
@@ -336,7 +336,7 @@ func (p *plan) remembered(out *redlock.Outcome) (r plainReply) {
 
 // doneTooLate is the reply where a swap changed what it expects, was too late to
 // be promised, and found its own traces when it was tried again.
-const doneTooLate = "NOQUORUM too slow: it was done, but too late to promise anything. Look at the masters' latency, or raise --op-timeout"
+const doneTooLate = "NOQUORUM too slow: the write was applied, but its validity cannot be guaranteed; check master latency or raise --op-timeout"
 
 // note remembers that the swap changed what it expects.
 func (p *plan) note(out *redlock.Outcome) {

@@ -59,14 +59,14 @@ func (p *plan) collect(m *machine) error {
 	for i := range m.model.keys() {
 		k := m.model.at(i)
 		if k.db != p.DB {
-			return m.Refuse("touches keys in more than one database (%d and %d)", p.DB, k.db)
+			return m.Refuse("uses keys in more than one database (%d and %d)", p.DB, k.db)
 		}
 		if k.place = p.placeOf(k.key, i); k.place == len(p.names) {
 			p.names = append(p.names, k.key)
 		}
 	}
 	if len(p.names) > maxScriptKeys {
-		return m.Refuse("touches more than %d keys", maxScriptKeys)
+		return m.Refuse("uses more than %d keys", maxScriptKeys)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (e *Env) exists(c *Command, args [][]byte) (errText string) {
 // from each other.
 func (e *Env) typeOf(c *Command, args [][]byte) (errText string) {
 	c.one(args[1], perCase(answerNone, answerString, answerString, answerFault))
-	c.fault = "ERR the key holds something that is not a string; this is a lock proxy, ask a master for its type"
+	c.fault = "ERR the key holds something that is not a string; run TYPE on a master"
 	return ""
 }
 

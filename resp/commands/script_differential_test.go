@@ -107,7 +107,7 @@ func compareScripts(t *testing.T, conn *realredis.Conn, proto int, cases []scrip
 // does not know the type of what is not a string.
 func asksForUnknownType(c *comparison) bool {
 	return c.start.kind == redlock.WrongType && c.sameState() && strings.Contains(c.args[1], "'type'") &&
-		strings.HasPrefix(c.ours.reply, "-ERR redlock-proxy: this script asks for the type of a key")
+		strings.HasPrefix(c.ours.reply, "-ERR redlock-proxy: this script calls TYPE on a non-string key")
 }
 
 // sameAfterScript compares what is stored. What Redis would store for ever has

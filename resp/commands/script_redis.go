@@ -267,5 +267,5 @@ func redisFalse(*machine, []lua.Value) (lua.Value, error) { return lua.Bool(fals
 // reason completes "this script …".
 func refusedText(reason string) string {
 	return "ERR redlock-proxy: this script " + reason +
-		"; nothing was done"
+		"; nothing was changed"
 }

@@ -50,7 +50,7 @@ func (m *machine) measureIn(v *lua.Value) error {
 	}
 	for _, name := range [...]string{"map", "set", "big_number", "verbatim_string"} {
 		if f := v.Table.Field(name); f.Kind != lua.KindNil {
-			return m.Refuse("returns a reply of the type %s", name)
+			return m.Refuse("returns the unsupported reply type %s", name)
 		}
 	}
 	items := v.Table.Items()

@@ -101,5 +101,5 @@ func aborted(reason string) string {
 // refusedTransaction is refusedText for transactions.
 func refusedTransaction(reason string) string {
 	return "redlock-proxy: this transaction " + reason +
-		"; nothing was done"
+		"; nothing was changed"
 }

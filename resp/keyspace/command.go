@@ -158,7 +158,7 @@ func sizeOf(args [][]byte) (n int) {
 // OtherGroup is the error for a key that cannot be used together with those of a group.
 func OtherGroup(key, group []byte) string {
 	return "ERR the key '" + string(key) + "' is not in the group {" + string(group) +
-		"}: keys that are used together need the same hash tag, like {a}:x and {a}:y"
+		"}: keys used together must share a hash tag, such as {a}:x and {a}:y"
 }
 
 // commands is only read.

@@ -19,7 +19,7 @@ const version = 1
 // endless is the bit beside the type of a key that has no end.
 const endless = 0x80
 
-var errEncoding = errors.New("keyspace: this is no value of a group of keys")
+var errEncoding = errors.New("keyspace: invalid group encoding")
 
 // Encode appends the keys to dst, and nothing if there is none. The TTLs in it begin now.
 func (k *Keys) Encode(dst []byte) []byte {

@@ -67,7 +67,7 @@ func (c *compiler) operator(e ast.Expr) (expr, error) {
 		of, err := c.expr(e.Expr)
 		return &lengthExpr{of, e.Line()}, err
 	}
-	return nil, errOutside("has an expression of an unknown kind")
+	return nil, errOutside("has an unsupported expression")
 }
 
 // logic leaves out a constant that decides nothing, as Lua does.

@@ -81,7 +81,7 @@ func (c *compiler) localFunction(name string, f *ast.FunctionExpr) (stmt, error)
 		return nil, err
 	}
 	if outer && locals[0].box >= 0 {
-		return nil, errOutside("has a local function '" + name + "' that uses a name it has outside too")
+		return nil, errOutside("has a local function '" + name + "' that shadows and references an outer variable of the same name")
 	}
 	return &recursiveStmt{locals[0], fn}, nil
 }

@@ -106,7 +106,7 @@ func (e *outsideExpr) eval(m *Machine) (Value, error) {
 
 // outside refuses a script that uses what is not modelled.
 func (m *Machine) outside(name string) error {
-	return m.Refuse("uses '%s'", name)
+	return m.Refuse("uses '%s', which is not supported", name)
 }
 
 func (e *indexExpr) eval(m *Machine) (Value, error) {

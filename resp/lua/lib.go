@@ -186,7 +186,7 @@ func (m *Machine) ToString(v *Value) (Value, error) {
 	case KindUnknownNumber:
 		return Value{}, m.Needs(v)
 	}
-	return Value{}, m.Refuse("makes a string of a %s", v.typeName())
+	return Value{}, m.Refuse("calls tostring on a %s", v.typeName())
 }
 
 func baseToNumber(m *Machine, args []Value) (Value, error) {

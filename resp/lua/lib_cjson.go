@@ -293,7 +293,7 @@ func (r *jsonReader) number() error {
 		end = 1
 	}
 	if isOddNumber(left[end:]) {
-		return r.m.Refuse("decodes JSON with a number that JSON does not have")
+		return r.m.Refuse("decodes a non-standard JSON number")
 	}
 	digits := func() (n int) {
 		for ; end < len(left) && '0' <= left[end] && left[end] <= '9'; end++ {

@@ -228,7 +228,7 @@ func (r *msgpackReader) value(depth int) (Value, error) {
 		return Value{}, err
 	}
 	if depth > maxUnpackDepth {
-		return Value{}, r.m.Refuse("unpacks what is nested more than %d deep", maxUnpackDepth)
+		return Value{}, r.m.Refuse("unpacks data nested more than %d deep", maxUnpackDepth)
 	}
 	first, err := r.bits(1)
 	if err != nil {

@@ -289,7 +289,7 @@ func (m *Machine) callback(fn *Func, args ...Value) (Value, error) {
 
 func (m *Machine) callLua(fn *Func, base int) error {
 	if m.depth == maxCalls {
-		return m.Refuse("has functions that call each other more than %d deep", maxCalls)
+		return m.Refuse("nests function calls more than %d deep", maxCalls)
 	}
 	p, args, caller := fn.proto, m.top-base, m.frame
 	f := &m.frames[m.depth]

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrNotSymbolic ends a symbolic run that would have to know more.
-var ErrNotSymbolic = errors.New("script: what it does may depend on its arguments")
+var ErrNotSymbolic = errors.New("script: behavior depends on the arguments")
 
 // maxSymbolicSteps are far from every bound of a real run.
 const maxSymbolicSteps = 256

@@ -23,6 +23,8 @@ var notRun = map[string]string{
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",
 	"docker build":                      "run by TestImage in integration/deploy",
 	"docker compose":                    "pulls images; the file is read by TestCompose in integration/deploy",
+	"# Before":                          "a compose service with the Redis image",
+	"# After":                           "run by TestRelease in integration/deploy",
 	"kubectl":                           "needs a cluster; TestManifestsFitTogether in integration/deploy",
 	"helm install":                      "needs a cluster; TestChartIsThePlainManifests in integration/deploy",
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",

@@ -77,7 +77,7 @@ func (s *session) weight() int64 {
 // weigh counts what the pipeline holds, if that has changed much. The lock is held.
 func (s *session) weigh() {
 	p := &s.pipeline
-	now := p.held + int64(p.pushed+p.aside+p.outgoing)
+	now := p.held + int64(p.pushed+p.aside+p.outgoing+p.serving)
 	if delta := now - p.weighed; !p.left && (delta >= weightStep || -delta >= weightStep) {
 		p.weighed = now
 		s.srv.holds(int(delta))
@@ -110,6 +110,19 @@ func (s *session) weighOutgoing() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.outgoing = len(s.out.buf)
+	s.weigh()
+}
+
+// weighServing counts a large command while the reader holds it. The reader can
+// wait for a long time: for earlier replies, or for the data backend to read.
+func (s *session) weighServing(size int) {
+	p := &s.pipeline
+	if size < weightStep && p.serving == 0 { // only the reader writes serving
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.serving = size
 	s.weigh()
 }
 

@@ -27,6 +27,7 @@ type pipeline struct {
 	pushed    int   // bytes of pushes
 	torn      bool  // a piece of the reply at the head is written: pushes wait for its end
 	aside     int   // bytes of the transaction
+	serving   int   // bytes of a large command that is parsed but not yet committed
 	outgoing  int   // bytes of replies that are copied for a client that does not take them
 	weighed   int64 // what of all that counts, see weigh
 

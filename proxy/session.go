@@ -131,6 +131,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 	more, size := true, 0
 	for i, cmd := range cmds {
 		size += len(cmd.Raw)
+		s.weighServing(len(cmd.Raw))
 		for s.pipeline.full(s.srv.cfg.MaxInFlight, s.srv.cfg.MaxInFlightSize) {
 			if !s.awaitHead(s.pipeline.seenHead + 1) {
 				return false
@@ -143,6 +144,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 			s.commit()
 		}
 	}
+	s.weighServing(0)
 	s.srv.journal.Passed(size, 0)
 	return s.commit() && more
 }

@@ -1,0 +1,21 @@
+package proxy
+
+import (
+	"io"
+	"testing"
+)
+
+// A parsed command is in neither the read buffer nor the pipeline while it waits
+// for room there, or for the data backend to read it.
+func TestWaitingCommandCountsTowardClientMemory(t *testing.T) {
+	s, addr := serve(t, Config{MaxMemory: 1 << 30, MaxInFlight: 1}, newFakeQuorum())
+	c := dial(t, addr)
+	c.send("SET k v NX PX 60000") // the fake quorum does not answer
+	if _, err := io.WriteString(c.TCPConn, half+"x\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the parsed command is counted", func() bool {
+		all := s.list()
+		return len(all) == 1 && all[0].weight() >= int64(len(half)) && all[0].conn.Held() == 0 && s.memory.held.Load() >= int64(len(half))
+	})
+}

@@ -91,7 +91,7 @@ func TestMastersWithoutMemoryAreNotWell(t *testing.T) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
-	if got := on(t, c, acquire("new", "mine", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") || !strings.Contains(got, m[0].Addr()+" takes no new locks: "+words) {
+	if got := on(t, c, acquire("new", "mine", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") || !strings.Contains(got, m[0].Addr()+" rejects new locks: "+words) {
 		t.Errorf("acquire: %s", got)
 	}
 	expect(t, c, ":1", extend("held", "mine", lockTTL)...)

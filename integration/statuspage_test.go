@@ -123,7 +123,7 @@ func TestStatusPageForEverybody(t *testing.T) {
 	m[0].Kill()
 	started := make(chan error)
 	go func() { started <- m[0].Start() }()
-	checkLooks(t, b, "heals", m[0].Addr()+" does not vote (it is loading its data)")
+	checkLooks(t, b, "heals", m[0].Addr()+" does not vote (loading its dataset)")
 	do(t, m[0].Addr(), "CONFIG", "SET", "key-load-delay", "0")
 	if err := <-started; err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ type holding struct {
 func (h *holding) Enabled(context.Context, slog.Level) bool { return true }
 
 func (h *holding) Handle(_ context.Context, r slog.Record) error {
-	if strings.Contains(r.Message, "looks like a lock") {
+	if strings.Contains(r.Message, "possible lock") {
 		h.held <- ""
 		<-h.released
 	}

@@ -116,7 +116,7 @@ func TestLocksAreKeptApart(t *testing.T) {
 		{"SET other 1", "+OK"},
 		{"PUBLISH lock:a m", ":0"},
 		{"EVAL \"return redis.call('exists',ARGV[1])\" 0 lock:a", ":1"},
-		{"REDLOCK LOCK elsewhere t 60000", "-ERR redlock-proxy: \"elsewhere\" is no lock by --lock-keys"}, {"SET elsewhere t NX PX 1", "+OK"}, {"DEL elsewhere", ":"},
+		{"REDLOCK LOCK elsewhere t 60000", "-ERR redlock-proxy: \"elsewhere\" does not match --lock-keys"}, {"SET elsewhere t NX PX 1", "+OK"}, {"DEL elsewhere", ":"},
 		{"DEL other lock:a", "-ERR redlock-proxy: by --lock-keys \"lock:a\" is a lock and \"other\" is not: they are on different servers, so no command, script or transaction can use both"},
 		{"EVAL \"return 1\" 2 lock:a other", "-ERR redlock-proxy: by --lock-keys \"lock:a\""},
 		{"COPY other lock:b", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},
@@ -544,10 +544,10 @@ func TestALockThatIsNotProtectedIsToldOf(t *testing.T) {
 		"EVAL \"return redis.call('incr',KEYS[1])\" 1 counter")
 	c.want("+OK", "+OK", "+OK", "+OK", "+OK", ":0", ":1")
 	c.send("REDLOCK STATUS")
-	const want = "+4 times a client took what looks like a lock and is not protected. Add to --lock-keys what is one: '*:mutex,job:*:run,mylock'.\r\n"
+	const want = "+Possible locks that are not protected (acquires: 4). If they are locks, add to --lock-keys: '*:mutex,job:*:run,mylock'.\r\n"
 	for line := ""; line != want; {
 		var err error
-		if line, err = c.r.ReadString('\n'); err != nil || strings.Contains(line, "times a client") && line != want {
+		if line, err = c.r.ReadString('\n'); err != nil || strings.Contains(line, "Possible locks") && line != want {
 			t.Fatalf("got %q, %v, want %q", line, err, want)
 		}
 	}

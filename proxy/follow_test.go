@@ -44,7 +44,7 @@ func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
 		{"alone", []string{"SET k a NX PX 100"}, 2, []string{"+OK"}},
 		{"another key behind it", []string{"SET k a NX PX 100", "EXISTS other"}, 2, []string{"+OK", ":0"}},
 		{"the same key behind it", []string{"SET k a NX PX 100", "EXISTS k"}, 1, []string{
-			"-NOQUORUM too slow: 1 of 1 masters agreed, but only after 30ms, which is too late to promise anything. Look at the masters' latency, or raise --op-timeout", ":0"}},
+			"-NOQUORUM too slow: 1 of 1 masters agreed, but only after 30ms, too late to guarantee the TTL. Check master latency, or raise --op-timeout", ":0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			clock, master := &handClock{}, make(heldMaster, 64)

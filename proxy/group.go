@@ -40,10 +40,10 @@ type grouped struct {
 }
 
 const (
-	errLockAndMore = "ERR redlock-proxy: the key is a lock that was taken as a string; nothing can be added to it"
-	errNotPlain    = "WRONGTYPE the key is a hash, a counter or the like, or was one within the last minute; for REDLOCK LOCK, FENCE and KEEP take another one"
-	errForeign     = "WRONGTYPE the masters hold something at this key that no proxy has made; locks need servers of their own"
-	errTooLate     = "NOQUORUM too slow: it was done, but the keys may end earlier than they should; look before you rely on it"
+	errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; create counters with INCR, then EXPIRE"
+	errNotPlain    = "WRONGTYPE the key holds a counter or collection, or did within the last minute; use another key for REDLOCK LOCK, FENCE and KEEP"
+	errForeign     = "WRONGTYPE another program wrote this key directly to the masters; use dedicated masters for locks"
+	errTooLate     = "NOQUORUM too slow: the write was applied, but its keys may expire early; check their TTL before relying on them"
 )
 
 // isGrouped reports whether a command that was parsed runs on the keys of a group.

@@ -41,7 +41,7 @@ var errNotOneGroup = errors.New("the script changes keys of several groups")
 
 const (
 	mostTries        = 8 // how often such a script is run
-	errKeepsChanging = "NOQUORUM the key keeps changing while it is looked at; try again"
+	errKeepsChanging = "NOQUORUM the key keeps changing during the read; try again"
 )
 
 // runOnAll starts the script, or sets its TTLs again if the reply is late.

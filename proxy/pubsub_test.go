@@ -183,7 +183,7 @@ func TestShardChannelsAreRefused(t *testing.T) {
 	c := talk(t, serveEmbedded(t), "SUBSCRIBE a")
 	for _, line := range []string{"SSUBSCRIBE a", "SUNSUBSCRIBE a"} {
 		name, _, _ := strings.Cut(line, " ")
-		if got, want := c.say(line), "-"+admin.Refusal(name, "shard channels belong to clusters"); !strings.HasPrefix(got, want) {
+		if got, want := c.say(line), "-"+admin.Refusal(name, "sharded pub/sub is not supported"); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}

@@ -28,7 +28,7 @@ type NoQuorumError struct {
 // Error is the text behind "-NOQUORUM ".
 func (e *NoQuorumError) Error() string {
 	if e.TooSlow > 0 {
-		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, which is too late to promise anything. Look at the masters' latency, or raise --op-timeout",
+		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, too late to guarantee the TTL. Check master latency, or raise --op-timeout",
 			e.Applied, e.Masters, e.TooSlow.Round(time.Millisecond/10))
 	}
 	var b strings.Builder

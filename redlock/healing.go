@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/internal/chains"
 	"redlock-proxy/redlock/membership"
 )
@@ -482,7 +483,7 @@ func (r *round) differ(do *actions) {
 		default:
 			differs = differs || !r.sawSame(first, i)
 		}
-		differs = differs || r.votes[i].Reason == membership.ReasonClocks // its copy may end early
+		differs = differs || r.votes[i].ReasonKind == abstain.Clock // its copy may end early
 	}
 	if differs {
 		missed = 0

@@ -3,6 +3,7 @@ package redlock
 import (
 	"time"
 
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
@@ -54,6 +55,8 @@ type Answer struct {
 	// Moved is set when the answer is no vote for a reason that is over in a moment, as
 	// while the set of masters changes: the next one may be.
 	Moved bool
+	// ReasonKind classifies Reason for the engine.
+	ReasonKind abstain.Kind
 	// Before is what the master saw; Value may be nil when it equals the
 	// table's token and is then implied. TTL is the raw remaining time on the
 	// master, with its padding.

@@ -288,12 +288,12 @@ func (r *round) noQuorum(t *tally) error {
 			if why == "" {
 				why = fmt.Sprintf("no answer in %v", (r.o.q.clock.Now() - r.started).Round(time.Millisecond))
 				if r.o.deadline-r.started < r.o.q.opTimeout/2 { // others were before it, or it was tried before
-					why += ", which was all the time left"
+					why += " (deadline reached)"
 				}
 			}
 			e.Missing = append(e.Missing, name+": "+why)
 		case a.Status == Failed && r.class == classAcquire && hasCode(a.Reason):
-			e.Missing = append(e.Missing, name+" takes no new locks: "+a.Reason)
+			e.Missing = append(e.Missing, name+" rejects new locks: "+a.Reason)
 		case a.Status != Answered || !a.Votes:
 			e.Missing = append(e.Missing, name+": "+a.Reason)
 		}

@@ -28,7 +28,7 @@ func TestCatalogAndCommandsAgree(t *testing.T) {
 				t.Errorf("%s: arity %d, COMMAND says %d", sub.Name, sub.arity, one.Arity)
 			}
 		}
-		if commands.IsLock([]byte(name)) || s.refused[name] != "" {
+		if commands.IsLock([]byte(name)) || s.refused[name].why != "" {
 			t.Errorf("%q is answered here, and elsewhere too", name)
 		}
 	}

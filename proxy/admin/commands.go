@@ -77,7 +77,7 @@ type Commands struct {
 
 	cfg     Config
 	table   map[string]*Command // by lower-case name
-	refused map[string]string   // known to Redis, not served: the reason
+	refused map[string]refusal  // known to Redis, not served: the reason
 	started time.Time
 	runID   string // this process, for clients that notice a restart by it
 	replID  string
@@ -182,7 +182,7 @@ func (s *Commands) FullName(args [][]byte) (name string, known bool) {
 	cmd := s.Find(args[0])
 	switch {
 	case cmd == nil:
-		return name, commands.IsLock(args[0]) || s.refused[name] != ""
+		return name, commands.IsLock(args[0]) || s.refused[name].why != ""
 	case cmd.subs == nil || len(args) < 2:
 		return name, cmd.Fits(len(args))
 	}

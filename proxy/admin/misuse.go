@@ -10,10 +10,6 @@ const (
 	promptRefusals = 20 // that are answered at once
 )
 
-// isData reports whether a command is refused because it is about data, for a reason
-// of refusals. All else may be somebody who looks around.
-func isData(why string) bool { return why == whyStructure || why == whyBlocking }
-
 // noteData notes a command about data.
 func (s *Commands) noteData(c *Client, command string) {
 	c.unserved++

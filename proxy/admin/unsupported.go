@@ -13,40 +13,49 @@ import (
 
 // Reasons for a refusal, for people.
 const (
-	whyStructure = "of hashes, lists, sets, sorted sets and strings there is what locks, semaphores and counters need, and no more. Keep other data on a Redis of its own"
-	whyBlocking  = "it takes from several keys at once; use BLPOP or BZPOPMIN"
-	whyFlush     = "it would free every lock of every client, and a master that misses it would still hold them; delete your own keys by name (SCAN lists them); a proxy for tests is started with --allow-flush"
-	whyMany      = "several keys cannot be changed at once by it; take one lock, or use a script over the keys"
-	whySharded   = "shard channels belong to clusters, and this is none; use SUBSCRIBE and PUBLISH"
-	whyFunctions = "functions are not there; send the script with EVAL or EVALSHA"
-	whyOperator  = "it manages a Redis server, and this is none; use it on the masters"
-	whyInspect   = "it looks into a Redis server, and this is none; see INFO, REDLOCK STATUS and the metrics"
+	whyStructure = "only commands for locks, semaphores and counters are supported; use --data to forward non-lock keys"
+	whyBlocking  = "multi-key pops are not supported; use BLPOP or BZPOPMIN"
+	whyFlush     = "it would release every client's locks; delete your own keys by name (SCAN lists them), or use --allow-flush for tests"
+	whyMany      = "use single-key commands, or a script to change several keys"
+	whySharded   = "sharded pub/sub is not supported; use SUBSCRIBE and PUBLISH"
+	whyFunctions = "functions are not supported; send the script with EVAL or EVALSHA"
+	whyOperator  = "run server administration commands directly on the masters"
+	whyInspect   = "to inspect the proxy, use INFO, REDLOCK STATUS or the metrics"
 	whyReplicas  = "there are no replicas; the masters are independent"
 )
 
+// refusal says why a command is not supported.
+type refusal struct {
+	why  string
+	data bool // the command suggests that an application stores non-lock data here
+}
+
 // refusals returns the reason for every command of Redis that is refused, by
 // lower-case name.
-func refusals() map[string]string {
-	table := map[string]string{}
-	for _, group := range [...]struct{ why, names string }{
-		{whyStructure, `
+func refusals() map[string]refusal {
+	table := map[string]refusal{}
+	for _, group := range [...]struct {
+		refusal
+		names string
+	}{
+		{refusal{why: whyStructure, data: true}, `
 			hrandfield hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetdel hgetex hsetex lmpop
 			sdiff sdiffstore sinter sintercard sinterstore sunion sunionstore zdiff zdiffstore zinter zintercard zlexcount zmpop
 			zrandmember zrangebylex zrangestore zremrangebylex zrevrangebylex zunion
 			xadd xack xackdel xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
 			geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
 			pfadd pfcount pfmerge pfdebug pfselftest setbit getbit bitcount bitfield bitfield_ro bitop bitpos setrange sort sort_ro lcs`},
-		{whyBlocking, `blmpop bzmpop`},
-		{whyFlush, `flushdb flushall`},
-		{whyMany, `msetex copy move swapdb`},
-		{whySharded, `ssubscribe sunsubscribe spublish`},
-		{whyFunctions, `fcall fcall_ro function`},
-		{whyOperator, `shutdown save bgsave bgrewriteaof lastsave migrate restore restore-asking dump`},
-		{whyInspect, `debug lolwut hotkeys`},
-		{whyReplicas, `replicaof slaveof sync psync replconf failover`},
+		{refusal{why: whyBlocking, data: true}, `blmpop bzmpop`},
+		{refusal{why: whyFlush}, `flushdb flushall`},
+		{refusal{why: whyMany}, `msetex copy move swapdb`},
+		{refusal{why: whySharded}, `ssubscribe sunsubscribe spublish`},
+		{refusal{why: whyFunctions}, `fcall fcall_ro function`},
+		{refusal{why: whyOperator}, `shutdown save bgsave bgrewriteaof lastsave migrate restore restore-asking dump`},
+		{refusal{why: whyInspect}, `debug lolwut hotkeys`},
+		{refusal{why: whyReplicas}, `replicaof slaveof sync psync replconf failover`},
 	} {
 		for name := range strings.FieldsSeq(group.names) {
-			table[name] = group.why
+			table[name] = group.refusal
 		}
 	}
 	return table
@@ -59,11 +68,11 @@ func (s *Commands) NotServed(c *Client, args [][]byte) string {
 	if len(args[0]) <= maxName {
 		name = strings.ToLower(string(args[0]))
 	}
-	why := s.refused[name]
+	why := s.refused[name].why
 	if why != "" {
 		text = Refusal(upper(args[0]), why)
 	}
-	if isData(why) {
+	if s.refused[name].data {
 		s.noteData(c, name)
 	}
 	s.cfg.Journal.NotServed(c, args[0], why)

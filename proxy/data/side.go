@@ -36,7 +36,7 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		case key == 0:
 			return Own, ""
 		case !r.IsLock(args[key]): // SET would take it once more, and DEL not release it
-			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q is no lock by --lock-keys", args[key])
+			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys", args[key])
 		}
 		return Locks, ""
 	case "info":

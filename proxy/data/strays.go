@@ -59,7 +59,7 @@ func (r *Redis) NoteStray(args [][]byte, isLock func() (is, known bool)) {
 	}
 	key := string(r.KeyOf(args))
 	if pattern := patternOf(key); r.strays.note(pattern) {
-		r.cfg.Logger.Warn("a client takes what looks like a lock, but it is not protected: its key is not among --lock-keys (said once for each pattern)",
+		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per pattern)",
 			"key", key, "add_to_lock_keys", pattern)
 	}
 }
@@ -112,7 +112,7 @@ func (r *Redis) Strays() (n int, line string) {
 	if n == 0 {
 		return 0, ""
 	}
-	return n, fmt.Sprintf("%d times a client took what looks like a lock and is not protected. Add to --lock-keys what is one: '%s'.",
+	return n, fmt.Sprintf("Possible locks that are not protected (acquires: %d). If they are locks, add to --lock-keys: '%s'.",
 		n, strings.Join(slices.Sorted(maps.Keys(s.patterns)), ","))
 }
 

@@ -89,11 +89,11 @@ func TestMastersLeaveOneByOneAndLocksStayHeld(t *testing.T) {
 		servers[i].Must("DEL lock-0")
 	}
 	mustChange(t, c, SetChange{Remove: servers[4].Addr})
-	awaitVoters(t, other, "1234", "no member")
+	awaitVoters(t, other, "1234", "a member of")
 	wantSize(t, other, 4)
 	mustBeHeld(t, other, 20)
 	mustChange(t, other, SetChange{Remove: servers[1].Addr})
-	awaitVoters(t, c, "134", "no member")
+	awaitVoters(t, c, "134", "a member of")
 	wantSize(t, c, 3)
 	mustBeHeld(t, c, 20)
 	if _, err := c.Change(context.Background(), SetChange{Remove: servers[2].Addr}); err == nil || !strings.Contains(err.Error(), "replace the master, or add others first") {
@@ -130,8 +130,8 @@ func TestDeadMasterIsReplaced(t *testing.T) {
 	mustBeHeld(t, other, 20)
 	servers[2].Start() // empty
 	mustCycle(t, c)
-	awaitVoters(t, c, "124", "no member")
-	awaitVoters(t, other, "124", "no member")
+	awaitVoters(t, c, "124", "a member of")
+	awaitVoters(t, other, "124", "a member of")
 }
 
 func TestProxyThatDoesNotKnowANewMemberGoesOnWithTheOthers(t *testing.T) {

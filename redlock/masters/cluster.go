@@ -234,7 +234,7 @@ func (c *Cluster) Admit(ctx context.Context, name string, force bool) ([]string,
 	case r := <-done:
 		switch {
 		case r.refused != nil:
-			return r.lines, fmt.Errorf("%s. With FORCE it votes at once, and a lock that it has forgotten may be held by two", strings.Join(r.refused, "; "))
+			return r.lines, fmt.Errorf("%s. FORCE admits it immediately, which can give a lost lock a second holder", strings.Join(r.refused, "; "))
 		case r.lines == nil:
 			return nil, fmt.Errorf("no master %q: the masters are %s", name, strings.Join(c.names(), ", "))
 		}

@@ -53,8 +53,9 @@ type masterConn struct {
 
 	hangUp *os.File // see awaitHangUp
 	once   sync.Once
-	gone   chan struct{} // closed when the connection is
-	why    string        // valid when gone is closed
+	gone   chan struct{}    // closed when the connection is
+	why    string           // valid when gone is closed
+	cause  membership.Cause // likewise
 }
 
 // connect opens a connection to a master and verifies it.
@@ -74,7 +75,7 @@ func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now 
 	conn := &masterConn{Conn: dial.Conn{Conn: socket}, hangUp: newHangUp(socket), gone: make(chan struct{})}
 	var err error
 	if conn.facts, err = verify(&conn.Conn, addr, db, quorum, old, now); err != nil {
-		conn.lose(closedReason)
+		conn.closeFor(membership.NoCause, closedReason)
 		return nil, err
 	}
 	socket.SetDeadline(time.Time{})
@@ -125,9 +126,12 @@ func (c *masterConn) awaitHangUp() {
 }
 
 // lose closes the connection, for the first reason given.
-func (c *masterConn) lose(why string) {
+func (c *masterConn) lose(why string) { c.closeFor(membership.Pending, why) }
+
+// closeFor is lose with a known cause; NoCause marks a deliberate close.
+func (c *masterConn) closeFor(cause membership.Cause, why string) {
 	c.once.Do(func() {
-		c.why = why
+		c.cause, c.why = cause, why
 		c.Conn.Close()
 		c.hangUp.Close()
 		close(c.gone)
@@ -136,7 +140,7 @@ func (c *masterConn) lose(why string) {
 
 // release frees what is left of a lost connection.
 func (c *masterConn) release() {
-	c.lose(closedReason)
+	c.closeFor(membership.NoCause, closedReason)
 	c.client.Close()
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 )
 
 // votingUpstream is one without a connection that would vote.
@@ -12,7 +13,7 @@ func votingUpstream() (*upstream, *masterConn) {
 	u := &upstream{clock: redlock.SystemClock(), check: newVoteCheck(500), count: make(tallyOfFailures), changed: func() {}}
 	conn := &masterConn{facts: &facts{}, generation: u.check.opened(life1, time.Second, time.Second, ends(time.Second))}
 	u.conn, u.raw = conn, ends(0).record
-	u.check.admit(conn.generation, 1, "", 0)
+	u.check.admit(conn.generation, 1, abstain.Reason{}, 0)
 	return u, conn
 }
 

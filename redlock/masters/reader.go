@@ -184,7 +184,7 @@ func (u *upstream) voter(ctx context.Context) (peer, error) {
 			return p, nil
 		}
 		if !opening || ctx.Err() != nil {
-			return p, errors.New(reason)
+			return p, errors.New(reason.Text)
 		}
 		dial.Pause(ctx, 2*time.Millisecond)
 	}
@@ -205,7 +205,7 @@ func (p *peer) vouch() error {
 		p.u.changed()
 	}
 	if !votes {
-		return errors.New(reason)
+		return errors.New(reason.Text)
 	}
 	return nil
 }

@@ -100,7 +100,8 @@ func (u *upstream) report() health.Master {
 		if u.in != nil && !u.member {
 			r.State = "no member"
 		}
-		if r.Votes, r.Reason = u.check.votes(); r.Votes {
+		votes, reason := u.check.votes()
+		if r.Votes, r.Reason = votes, reason.Text; r.Votes {
 			r.State = "votes"
 			r.Cause, r.Refuses, r.Reason = u.refuses.cause()
 		} else {

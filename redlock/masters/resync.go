@@ -73,10 +73,10 @@ var dropScript string
 var staleScript string
 
 // errAdmitted says that another proxy has restored the master meanwhile.
-var errAdmitted = errors.New("it was admitted meanwhile")
+var errAdmitted = errors.New("the master was admitted during the resync")
 
 // errMoved says that a connection or a vote changed while it was needed.
-var errMoved = errors.New("a connection was lost meanwhile")
+var errMoved = errors.New("a connection was lost during the resync")
 
 // peer is a master over the connection of one generation.
 type peer struct {

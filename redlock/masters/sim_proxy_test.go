@@ -181,7 +181,7 @@ func (p *simProxy) decide() ([]membership.View, membership.Plan) {
 	for i, l := range p.links {
 		votes, reason := l.u.check.votes()
 		if votes != before.Has(i) {
-			p.s.note("m%d votes at p%d: %v %s", i, p.slot, votes, reason)
+			p.s.note("m%d votes at p%d: %v %s", i, p.slot, votes, reason.Text)
 		}
 	}
 	return views, a

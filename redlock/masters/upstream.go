@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -118,7 +120,7 @@ func (u *upstream) Down() string {
 	switch {
 	case u.conn != nil:
 		if votes, reason := u.check.votes(); !votes {
-			return reason
+			return reason.Text
 		}
 		return u.congested()
 	case u.down == "":
@@ -201,11 +203,11 @@ func (u *upstream) opened(conn *masterConn) {
 
 	u.log.Debug("connected to master", "master", u.addr.Address, "db", u.db, "version", f.version, "run_id", f.id.Run)
 	for _, what := range news {
-		u.log.Warn("the master does not tell everything, the unsafe case is assumed", "master", u.addr.Address, "reason", what)
+		u.log.Warn("cannot read master settings; assuming the worst case", "master", u.addr.Address, "reason", what)
 	}
 	if f.warning != "" && u.warned != f.warning {
 		u.warned = f.warning
-		u.log.Warn("the master should be set up otherwise", "master", u.addr.Address, "reason", f.warning)
+		u.log.Warn("unsafe master configuration", "master", u.addr.Address, "reason", f.warning)
 	}
 	u.nudge()
 	u.changed()
@@ -234,13 +236,10 @@ func (u *upstream) newlyUnread(f *facts) (news []string) {
 func (u *upstream) lost(conn *masterConn) {
 	u.mu.Lock()
 	u.check.closed()
-	u.conn, u.cause, u.down = nil, membership.Pending, conn.why
-	if conn.why == reasonSilent {
-		u.cause = membership.Silent
-	}
+	u.conn, u.cause, u.down = nil, cmp.Or(conn.cause, membership.Pending), conn.why
 	u.refusing.Store(true)
 	u.mu.Unlock()
-	if conn.why != closedReason {
+	if conn.cause != membership.NoCause {
 		u.log.Debug("connection to master lost", "master", u.addr.Address, "db", u.db, "reason", conn.why)
 	}
 	u.nudge()
@@ -255,7 +254,7 @@ func (u *upstream) setDown(cause membership.Cause, reason string) {
 	u.cause, u.down = cause, reason
 	u.refusing.Store(true)
 	u.mu.Unlock()
-	if news && reason != closedReason {
+	if news && cause != membership.NoCause {
 		u.log.Debug("no connection to master", "master", u.addr.Address, "db", u.db, "reason", reason)
 		u.changed()
 	}
@@ -274,7 +273,7 @@ func (u *upstream) watch(ctx context.Context, conn *masterConn) {
 		case <-conn.gone:
 			return
 		case <-ctx.Done():
-			conn.lose(closedReason)
+			conn.closeFor(membership.NoCause, closedReason)
 			return
 		case <-ticker.C:
 			u.look(conn)
@@ -296,7 +295,7 @@ func (u *upstream) look(conn *masterConn) {
 		waits = 0
 	}
 	if waits > dial.AnswerTimeout {
-		conn.lose(reasonSilent)
+		conn.closeFor(membership.Silent, reasonSilent)
 		return // what was sent over it may still be executed: the master is not back
 	}
 	if waits > watchPeriod {
@@ -349,13 +348,7 @@ func (u *upstream) present() (clock clockOffset, drift int64, votes bool) {
 	return u.check.clock, u.check.drift, votes
 }
 
-const reasonAdmitted = "it has just got its vote"
-
-// isMoving reports whether an answer is no vote for a reason that is over in a
-// moment.
-func isMoving(reason string) bool {
-	return reason == reasonRecordChanged || reason == reasonAdmitted || reason == membership.ReasonVotersChanged || reason == membership.ReasonUndecided || reason == membership.ReasonClocks
-}
+const reasonAdmitted = "admitted after the request began"
 
 // refuse delivers calls that were not sent.
 func (u *upstream) refuse(calls []*redlock.Call, why string) {
@@ -387,21 +380,12 @@ func (u *upstream) judge(conn *masterConn, calls []*redlock.Call, voted bool, an
 	votes, reason := u.check.judge(conn.generation, sent, received, end)
 	_, after := u.check.votes()
 	if votes && !voted {
-		votes, reason = false, reasonAdmitted
+		votes, reason = false, abstain.Membership.Because(reasonAdmitted)
 	}
 	for i := range answers {
 		a := &answers[i]
 		if a.Status == redlock.Answered {
-			a.Votes, a.Reason, a.Moved = votes, reason, isMoving(reason)
-			if reason == membership.ReasonClocks && a.Applied && calls[i].Table.Mine.Effect == redlock.Delete {
-				a.Votes = true // what is deleted is gone, whatever the time is
-			}
-			if began, ok := calls[i].Round(); a.Votes && ok {
-				a.Votes, a.Reason = u.check.counts(began)
-			}
-			if a.Votes && a.Applied && u.check.early(calls[i]) {
-				a.Votes, a.Reason, a.Moved = false, membership.ReasonClocks, true
-			}
+			u.judgeAnswer(a, calls[i], votes, reason)
 		}
 		if !a.Votes {
 			u.count.add(label(a), 1)
@@ -412,4 +396,19 @@ func (u *upstream) judge(conn *masterConn, calls []*redlock.Call, voted bool, an
 		u.changed()
 	}
 	return votes
+}
+
+// judgeAnswer applies the verdict on a batch to one of its answers. u.mu is held.
+func (u *upstream) judgeAnswer(a *redlock.Answer, c *redlock.Call, votes bool, reason abstain.Reason) {
+	a.Moved = reason.Kind.Transient()
+	if reason.Kind == abstain.Clock && a.Applied && c.Table.Mine.Effect == redlock.Delete {
+		votes = true // what is deleted is gone, whatever the time is
+	}
+	if began, ok := c.Round(); votes && ok {
+		votes, reason = u.check.counts(began)
+	}
+	if votes && a.Applied && u.check.early(c) {
+		votes, reason, a.Moved = false, abstain.Clock.Because(membership.ReasonClocks), true
+	}
+	a.Votes, a.Reason, a.ReasonKind = votes, reason.Text, reason.Kind
 }

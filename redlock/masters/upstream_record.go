@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -71,7 +72,7 @@ func (u *upstream) view() membership.View {
 func (u *upstream) revoke(reason string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.check.admit(u.check.generation, 0, reason, u.clock.Now())
+	u.check.admit(u.check.generation, 0, abstain.Membership.Because(reason), u.clock.Now())
 }
 
 // stand puts a status into force that was decided from a view, in a set of
@@ -93,7 +94,7 @@ func (u *upstream) stand(v *membership.View, s *membership.Status, in *membershi
 	}
 	u.check.expect(v.Generation, v.Record)
 	u.check.late = u.check.late || s.Lost && v.Generation == u.check.generation
-	u.check.admit(v.Generation, s.Serial, s.Reason, u.clock.Now())
+	u.check.admit(v.Generation, s.Serial, s.ReasonKind.Because(s.Reason), u.clock.Now())
 }
 
 // voteEnded reports whether the master's own record says that it is about to
@@ -113,8 +114,8 @@ func (u *upstream) voteEnded() bool {
 func (u *upstream) stands() (open, votes bool, reason string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	votes, reason = u.check.votes()
-	return u.conn != nil, votes, reason
+	votes, why := u.check.votes()
+	return u.conn != nil, votes, why.Text
 }
 
 //go:embed record.lua

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
@@ -142,7 +143,7 @@ func TestWhatIsForgottenInvalidatesAnAdmissionThatIsBeingWritten(t *testing.T) {
 	generation := u.check.opened(membership.Identity{}, 0, 0, suffix{ok: true})
 	u.forget("it has evicted keys", 2000, 1)
 	for serial, want := range []bool{3: false, 4: false, 5: true} {
-		u.check.admit(generation, uint64(serial), "", 0)
+		u.check.admit(generation, uint64(serial), abstain.Reason{}, 0)
 		if votes, _ := u.check.votes(); votes != want {
 			t.Errorf("admission %d: votes %v, want %v", serial, votes, want)
 		}

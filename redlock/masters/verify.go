@@ -79,9 +79,9 @@ func (f *facts) readInfo(info map[string]string) error {
 	case info["role"] != "master":
 		return refusal{membership.Replica, fmt.Sprintf("it is a replica of %s:%s: masters of a quorum must be independent", info["master_host"], info["master_port"])}
 	case info["loading"] == "1":
-		return refusal{membership.Loading, "it is loading its data"}
+		return refusal{membership.Loading, "loading its dataset"}
 	case info["run_id"] == "" || info["master_replid"] == "":
-		return errors.New("INFO does not show run_id and master_replid, which tell one life of a master from the next")
+		return errors.New("INFO lacks run_id or master_replid, which are needed to detect restarts")
 	}
 	f.id.Run = info["run_id"]
 	f.version = "Redis " + info["redis_version"]
@@ -146,7 +146,7 @@ func (f *facts) readEnd(clock, rec dial.Reply) error {
 		return refusedBy("TIME, which is needed at the end of every batch", clock.Text)
 	}
 	if rec.IsError() {
-		return refusedBy("its record can not be read", rec.Text)
+		return refusedBy("cannot read the membership record", rec.Text)
 	}
 	micros, ok := timeOf(clock)
 	if !ok {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -46,9 +47,9 @@ type voteCheck struct {
 	// had begun before has no vote. A release may have taken the lock away at
 	// other masters before they were read for this one.
 	since     time.Duration
-	refusal   string // why there is none
-	lastSeen  uint64 // the newest serial it was ever admitted with here
-	stepped   string // how the clock stepped, empty if it did not
+	refusal   abstain.Reason // why there is none
+	lastSeen  uint64         // the newest serial it was ever admitted with here
+	stepped   string         // how the clock stepped, empty if it did not
 	steppedAt time.Duration
 
 	steps    uint64        // how often it stepped
@@ -56,7 +57,7 @@ type voteCheck struct {
 }
 
 func newVoteCheck(driftPPM int) *voteCheck {
-	return &voteCheck{drift: int64(driftPPM), refusal: "not verified yet"}
+	return &voteCheck{drift: int64(driftPPM), refusal: abstain.Other.Because("not verified yet")}
 }
 
 // opened begins a new generation: a connection to id is open, verified, and
@@ -65,7 +66,7 @@ func newVoteCheck(driftPPM int) *voteCheck {
 func (v *voteCheck) opened(id membership.Identity, sent, received time.Duration, end suffix) (generation uint64) {
 	v.generation++
 	v.open, v.id, v.record = true, id, end.record
-	v.serial, v.refusal = 0, "not admitted yet"
+	v.serial, v.refusal = 0, abstain.Other.Because("not admitted yet")
 	v.movement.since = received
 	v.watchClock(sent, received, end)
 	return v.generation
@@ -74,13 +75,13 @@ func (v *voteCheck) opened(id membership.Identity, sent, received time.Duration,
 // closed ends the generation: nothing that is still on its way can vote.
 func (v *voteCheck) closed() {
 	v.open = false
-	v.serial, v.refusal = 0, "connection lost"
+	v.serial, v.refusal = 0, abstain.Other.Because("connection lost")
 }
 
 // admit puts the admission with this serial number in force, or none if serial
 // is 0; reason says why not. It is ignored for any generation but the present.
 // After a step of the clock only a newer admission helps.
-func (v *voteCheck) admit(generation, serial uint64, reason string, now time.Duration) {
+func (v *voteCheck) admit(generation, serial uint64, reason abstain.Reason, now time.Duration) {
 	if generation != v.generation || !v.open {
 		return
 	}
@@ -99,11 +100,11 @@ func (v *voteCheck) admit(generation, serial uint64, reason string, now time.Dur
 
 // counts tells whether a vote counts for a round that began at a time, and if
 // not, why.
-func (v *voteCheck) counts(started time.Duration) (bool, string) {
+func (v *voteCheck) counts(started time.Duration) (bool, abstain.Reason) {
 	if started < v.since {
-		return false, "readmitted after the request began"
+		return false, abstain.Other.Because("readmitted after the request began")
 	}
-	return true, ""
+	return true, abstain.Reason{}
 }
 
 // early reports whether a copy ends too early, as its end was named when it was not known
@@ -120,23 +121,23 @@ func (v *voteCheck) expect(generation uint64, record []byte) {
 }
 
 // votes tells whether an answer may be counted at present, and if not, why.
-func (v *voteCheck) votes() (bool, string) {
+func (v *voteCheck) votes() (bool, abstain.Reason) {
 	switch {
 	case !v.open:
 		return false, v.refusal
 	case v.stepped != "":
-		return false, v.stepped
+		return false, abstain.Other.Because(v.stepped)
 	case v.serial == 0:
 		return false, v.refusal
 	case v.movement.open:
-		return false, membership.ReasonClocks
+		return false, abstain.Clock.Because(membership.ReasonClocks)
 	}
-	return true, ""
+	return true, abstain.Reason{}
 }
 
 // judge tells whether the answers of a batch may be counted that was sent in a
 // generation at one time and answered completely at another.
-func (v *voteCheck) judge(generation uint64, sent, received time.Duration, end suffix) (bool, string) {
+func (v *voteCheck) judge(generation uint64, sent, received time.Duration, end suffix) (bool, abstain.Reason) {
 	if generation == v.generation && v.open && !v.replaced(end) {
 		v.watchClock(sent, received, end)
 	}
@@ -148,23 +149,23 @@ func (v *voteCheck) judge(generation uint64, sent, received time.Duration, end s
 
 // intact tells whether the end of a batch shows what the connection began with,
 // and if not, what is wrong.
-func (v *voteCheck) intact(generation uint64, end suffix) (bool, string) {
+func (v *voteCheck) intact(generation uint64, end suffix) (bool, abstain.Reason) {
 	switch {
 	case generation != v.generation || !v.open:
-		return false, "connection lost"
+		return false, abstain.Other.Because("connection lost")
 	case !end.ok:
-		return false, "batch reply lacks the time or the membership record"
+		return false, abstain.Other.Because("batch reply lacks the time or the membership record")
 	case v.replaced(end):
-		return false, reasonReplaced
+		return false, abstain.Other.Because(reasonReplaced)
 	case bytes.Equal(end.record, v.record):
 		if v.stepped != "" || v.movement.open {
 			return v.votes()
 		}
-		return true, ""
+		return true, abstain.Reason{}
 	case end.record == nil:
-		return false, "membership record missing"
+		return false, abstain.Other.Because("membership record missing")
 	}
-	return false, reasonRecordChanged
+	return false, abstain.Membership.Because(reasonRecordChanged)
 }
 
 // reasonReplaced is why a connection ends whose server follows another one, or

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -35,7 +36,7 @@ func follows(at time.Duration, replication string) suffix {
 func openedCheck() (*voteCheck, uint64) {
 	v := newVoteCheck(500)
 	g := v.opened(life1, time.Second, time.Second+time.Millisecond, ends(time.Second))
-	v.admit(g, 1, "", 0)
+	v.admit(g, 1, abstain.Reason{}, 0)
 	return v, g
 }
 
@@ -48,14 +49,17 @@ func TestLinkCountsOnlyWhatIsCertain(t *testing.T) {
 		want   string
 	}{
 		{name: "as expected", end: ends(2 * s), want: ""},
-		{name: "never admitted", before: func(v *voteCheck, g uint64) { v.admit(g, 0, "not admitted", 0) }, end: ends(2 * s), want: "not admitted"},
+		{name: "never admitted", before: func(v *voteCheck, g uint64) { v.admit(g, 0, abstain.Other.Because("not admitted"), 0) }, end: ends(2 * s), want: "not admitted"},
 		{name: "admission of an older connection", end: ends(2 * s), want: "not yet",
-			before: func(v *voteCheck, g uint64) { v.admit(g, 0, "not yet", 0); v.admit(g-1, 5, "", 0) }},
+			before: func(v *voteCheck, g uint64) {
+				v.admit(g, 0, abstain.Other.Because("not yet"), 0)
+				v.admit(g-1, 5, abstain.Reason{}, 0)
+			}},
 		{name: "connection lost while the batch was away", before: func(v *voteCheck, _ uint64) { v.closed() }, end: ends(2 * s), want: "connection lost"},
 		{name: "connection replaced while the batch was away", end: ends(2 * s), want: "connection lost",
 			before: func(v *voteCheck, _ uint64) {
 				v.closed()
-				v.admit(v.opened(life1, s, s, ends(s)), 1, "", 0)
+				v.admit(v.opened(life1, s, s, ends(s)), 1, abstain.Reason{}, 0)
 			}},
 		{name: "end of the batch failed", end: suffix{}, want: "batch reply lacks the time or the membership record"},
 		{name: "record gone", end: shows(2*s, nil), want: "membership record missing"},
@@ -76,8 +80,8 @@ func TestLinkCountsOnlyWhatIsCertain(t *testing.T) {
 				tt.before(v, g)
 			}
 			votes, got := v.judge(g, 2*s, 2*s+time.Millisecond, tt.end)
-			if got != tt.want || votes != (tt.want == "") {
-				t.Errorf("got %v %q, want %q", votes, got, tt.want)
+			if got.Text != tt.want || votes != (tt.want == "") {
+				t.Errorf("got %v %q, want %q", votes, got.Text, tt.want)
 			}
 		})
 	}
@@ -87,7 +91,7 @@ func TestLinkDoesNotTakeQueueingForAStep(t *testing.T) {
 	v, g := openedCheck()
 	for _, read := range []time.Duration{10 * time.Second, 12 * time.Second, 14 * time.Second} {
 		if votes, why := v.judge(g, 10*time.Second, 14*time.Second, ends(read)); !votes {
-			t.Errorf("TIME read at %v between 10s and 14s: no vote: %s", read, why)
+			t.Errorf("TIME read at %v between 10s and 14s: no vote: %s", read, why.Text)
 		}
 	}
 }
@@ -112,7 +116,7 @@ func TestLinkAllowsDriftForAnyTime(t *testing.T) {
 	for at := time.Second; at < 10*time.Hour; at += 7 * time.Second {
 		drifted := at + (at-time.Second)*4/10000
 		if votes, why := v.judge(g, at, at+time.Millisecond, ends(drifted)); !votes {
-			t.Fatalf("at %v: %s", at, why)
+			t.Fatalf("at %v: %s", at, why.Text)
 		}
 	}
 }
@@ -136,17 +140,17 @@ func TestLinkAfterAStepOnlyANewerAdmissionHelps(t *testing.T) {
 	if batch(g) {
 		t.Error("votes in the batch after the step")
 	}
-	v.admit(g, 1, "", 0)
+	v.admit(g, 1, abstain.Reason{}, 0)
 	if batch(g) {
 		t.Error("votes after the same admission was repeated")
 	}
 	v.closed()
 	g = v.opened(life1, at, at, ends(at+time.Hour))
-	v.admit(g, 1, "", 0)
+	v.admit(g, 1, abstain.Reason{}, 0)
 	if batch(g) {
 		t.Error("votes on a new connection to the same server")
 	}
-	v.admit(g, 2, "", 0)
+	v.admit(g, 2, abstain.Reason{}, 0)
 	if !batch(g) {
 		t.Error("does not vote after a newer admission")
 	}
@@ -157,9 +161,9 @@ func TestLinkNoticesAStepBetweenTwoConnections(t *testing.T) {
 	v.closed()
 	at := time.Minute
 	g := v.opened(life1, at, at, ends(at-time.Second))
-	v.admit(g, 1, "", 0)
-	if votes, why := v.judge(g, at, at, ends(at-time.Second)); votes || why != membership.ReasonClocks {
-		t.Errorf("got %v %q, want %q", votes, why, membership.ReasonClocks)
+	v.admit(g, 1, abstain.Reason{}, 0)
+	if votes, why := v.judge(g, at, at, ends(at-time.Second)); votes || why.Kind != abstain.Clock {
+		t.Errorf("got %v %q, want %q", votes, why.Text, membership.ReasonClocks)
 	}
 }
 
@@ -173,13 +177,13 @@ func TestLinkOfARestartedMasterNeedsAnAdmission(t *testing.T) {
 			t.Errorf("restarted, clock off by %v: votes %v, moved %v", step, votes, v.movement.open)
 		}
 		v.explain(stood{})
-		v.admit(g, 2, "", 0)
+		v.admit(g, 2, abstain.Reason{}, 0)
 		shown := time.Duration(ends(at+step).timeMicros) * time.Microsecond
 		if late := v.clock.latest(at, 0); !v.clock.known || late < shown || late > shown+2*clockTolerance {
 			t.Errorf("admitted, clock off by %v: known %v, shows %v at most: what is sent now must not be executed late", step, v.clock.known, late)
 		}
 		if votes, why := v.judge(g, at, at, ends(at+step)); !votes {
-			t.Errorf("admitted, clock off by %v, but no vote: %s", step, why)
+			t.Errorf("admitted, clock off by %v, but no vote: %s", step, why.Text)
 		}
 	}
 }

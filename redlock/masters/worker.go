@@ -309,7 +309,7 @@ func (w *worker) encode(conn *masterConn, calls []*redlock.Call, now time.Durati
 		case c.Deadline < now:
 			w.up.unsent(c, "no answer in time")
 		case !c.Wanted():
-			c.Deliver(redlock.Answer{Status: redlock.Unsent, Reason: "no longer wanted"})
+			c.Deliver(redlock.Answer{Status: redlock.Unsent, Reason: "request canceled"})
 		default:
 			w.batch = append(w.batch, c)
 		}

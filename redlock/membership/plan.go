@@ -3,6 +3,8 @@ package membership
 import (
 	"slices"
 	"time"
+
+	"redlock-proxy/redlock/internal/abstain"
 )
 
 // View is what one proxy knows of one master of a database.
@@ -70,6 +72,8 @@ type Status struct {
 	Claim  Admission // by which it claims its place, none if it does not, …
 	Gap    string    // … and why
 	Taken  bool      // another server has its place
+
+	ReasonKind abstain.Kind // classifies Reason for the engine
 
 	Lost     bool   // it may have lost locks, and could get them back
 	Loss     Loss   // that is then to be made good

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"redlock-proxy/redlock/internal/abstain"
 )
 
 // Evaluate decides from the views of all masters who may vote and what is to be
@@ -174,7 +176,7 @@ func (m *evaluation) judge(i int) {
 		m.admit(i, "keeps its vote: its clock stepped backward, which expires no locks")
 	case own:
 	case a.isLife() && v.Comparing:
-		m.statuses[i].Reason = ReasonClocks
+		m.statuses[i].Reason, m.statuses[i].ReasonKind = ReasonClocks, abstain.Clock
 	default:
 		m.claim(i, m.gap(i))
 	}
@@ -352,7 +354,7 @@ func (m *evaluation) count() {
 			s.Cause = m.cause(i)
 			continue
 		case m.undecided():
-			s.Reason, s.Cause = ReasonUndecided, Pending
+			s.Reason, s.ReasonKind, s.Cause = ReasonUndecided, abstain.Membership, Pending
 			continue
 		}
 		want, n := m.merged.Admitted[i], 0

@@ -133,7 +133,7 @@ func TestScriptWithoutKeysAsksNobody(t *testing.T) {
 func TestScriptOnTheProxysOwnKeysIsRefused(t *testing.T) {
 	e := testEnv()
 	e.Reserved = "own:"
-	if got := free().run(t, e, 2, "EVAL", releaseScript, "1", "own:record", "x"); !strings.Contains(got, "begins with 'own:'") {
+	if got := free().run(t, e, 2, "EVAL", releaseScript, "1", "own:record", "x"); !strings.Contains(got, "reserved prefix 'own:'") {
 		t.Errorf("%q", got)
 	}
 }

@@ -203,7 +203,7 @@ func TestListsAreRefusedWhereOneCouldTell(t *testing.T) {
 		{`redis.call('lpush', 'sig', 1) redis.call('persist', 'sig')`, other},
 		{`redis.call('lpush', 'sig', 1) redis.call('mget', 'k', 'sig')`, other},
 		{`if redis.call('get', 'k') == 'tok' then redis.call('lpush', 'sig', 1) else redis.call('get', 'sig') end`, other},
-		{`redis.call('lpush', KEYS[1], 1) return redis.call('del', KEYS[1]) .. redis.call('get', KEYS[1])`, `pushes to "k" and does more`},
+		{`redis.call('lpush', KEYS[1], 1) return redis.call('del', KEYS[1]) .. redis.call('get', KEYS[1])`, `pushes to "k" and uses it`},
 		// replies that depend on what was there
 		{`redis.call('del', 'k') return redis.call('lpush', 'sig', 1)`, "uses what LPUSH" + reply},
 		{`redis.call('del', 'k') return {redis.call('rpush', 'sig', 1)}`, "uses what RPUSH" + reply},
@@ -260,7 +260,7 @@ func TestListsAreFoundWhenTheLockIsKnown(t *testing.T) {
 	for end, want := range map[string]string{
 		`return redis.call('del', KEYS[1])`:                                   ":1\r\n",
 		`redis.call('del', KEYS[1]) return redis.call('lpush', 'sig2', 1)`:    "-ERR redlock-proxy: this script uses what LPUSH returns for a list",
-		`redis.call('del', KEYS[1]) redis.call('set', KEYS[2], 'x', 'PX', 5)`: `-ERR redlock-proxy: this script pushes to "sig" and does more`,
+		`redis.call('del', KEYS[1]) redis.call('set', KEYS[2], 'x', 'PX', 5)`: `-ERR redlock-proxy: this script pushes to "sig" and uses it`,
 	} {
 		m := held(redlock.Text, "tok:1", 500)
 		got := m.run(t, testEnv(), 2, "EVAL", fmt.Sprintf(byPrefix, end), "2", "k", "sig", "tok")

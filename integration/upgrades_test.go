@@ -14,7 +14,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// The tests in this file are the README's section "Restarts and upgrades".
+// The tests in this file are docs/deployment.md#restarts.
 
 // persistent makes a master lose nothing by a restart.
 var persistent = []string{"--appendonly", "yes", "--appendfsync", "always"}
@@ -391,7 +391,7 @@ func (c *rivalry) turn(r *roamer, i int, token string) error {
 // no operation that was cut off leaves a lock behind.
 func TestARollingRestartOfTheProxies(t *testing.T) { rollProxies(t, binary, binary, binary) }
 
-// versionBefore is a commit of the version before this one: integration/deploy/README.md
+// versionBefore is a commit of the version before this one: docs/upgrading.md
 // says how to move over from it.
 const versionBefore = "741b497"
 

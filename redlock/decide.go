@@ -1,6 +1,6 @@
 package redlock
 
-// class says which merge rule a table needs (design §4.3–6).
+// class says which merge rule a table needs (docs/architecture.md#counting-votes).
 type class uint8
 
 const (
@@ -69,7 +69,7 @@ const (
 	unknown        // not enough votes
 )
 
-// decide applies the merge rules of design §4. With pending votes it answers
+// decide applies the merge rules of docs/architecture.md#counting-votes. With pending votes it answers
 // only what no pending vote can change.
 func decide(c class, t *tally) ruling {
 	switch c {

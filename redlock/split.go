@@ -8,7 +8,7 @@ import (
 
 // split is a vote for an acquire that nobody has won: the contender that
 // created the key on the lowest-numbered answering master keeps its copies and
-// asks the others again, everyone else gives way (design §4.4).
+// asks the others again, everyone else gives way (docs/architecture.md#counting-votes).
 func (o *operation) split(r *round, t *tally, over bool, do *actions) {
 	r.dropHints()
 	now := o.q.clock.Now()

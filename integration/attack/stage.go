@@ -15,7 +15,7 @@ import (
 
 // What the proxies are given, and what their memory may grow by: the buffers of
 // all clients, twice for the garbage between two collections, and for each
-// connection what is not counted among these, see the README.
+// connection what is not counted among these, see docs/security.md.
 const (
 	password      = "correct horse battery staple"
 	buffers       = 64 << 20

@@ -21,7 +21,7 @@ import (
 
 // A master that lost its locks gets them back from its peers. Each rule below
 // was found necessary by a model checker; without it a second holder appears
-// (design §5):
+// (docs/architecture.md#membership-and-resync):
 //
 //  1. First rounds that may have counted the master's old votes must have
 //     ended: the largest op timeout in the records, plus drift.

@@ -64,8 +64,8 @@ func (m *simMaster) votes() bool {
 }
 
 // isBack excuses what was left on one master when another one lost its last data, and got the
-// same from its disk or by a resynchronisation: then it is a majority (README, What it cannot
-// promise).
+// same from its disk or by a resynchronisation: then it is a majority (see
+// docs/guarantees.md).
 func (e *simEnd) isBack(token string) {
 	if e.began {
 		e.excused[token] = true

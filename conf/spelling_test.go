@@ -15,20 +15,20 @@ import (
 func effect(c Config) string {
 	var b strings.Builder
 	showTLS := func(t *tls.Config) {
-		b.WriteString(fmt.Sprintln(t.ServerName, t.MinVersion, t.ClientAuth, t.InsecureSkipVerify))
+		fmt.Fprintln(&b, t.ServerName, t.MinVersion, t.ClientAuth, t.InsecureSkipVerify)
 	}
 	servers := c.Masters
 	if c.Data != nil {
 		servers = append(servers, *c.Data)
 	}
 	for _, m := range servers {
-		b.WriteString(fmt.Sprintln(m.Address, m.Username, m.Password))
+		fmt.Fprintln(&b, m.Address, m.Username, m.Password)
 		if m.TLS != nil {
 			showTLS(m.TLS())
 		}
 	}
 	for _, certificates := range c.Certificates() {
-		b.WriteString(fmt.Sprintln(certificates.files))
+		fmt.Fprintln(&b, certificates.files)
 		showTLS(certificates.Config())
 	}
 	c.Masters, c.Data, c.TLS, c.MastersTLS, c.dataTLS = nil, nil, nil, nil, nil

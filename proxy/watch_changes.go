@@ -135,7 +135,7 @@ func contradicts(swap *redlock.Swap, out *redlock.Outcome, k int, seen *commands
 		// A group's record can come and go while the key stays absent.
 		return seen.Print != 0 && was.Kind == redlock.WrongType && now.Kind == redlock.Absent
 	}
-	return was.Kind != now.Kind || !bytes.Equal(was.Value, now.Value)
+	return was.Kind != now.Kind || !bytes.Equal(was.Value, now.Value) || !was.ID.Matches(now.ID)
 }
 
 // groupObserver collects what a request reads and writes in a group. The register may

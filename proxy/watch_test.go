@@ -51,6 +51,12 @@ var watchCases = []struct {
 	{"free lock taken and released", "PING", "local:SET k 1 NX EX 60; local:DEL k", false},
 	{"lock rewritten", "SET k 1 EX 60", "local:SET k 1 EX 60", false},
 	{"lock given the same TTL", "SET k 1 EX 60", "EXPIRE k 60", false},
+	{"lock taken again", "SET k 1 NX EX 60", "remote:DEL k; remote:SET k 1 NX EX 60", false},
+	{"lock given a TTL", "SETNX k a", "remote:EXPIRE k 60", false},
+	{"lock shortened", "SET k 1 NX EX 60", "remote:EXPIRE k 30", false},
+	{"two locks read", "SET k 1 NX EX 60; remote:SET x 1 NX EX 60", "WATCH x; wait; MGET k x", true},
+	{"second lock taken again", "SET k 1 NX EX 60; SET x 1 NX EX 60", "WATCH x; remote:DEL x; remote:SET x 1 NX EX 60", false},
+	{"second lock shortened", "SET k 1 NX EX 60; SET x 1 NX EX 60", "WATCH x; remote:EXPIRE x 30", false},
 	{"lock extended", "SET k 1 EX 60", "wait; remote:EXPIRE k 60", false},
 
 	{"hash read", "HSET k f 1; EXPIRE k 60", "HGET k f; wait; TTL k; MGET k x; HDEL k g; SET k 1 NX EX 9", true},
@@ -68,7 +74,7 @@ var watchCases = []struct {
 
 func TestExecFailsOnlyIfWatchedKeyChanged(t *testing.T) {
 	for _, test := range watchCases {
-		for _, queued := range []string{"PING", "DEL k", "SET k 1 EX 60"} {
+		for _, queued := range []string{"PING", "DEL k", "TTL k", "SET k 1 EX 60"} {
 			t.Run(test.name+"/"+queued, func(t *testing.T) {
 				keepStory(t, func(t *testing.T, s *Server) {
 					got := playSteps(t, s, test.before+"; WATCH k; "+test.after+"; MULTI; "+queued+"; EXEC")

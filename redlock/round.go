@@ -103,9 +103,12 @@ func (q *Quorum) padTable(s *Swap) {
 	for c := CaseAbsent; c <= CaseWrong; c++ {
 		q.padLeaf(s.Leaf(c))
 	}
-	s.TTLAtMost = q.pad.atMost(s.TTLAtMost)
+	s.TTLAtLeast, s.TTLAtMost = q.atLeast(s.TTLAtLeast), q.pad.atMost(s.TTLAtMost)
 	q.padParts(s)
 }
+
+// atLeast lowers a [Swap.TTLAtLeast] by the time that the read and the swap may be in flight.
+func (q *Quorum) atLeast(ttl int64) int64 { return max(ttl-2*q.opTimeout.Milliseconds(), 0) }
 
 // lasts gives a leaf a TTL that creates a key: none is stored without.
 func (l *Leaf) lasts() {

@@ -15,13 +15,14 @@ package redlock
 
 // Part is a further key of a [Swap]; its fields are those of the swap's own.
 type Part struct {
-	Key       []byte
-	Token     []byte
-	HasToken  bool
-	ID        GrantID
-	TTLAtMost int64
-	Absent    Leaf
-	Mine      Leaf
+	Key        []byte
+	Token      []byte
+	HasToken   bool
+	ID         GrantID
+	TTLAtMost  int64
+	TTLAtLeast int64
+	Absent     Leaf
+	Mine       Leaf
 }
 
 // Keys is how many keys the swap has.
@@ -40,7 +41,7 @@ func (s *Swap) Part(k int) Part {
 	if k > 0 {
 		return s.And[k-1]
 	}
-	return Part{Key: s.Key, Token: s.Token, HasToken: s.HasToken, ID: s.ID, TTLAtMost: s.TTLAtMost, Absent: s.Absent, Mine: s.Mine}
+	return Part{Key: s.Key, Token: s.Token, HasToken: s.HasToken, ID: s.ID, TTLAtMost: s.TTLAtMost, TTLAtLeast: s.TTLAtLeast, Absent: s.Absent, Mine: s.Mine}
 }
 
 // Leaf is what is done to the key in a case.
@@ -59,7 +60,7 @@ func (p *Part) expects(st *State) bool {
 	if !p.HasToken {
 		return st.Kind == Absent
 	}
-	return st.Kind == Text && string(st.Value) == string(p.Token) && p.ID.Matches(st.ID) && within(st.TTL, p.TTLAtMost)
+	return st.Kind == Text && string(st.Value) == string(p.Token) && p.ID.Matches(st.ID) && between(st.TTL, p.TTLAtLeast, p.TTLAtMost)
 }
 
 // created is the value that a case gives a key which does not exist.
@@ -144,7 +145,7 @@ func (q *Quorum) padParts(s *Swap) {
 	}
 	and := make([]Part, len(s.And))
 	for i, p := range s.And {
-		p.TTLAtMost = q.pad.atMost(p.TTLAtMost)
+		p.TTLAtLeast, p.TTLAtMost = q.atLeast(p.TTLAtLeast), q.pad.atMost(p.TTLAtMost)
 		p.Absent.lasts()
 		q.padLeaf(&p.Absent)
 		q.padLeaf(&p.Mine)

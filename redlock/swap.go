@@ -92,6 +92,9 @@ type Swap struct {
 	// has no expiry, or a longer one than so many milliseconds: it was renewed,
 	// or set again, since that was seen.
 	TTLAtMost int64
+	// TTLAtLeast does the same for a key that has fewer milliseconds left: its TTL was
+	// shortened. It applies only together with TTLAtMost.
+	TTLAtLeast int64
 	// Alike says that the client is told the same whether the key is absent or
 	// holds another string: then an answer need not wait until it is known which.
 	Alike bool
@@ -126,7 +129,7 @@ func (s *Swap) Case(st *State) Case {
 		return CaseAbsent
 	case st.Kind == WrongType:
 		return CaseWrong
-	case s.HasToken && string(s.Token) == string(st.Value) && s.ID.Matches(st.ID) && within(st.TTL, s.TTLAtMost):
+	case s.HasToken && string(s.Token) == string(st.Value) && s.ID.Matches(st.ID) && between(st.TTL, s.TTLAtLeast, s.TTLAtMost):
 		return CaseMine
 	}
 	return CaseOther
@@ -136,6 +139,11 @@ func (s *Swap) Case(st *State) Case {
 // is not 0.
 func within(ttl, atMost int64) bool {
 	return atMost == 0 || ttl != NoTTL && ttl <= atMost
+}
+
+// between is within with a lower bound as well.
+func between(ttl, atLeast, atMost int64) bool {
+	return atMost == 0 || ttl >= atLeast && within(ttl, atMost)
 }
 
 // Leaf returns the leaf for a case.

@@ -116,7 +116,7 @@ func (e *encoder) script(c *redlock.Call, d *dialect) {
 		shape[4] = '='
 		if t.TTLAtMost > 0 {
 			shape[4] = '<'
-			rest = append(rest, strconv.FormatInt(t.TTLAtMost, 10))
+			rest = append(rest, strconv.FormatInt(t.TTLAtLeast, 10), strconv.FormatInt(t.TTLAtMost, 10))
 		}
 	}
 	shape[5] = '-'

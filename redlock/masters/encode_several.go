@@ -20,7 +20,7 @@ func (e *encoder) encodeSeveral(c *redlock.Call, d *dialect) {
 		if p.HasToken {
 			expects, args = '=', append(args, share(p.Token), e.grant(p.ID))
 			if p.TTLAtMost > 0 {
-				expects, args = '<', append(args, strconv.FormatInt(p.TTLAtMost, 10))
+				expects, args = '<', append(args, strconv.FormatInt(p.TTLAtLeast, 10), strconv.FormatInt(p.TTLAtMost, 10))
 			}
 		}
 		var absent, mine byte

@@ -47,7 +47,7 @@ func randomSeveral(rnd *rand.Rand) *redlock.Swap {
 	for i := range 1 + rnd.IntN(4) {
 		p := one()
 		s.And = append(s.And, redlock.Part{Key: fmt.Appendf(nil, "part %d\r\n", i), Token: p.Token, HasToken: p.HasToken,
-			TTLAtMost: p.TTLAtMost, Absent: p.Absent, Mine: p.Mine})
+			TTLAtMost: p.TTLAtMost, TTLAtLeast: p.TTLAtLeast, Absent: p.Absent, Mine: p.Mine})
 	}
 	return s
 }

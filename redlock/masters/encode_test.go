@@ -104,6 +104,7 @@ func randomCall(rnd *rand.Rand) *redlock.Call {
 	}
 	if rnd.IntN(3) == 0 {
 		t.TTLAtMost = []int64{30_000, 90_000, 500_000}[rnd.IntN(3)]
+		t.TTLAtLeast = []int64{0, 30_000, 90_000}[rnd.IntN(3)]
 	}
 	t.ID, t.Absent.ID = testIDs[rnd.IntN(3)], testIDs[rnd.IntN(3)]
 	if !bytes.Equal(t.Mine.Value, t.Token) {

@@ -36,9 +36,12 @@ local function read(key)
   return s
 end
 
--- holds reports whether a state is the expected grant, with a TTL of at most `longest`.
-local function holds(s, token, id, longest)
-  return s.value == token and matches(id, s.id) and (not longest or s.ttl >= 0 and s.ttl <= longest)
+-- ttlRange takes the bounds of a remaining TTL from the arguments.
+local function ttlRange() return {least = tonumber(argument()), most = tonumber(argument())} end
+
+-- holds reports whether a state is the expected grant, with a TTL in the range, if any.
+local function holds(s, token, id, range)
+  return s.value == token and matches(id, s.id) and (not range or s.ttl >= range.least and s.ttl <= range.most)
 end
 
 -- apply applies a leaf to a key in state s, and returns 1 if it did anything. Setting the

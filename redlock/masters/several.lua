@@ -3,11 +3,11 @@
 -- KEYS     the keys
 -- ARGV[1]  'b' if nothing is to be done after a certain time, '-' if not; then
 --          three letters for each key: what is expected there
---            =  the token   <  the token, with a remaining TTL of at most …
+--            =  the token   <  the token, with a remaining TTL in a range
 --            -  nothing: no such key
 --          what to do to it if all keys are absent, and what if all are as
 --          expected: the letters of leaf.lua
--- ARGV[2]… for each key in turn: token and grant ID for = and <, the TTL for <, then
+-- ARGV[2]… for each key in turn: token and grant ID for = and <, the range for <, then
 --          what the letters need
 -- at last  the time for b
 --
@@ -24,16 +24,16 @@ if #KEYS > 1 then
   local answer, states, leaves = {0}, {}, {{}, {}}
   local absent, expected = true, true
   for i, key in ipairs(KEYS) do
-    local expects, token, id, longest = letter(3 * i - 1)
+    local expects, token, id, range = letter(3 * i - 1)
     if expects ~= '-' then token, id = argument(), argument() end
-    if expects == '<' then longest = tonumber(argument()) end
+    if expects == '<' then range = ttlRange() end
     leaves[1][i] = leaf(3 * i)
     leaves[2][i] = leaf(3 * i + 1)
 
     local s = read(key)
     if s.err then return s end
     states[i], absent = s, absent and not s.exists
-    expected = expected and (token and holds(s, token, id, longest) or not token and not s.exists)
+    expected = expected and (token and holds(s, token, id, range) or not token and not s.exists)
     local kind = not s.exists and 0 or not s.value and 2 or s.value == token and 3 or 1
     answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''
   end

@@ -5,26 +5,26 @@
 -- ARGV[1]  four letters of leaf.lua, what to do if the key is absent, holds the token,
 --          holds another string, or is no string;
 --          then '=' if there is a token, '<' if it only counts on a key with
---          a certain remaining TTL at most, '-' if there is none,
+--          a remaining TTL in a range, '-' if there is none,
 --          'p' if it is only changed if it ends at a certain time, '-' if not,
 --          'b' if nothing is to be done after a certain time, '-' if not
 -- ARGV[2]  the token  ARGV[3] the grant ID that is expected with it
 -- ARGV[4]… what the letters need
--- at last  that TTL, the time for p, the time for b
+-- at last  that range, the time for p, the time for b
 --
 -- Answers 0 if it is too late, else the case (1 to 4) times two, plus one if the effect was applied, the
 -- remaining TTL, when it ends, the grant ID, and the value if it is another string.
 local token, id = argument(), argument()
 local leaves = {leaf(1), leaf(2), leaf(3), leaf(4)}
-local longest = letter(5) == '<' and tonumber(argument())
+local range = letter(5) == '<' and ttlRange()
 local only = letter(6) == 'p' and tonumber(argument())
 if letter(7) == 'b' and now() > tonumber(argument()) then return {0, 0} end
 
 local s = read(KEYS[1])
 if s.err then return s end
-local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, longest) and 2 or 3
+local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, range) and 2 or 3
 local applied = 0
 if case ~= 2 or not only or s.ends == only then
-  applied = apply(KEYS[1], s, leaves[case], case == 2, only or longest)
+  applied = apply(KEYS[1], s, leaves[case], case == 2, only or range)
 end
 return {case * 2 + applied, s.ttl, s.ends, s.id, case == 3 and s.value or nil}

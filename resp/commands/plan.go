@@ -392,7 +392,7 @@ func (p *plan) expect(state redlock.State, leaf redlock.Leaf, askedTTL bool) {
 	look := redlock.Leaf{Effect: redlock.Learn}
 	s := redlock.Swap{Key: p.Swap.Key, Absent: look, Mine: look, Other: look, Wrong: look}
 	if state.Kind == redlock.Text {
-		s.Token, s.HasToken = state.Value, true
+		s.Token, s.HasToken, s.ID = state.Value, true, state.ID
 	}
 	*s.Leaf(s.Case(&state)) = leaf
 	if askedTTL {

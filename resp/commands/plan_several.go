@@ -157,11 +157,11 @@ func (p *plan) fill(absent []redlock.Leaf, tokens []givenKey, mine []redlock.Lea
 			t.Mine = mine[i]
 		}
 		if tokens != nil && tokens[i].state.Kind == redlock.Text {
-			t.Token, t.HasToken = tokens[i].state.Value, true
+			t.Token, t.HasToken, t.ID = tokens[i].state.Value, true, tokens[i].state.ID
 		}
 	}
 	s := &parts[0]
-	p.Swap = redlock.Swap{Key: s.Key, Token: s.Token, HasToken: s.HasToken, Absent: s.Absent, Mine: s.Mine,
+	p.Swap = redlock.Swap{Key: s.Key, Token: s.Token, HasToken: s.HasToken, ID: s.ID, Absent: s.Absent, Mine: s.Mine,
 		Other: look, Wrong: look, And: parts[1:]}
 	if absent == nil {
 		p.Swap.Absent = look

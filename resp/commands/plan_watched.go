@@ -100,6 +100,7 @@ func (p *plan) expectWatched(m *machine, states []redlock.State, leaves []redloc
 		s.Wrong = leaves[0]
 	}
 	p.limitTTLs(m, states)
+	p.floorTTLs()
 	p.vector = states
 	p.expects = expectation{in: in}
 	return nil
@@ -124,6 +125,18 @@ func (p *plan) limitTTLs(m *machine, states []redlock.State) {
 	}
 	for i := range p.script.tx.watched {
 		limit(i, p.script.tx.watched[i].ttlAtMost())
+	}
+}
+
+// floorTTLs makes the present swap expect that no watched TTL was shortened.
+func (p *plan) floorTTLs() {
+	for i := range p.script.tx.watched {
+		w, s := &p.script.tx.watched[i], &p.Swap
+		if i == 0 {
+			s.TTLAtLeast = w.ttlAtLeast()
+		} else {
+			s.And[i-1].TTLAtLeast = w.ttlAtLeast()
+		}
 	}
 }
 
@@ -212,7 +225,9 @@ func sameStates(a, b []redlock.State) bool {
 }
 
 // sameState reports whether two states are the same, but for TTLs.
-func sameState(a, b *redlock.State) bool { return a.Kind == b.Kind && bytes.Equal(a.Value, b.Value) }
+func sameState(a, b *redlock.State) bool {
+	return a.Kind == b.Kind && bytes.Equal(a.Value, b.Value) && a.ID.Matches(b.ID)
+}
 
 // assumed is what a run on the watched state knows: not its TTL, which goes on.
 func (w *Watched) assumed() redlock.State {
@@ -221,6 +236,15 @@ func (w *Watched) assumed() redlock.State {
 		s.TTL = unknownTTL
 	}
 	return s
+}
+
+// ttlAtLeast is how long the key still lives if nobody has set or shortened its TTL since
+// it was watched. It allows for a master whose clock runs fast.
+func (w *Watched) ttlAtLeast() int64 {
+	if w.State.TTL == redlock.NoTTL {
+		return w.State.Longest / 2
+	}
+	return max(w.State.TTL-w.Age.Milliseconds()*11/10, 0)
 }
 
 // ttlAtMost is how long the key may live if nobody has renewed it, or set it

@@ -124,7 +124,7 @@ func TestTransactionIsRunOnlyOnWhatWasWatched(t *testing.T) {
 		{"a list", false, func(m *oneMaster) { m.keys["k"] = heldKey{kind: redlock.WrongType} }, "*-1\r\n"},
 		{"the same value with a longer TTL", false, func(m *oneMaster) { later(m, "v", watchedTTL+100) }, "*-1\r\n"},
 		{"the same value without a TTL", false, func(m *oneMaster) { m.keys["k"] = text("v") }, "*-1\r\n"},
-		{"the same value with a shorter TTL", false, func(m *oneMaster) { later(m, "v", watchedTTL/2) }, "*1\r\n:1\r\n"},
+		{"the same value with a shorter TTL", false, func(m *oneMaster) { later(m, "v", watchedTTL/2) }, "*-1\r\n"},
 	} {
 		for _, commands := range [][]string{{"DEL k"}, {"DEL k", "GET other"}, {"TTL k", "DEL k"}, {"DEL k", "DEL other"}} {
 			t.Run(test.name+"/"+strings.Join(commands, ","), func(t *testing.T) {

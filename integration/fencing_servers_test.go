@@ -1,0 +1,118 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// useServerFrom makes the program that an environment variable names the test's redis-server.
+func useServerFrom(t *testing.T, variable string) {
+	program := os.Getenv(variable)
+	if program == "" && os.Getenv("CI") == "" {
+		t.Skipf("%s is not set", variable)
+	}
+	if _, err := os.Stat(program); err != nil || !filepath.IsAbs(program) {
+		t.Fatalf("%s=%q is not the absolute path of a server", variable, program)
+	}
+	dir := t.TempDir()
+	if err := os.Symlink(program, filepath.Join(dir, "redis-server")); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+}
+
+func TestFencingTokenFollowsTheGrant(t *testing.T) {
+	for _, server := range []struct{ name, variable, version string }{
+		{"default server", "", "redis_version:"},
+		{"Redis 8", "TEST_REDIS8_SERVER", "redis_version:8."},
+		{"Valkey 9", "TEST_VALKEY9_SERVER", "valkey_version:9."},
+	} {
+		for mode, flags := range map[string][]string{"grant IDs": nil, "unique tokens": {"--unique-tokens", "*"}} {
+			t.Run(server.name+"/"+mode, func(t *testing.T) {
+				if server.variable != "" {
+					useServerFrom(t, server.variable)
+				}
+				m := startMasters(t, 3)
+				if info := do(t, m[0].Addr(), "INFO", "server"); !strings.Contains(info, server.version) {
+					t.Fatalf("want %s in %s", server.version, info)
+				}
+				a, b := dial(t, startProxy(t, m, flags...).Addr), dial(t, startProxy(t, m, flags...).Addr)
+				// Servers choose a string's encoding by its content and by the length of key and value.
+				for _, n := range []int{1, 16, 22, 36, 200} {
+					l := fencedLock{t, m, [2]*harness.Conn{a, b}, strings.Repeat("k", n), strings.Repeat("7", n)}
+					l.checkGrants()
+				}
+			})
+		}
+	}
+}
+
+// fencedLock is a lock that is taken repeatedly with one token through two proxies.
+type fencedLock struct {
+	t          *testing.T
+	masters    masters
+	proxies    [2]*harness.Conn
+	key, token string
+}
+
+func (l *fencedLock) checkGrants() {
+	var last int64
+	for i, end := range [][]string{
+		{"EVAL", releaseScript, "1", l.key, l.token}, {"DEL", l.key}, {"PEXPIRE", l.key, "100"}, {"DEL", l.key},
+	} {
+		c := l.proxies[i%2]
+		fence := []string{"REDLOCK", "LOCK", l.key, l.token, "60000"}
+		if i > 0 {
+			expect(l.t, c, "+OK", "SET", l.key, l.token, "NX", "PX", "60000")
+			fence = []string{"REDLOCK", "FENCE", l.key, l.token}
+		}
+		l.checkLarger(on(l.t, c, fence...), &last)
+		l.awaitMasters(strconv.Quote(l.token))
+		l.checkExtends(last)
+		on(l.t, l.proxies[0], end...)
+		l.awaitMasters("$-1")
+	}
+}
+
+func (l *fencedLock) checkLarger(reply string, last *int64) {
+	n, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
+	if err != nil || n <= *last {
+		l.t.Fatalf("%d-byte token: a new grant got fencing token %s, want more than %d", len(l.token), reply, *last)
+	}
+	*last = n
+}
+
+func (l *fencedLock) checkExtends(want int64) {
+	for i, extend := range [][]string{
+		{"EVAL", extendScript, "1", l.key, l.token, "70000"},
+		{"EVAL", extendScript, "1", l.key, l.token, "80000"},
+		{"SET", l.key, l.token, "IFEQ", l.token, "PX", "90000"},
+		{"PEXPIRE", l.key, "100000"},
+		{"PEXPIRE", l.key, "60000"},
+	} {
+		if reply := on(l.t, l.proxies[i%2], extend...); reply != ":1" && reply != "+OK" {
+			l.t.Fatalf("%q: got %s", extend, reply)
+		}
+		for _, c := range l.proxies {
+			expect(l.t, c, fmt.Sprint(":", want), "REDLOCK", "FENCE", l.key, l.token)
+		}
+	}
+}
+
+// awaitMasters waits until GET gives this reply on every master.
+func (l *fencedLock) awaitMasters(want string) {
+	eventually(l.t, soon, func() error {
+		for _, addr := range l.masters.addrs() {
+			if got := do(l.t, addr, "GET", l.key); got != want {
+				return fmt.Errorf("master %s holds %s, want %s", addr, got, want)
+			}
+		}
+		return nil
+	})
+}

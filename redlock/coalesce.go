@@ -200,6 +200,7 @@ func (o *operation) answer(out *Outcome) {
 	o.first.phase = closed
 	if op != nil {
 		op.Outcome = *out
+		op.Outcome.Elapsed = o.q.clock.Now() - o.began
 	}
 	o.mu.Unlock()
 	if op != nil {

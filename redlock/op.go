@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"sync/atomic"
+	"time"
 )
 
 // Op is one swap to be decided. The zero value of everything but Swap and Done is
@@ -50,4 +51,6 @@ type Outcome struct {
 	Parts []State // of the keys in [Swap.And]
 	// Applied says that the leaf of Case was applied by a quorum.
 	Applied bool
+	// Elapsed is the time from Start to the decision.
+	Elapsed time.Duration
 }

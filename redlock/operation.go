@@ -81,6 +81,7 @@ func (o *operation) finish(out Outcome, do *actions) {
 	if out.Err != nil {
 		o.q.Stats.NoQuorum.Add(1)
 	}
+	out.Elapsed = o.q.clock.Now() - o.began
 	o.op.Outcome = out
 	do.done = o.op
 }

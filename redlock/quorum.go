@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"hash/maphash"
+	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,9 @@ type Config struct {
 	Stood       func() time.Duration // the Clock time at which Clock was last found to have stood still (never)
 
 	Off rules.Off // the zero value, but for the simulation
+
+	// Deprecated: A Quorum does not log, so Logger has no effect.
+	Logger *slog.Logger
 }
 
 // Quorum runs swaps over a set of masters in one database. It is safe for

@@ -45,3 +45,29 @@ func TestScrubCollectsLeakedRecordsOnFullMasters(t *testing.T) {
 		return true
 	})
 }
+
+func TestRecordThatExpiresDuringAResyncDoesNotSurviveInASnapshot(t *testing.T) {
+	servers := startServers(t, 3, "--save", "3600 1000000")
+	c := openCluster(t, servers...)
+	awaitVoters(t, c, "123", "")
+	peers, restarted := servers[:2], servers[2]
+	change(t, c, "counter", "5")
+	c.Drain(t.Context())
+	restarted.Terminate() // saves
+	awaitVoters(t, c, "12", "")
+	for i, s := range peers {
+		s.Must("SET copied token EX 600")
+		s.Must("SET disputed " + strconv.Itoa(i) + " EX 600") // holds up the resync
+	}
+	restarted.Start()
+	realredis.Await(t, "the resync is under way", func() bool { return restarted.Must("EXISTS copied") == ":1" })
+	for _, key := range []string{"counter", "disputed"} {
+		for _, s := range peers {
+			s.Must("DEL " + key)
+		}
+	}
+	awaitVoters(t, c, "123", "")
+	if restarted.Must("HEXISTS counter accepted") != ":0" {
+		t.Error("the restarted master still has the value")
+	}
+}

@@ -134,8 +134,8 @@ func resync(ctx context.Context, to peer, peers []peer, m *meter) (int, error) {
 		}
 		maps.Copy(given, keys)
 	}
-	if !bare {
-		return len(given), nil
+	if !bare { // again: a peer's record may have expired before it was copied
+		return len(given), to.dropStale(ctx, peers, m)
 	}
 	return len(given), tidy(ctx, to, peers, given, withGrants(to.u.config.Name, dropScript), "", asString)
 }

@@ -49,6 +49,9 @@ func (g *Guard) ReadCommands() ([]redcon.Command, error) {
 // parse returns the commands of the batch. It is a function of its own so that
 // who waits has no more on its stack than it needs.
 func (g *Guard) parse() ([]redcon.Command, error) {
+	if g.count == 1 && len(g.batch) > maxKept {
+		return g.parseLarge()
+	}
 	p := batchParsers.Get().(*batchParser)
 	p.guard = g
 	size, count := len(g.batch), g.count
@@ -66,6 +69,18 @@ func (g *Guard) parse() ([]redcon.Command, error) {
 		batchParsers.Put(p)
 	}
 	return cmds, nil
+}
+
+// parseLarge parses a single large command with one copy. redcon's Reader would
+// first grow its own buffer by doubling, which allocates up to four times as much.
+func (g *Guard) parseLarge() ([]redcon.Command, error) {
+	raw := make([]byte, len(g.batch))
+	g.hand(raw)
+	cmd, err := redcon.Parse(raw)
+	if err != nil {
+		return nil, errParser
+	}
+	return []redcon.Command{cmd}, nil
 }
 
 // Fold returns name in lower case in buf, or nothing if it does not fit.

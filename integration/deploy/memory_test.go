@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -85,6 +86,9 @@ func repeatWrite(addr string, command []byte, times int) error {
 	}
 	defer func() { _ = c.Close() }()
 	for range times {
+		if err := c.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+			return err
+		}
 		if _, err := c.Write(command); err != nil {
 			return err
 		}

@@ -48,7 +48,7 @@ func TestStatusPageShowsAKilledMaster(t *testing.T) {
 	b.checkRequests("http://" + p.Metrics)
 
 	p.Kill()
-	b.awaits("live", "The proxy does not answer", soon)
+	b.awaits("live", "The proxy is unreachable", soon)
 }
 
 // TestStatusPageShowsLocksAndFailures, and no token.
@@ -75,8 +75,8 @@ func TestStatusPageShowsLocksAndFailures(t *testing.T) {
 	if locks := redisCLI(t, p.Addr, "REDLOCK LOCKS\n"); !strings.Contains(locks, far.LocalAddr().String()+" far-away, through ") || !strings.Contains(locks, number[1:]) {
 		t.Errorf("REDLOCK LOCKS does not say who holds a lock through another proxy, or its number:\n%s", locks)
 	}
-	b.awaits("failures", "Not a lock command", soon)
-	b.awaits("failures", "Lock commands with wrong options", soon)
+	b.awaits("failures", "Unsupported command", soon)
+	b.awaits("failures", "Invalid lock command", soon)
 	b.do(chromedp.Click("#why-invalid summary"))
 	b.awaits("failures", "invalid expire time", soon)
 	since := b.text("failures")
@@ -165,9 +165,9 @@ func checkAccessible(t *testing.T, look string, nodes []axNode) {
 	t.Helper()
 	for _, want := range []axNode{
 		{"banner", ""}, {"main", ""}, {"contentinfo", ""}, {"status", ""},
-		{"heading", "redlock-proxy"}, {"heading", "Masters"}, {"heading", "The last two minutes"},
-		{"heading", "Locks, the most wanted first"}, {"heading", "What failed or was refused in the last 5 minutes"},
-		{"region", "Masters"}, {"columnheader", "Who holds it"}, {"button", "Pause"},
+		{"heading", "redlock-proxy"}, {"heading", "Masters"}, {"heading", "Traffic in the last 2 minutes"},
+		{"heading", "Locks"}, {"heading", "Failures in the last 5 minutes"},
+		{"region", "Masters"}, {"columnheader", "Holder"}, {"button", "Pause"},
 	} {
 		if !slices.Contains(nodes, want) {
 			t.Errorf("%s: there is no %s %q", look, want.role, want.name)

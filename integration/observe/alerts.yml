@@ -9,7 +9,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: "{{ $labels.instance }} cannot be scraped. Check the process and --metrics-addr."
           runbook: "docs/monitoring.md#alerts RedlockProxyDown"
 
       - alert: RedlockEmbeddedMasters
@@ -27,7 +27,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: No locks can be had, extended or released. redlock status says why, and what to do."
+          summary: "{{ $labels.instance }}: No locks available: acquires, extends and releases fail. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockNoQuorum"
 
       - alert: RedlockNoNewLocks
@@ -36,7 +36,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: No new locks can be had. Locks that are held can be extended and released. redlock status says why, and what to do."
+          summary: "{{ $labels.instance }}: No new locks available. Held locks can be extended and released. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockNoNewLocks"
 
       - alert: RedlockMasterTakesNoLocks
@@ -45,7 +45,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.master }} takes no new locks ({{ $labels.reason }})."
+          summary: "{{ $labels.instance }}: {{ $labels.master }} rejects new locks ({{ $labels.reason }}). Run REDLOCK STATUS for the fix."
           runbook: "docs/monitoring.md#alerts RedlockMasterTakesNoLocks"
 
       - alert: RedlockNoMasterToSpare
@@ -57,7 +57,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: Locks work, but no other master may fail: {{ $value }} vote, and all of them are needed. Restart none."
+          summary: "{{ $labels.instance }}: Locks work, but no other master may fail: {{ $value }} vote, which is exactly the quorum. Do not restart any master."
           runbook: "docs/monitoring.md#alerts RedlockNoMasterToSpare"
 
       - alert: RedlockMasterDoesNotVote
@@ -68,7 +68,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.master }} is down or does not vote. redlock status says why, and what to do."
+          summary: "{{ $labels.instance }}: {{ $labels.master }} is down or does not vote. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockMasterDoesNotVote"
 
       - alert: RedlockOperationsFail
@@ -79,7 +79,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the lock commands fail (NOQUORUM). redlock failures says why."
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of lock commands fail with NOQUORUM. Run REDLOCK FAILURES for the cause."
           runbook: "docs/monitoring.md#alerts RedlockOperationsFail"
 
       - alert: RedlockAnswersSlowly
@@ -90,7 +90,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: one lock command of a hundred takes more than {{ $value | humanizeDuration }}."
+          summary: "{{ $labels.instance }}: p99 lock latency is {{ $value | humanizeDuration }}. Check master latency and proxy CPU."
           runbook: "docs/monitoring.md#alerts RedlockAnswersSlowly"
 
       - alert: RedlockGrantsTooLate
@@ -99,7 +99,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize }} grants and extends per second come too late to be handed to the client."
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} grants and extends per second miss their deadline. Check master latency."
           runbook: "docs/monitoring.md#alerts RedlockGrantsTooLate"
 
       - alert: RedlockLocksOverrun
@@ -107,7 +107,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: locks were released or extended after their end: jobs may have run twice. redlock overruns says which."
+          summary: "{{ $labels.instance }}: locks were released or extended after expiry, so jobs may have run twice. Run REDLOCK OVERRUNS for the keys."
           runbook: "docs/monitoring.md#alerts RedlockLocksOverrun"
 
       - alert: RedlockMasterSlow
@@ -116,7 +116,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.master }} takes {{ $value | humanizeDuration }} to answer."
+          summary: "{{ $labels.instance }}: {{ $labels.master }} takes {{ $value | humanizeDuration }} to reply. Check its disk, CPU and network."
           runbook: "docs/monitoring.md#alerts RedlockMasterSlow"
 
       - alert: RedlockMasterClockStepped
@@ -124,7 +124,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the clock of {{ $labels.master }} was set, or runs too fast or too slow. It is given its locks again; let the clock be slewed, not set."
+          summary: "{{ $labels.instance }}: the clock of {{ $labels.master }} stepped or is drifting. The proxy resyncs its locks. Configure NTP to slew instead of step."
           runbook: "docs/monitoring.md#alerts RedlockMasterClockStepped"
 
       - alert: RedlockResyncDoesNotEnd
@@ -135,7 +135,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.master }} has not got its vote back for five minutes, and it is not known when it will. redlock status says what to do."
+          summary: "{{ $labels.instance }}: {{ $labels.master }} has been resyncing for five minutes with no estimated end. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockResyncDoesNotEnd"
 
       - alert: RedlockHealingDoesNotEnd
@@ -144,7 +144,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.master }} votes, but has not got back what it missed {{ $value | humanizeDuration }} ago: another master that fails may take locks with it."
+          summary: "{{ $labels.instance }}: {{ $labels.master }} votes, but its repair backlog is {{ $value | humanizeDuration }} old. Locks may be lost if another master fails; do not restart any."
           runbook: "docs/monitoring.md#alerts RedlockHealingDoesNotEnd"
 
       - alert: RedlockClientsTurnedAway
@@ -152,7 +152,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} turned connections away: {{ $labels.reason }}."
+          summary: "{{ $labels.instance }} rejected connections: {{ $labels.reason }}. Run REDLOCK FAILURES for the client addresses."
           runbook: "docs/monitoring.md#alerts RedlockClientsTurnedAway"
 
       - alert: RedlockWrongPasswords
@@ -161,7 +161,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize }} logins per second fail."
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} logins per second fail. Run REDLOCK FAILURES for the client addresses."
           runbook: "docs/monitoring.md#alerts RedlockWrongPasswords"
 
       - alert: RedlockFewFilesLeft
@@ -170,7 +170,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the files that it may open: soon no client can connect."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors. Raise the open file limit."
           runbook: "docs/monitoring.md#alerts RedlockFewFilesLeft"
 
       - alert: RedlockProxiesDisagree
@@ -179,7 +179,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Proxies of {{ $labels.job }} count with quorums of different sizes."
+          summary: "Proxies of {{ $labels.job }} use different quorum sizes. Compare their --masters."
           runbook: "docs/monitoring.md#alerts RedlockProxiesDisagree"
 
       - alert: RedlockVersionsDiffer
@@ -188,5 +188,5 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $value }} versions of redlock-proxy have been running for an hour."
+          summary: "{{ $value }} versions of redlock-proxy have been running for an hour. Finish the upgrade or roll it back."
           runbook: "docs/monitoring.md#alerts RedlockVersionsDiffer"

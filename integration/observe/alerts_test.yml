@@ -21,7 +21,7 @@ tests:
               instance: 'a'
               severity: 'critical'
             exp_annotations:
-              summary: 'a does not answer Prometheus.'
+              summary: 'a cannot be scraped. Check the process and --metrics-addr.'
               runbook: 'docs/monitoring.md#alerts RedlockProxyDown'
   - name: 'RedlockEmbeddedMasters: a restart with an empty REDLOCK_MASTERS'
     interval: 1m
@@ -59,7 +59,7 @@ tests:
               instance: 'a'
               severity: 'critical'
             exp_annotations:
-              summary: 'a: No locks can be had, extended or released. redlock status says why, and what to do.'
+              summary: 'a: No locks available: acquires, extends and releases fail. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockNoQuorum'
   - name: 'RedlockNoNewLocks: two masters are full'
     interval: 1m
@@ -80,7 +80,7 @@ tests:
               instance: 'a'
               severity: 'critical'
             exp_annotations:
-              summary: 'a: No new locks can be had. Locks that are held can be extended and released. redlock status says why, and what to do.'
+              summary: 'a: No new locks available. Held locks can be extended and released. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockNoNewLocks'
   - name: 'RedlockMasterTakesNoLocks: one is full'
     interval: 1m
@@ -103,7 +103,7 @@ tests:
               master: 'm1:6379'
               reason: 'OOM command not allowed'
             exp_annotations:
-              summary: 'a: m1:6379 takes no new locks (OOM command not allowed).'
+              summary: 'a: m1:6379 rejects new locks (OOM command not allowed). Run REDLOCK STATUS for the fix.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterTakesNoLocks'
   - name: 'RedlockNoMasterToSpare: one of three masters is down'
     interval: 1m
@@ -136,7 +136,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: Locks work, but no other master may fail: 2 vote, and all of them are needed. Restart none.'
+              summary: 'a: Locks work, but no other master may fail: 2 vote, which is exactly the quorum. Do not restart any master.'
               runbook: 'docs/monitoring.md#alerts RedlockNoMasterToSpare'
   - name: 'RedlockMasterDoesNotVote: one does not vote, another one is no member'
     interval: 1m
@@ -162,7 +162,7 @@ tests:
               severity: 'warning'
               master: 'm3:6379'
             exp_annotations:
-              summary: 'a: m3:6379 is down or does not vote. redlock status says why, and what to do.'
+              summary: 'a: m3:6379 is down or does not vote. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterDoesNotVote'
   - name: 'RedlockOperationsFail: one of twenty has no quorum'
     interval: 1m
@@ -183,7 +183,7 @@ tests:
               instance: 'a'
               severity: 'critical'
             exp_annotations:
-              summary: 'a: 5% of the lock commands fail (NOQUORUM). redlock failures says why.'
+              summary: 'a: 5% of lock commands fail with NOQUORUM. Run REDLOCK FAILURES for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockOperationsFail'
   - name: 'RedlockAnswersSlowly: they get slow'
     interval: 1m
@@ -208,7 +208,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: one lock command of a hundred takes more than 49.5ms.'
+              summary: 'a: p99 lock latency is 49.5ms. Check master latency and proxy CPU.'
               runbook: 'docs/monitoring.md#alerts RedlockAnswersSlowly'
   - name: 'RedlockGrantsTooLate: one per second'
     interval: 1m
@@ -227,7 +227,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: 1 grants and extends per second come too late to be handed to the client.'
+              summary: 'a: 1 grants and extends per second miss their deadline. Check master latency.'
               runbook: 'docs/monitoring.md#alerts RedlockGrantsTooLate'
   - name: 'RedlockLocksOverrun: one that somebody else took meanwhile'
     interval: 1m
@@ -248,7 +248,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: locks were released or extended after their end: jobs may have run twice. redlock overruns says which.'
+              summary: 'a: locks were released or extended after expiry, so jobs may have run twice. Run REDLOCK OVERRUNS for the keys.'
               runbook: 'docs/monitoring.md#alerts RedlockLocksOverrun'
   - name: 'RedlockMasterSlow: a slow disk'
     interval: 1m
@@ -270,7 +270,7 @@ tests:
               severity: 'warning'
               master: 'm2:6379'
             exp_annotations:
-              summary: 'a: m2:6379 takes 30ms to answer.'
+              summary: 'a: m2:6379 takes 30ms to reply. Check its disk, CPU and network.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterSlow'
   - name: 'RedlockMasterClockStepped: once'
     interval: 1m
@@ -290,7 +290,7 @@ tests:
               severity: 'warning'
               master: 'm1:6379'
             exp_annotations:
-              summary: 'a: the clock of m1:6379 was set, or runs too fast or too slow. It is given its locks again; let the clock be slewed, not set.'
+              summary: 'a: the clock of m1:6379 stepped or is drifting. The proxy resyncs its locks. Configure NTP to slew instead of step.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterClockStepped'
   - name: 'RedlockResyncDoesNotEnd: one whose end is known, another one whose is not'
     interval: 1m
@@ -314,7 +314,7 @@ tests:
               severity: 'warning'
               master: 'm1:6379'
             exp_annotations:
-              summary: 'a: m1:6379 has not got its vote back for five minutes, and it is not known when it will. redlock status says what to do.'
+              summary: 'a: m1:6379 has been resyncing for five minutes with no estimated end. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockResyncDoesNotEnd'
   - name: 'RedlockHealingDoesNotEnd: one that is back, another one that is away'
     interval: 1m
@@ -340,7 +340,7 @@ tests:
               severity: 'warning'
               master: 'm1:6379'
             exp_annotations:
-              summary: 'a: m1:6379 votes, but has not got back what it missed 10m 0s ago: another master that fails may take locks with it.'
+              summary: 'a: m1:6379 votes, but its repair backlog is 10m 0s old. Locks may be lost if another master fails; do not restart any.'
               runbook: 'docs/monitoring.md#alerts RedlockHealingDoesNotEnd'
   - name: 'RedlockClientsTurnedAway: too many clients; a shutdown is none'
     interval: 1m
@@ -362,7 +362,7 @@ tests:
               severity: 'warning'
               reason: 'max_clients'
             exp_annotations:
-              summary: 'a turned connections away: max_clients.'
+              summary: 'a rejected connections: max_clients. Run REDLOCK FAILURES for the client addresses.'
               runbook: 'docs/monitoring.md#alerts RedlockClientsTurnedAway'
   - name: 'RedlockWrongPasswords: somebody guesses'
     interval: 1m
@@ -381,7 +381,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: 1 logins per second fail.'
+              summary: 'a: 1 logins per second fail. Run REDLOCK FAILURES for the client addresses.'
               runbook: 'docs/monitoring.md#alerts RedlockWrongPasswords'
   - name: 'RedlockFewFilesLeft: nine of ten; another program has none'
     interval: 1m
@@ -408,7 +408,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a uses 90% of the files that it may open: soon no client can connect.'
+              summary: 'a uses 90% of its file descriptors. Raise the open file limit.'
               runbook: 'docs/monitoring.md#alerts RedlockFewFilesLeft'
   - name: 'RedlockProxiesDisagree: three and five masters'
     interval: 1m
@@ -428,7 +428,7 @@ tests:
               job: 'redlock'
               severity: 'warning'
             exp_annotations:
-              summary: 'Proxies of redlock count with quorums of different sizes.'
+              summary: 'Proxies of redlock use different quorum sizes. Compare their --masters.'
               runbook: 'docs/monitoring.md#alerts RedlockProxiesDisagree'
   - name: 'RedlockVersionsDiffer: half of a rollout'
     interval: 1m
@@ -448,7 +448,7 @@ tests:
               job: 'redlock'
               severity: 'info'
             exp_annotations:
-              summary: '2 versions of redlock-proxy have been running for an hour.'
+              summary: '2 versions of redlock-proxy have been running for an hour. Finish the upgrade or roll it back.'
               runbook: 'docs/monitoring.md#alerts RedlockVersionsDiffer'
   - name: 'a proxy that is well'
     interval: 1m

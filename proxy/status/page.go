@@ -28,7 +28,7 @@ var statusPageFiles embed.FS
 
 // liveParts are the parts that are put in place, by the id of their element, and
 // the templates of these names.
-var liveParts = [...]string{"summary", "facts", "masters", "traffic", "locks", "failures"}
+var liveParts = [...]string{"identity", "summary", "facts", "masters", "traffic", "locks", "failures"}
 
 // newStatusPage returns the page; ctx ends what it does between requests.
 func newStatusPage(ctx context.Context, view viewer) *statusPage {

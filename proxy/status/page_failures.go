@@ -20,18 +20,18 @@ const pageExamples = 5
 
 // adviceOnFailures is what happened and what to do, by reason.
 var adviceOnFailures = map[string]struct{ what, remedy string }{
-	resultNoQuorum.String():  {"Too few masters voted in time", "If all masters are well: is one of them slow, or this machine busy? Masters far away need a longer --op-timeout."},
-	reasonTooSlow:            {"Granted too late, and given back", "The masters are slow: look at their disks (appendfsync always) and at the network."},
-	reasonNotServed:          {"Not a lock command", "Give these clients another Redis for everything but locks."},
-	resultInvalid.String():   {"Lock commands with wrong options", "Correct the client; the text says what is wrong."},
-	resultAbandoned.String(): {"The client left before its answer", "If it is frequent: the client's timeout has to be longer than --op-timeout. What it was granted is given back."},
-	reasonAuth:               {"Wrong user or password", "Correct the client's password. An address that you do not know may be somebody who guesses."},
-	reasonNoPermission:       {"Not allowed to this user", "The user's line in --aclfile says what it may do."},
-	overrunTaken.String():    {"A lock ended before its holder was done, and somebody else took it: why a job ran twice", "Ask for a longer TTL, or extend the lock while the job runs."},
-	overrunLapsed.String():   {"A lock ended before its holder was done", "Ask for a longer TTL, or extend the lock while the job runs: the next time somebody else may take it."},
-	MaxClients.String():      {"Too many connections", "Raise --maxclients, or find out who opens so many."},
-	ProtectedMode.String():   {"From another machine, without a password", "Set --requirepass-file; or, on a network that you trust, --protected-mode=false."},
-	ShuttingDown.String():    {"Connections while this proxy shuts down", "Nothing: clients connect to another one, or again."},
+	resultNoQuorum.String():  {"No quorum within the timeout", "If all masters vote, check their latency and this proxy's CPU. Distant masters need a longer --op-timeout."},
+	reasonTooSlow:            {"Granted too late and rolled back", "Check the masters' disk latency (appendfsync always) and the network."},
+	reasonNotServed:          {"Unsupported command", "Forward non-lock keys with --data, or point these clients at another Redis."},
+	resultInvalid.String():   {"Invalid lock command", "Fix the client. Expand this row to see the errors."},
+	resultAbandoned.String(): {"Client disconnected before the reply", "Any granted lock is rolled back. If this is frequent, raise the client's timeout above --op-timeout."},
+	reasonAuth:               {"Authentication failed", "Fix the client's credentials. An unknown address may be guessing passwords."},
+	reasonNoPermission:       {"Permission denied", "Check the user's rules in --aclfile."},
+	overrunTaken.String():    {"Lock expired in use and another client acquired it", "The job may have run twice. Use a longer TTL, or extend the lock while the job runs."},
+	overrunLapsed.String():   {"Lock expired in use", "Use a longer TTL, or extend the lock while the job runs."},
+	MaxClients.String():      {"Too many connections", "Raise --maxclients, or find the source with CLIENT LIST."},
+	ProtectedMode.String():   {"Remote client rejected by protected mode", "Set --requirepass-file, or --protected-mode=false on a trusted network."},
+	ShuttingDown.String():    {"Connection rejected during shutdown", "No action is needed; clients reconnect."},
 }
 
 // showFailures shows those of the last minutes by what has to be done about them,

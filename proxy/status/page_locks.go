@@ -18,9 +18,19 @@ type lockView struct {
 	Weak                              bool  // some masters lack it
 	Fence                             int64 // its fencing number, 0 if nobody asked for it
 
+	rank   lockRank
 	denied uint64
 	left   time.Duration
 }
+
+// lockRank orders the lock table.
+type lockRank int
+
+const (
+	rankHeld lockRank = iota
+	rankUndecided
+	rankFree
+)
 
 // How much of the locks the page shows.
 const (
@@ -35,8 +45,8 @@ type wantedKey struct {
 	key string
 }
 
-// showLocks shows the locks that were denied most, then those that are held
-// longest.
+// showLocks lists held locks before free ones, each by contention and then by
+// remaining TTL.
 func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 	wanted := map[wantedKey]contendedCount{}
 	for _, k := range j.contended.top(pageWanted, now) {
@@ -59,7 +69,7 @@ func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 		}
 		if w := j.waiting(d.db, l.Key); w != "" {
 			row.denied++ // it is wanted
-			row.Denied = strings.TrimPrefix(row.Denied+"; in line: "+w, "; ")
+			row.Denied = strings.TrimPrefix(row.Denied+"; queued: "+w, "; ")
 		}
 		p.Fenced = p.Fenced || row.Fence > 0
 		p.Locks = append(p.Locks, row)
@@ -68,11 +78,11 @@ func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 		if k.count < pageUnheld {
 			continue
 		}
-		holder := "not known"
+		holder := "unknown"
 		if seen.whole() {
-			holder = "nobody when the masters were read"
+			holder = "free at the last scan"
 		}
-		p.Locks = append(p.Locks, lockView{Key: quote(id.key), DB: id.db, Left: "–", Bar: -1, Holder: holder, Denied: k.shown(), denied: k.count})
+		p.Locks = append(p.Locks, lockView{Key: quote(id.key), DB: id.db, Left: "–", Bar: -1, Holder: holder, Denied: k.shown(), denied: k.count, rank: rankFree})
 	}
 	p.LocksNote = seen.gaps()
 	p.Facts = append(p.Facts, fact{fmt.Sprint(held, more), "locks held"})
@@ -89,11 +99,11 @@ func (k *contendedCount) shown() string {
 
 func (p *view) sortLocks() {
 	slices.SortFunc(p.Locks, func(a, b lockView) int {
-		return cmp.Or(cmp.Compare(b.denied, a.denied), cmp.Compare(b.left, a.left), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB))
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.denied, a.denied), cmp.Compare(b.left, a.left), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB))
 	})
 	if more := len(p.Locks) - pageLocks; more > 0 {
 		p.Locks = p.Locks[:pageLocks]
-		p.LocksNote += fmt.Sprintf(" %d more: redis-cli redlock locks lists them.", more)
+		p.LocksNote += fmt.Sprintf(" %d more; run REDLOCK LOCKS or REDLOCK CONTENDED to list them.", more)
 	}
 }
 
@@ -105,9 +115,9 @@ func (j *Journal) viewLock(d *databaseLocks, l *masters.SurveyedLock, now time.T
 	}
 	switch h := j.holder(d.db, l, d.others); {
 	case l.Agreed == masters.Undecided:
-		row.Holder = "undecided: too few masters could be read"
+		row.rank, row.Holder = rankUndecided, "undecided: too few masters could be read"
 	case h == nil:
-		row.Holder = "unknown: taken long ago, or its proxy does not answer"
+		row.Holder = "unknown: acquired long ago, or its proxy is unreachable"
 	default:
 		age := now.Sub(h.since)
 		row.Holder = h.text() + ", for " + wholeSeconds(age)

@@ -37,9 +37,13 @@ func (p *view) showMasters(locks Locks, samples []sample) {
 		}
 		p.Masters = append(p.Masters, viewMaster(&r, samples))
 	}
+	if named, ok := locks.(interface{ Name() string }); ok {
+		p.QuorumName = named.Name()
+	}
 	if q, err := locks.DB(0); err == nil {
 		masters, need := q.Size()
-		p.Quorum = fmt.Sprintf("%d of %d vote on new locks, and each lock needs %d.", grant, masters, need)
+		p.QuorumSize = fmt.Sprintf("(needs %d of %d masters)", need, masters)
+		p.Quorum = fmt.Sprintf("%d of %d vote on new locks; the quorum is %d.", grant, masters, need)
 	}
 }
 
@@ -53,11 +57,11 @@ func viewMaster(r *health.Master, samples []sample) masterView {
 	}
 	switch r.Cause {
 	case membership.Waits, membership.FirstStart:
-		m.State = "is up and waits"
+		m.State = "up, waiting"
 	case membership.RefusesLocks:
 		m.State = "rejects new locks"
 	case membership.RefusesWrites:
-		m.State = "takes no writes"
+		m.State = "rejects writes"
 	}
 	if r.For >= time.Second {
 		m.For = " for " + wholeSeconds(r.For)
@@ -68,15 +72,15 @@ func viewMaster(r *health.Master, samples []sample) masterView {
 	if r.Votes && r.Latency > 0 {
 		m.Latency = milliseconds(r.Latency)
 	}
-	more := []string{cmp.Or(r.Server, "never seen")}
+	more := []string{cmp.Or(r.Server, "never connected")}
 	if r.Queue > 0 {
-		more = append(more, fmt.Sprintf("%d calls wait", r.Queue))
+		more = append(more, fmt.Sprintf("%d commands queued", r.Queue))
 	}
 	if r.Owed > 0 {
 		more = append(more, owed(r))
 	}
 	if r.Clock.Known && r.Clock.Offset.Abs() >= time.Second {
-		more = append(more, "its clock is off by "+shortTime(r.Clock.Offset.Abs()))
+		more = append(more, "clock offset "+shortTime(r.Clock.Offset.Abs()))
 	}
 	m.More = strings.Join(more, " · ")
 	m.drawLatency(r.Name, samples)

@@ -50,12 +50,12 @@ func fullPage(t *testing.T) *Server {
 func TestStatusPageShowsEverythingWithoutAScript(t *testing.T) {
 	body := fetch(fullPage(t), "/", "").Body.String()
 	for _, want := range []string{
-		"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>To do:</b> Start the server, or correct --masters.",
-		"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks, and each lock needs 2.",
+		"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>Action:</b> Start the server, or correct --masters.",
+		"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks; the quorum is 2.",
 		"No locks for 1m0s at most: 10.0.0.2:7002 is down (connection refused), 10.0.0.3:7003 does not vote (it restarted).",
-		"lock:&lt;b&gt;&amp;", "2/3", "unknown: taken long ago, or its proxy does not answer", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
-		`&#34;wanted\n&#34;`, "30 ×", "in line: 12, 1.2s", "Too few masters voted in time", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
-		`aria-label="Lock commands per second now: answered 0, of them “held by another” 0, failed 0"`,
+		"lock:&lt;b&gt;&amp;", "2/3", "unknown: acquired long ago, or its proxy is unreachable", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
+		`&#34;wanted\n&#34;`, "30 ×", "queued: 12, 1.2s", "No quorum within the timeout", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
+		`aria-label="Lock commands per second now: answered 0, denied (lock held) 0, failed 0"`,
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page lacks %s", want)
@@ -94,10 +94,10 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 		got = append(got, l.Key+": "+l.Holder+"; "+l.Denied)
 	}
 	want := []string{
-		"free: nobody when the masters were read; 20 ×",
 		"hot: 10.1.1.1:5 worker, for 0s; 12 ×, to ~12 clients",
-		"calm: unknown: taken long ago, or its proxy does not answer; ",
+		"calm: unknown: acquired long ago, or its proxy is unreachable; ",
 		"unclear: undecided: too few masters could be read; ",
+		"free: free at the last scan; 20 ×",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -113,7 +113,7 @@ func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 	)
 	v := statusServer(locks).page.view.look(t.Context())
 	for i, want := range []masterView{
-		{State: "is up and waits", Tone: "heals"},
+		{State: "up, waiting", Tone: "heals"},
 		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Correct --masters, or check DNS."},
 		{State: "rejects new locks", Tone: "fault", Remedy: "Raise maxmemory, or remove non-lock data."},
 	} {
@@ -134,7 +134,7 @@ func TestThePageTellsThatCommandsFail(t *testing.T) {
 		h.metrics.operation(commands.KindAcquire, r, time.Millisecond)
 	}
 	h.take(h.read(), h.at.Add(time.Second))
-	if v := s.page.view.look(t.Context()); v.Title() != "⚠ redlock-proxy" || v.Failing != "But 25 % of the lock commands of the last 10 seconds failed." {
+	if v := s.page.view.look(t.Context()); v.Title() != "⚠ redlock-proxy" || v.Failing != "25 % of lock commands failed in the last 10 seconds." {
 		t.Errorf("a quarter fails: %s, %q", v.Title(), v.Failing)
 	}
 }
@@ -331,6 +331,14 @@ func TestWhatAMasterIsOwed(t *testing.T) {
 	for keys, want := range map[int]string{1: "repair backlog: 1 key, oldest 6s", 2: "repair backlog: 2 keys, oldest 6s"} {
 		if got := owed(&health.Master{Owed: keys, OwedFor: 6 * time.Second}); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestPercentHasNoExponent(t *testing.T) {
+	for share, want := range map[float64]string{0: "0 %", .015: "1.5 %", 1: "100 %"} {
+		if got := percent(share); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -20,6 +20,9 @@ type viewer struct {
 // view is what the status page shows, in the words that it shows.
 type view struct {
 	Version, Now string
+	Proxy        string
+	QuorumName   string
+	QuorumSize   string
 	Health       health.Summary
 	Failing      string // how many commands fail though locks can be had; empty: next to none
 	Data         string // about the Redis for what is no lock; empty: there is none
@@ -48,6 +51,7 @@ func newViewer(j *Journal, limit time.Duration) viewer {
 func (v *viewer) look(ctx context.Context) view {
 	now, j, samples := time.Now(), v.journal, v.history.recent()
 	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Plots: plots(samples, v.limit)}
+	page.Proxy = j.cfg.Name
 	page.Several = len(j.cfg.Locks.Databases()) > 1
 	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))
 	page.showCommands(samples)
@@ -68,18 +72,21 @@ func (p *view) showCommands(samples []sample) {
 	}
 	share := sum.failed / max(sum.served+sum.failed, 1e-9)
 	p.Facts = []fact{
-		{fmt.Sprintf("%.0f", (sum.served+sum.failed)/float64(max(len(last), 1))), "lock commands a second"},
+		{fmt.Sprintf("%.0f", (sum.served+sum.failed)/float64(max(len(last), 1))), "lock commands/s"},
 		{percent(share), "failed"},
-		{milliseconds(sum.p99), "to answer 99 of 100"},
+		{milliseconds(sum.p99), "p99 latency"},
 	}
 	if share > .01 && p.Health.Tone != health.NoLocks {
-		p.Failing = fmt.Sprintf("But %s of the lock commands of the last %d seconds failed.", percent(share), pageRecent)
+		p.Failing = fmt.Sprintf("%s of lock commands failed in the last %d seconds.", percent(share), pageRecent)
 	}
 }
 
 func percent(share float64) string {
 	if share > 0 && share < .001 {
 		return "< 0.1 %"
+	}
+	if share >= .1 {
+		return fmt.Sprintf("%.0f %%", 100*share)
 	}
 	return fmt.Sprintf("%.2g %%", 100*share)
 }

@@ -51,7 +51,7 @@ func plotRates(samples []sample) plot {
 		func(v float64) string { return number(math.Round(v)) },
 		func(v float64) float64 { return v / most },
 		plotSeries{"answered", "one", true, func(s *sample) float64 { return s.served }},
-		plotSeries{"of them “held by another”", "two", false, func(s *sample) float64 { return s.denied }},
+		plotSeries{"denied (lock held)", "two", false, func(s *sample) float64 { return s.denied }},
 		plotSeries{"failed", "three", true, func(s *sample) float64 { return s.failed }})
 }
 
@@ -65,13 +65,13 @@ func plotTimes(samples []sample, limit time.Duration) plot {
 		}
 		return min(1, max(0, math.Log10(v/least)/decades))
 	}
-	p := draw("Time to answer", samples, [3]string{"1 s", "10 ms", "0.1 ms"},
+	p := draw("Latency", samples, [3]string{"1 s", "10 ms", "0.1 ms"},
 		func(v float64) string { return milliseconds(time.Duration(v)) }, height,
-		plotSeries{"half of them within", "one", false, func(s *sample) float64 { return float64(s.p50) }},
-		plotSeries{"99 of 100 within", "two", false, func(s *sample) float64 { return float64(s.p99) }})
+		plotSeries{"p50", "one", false, func(s *sample) float64 { return float64(s.p50) }},
+		plotSeries{"p99", "two", false, func(s *sample) float64 { return float64(s.p99) }})
 	if limit > 0 {
 		p.Limit = fmt.Sprintf("M0 %.0fH%d", (1-height(float64(limit)))*plotHeight, plotWidth)
-		p.Note = "past " + milliseconds(limit) + " a command fails"
+		p.Note = "timeout " + milliseconds(limit)
 	}
 	return p
 }

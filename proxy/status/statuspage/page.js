@@ -37,9 +37,9 @@
 			if (!answer.ok) throw new Error("status " + answer.status);
 			show(await answer.json());
 		} catch (error) {
-			live.textContent = "The proxy does not answer; this is out of date. (" + error.message + ")";
+			live.textContent = "The proxy is unreachable; this page is stale. (" + error.message + ")";
 			live.parentElement.classList.add("stale");
-			document.title = "NO ANSWER · redlock-proxy";
+			document.title = "UNREACHABLE · redlock-proxy";
 		}
 		busy = false;
 	}
@@ -47,7 +47,7 @@
 	pause.hidden = false;
 	pause.addEventListener("click", () => {
 		paused = !paused;
-		pause.textContent = paused ? "Go on" : "Pause";
+		pause.textContent = paused ? "Resume" : "Pause";
 		live.textContent = live.textContent.replace(paused ? "Live" : "Paused", paused ? "Paused" : "Live");
 		update();
 	});

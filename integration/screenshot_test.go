@@ -25,11 +25,6 @@ func TestStatusPageScreenshot(t *testing.T) {
 		expect(t, holder, "+OK", "CLIENT", "SETNAME", fmt.Sprint("worker-", i+1))
 		expect(t, holder, "+OK", "SET", key, "token", "NX", "PX", fmt.Sprint((i+1)*240_000))
 	}
-	if *screenshot != "" {
-		generateTraffic(t, c, 90*time.Second)
-		m[2].Kill()
-		generateTraffic(t, c, 30*time.Second)
-	}
 	expect(t, c, "+OK", "SET", "lock:checkout", "token", "NX", "PX", "60000")
 	for range 25 {
 		expect(t, c, "$-1", "SET", "lock:checkout", "other", "NX", "PX", "60000")
@@ -41,7 +36,7 @@ func TestStatusPageScreenshot(t *testing.T) {
 	b.show("light", 1280, 900)
 	_, port, _ := strings.Cut(p.Addr, ":")
 	b.awaits("identity", ":"+port+" · Quorum production (needs 2 of 3 masters)", soon)
-	b.awaits("locks", "worker-3", soon)
+	b.awaits("locks", "leader:scheduler", soon)
 	if last := eval[string](b, `document.querySelector("#locks tbody tr:last-child th").innerText`); last != "lock:checkout" {
 		t.Errorf("the last row is %s, want the free lock", last)
 	}
@@ -49,6 +44,9 @@ func TestStatusPageScreenshot(t *testing.T) {
 		t.Error("failures are not above the lock table")
 	}
 	if *screenshot != "" {
+		generateTraffic(t, c, 90*time.Second)
+		m[2].Kill()
+		generateTraffic(t, c, 30*time.Second)
 		b.saveScreenshot(*screenshot)
 	}
 }
@@ -59,10 +57,9 @@ func generateTraffic(t *testing.T, c *harness.Conn, span time.Duration) {
 	pace := time.NewTicker(10 * time.Millisecond)
 	defer pace.Stop()
 	for end := time.Now().Add(span); time.Now().Before(end); <-pace.C {
-		token := time.Now().String()
-		on(t, c, "SET", "lock:order", token, "NX", "PX", "1000")
-		on(t, c, "DELEX", "lock:order", "IFEQ", token)
-		on(t, c, "SET", "leader:scheduler", token, "NX", "PX", "1000")
+		on(t, c, "SET", "lock:order", "other", "NX", "PX", "1000")
+		on(t, c, "DELEX", "lock:order", "IFEQ", "other")
+		on(t, c, "SET", "leader:scheduler", "other", "NX", "PX", "1000")
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	manualPartNames = "cycles,stores,redisson,pollers,stopped,idle,growth"
+	manualPartNames = "cycles,baseline,stores,redisson,pollers,stopped,idle,growth"
 
 	resultsBegin = "<!-- results:begin -->\n"
 	resultsEnd   = "<!-- results:end -->"
@@ -23,7 +23,7 @@ func manualParts(parts []part) []part {
 		narrowed[i] = part{p.name, p.title, func(b *bench) (section, error) {
 			short := *b
 			short.quick = true
-			if p.name != "cycles" {
+			if p.name != "cycles" && p.name != "baseline" {
 				short.masters, short.callers = []int{3}, []int{64}
 			}
 			if p.name == "pollers" || p.name == "stopped" {

@@ -18,6 +18,7 @@ type part struct {
 func allParts() []part {
 	return []part{
 		{"cycles", "Distinct keys", (*bench).runCycles},
+		{"baseline", "Against the last release", (*bench).runBaseline},
 		{"more", "Other operations, and worse conditions", (*bench).runMore},
 		{"redisson", "Redisson's lock", (*bench).runRedisson},
 		{"stores", "Against etcd and ZooKeeper", (*bench).runStores},

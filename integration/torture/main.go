@@ -49,7 +49,7 @@ func run() error {
 	seconds := flag.Float64("seconds", 60, "length of the faults")
 	flag.Uint64Var(&o.seed, "seed", rand.Uint64(), "what decides the order of faults; the run itself is never the same twice")
 	flag.IntVar(&o.masters, "masters", 3, "number of masters")
-	flag.IntVar(&o.proxies, "proxies", 2, "number of proxies")
+	flag.IntVar(&o.proxies, "proxies", 3, "number of proxies")
 	flag.BoolVar(&o.anyLoss, "any-loss", false, "masters lose their memory in any number at once, and proxies do not end")
 	flag.StringVar(&o.only, "fault", "", "of the faults of masters, only those whose name contains this")
 	flag.BoolVar(&o.complete, "complete", false, "go on until each kind of fault has happened")

@@ -91,12 +91,31 @@ func (t *trial) disturb() error {
 	var callers sync.WaitGroup
 	callers.Go(func() { t.crew.Run(working) })
 	go t.untilOver(ctx, cancel)
+	if !t.bug && !t.anyLoss {
+		t.spreadOverZones(t.length / 5)
+	}
 	err := t.director.Run(ctx)
 	// They go on for a while, when everything is repaired.
 	time.Sleep(time.Second)
 	stop()
 	callers.Wait()
 	return err
+}
+
+// spreadOverZones runs without faults for a while, with each proxy closest to another
+// master. Locks change hands most often then, and commands cross on their way.
+func (t *trial) spreadOverZones(length time.Duration) {
+	setDelays := func(step time.Duration) {
+		for _, p := range t.stage.Proxies {
+			for i, network := range p.Networks {
+				network.Delay(time.Duration((i+p.Number)%3) * step)
+			}
+		}
+	}
+	t.event("proxies in different zones for %v", length)
+	setDelays(2 * time.Millisecond)
+	time.Sleep(length)
+	setDelays(0)
 }
 
 // untilOver ends the faults when the time is over, or something was violated.

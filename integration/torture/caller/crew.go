@@ -47,7 +47,9 @@ var groups = []group{
 	{"unique", 5, 12, (*caller).unique},
 	{"deleted", 1, 3, (*caller).deleting},
 	{"retried", 1, 3, (*caller).retrying},
-	{"constant", 1, 3, (*caller).constant},
+	{"short", 16, 4, (*caller).shortConstant},
+	{"long", 16, 4, (*caller).longConstant},
+	{"process", 16, 4, (*caller).perProcess},
 	{"renewed", 1, 3, (*caller).renewing},
 }
 

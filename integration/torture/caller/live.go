@@ -162,39 +162,15 @@ func (c *caller) retrying(ctx context.Context) {
 		}
 		c.sleep(leastPatience, mostPatience)
 		if c.chance(30) {
-			c.rest()
 			proxy = c.proxy()
 		}
 	}
 }
 
-// constant is a token that all have in common, through one proxy. So nobody
-// may touch a lock that it may not have any more.
-func (c *caller) constant(ctx context.Context) {
-	const proxy, token = 0, "1"
-	key, ttl := c.key(), c.ttl()
-	h := c.try(proxy, key, token, ttl, acquire(key, token, ttl))
-	if h == nil {
-		c.sleep(leastPatience, mostPatience)
-		return
-	}
-	safe := 10 * c.crew.OpTimeout
-	for c.chance(60) && h.Left() > safe {
-		c.look(proxy, h)
-		c.sleep(leastPatience, mostPatience)
-	}
-	switch {
-	case h.Left() > safe && c.chance(60):
-		c.releaseOnce(proxy, h)
-	default:
-		c.lapse(h)
-	}
-}
-
 // renewing has one token for ever, with which it acquires and renews by the same
-// script, through one proxy.
+// script, through any proxy.
 func (c *caller) renewing(ctx context.Context) {
-	proxy, token := c.number%len(c.crew.Proxies), c.name
+	proxy, token := c.proxy(), c.name
 	key, ttl := c.key(), c.ttl()
 	h := c.try(proxy, key, token, ttl, renew(key, token, ttl))
 	if h == nil {

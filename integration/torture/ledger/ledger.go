@@ -45,6 +45,8 @@ type key struct {
 	holds  []*Hold
 	erased []span // while somebody deletes it, whoever has it
 	ops    []Op
+
+	releasing []*span // see [Hold.ReleasingShared]
 }
 
 type span struct{ from, to time.Duration }
@@ -78,6 +80,7 @@ type Hold struct {
 	Key, Token string
 	Client     string
 	From       time.Duration
+	sent       time.Duration // of the acquire
 	until      time.Duration // by the promise, or when it was deleted; guarded by l.mu
 	gone       time.Duration // when it was given up; guarded by l.mu
 }
@@ -87,7 +90,7 @@ func (h *Hold) end() time.Duration { return min(h.until, h.gone) }
 
 // Grant notes a lock that a client was given, and checks it against all others.
 func (l *Ledger) Grant(client, name, token string, ttl time.Duration, sent, arrived time.Duration) *Hold {
-	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, gone: forEver}
+	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, sent: sent, gone: forEver}
 	h.until = l.until(ttl, sent, arrived)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,6 +111,9 @@ func (l *Ledger) compare(k *key, h *Hold) {
 			continue
 		}
 		from, to := max(o.From, h.From), min(o.end(), h.end())
+		if k.lateRelease(o, from) || k.lateRelease(h, from) {
+			continue
+		}
 		l.violate(h.Key, fmt.Sprintf("two holders for %v: %v and %v", to-from, o, h))
 	}
 }
@@ -153,7 +159,7 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 func (h *Hold) Denied(sent, arrived time.Duration, what string) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	if h.From <= sent && arrived < h.until {
+	if h.From <= sent && arrived < h.until && !h.l.key(h.Key).lateRelease(h, arrived) {
 		h.l.violate(h.Key, fmt.Sprintf("%s, sent at %s and answered at %s, to %v", what, clock(sent), clock(arrived), h))
 	}
 }

@@ -24,8 +24,8 @@ EOF
 
 all_steps=(
 	tools gofmt vet staticcheck lint apidiff vulncheck
-	libraries unit models race fuzz
-	simulation integration image torture attack clients upstream bench
+	libraries unit race fuzz attack models torture
+	simulation integration clients upstream image bench
 )
 quick_steps=(tools gofmt vet staticcheck unit core)
 
@@ -114,8 +114,9 @@ step_unit() { # the README's test command
 	go test ./...
 }
 
-step_models() { # exhaustive model checking, also with each rule disabled
-	./redlock/model/check.sh
+step_core() { # integration tests of ordering, contention, lost masters and replies
+	enter_integration
+	go test -run 'Order|Never|Missed|OneMaster|Unfit|LikeRedis|Readme|Twice|CLI' .
 }
 
 step_race() { # the unit tests that use several goroutines, with the race detector
@@ -136,14 +137,23 @@ step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
 	return "$status"
 }
 
+step_attack() { # hostile clients
+	enter_integration
+	go run ./attack -quick -binary "$TEST_PROXY_BINARY"
+}
+
+step_models() { # exhaustive model checking, also with each rule disabled
+	./redlock/model/check.sh
+}
+
+step_torture() { # fault injection and planted bugs
+	enter_integration
+	go run ./torture -quick -binary "$TEST_PROXY_BINARY"
+}
+
 step_simulation() { # 5,000 schedules, also with each rule disabled
 	go test -vet=off -timeout 45m -parallel "$(nproc)" -run '^TestSimulation' -v ./redlock/masters \
 		-sim.schedules=5000 -sim.parallel="$(nproc)" | grep -v '^=== '
-}
-
-step_core() { # integration tests of ordering, contention, lost masters and replies
-	enter_integration
-	go test -run 'Order|Never|Missed|OneMaster|Unfit|LikeRedis|Readme|Twice|CLI' .
 }
 
 step_integration() { # all tests of the integration module, with real servers
@@ -155,21 +165,6 @@ step_integration() { # all tests of the integration module, with real servers
 	return "$status"
 }
 
-step_image() { # build and run the container image, with a private Docker daemon
-	enter_integration
-	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
-}
-
-step_torture() { # fault injection and planted bugs
-	enter_integration
-	go run ./torture -quick -binary "$TEST_PROXY_BINARY"
-}
-
-step_attack() { # hostile clients
-	enter_integration
-	go run ./attack -quick -binary "$TEST_PROXY_BINARY"
-}
-
 step_clients() { # lock libraries of each language
 	enter_integration
 	go run ./clients/run -check
@@ -178,6 +173,11 @@ step_clients() { # lock libraries of each language
 step_upstream() { # the lock libraries' own test suites
 	enter_integration
 	go run ./clients/upstream -only "$upstream_suites"
+}
+
+step_image() { # build and run the container image, with a private Docker daemon
+	enter_integration
+	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
 }
 
 step_bench() { # a smoke run of the benchmark and of PGO profile collection

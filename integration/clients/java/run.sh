@@ -12,7 +12,8 @@ for tool in java javac mvn; do
 done
 
 build() {
-	mvn -B -q "$@" process-classes >&2
+	# The build is too short to profit from the optimizing JIT compiler.
+	MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -B -q "$@" process-classes >&2
 }
 
 # Once for what there is; offline if everything is in the local repository already.

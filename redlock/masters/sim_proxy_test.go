@@ -278,7 +278,7 @@ func (m *simMaster) noteAdmission(was membership.Admission, why string, known bo
 	case !known:
 		m.s.forgotten() // by a majority
 		count.waitedAll++
-	case strings.Contains(why, "must have") || strings.Contains(why, "may have forgotten"):
+	case !strings.Contains(why, "resynchronised"): // the text of simRestore.finish
 		m.s.forgotten()
 		count.waited++
 	default:

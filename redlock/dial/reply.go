@@ -30,7 +30,7 @@ const (
 	errTooLong   = breach("protocol error: replies exceed 64 MB")
 	errTooMany   = breach("protocol error: unexpected array")
 	errLength    = breach("protocol error: bulk string exceeds its declared length")
-	ErrOutOfStep = breach("protocol error: unexpected reply")
+	ErrOutOfStep = breach("something else was answered than asked")
 )
 
 // Framer finds where a reply ends, before anybody parses it. Of one that is not all

@@ -93,26 +93,32 @@ func expandStep(args []string) []string {
 	return args
 }
 
-// fencedLock is a lock that is granted repeatedly with the same client token.
-type fencedLock struct {
+// regrantedLock is a fenced lock that is granted repeatedly with the same client token.
+type regrantedLock struct {
 	key  string
 	last int64 // fencing token
 }
 
-// regrant checks that the current grant has kept its fencing token, and that the next grant
-// gets a larger one.
-func (l *fencedLock) regrant(t *testing.T, p *harness.Proxy) {
+// verify checks that the grant has kept its fencing token. It does not extend the lock:
+// release e2ac49e then gives a larger token to a grant that a later version fenced.
+func (l *regrantedLock) verify(t *testing.T, p *harness.Proxy) {
 	t.Helper()
-	c := dial(t, p.Addr)
+	expect(t, dial(t, p.Addr), ":"+strconv.FormatInt(l.last, 10), "REDLOCK", "FENCE", l.key, "mine")
+}
+
+// regrant releases and acquires the lock through one proxy, and checks that another one
+// gives the new grant a larger fencing token.
+func (l *regrantedLock) regrant(t *testing.T, granter, fencer *harness.Proxy) {
+	t.Helper()
+	c := dial(t, granter.Addr)
 	if l.last != 0 {
-		expect(t, c, ":1", extend(l.key, "mine", "600000")...)
-		expect(t, c, ":"+strconv.FormatInt(l.last, 10), "REDLOCK", "FENCE", l.key, "mine")
 		expect(t, c, ":1", release(l.key, "mine")...)
 	}
-	reply := on(t, c, "REDLOCK", "LOCK", l.key, "mine", "600000")
+	expect(t, c, "+OK", acquire(l.key, "mine", "600000")...)
+	reply := do(t, fencer.Addr, "REDLOCK", "FENCE", l.key, "mine")
 	next, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
 	if err != nil || next <= l.last {
-		t.Fatalf("REDLOCK LOCK %s: got %s, want more than %d", l.key, reply, l.last)
+		t.Fatalf("REDLOCK FENCE %s: got %s, want more than %d", l.key, reply, l.last)
 	}
 	l.last = next
 }

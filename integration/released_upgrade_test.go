@@ -172,16 +172,17 @@ func TestUpgradeFromLastReleaseAndRollback(t *testing.T) {
 	t.Parallel()
 	last := releasedBinary(t, harness.LastRelease)
 	f := startFleet(t, last)
-	stored, fenced := inventory{kinds: lastReleaseState()}, fencedLock{key: "fenced"}
+	stored, fenced := inventory{kinds: lastReleaseState()}, regrantedLock{key: "fenced"}
 	for i, program := range []string{binary, last, binary} {
 		t.Logf("rolling to %s", program)
 		stored.store(t, f.proxies[0]) // stays until the end
 		stored.store(t, f.proxies[1])
-		fenced.regrant(t, f.proxies[1])
+		fenced.regrant(t, f.proxies[1], f.proxies[1])
 		f.underLoad(t, func() {
 			f.roll(t, program, func(p *harness.Proxy) {
 				stored.verify(t, p)
-				fenced.regrant(t, p)
+				fenced.verify(t, p)
+				fenced.regrant(t, p, f.proxies[0])
 			})
 		})
 		stored.removeLast(t, f.proxies[0])

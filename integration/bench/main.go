@@ -98,7 +98,7 @@ func readFlags() (*bench, error) {
 	flags := flag.String("proxy-flags", "", "further flags of the proxy, separated by spaces")
 	flag.StringVar(&b.plot, "plot", "", "draw the part cycles into this file, as SVG")
 	flag.StringVar(&b.profile, "profile", "", "measure nothing, but write a CPU profile of the proxy to this file: the default.pgo that it is built with")
-	flag.StringVar(&b.update, "update", "", "run the manual's selection (about three minutes) and write the results into this page")
+	flag.StringVar(&b.update, "update", "", "run the manual's selection (a few minutes) and write the results into this page")
 	flag.Parse()
 	if b.quick {
 		*seconds, b.rounds, *parts = 0.3, 15, "cycles"

@@ -27,7 +27,7 @@ func (b *bench) runPollers() (s section, err error) {
 		{"client", perTry(clientOf)},
 	}
 	s, err = b.contended(onePolledKey, callers, columns)
-	s.notes = append(s.notes, fmt.Sprintf("Every poller waits %v between two tries; who gets the lock keeps it for %v.", pollPause, pollHold))
+	s.notes = append(s.notes, fmt.Sprintf("Each poller retries after %v; the winner holds the lock for %v.", pollPause, pollHold))
 	return s, err
 }
 

@@ -39,7 +39,7 @@ func clientCommand() *Command {
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
 			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]] | UNBLOCK id [TIMEOUT|ERROR]",
 			"CLIENT NO-EVICT on|off | NO-TOUCH on|off | REPLY on | CAPA capability ...",
-			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: cached values are invalidated immediately.",
+			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: cached values are invalidated within 250 ms.",
 			"Maintenance notifications are not supported.")},
 	)
 }

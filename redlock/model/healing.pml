@@ -6,7 +6,7 @@
  * Asserted: there is one holder at most, and a quorum of masters has his copy.
  *
  *  - What is sent to a master is executed at any time after it was sent, or never; answers are known at once or never.
- *    A grant takes place within a tick of sending, and a release is executed within one: the slack and the bounds of §4.
+ *    A grant takes place within a tick of sending, and a release is executed within one: the slack and the deadlines of a round.
  *  - A copy is known by its token and its end: here by the attempt that made it.  Copies that are given have the number of a look.
  *  - Copies do not expire and no lock ends by itself; resync.pml has the time of locks.  A tick may happen at any moment.
  */

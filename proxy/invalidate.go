@@ -68,7 +68,7 @@ func (s *session) invalidate(req *request) {
 		v.flush = true
 		time.AfterFunc(flushDelay, s.sendFlush)
 	}
-	key := req.tracked.key
+	key := req.key
 	if key == nil || string(req.reply) != "_\r\n" || len(v.retries)+len(key) > maxRetryBytes {
 		return
 	}

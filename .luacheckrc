@@ -1,0 +1,11 @@
+-- Redis runs scripts in Lua 5.1 with these additions.
+std = "lua51"
+read_globals = { "redis", "KEYS", "ARGV", "bit", "cjson", "cmsgpack", "struct" }
+
+-- The masters' scripts are concatenated from fragments, so a local of one file is used
+-- in another. Warning 211 is "unused variable or function".
+files["redlock/masters/*.lua"] = {
+  read_globals = { "own", "companion", "call", "try", "grantOf", "matches", "store", "follow" },
+}
+files["redlock/masters/grant.lua"] = { ignore = { "211" } }
+files["redlock/masters/leaf.lua"] = { ignore = { "211" } }

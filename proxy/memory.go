@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"redlock-proxy/proxy/status"
@@ -54,12 +55,16 @@ func (s *Server) evict(limit int64) {
 		}
 	}
 	slices.SortFunc(all, func(a, b held) int { return cmp.Compare(b.bytes, a.bytes) })
+	// Closing a connection waits for its reader. One at a time, eviction would fall
+	// behind the clients that are still sending.
+	var closing sync.WaitGroup
+	defer closing.Wait()
 	for _, h := range all {
 		if total <= limit {
 			return
 		}
 		s.journal.CutOff(h.sess, status.CutMemory, "client buffers exceed --maxmemory-clients; disconnected the largest consumer", errEvicted)
-		h.sess.kill()
+		closing.Go(h.sess.kill)
 		total -= h.bytes
 	}
 }

@@ -113,6 +113,23 @@ func TestOwnLeftoversDoNotDenyAnAcquire(t *testing.T) {
 	}
 }
 
+func TestContentionInAnEarlierAttemptDeniesAnAcquire(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(acquireOf("a"))
+	id := h.masters[0].calls[0].Table.Absent.ID
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantY)
+	h.pass(10 * time.Millisecond) // it gives way and retries
+	h.created(2)
+	h.created(0)
+	h.hasGrant(2, id)
+	h.pass(handTimeout)
+	h.wantDone(1)
+	if out := op.Outcome; out.Err != nil || out.Applied {
+		t.Errorf("got %+v, want a denial", out)
+	}
+}
+
 func TestRenewalRollsBackItsSurplusCopy(t *testing.T) {
 	h := newHandDriven(t, 3)
 	id, s := h.grant(), extendOf("a")

@@ -31,10 +31,11 @@ type operation struct {
 	failure    error  // that outcome
 	look       *look  // nil if it needs none
 
-	id       GrantID            // of the last attempt
-	targets  map[string]GrantID // by key, once a round has read them
-	partial  bool               // that round already changed copies without an ID
-	replaces bool               // see replaceRivals
+	id        GrantID            // of the last attempt
+	targets   map[string]GrantID // by key, once a round has read them
+	partial   bool               // that round already changed copies without an ID
+	replaces  bool               // see replaceRivals
+	contended bool               // a split vote showed somebody else's copy
 
 	first round
 	spare *spare // of the first round, nil if it has none

@@ -11,6 +11,7 @@ import (
 // asks the others again, everyone else gives way (docs/architecture.md#counting-votes).
 func (o *operation) split(r *round, t *tally, over bool, do *actions) {
 	r.dropHints()
+	o.contended = o.contended || r.mostInTheWay() >= 0
 	now := o.q.clock.Now()
 	took := max(now-r.started, time.Millisecond/2)
 	keeper := r.isKeeper()
@@ -56,7 +57,7 @@ func (r *round) isKeeper() bool {
 // is somebody else's, or about to be. Never that it is its own: what holds the
 // contender's token already, as the leftover of an earlier attempt may, is no
 // majority. But it may be one together with masters that did not answer: then nobody
-// knows whose the lock is. An attempt that met nobody else's copy is not denied either.
+// knows whose the lock is. An operation that met nobody else's copy is not denied either.
 func (r *round) heldBySplit(t *tally) Outcome {
 	i, mine := r.mostInTheWay(), 0
 	for j := range r.votes {
@@ -64,8 +65,11 @@ func (r *round) heldBySplit(t *tally) Outcome {
 			mine++
 		}
 	}
-	if i < 0 || r.table.Mine.writes() && mine > 0 && mine+t.n-t.answered >= t.need {
+	if i < 0 && !r.o.contended || r.table.Mine.writes() && mine > 0 && mine+t.n-t.answered >= t.need {
 		return Outcome{Err: r.noQuorum(t)}
+	}
+	if i < 0 {
+		return Outcome{Case: CaseOther, State: State{Kind: Text, TTL: 1}, Parts: make([]State, len(r.table.And))}
 	}
 	out := Outcome{Case: r.voteCase(i), State: r.stateOf(i, 0, t.need), Parts: r.partsOf(i, t)}
 	if r.table.isPlain() {

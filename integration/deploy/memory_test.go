@@ -65,8 +65,8 @@ func BenchmarkMemoryUnderLimit(b *testing.B) {
 			b.ResetTimer()
 			for range clients {
 				writers.Go(func() {
-					if repeatWrite(p.Addr, command, b.N) != nil {
-						failed.Add(1)
+					if err := repeatWrite(p.Addr, command, b.N); err != nil && failed.Add(1) == 1 {
+						b.Log("first failure:", err)
 					}
 				})
 			}
@@ -74,6 +74,9 @@ func BenchmarkMemoryUnderLimit(b *testing.B) {
 			_, peak, err := p.Memory()
 			must(b, err)
 			b.ReportMetric(float64(peak)/limit, "peak/limit")
+			cut, err := p.Metric("redlock_proxy_connections_cut_total")
+			must(b, err)
+			b.ReportMetric(cut, "evicted-clients")
 			b.ReportMetric(float64(failed.Load()), "failed-clients")
 		})
 	}

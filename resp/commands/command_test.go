@@ -328,7 +328,7 @@ func TestParseDoesNotCopyArguments(t *testing.T) {
 func TestKindIsKnownForRefusedCommandsToo(t *testing.T) {
 	var c Command
 	for command, want := range map[string]Kind{
-		"SET k": KindSet, "SET k v NX PX 0": KindAcquire, "GET": KindRead, "PEXPIRE k x": KindExtend, "EVAL x": KindScript, "DELEX k IFXX x": KindDelete,
+		"SET k": KindSet, "SET k v NX PX 0": KindAcquire, "GET": KindRead, "PEXPIRE k x": KindExtend, "EVAL x": KindScript, "DELEX k IFEQ": KindDelete,
 	} {
 		c.Kind = KindRenew
 		if errText := testEnv().Parse(&c, words(strings.Fields(command)), 0); errText == "" || c.Kind != want {

@@ -28,10 +28,8 @@ func (e *Env) delex(c *Command, args [][]byte) (errText string) {
 	case "ifne":
 		s := c.compareAndDelete(args[1], args[3], perCase(answerZero, answerZero, answerOne, answerFault))
 		s.Other = remove
-	case "ifdeq", "ifdne":
+	default: // a digest, or an invalid condition, which is an error only if the key exists
 		return e.onModel(c, args)
-	default:
-		return keyspace.BadCondition
 	}
 	c.fault = keyspace.DelexWrongType
 	return ""

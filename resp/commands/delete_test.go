@@ -38,6 +38,7 @@ func TestConditionalDeletes(t *testing.T) {
 		{"DELEX k IFEQ", mine(), "-ERR wrong number of arguments for 'delex' command\r\n", 1},
 		{"DELEX k IFEQ v w", mine(), "-ERR wrong number of arguments for 'delex' command\r\n", 1},
 		{"DELEX k EQ v", mine(), "-ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE\r\n", 1},
+		{"DELEX k EQ v", free(), ":0\r\n", 0},
 		{"DELIFEQ k v", mine(), ":1\r\n", 0},
 		{"DELIFEQ k v", other(), ":0\r\n", 1},
 		{"DELIFEQ k v", free(), ":0\r\n", 0},

@@ -193,9 +193,6 @@ func modelDelex(m *machine, args [][]byte) (lua.Value, error) {
 	}
 	var buf [len("ifdeq")]byte
 	when := keyspace.ConditionOf(resp.Fold(buf[:], args[2]))
-	if when == keyspace.Always {
-		return m.fail(keyspace.BadCondition)
-	}
 	return m.deleteIf(args[1], when, args[3])
 }
 
@@ -216,6 +213,9 @@ func (m *machine) deleteIf(key []byte, when keyspace.Condition, operand []byte) 
 	}
 	if k.kind == redlock.WrongType {
 		return m.fail(keyspace.DelexWrongType)
+	}
+	if when == keyspace.Always {
+		return m.fail(keyspace.BadCondition)
 	}
 	met, err := m.met(k, when, operand)
 	if err != nil || !met {

@@ -58,9 +58,6 @@ func delex(k *Keys, args [][]byte) Reply {
 		return fault(catalog.WrongArity("delex"))
 	}
 	c := ConditionOf(bytes.ToLower(args[2]))
-	if c == Always {
-		return fault(BadCondition)
-	}
 	return k.deleteIf(args[1], c, args[3], DelexWrongType)
 }
 
@@ -75,6 +72,8 @@ func (k *Keys) deleteIf(name []byte, c Condition, operand []byte, wrong string) 
 		return fault(wrong)
 	case !there:
 		return integer(0)
+	case c == Always:
+		return fault(BadCondition)
 	}
 	met, errText := c.met(text, operand)
 	switch {

@@ -62,6 +62,33 @@ func TestReleaseChangesItsTargetOnce(t *testing.T) {
 	}
 }
 
+func TestReleaseSucceedsAfterAStaleHintDeletedACopy(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(releaseOf("a"))
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantX)
+	h.absent(2)
+	h.absent(1)
+	h.absent(2)
+	h.wantDone(0)
+	h.hasGrant(0, grantX)
+	if !op.Outcome.Applied {
+		t.Errorf("got %+v", op.Outcome)
+	}
+}
+
+func TestOnlyTheGrantingProxyKeepsAHint(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(extendOf("a"))
+	for i := range 6 {
+		h.hasGrant(i%3, grantX)
+	}
+	h.start(releaseOf("a"))
+	if hinted := h.hasGrant(0, grantX); hinted || !op.Outcome.Applied {
+		t.Errorf("hinted %v after the extend %+v", hinted, op.Outcome)
+	}
+}
+
 func TestReleaseDoesNotGuessBetweenTwoGrants(t *testing.T) {
 	h := newHandDriven(t, 3)
 	id := h.grant()

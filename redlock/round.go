@@ -242,6 +242,9 @@ func (r *round) decided(t tally, over bool, do *actions) {
 	case applied:
 		r.succeed(&t, do)
 	case denied:
+		if r.releasesTarget() && t.applied == 0 && t.pending > 0 {
+			return // a pending vote may show that this round was the release
+		}
 		r.close(do)
 		o.conclude(r, r.denial(&t), do)
 	case split:
@@ -260,7 +263,7 @@ func (r *round) succeed(t *tally, do *actions) {
 	r.phase = closed
 	if r.class == classAcquire || r.class == classModify {
 		r.phase = granted
-		if r.id != 0 || r.aimed {
+		if r.id != 0 {
 			r.noteGrant(t.appliedVote)
 			r.surplus = r.aimed && r.table.Absent.ID != 0 && out.Case == CaseMine
 		}

@@ -12,6 +12,9 @@ import (
 // wrong, the round has served as a read: its votes show which grant of the token holds the
 // lock, and a second round names that one. A release or extend changes its target only once,
 // because any later grant belongs to the next holder.
+//
+// Only the granting proxy keeps a hint. If two had one, a stale hint could delete a copy ahead
+// of the other proxy's release, which would count too few and turn to the next holder.
 
 // patienceShare is the fraction of the op timeout after which a round chooses its target
 // without the masters that have not answered.
@@ -146,13 +149,29 @@ func (r *round) stopWaiting() {
 	do.run(r.o)
 }
 
+// releasesTarget reports whether the round deletes a grant that an earlier round has read.
+func (r *round) releasesTarget() bool {
+	return r.class == classDelete && r.o.targets != nil && !r.table.timed()
+}
+
+// released is the outcome of a release that found every key as expected.
+func (r *round) released() Outcome {
+	states := make([]State, r.table.Keys())
+	for k := range states {
+		if p := r.table.Part(k); p.HasToken {
+			states[k] = State{Kind: Text, Value: p.Token, TTL: 1}
+		}
+	}
+	return Outcome{Case: CaseMine, State: states[0], Parts: states[1:], Applied: true}
+}
+
 // missedTarget corrects the outcome of a round whose target had no quorum.
 func (r *round) missedTarget(out Outcome, t *tally) Outcome {
 	s := &r.table
 	switch {
-	case r.o.partial && r.class == classDelete && !t.several:
-		// The first round deleted the grant's copies without an ID, and this one the rest.
-		return Outcome{Case: CaseMine, State: State{Kind: Text, Value: s.Token, TTL: 1}, Applied: true}
+	case r.releasesTarget() && (r.o.partial || t.applied+t.unknown > 0) && t.kept == 0:
+		// The other copies went to the first round, or to the granting proxy's stale hint.
+		return r.released()
 	case r.o.partial:
 		return Outcome{Err: r.noQuorum(t)}
 	case r.aimed && !t.several && r.class != classAcquire && t.top >= t.need &&

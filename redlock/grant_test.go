@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"testing"
-	"time"
 )
 
 const grantX, grantY GrantID = 1 << 20, 2 << 20
@@ -184,16 +183,5 @@ func TestOverwriteOfRivalGrantsGetsItsOwnID(t *testing.T) {
 	}
 	if !op.Outcome.Applied {
 		t.Errorf("got %+v", op.Outcome)
-	}
-}
-
-func TestHintsAreBoundedAndKeepLongLocks(t *testing.T) {
-	var h hints
-	h.put(0, hint{grantX, time.Hour})
-	for i := range uint64(4 * hintsPerShard) {
-		h.put((i+1)*hintShards, hint{grantY, time.Second})
-	}
-	if n, id := len(h[0].grants), h.get(0, false); n != hintsPerShard || id != grantX {
-		t.Errorf("%d hints, and %d for the long lock", n, id)
 	}
 }

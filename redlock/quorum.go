@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
 )
@@ -31,7 +32,8 @@ type Config struct {
 	Wall        func() int64         // the time of day in microseconds
 	Stood       func() time.Duration // the Clock time at which Clock was last found to have stood still (never)
 
-	Off rules.Off // the zero value, but for the simulation
+	Grants grants.DB // shared within this module; the default is a private table
+	Off    rules.Off // the zero value, but for the simulation
 
 	// Deprecated: A Quorum does not log, so Logger has no effect.
 	Logger *slog.Logger
@@ -51,6 +53,7 @@ type Quorum struct {
 	clock       Clock
 	rand        func(n int64) int64
 	unique      func(key []byte) bool
+	grants      grants.DB
 	pad         padding
 	off         rules.Off
 	revocations *Revocations
@@ -66,7 +69,6 @@ type Quorum struct {
 	outstanding atomic.Int64 // rounds and side calls that are not answered everywhere
 
 	healing healing
-	hints   hints
 }
 
 // cacheLinePad keeps what every operation writes off the cache lines of what every
@@ -82,6 +84,7 @@ func New(cfg Config) *Quorum {
 		clock:       cfg.Clock,
 		rand:        cfg.Rand,
 		unique:      cfg.UniqueTokens,
+		grants:      cfg.Grants,
 		pad:         padding{ppm: int64(cfg.DriftPPM), maxSlack: cfg.OpTimeout.Milliseconds() / slackShare, off: cfg.Off.Slack},
 		off:         cfg.Off,
 		revocations: cfg.Revocations,
@@ -93,6 +96,9 @@ func New(cfg Config) *Quorum {
 	q.voters.Store(allVote(q.masters))
 	if q.rand == nil {
 		q.rand = rand.Int64N
+	}
+	if q.grants.Table == nil {
+		q.grants.Table = grants.New()
 	}
 	if q.unique == nil {
 		q.unique = func([]byte) bool { return false }

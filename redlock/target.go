@@ -32,7 +32,7 @@ const (
 // aim sets the target of one key, unless the caller has named one.
 func (r *round) aim(p *Part) {
 	q := r.o.q
-	hint := q.hints.get(q.lockNumber(p.Key, p.Token), p.Mine.Effect == Delete || p.Mine.ID != 0)
+	hint := q.hint(p.Key, p.Token, p.Mine.Effect == Delete || p.Mine.ID != 0)
 	if p.ID == 0 && !q.off.Target {
 		p.ID = cmp.Or(r.o.targets[string(p.Key)], hint, anonymous)
 		r.aimed = true

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/pubsub"
@@ -38,14 +39,12 @@ func (h *holding) text() string {
 
 // holder is who got a lock through this proxy lately, or what others said.
 func (j *Journal) holder(db int, l *masters.SurveyedLock, others map[string]*holding) *holding {
-	hash := j.hash(db, []byte(l.Key))
-	at, here := j.grants.time(hash, l.Token)
-	if !here {
+	g := j.grants.Get(grants.Lock{Key: j.hash(db, []byte(l.Key)), Token: l.Token})
+	if g.Server != j.server {
 		return others[l.Key]
 	}
-	h := &holding{Client: "a disconnected client", since: j.started.Add(at)}
-	id, _ := j.holders.get(hash, l.Token)
-	if c := j.cfg.Clients.Find(int64(id)); c != nil {
+	h := &holding{Client: "a disconnected client", since: j.started.Add(g.Granted - j.grants.Time(j.started))}
+	if c := j.cfg.Clients.Find(g.Client); c != nil {
 		h.Client = who(c)
 	}
 	return h
@@ -167,7 +166,7 @@ func (o *others) answer(question *note) {
 	var unread sync.WaitGroup
 	ops := make(map[int]*redlock.Op)
 	for place, key := range question.Keys {
-		if _, here := j.takers.time(j.hash(question.DB, key), 0); here {
+		if j.grants.HasKey(j.hash(question.DB, key)) {
 			unread.Add(1)
 			ops[place] = &redlock.Op{Swap: redlock.Swap{Key: key}, Done: func(*redlock.Op) { unread.Done() }}
 			q.Start(ops[place], 0)

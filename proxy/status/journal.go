@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/glob"
@@ -111,10 +113,8 @@ type Journal struct {
 	started time.Time
 
 	marks     *marker
-	grants    grants   // when locks were granted
-	ends      grants   // when they end
-	takers    grants   // when keys were granted last, to whomever
-	holders   grants   // the connections that they were granted to
+	grants    *grants.Table
+	server    uint32   // see [grants.Grant.Server]
 	overran   failures // releases and extends that came after their lock's end
 	failures  failures
 	contended contended
@@ -130,7 +130,7 @@ type Journal struct {
 
 // New returns the journal of a proxy that starts now.
 func New(c Config) *Journal {
-	j := &Journal{metrics: newMetrics(&c), cfg: c, started: time.Now(), marks: newMarker()}
+	j := &Journal{metrics: newMetrics(&c), cfg: c, started: time.Now(), marks: newMarker(), grants: grantsOf(c.Locks), server: rand.Uint32() | 1}
 	j.others = newOthers(j)
 	return j
 }
@@ -146,7 +146,7 @@ type Command struct {
 }
 
 // hash tells a key of a database from others.
-func (j *Journal) hash(db int, key []byte) uint64 { return j.marks.mark(key) ^ uint64(db) }
+func (j *Journal) hash(db int, key []byte) uint64 { return grants.HashKey(db, key) }
 
 // Answered notes a lock command whose reply is in the client's socket.
 func (j *Journal) Answered(c *Command, now time.Time) {
@@ -217,19 +217,24 @@ func (j *Journal) noteGrant(c *Command, key []byte, leaf *redlock.Leaf, before *
 	case redlock.Expire:
 		token = before.Value
 	case redlock.Delete:
+		if fresh {
+			j.grants.MarkDeleted(j.hash(c.DB, key))
+		}
 		j.logLock(c, key, "lock released")
 		return
 	default:
 		return
 	}
-	hash, mark, at := j.hash(c.DB, key), j.marks.mark(token), now.Sub(j.started)
-	if leaf.TTL != redlock.KeepTTL {
-		j.ends.note(hash, mark, at+time.Duration(min(leaf.TTL, grantTime))*time.Millisecond)
-	}
-	if fresh && leaf.Effect == redlock.Set {
-		j.grants.note(hash, mark, at)
-		j.takers.note(hash, 0, at)
-		j.holders.put(hash, mark, uint64(c.Client.ID()))
+	at, acquired := j.grants.Time(now), fresh && leaf.Effect == redlock.Set
+	j.grants.Put(grants.LockOf(c.DB, key, token), func(g *grants.Grant) {
+		if leaf.TTL != redlock.KeepTTL {
+			g.Expiry = expiry(at, leaf.TTL)
+		}
+		if acquired {
+			g.Granted, g.Server, g.Client = at, j.server, c.Client.ID()
+		}
+	})
+	if acquired {
 		j.logLock(c, key, "lock taken")
 	}
 }

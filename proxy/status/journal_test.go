@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
@@ -26,7 +27,7 @@ func TestLocksTable(t *testing.T) {
 	j := newJournal(locks)
 	j.cfg.Queue = inLine{"lock:a": 3}
 	mine := j.marks.mark([]byte("secret-token"))
-	j.grants.note(j.hash(0, []byte("lock:a")), mine, 0)
+	j.grants.Put(grants.Lock{Key: j.hash(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) { g.Granted, g.Server = j.grants.Time(j.started), j.server })
 	locks.OnSurvey = func(db int, f masters.KeyFilter, limit int) (masters.Survey, error) {
 		if want := "lock:*"; db != 0 || string(f.Pattern) != want || limit != 7 {
 			t.Errorf("asked for %q, %d of database %d", f.Pattern, limit, db)
@@ -115,7 +116,6 @@ func TestMasksHideValues(t *testing.T) {
 	if a == b || a != m.mask(m.mark([]byte("a"))) || len(a) != 8 {
 		t.Errorf("masks %q and %q", a, b)
 	}
-	other.seed = m.seed
 	if other.mask(m.mark([]byte("a"))) == a {
 		t.Error("the mask does not depend on the key")
 	}

@@ -3,6 +3,7 @@ package status
 import (
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
 )
 
@@ -23,14 +24,14 @@ func (o overrun) String() string { return [...]string{"lapsed", "taken"}[o] }
 
 // Left is how long a lock still lasts that was granted here, or was over 0 if it does not.
 func (j *Journal) Left(db int, key, token []byte) (left time.Duration, known bool) {
-	end, known := j.ends.time(j.hash(db, key), j.marks.mark(token))
-	return end - time.Since(j.started), known
+	end := j.grants.Get(grants.LockOf(db, key, token)).Expiry
+	return end - j.grants.Now(), end != 0
 }
 
 // NoteEnd notes that a lock that another proxy may have granted lasts for so many
 // milliseconds from a time on.
 func (j *Journal) NoteEnd(db int, key, token []byte, from time.Time, ttl int64) {
-	j.ends.note(j.hash(db, key), j.marks.mark(token), from.Sub(j.started)+time.Duration(min(ttl, grantTime))*time.Millisecond)
+	j.grants.Put(grants.LockOf(db, key, token), func(g *grants.Grant) { g.Expiry = expiry(j.grants.Time(from), ttl) })
 }
 
 // noteReturn notes a release or an extend that only the holder of a lock can make.
@@ -53,19 +54,28 @@ func (j *Journal) returned(c *Command, p *redlock.Part, found *redlock.State, ou
 	if !p.HasToken || p.Absent.Effect != redlock.Keep || p.Mine.Effect == redlock.Keep {
 		return
 	}
-	hash, mark := j.hash(c.DB, p.Key), j.marks.mark(p.Token)
-	end, known := j.ends.time(hash, mark)
-	late := c.Read.Sub(j.started) - end
-	switch {
-	case !known, late > 0 && out.Err != nil: // the next attempt tells
-		return
-	case late > 0 && out.Case != redlock.CaseMine && string(found.Value) != string(p.Token):
-		taken, known := j.takers.time(hash, 0)
-		j.noteOverrun(c, p.Key, late, found.Kind == redlock.Text, known && taken >= end)
-	case p.Mine.Effect != redlock.Delete:
-		return
+	var late time.Duration
+	var overran, taken bool
+	j.grants.Update(grants.LockOf(c.DB, p.Key, p.Token), func(g *grants.Grant) {
+		if g.Expiry != 0 {
+			late, taken = j.grants.Time(c.Read)-g.Expiry, g.Superseded
+		}
+		switch {
+		case late > 0 && out.Err != nil: // the next attempt tells
+			return
+		case late > 0 && out.Case != redlock.CaseMine && string(found.Value) != string(p.Token):
+			overran = true
+		case p.Mine.Effect != redlock.Delete:
+			return
+		}
+		// A release removes the ID when it starts, so an ID here belongs to a newer grant.
+		if g.Expiry = 0; out.Err == nil && g.ID == 0 {
+			g.Server = 0
+		}
+	})
+	if overran {
+		j.noteOverrun(c, p.Key, late, found.Kind == redlock.Text, taken)
 	}
-	j.ends.forget(hash, mark)
 }
 
 func (j *Journal) noteOverrun(c *Command, key []byte, late time.Duration, held, taken bool) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
@@ -80,8 +81,7 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 	}
 	see.cfg.Clients = clients{5: somebody{}}
 	hot := see.hash(0, []byte("hot"))
-	see.grants.note(hot, mark, time.Since(see.started))
-	see.holders.put(hot, mark, 5)
+	see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) { g.Granted, g.Server, g.Client = see.grants.Now(), see.server, 5 })
 	for id := range int64(12) {
 		see.contended.deny(hot, 0, []byte("hot"), time.Now(), 100+id)
 	}

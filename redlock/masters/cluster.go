@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
@@ -37,6 +38,8 @@ type Addr = dial.Addr
 // Cluster is the masters, in all their databases. Each database is a quorum of
 // its own, on the database of the same number of each master.
 type Cluster struct {
+	grants *grants.Table
+
 	cfg    Config
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -82,7 +85,7 @@ func Open(cfg Config) (*Cluster, error) {
 	if len(cfg.Masters) > membership.MaxMasters {
 		return nil, fmt.Errorf("%d masters are listed, a quorum has at most %d", len(cfg.Masters), membership.MaxMasters)
 	}
-	c := &Cluster{cfg: cfg, listing: make(chan struct{}, listsAtOnce), scanning: make(chan struct{}, listsAtOnce)}
+	c := &Cluster{grants: grants.New(), cfg: cfg, listing: make(chan struct{}, listsAtOnce), scanning: make(chan struct{}, listsAtOnce)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if c.bus = pubsub.Local(); len(cfg.Masters) > 0 {
 		c.bus = pubsub.Open(cfg.Masters, cfg.OpTimeout, cfg.Clock.Now, cfg.Logger)
@@ -140,6 +143,9 @@ func (c *Cluster) Register(n int) (*register.Register, error) {
 	return d.register, nil
 }
 
+// Grants returns the table of live grants of all databases, for use within this module.
+func (c *Cluster) Grants() *grants.Table { return c.grants }
+
 func (c *Cluster) database(n int) (*database, error) {
 	if n < 0 || n >= membership.MaxDatabases {
 		return nil, errors.New("DB index is out of range")
@@ -173,6 +179,7 @@ func (c *Cluster) open(n int) *database {
 	if r := d.reconciler; r != nil {
 		cfg.Revocations, cfg.RoundsEnd, cfg.Wall, cfg.Stood = r.revocations, r.roundsEnd, r.wall, r.lastStood
 	}
+	cfg.Grants = grants.DB{Table: c.grants, Index: n}
 	d.quorum = redlock.New(cfg)
 	d.register = newRegister(d.quorum)
 	c.start(d)

@@ -1,0 +1,121 @@
+// Package grants is a proxy's bounded table of live grants. The Redlock engine reads grant
+// IDs from it, command execution reads expiries, and the status page reads holders.
+//
+// The masters are the authority. An entry may be missing or stale, because locks also
+// change through other proxies, so mutual exclusion must never depend on one.
+//
+// The table grows on demand and evicts nothing until it nears [Capacity]. It then evicts
+// the grants that end first, as Redis does for volatile-ttl.
+package grants
+
+import (
+	"hash/maphash"
+	"time"
+)
+
+// Capacity is the maximum number of grants, which take 7.5 MB.
+const Capacity = shards * maxSets * ways
+
+var seed = maphash.MakeSeed()
+
+// Hash returns the hash of a token, which is stable within one process.
+func Hash(token []byte) uint64 { return maphash.Bytes(seed, token) }
+
+// HashKey returns the hash of a key in a database.
+func HashKey(db int, key []byte) uint64 { return Hash(key) ^ uint64(db) }
+
+// Lock identifies a grant by the hashes of its key and token.
+type Lock struct{ Key, Token uint64 }
+
+// LockOf returns the Lock of a key and token.
+func LockOf(db int, key, token []byte) Lock { return Lock{HashKey(db, key), Hash(token)} }
+
+// Grant is what the proxy knows about a lock. Zero fields are unknown.
+type Grant struct {
+	ID      uint64        // the redlock.GrantID
+	Expiry  time.Duration // without TTL padding; see [Table.Time]
+	Granted time.Duration // see [Table.Time]
+	Client  int64         // ID of the connection that acquired it
+	Server  uint32        // identifies the server of that connection
+
+	Superseded bool // another token has held the key since
+	Deleted    bool // the key has been deleted since
+}
+
+// Table is safe for concurrent use. Callbacks run under its mutex.
+type Table struct {
+	shards [shards]shard
+	epoch  time.Time
+}
+
+// New returns an empty table.
+func New() *Table { return &Table{epoch: time.Now()} }
+
+// Time converts a time to the table's clock.
+func (t *Table) Time(at time.Time) time.Duration { return at.Sub(t.epoch) }
+
+// Now returns the current time on the table's clock.
+func (t *Table) Now() time.Duration { return time.Since(t.epoch) }
+
+func (t *Table) lock(key uint64) *shard {
+	s := &t.shards[key%shards]
+	s.mu.Lock()
+	return s
+}
+
+// Get returns the grant of a lock, or the zero value.
+func (t *Table) Get(l Lock) (grant Grant) {
+	t.Update(l, func(g *Grant) { grant = *g })
+	return grant
+}
+
+// Put makes l the latest grant of its key and calls update on it.
+func (t *Table) Put(l Lock, update func(*Grant)) {
+	s := t.lock(l.Key)
+	defer s.mu.Unlock()
+	e, _ := s.find(l.Key)
+	if e == nil || e.token != l.Token {
+		e = s.supersede(e, l)
+	}
+	e.Superseded, e.Deleted = false, false
+	update(&e.Grant)
+}
+
+// Update calls update on the grant of a lock, if there is one. A grant that is left
+// without an ID, an expiry and a server is removed.
+func (t *Table) Update(l Lock, update func(*Grant)) {
+	s := t.lock(l.Key)
+	defer s.mu.Unlock()
+	e, tag := s.find(l.Key)
+	if e == nil || e.token != l.Token {
+		if e, tag = s.find(l.superseded()); e == nil {
+			return
+		}
+	}
+	if update(&e.Grant); e.ID == 0 && e.Expiry == 0 && e.Server == 0 {
+		*tag = free
+	}
+}
+
+// HasKey reports whether the table has the latest grant of a key.
+func (t *Table) HasKey(key uint64) bool {
+	s := t.lock(key)
+	defer s.mu.Unlock()
+	e, _ := s.find(key)
+	return e != nil
+}
+
+// MarkDeleted records that a key was deleted without a token.
+func (t *Table) MarkDeleted(key uint64) {
+	s := t.lock(key)
+	defer s.mu.Unlock()
+	if e, _ := s.find(key); e != nil {
+		e.Deleted = true
+	}
+}
+
+// DB is the part of a table that belongs to one database.
+type DB struct {
+	*Table
+	Index int
+}

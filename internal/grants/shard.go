@@ -1,0 +1,114 @@
+package grants
+
+import (
+	"bytes"
+	"math/bits"
+	"sync"
+	"time"
+)
+
+const (
+	shards  = 64
+	maxSets = 64 // per shard
+	ways    = 32 // entries per set
+	sample  = 8  // entries considered for eviction
+	free    = 0  // the tag of an unused entry
+)
+
+// shard is a set-associative cache. Unlike a map, it updates and evicts in place.
+type shard struct {
+	mu   sync.Mutex
+	tags []byte // one byte of each entry's hash; the length is a power of two
+	all  []entry
+	_    [8]byte // fills the cache line
+}
+
+// entry is stored under the hash of its key, or under [Lock.superseded] once another token
+// has the key. A superseded grant is kept to report its holder's overrun.
+type entry struct {
+	hash, token uint64
+	Grant
+}
+
+func (l Lock) superseded() uint64 { return l.Key ^ bits.RotateLeft64(l.Token, 1) }
+
+// end estimates when the grant ends. The earliest is evicted first.
+func (e *entry) end() time.Duration {
+	if e.Superseded || e.Deleted {
+		return e.Granted
+	}
+	return max(e.Expiry, e.Granted)
+}
+
+func tagOf(hash uint64) byte { return max(byte(hash>>56), free+1) }
+
+// set returns the range of entries that may hold a hash.
+func (s *shard) set(hash uint64) (from, to int) {
+	if s.tags == nil {
+		return 0, 0
+	}
+	from = int(hash/shards*ways) & (len(s.tags) - 1)
+	return from, from + ways
+}
+
+func (s *shard) find(hash uint64) (e *entry, tag *byte) {
+	for i, end := s.set(hash); ; i++ {
+		n := bytes.IndexByte(s.tags[i:end], tagOf(hash))
+		if n < 0 {
+			return nil, nil
+		}
+		if i += n; s.all[i].hash == hash {
+			return &s.all[i], &s.tags[i]
+		}
+	}
+}
+
+// supersede replaces the latest entry of a key, which may be nil, with that of l.
+func (s *shard) supersede(latest *entry, l Lock) *entry {
+	next := entry{hash: l.Key, token: l.Token}
+	if e, tag := s.find(l.superseded()); e != nil {
+		next.Grant, *tag = e.Grant, free
+	}
+	if latest != nil {
+		e, tag := s.find(l.Key)
+		e.hash, e.Superseded, *tag = Lock{l.Key, e.token}.superseded(), true, free
+		s.insert(*e)
+	}
+	return s.insert(next)
+}
+
+func (s *shard) insert(e entry) *entry {
+	i := s.vacancy(e.hash)
+	s.all[i], s.tags[i] = e, tagOf(e.hash)
+	return &s.all[i]
+}
+
+// vacancy returns the index for a new entry. It grows the shard, or picks a victim.
+func (s *shard) vacancy(hash uint64) int {
+	from, to := s.set(hash)
+	if n := bytes.IndexByte(s.tags[from:to], free); n >= 0 {
+		return from + n
+	}
+	if len(s.all) < maxSets*ways {
+		s.grow()
+		return s.vacancy(hash)
+	}
+	from += int(hash>>32%ways) &^ (sample - 1)
+	victim := from
+	for i := from + 1; i < from+sample; i++ {
+		if s.all[i].end() < s.all[victim].end() {
+			victim = i
+		}
+	}
+	return victim
+}
+
+func (s *shard) grow() {
+	tags, all, size := s.tags, s.all, max(ways, 2*len(s.all))
+	s.tags, s.all = make([]byte, size), make([]entry, size)
+	for i, tag := range tags {
+		if tag != free {
+			s.insert(all[i])
+		}
+	}
+}

@@ -319,7 +319,7 @@ func TestMasterThatWasEmptiedUnnoticedIsNoSource(t *testing.T) {
 		t.Fatalf("%d keys: %v", n, err)
 	}
 	servers[0].Must("FLUSHALL")
-	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); err == nil || err.Error() != "membership record missing" {
+	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); err == nil || !strings.HasPrefix(err.Error(), "membership record missing") {
 		t.Errorf("%d keys: %v", n, err)
 	}
 }

@@ -81,7 +81,7 @@ func TestScripts(t *testing.T) {
 		{`return x`, `throws "user_script:1: Script attempted to access nonexistent global variable 'x'"`},
 		{`x = 1`, `throws "user_script:1: Attempt to modify a readonly table"`},
 		{`return 1 +`, `user_script:1: unexpected symbol near '<eof>'`},
-		{`return os`, `refused: uses 'os'`},
+		{`return os`, `refused: uses 'os', which is not supported`},
 		{`while true do end`, `refused: takes more than 20000 steps`},
 		{`pcall(function() while true do end end)`, `refused: takes more than 20000 steps`},
 		{`return ('x'):rep(2^21)`, `refused: needs more than 1024 KiB of memory`},

@@ -88,6 +88,25 @@ func TestOnlyTheGrantingProxyKeepsAHint(t *testing.T) {
 	}
 }
 
+func TestReleaseNamesAnUnansweredAcquire(t *testing.T) {
+	h := newHandDriven(t, 3)
+	acquire := h.start(acquireOf("a"))
+	id := h.masters[0].calls[0].Table.Absent.ID
+	h.start(releaseOf("a"))
+	h.created(0)
+	if !h.hasGrant(0, id) {
+		t.Error("the release left the attempt's copy")
+	}
+	for i, other := range []string{"b", "c"} {
+		h.holds(i+1, other)
+		h.holds(i+1, other)
+	}
+	h.wantDone(2) // it must not break the tie with a copy that is gone
+	if acquire.Outcome.Applied {
+		t.Errorf("got %+v", acquire.Outcome)
+	}
+}
+
 func TestReleaseDoesNotGuessBetweenTwoGrants(t *testing.T) {
 	h := newHandDriven(t, 3)
 	id := h.grant()

@@ -39,6 +39,20 @@ func (r *round) aim(p *Part) {
 	}
 }
 
+// aimBehind makes a release without a hint name the latest unanswered attempt with its token.
+// A client that gives up on an acquire, or pipelines, sends the release before the grant exists.
+// The release follows the attempt on every master, so the attempt must not be sent again.
+func (r *round) aimBehind(l *listing) {
+	s := &r.table
+	for n := 0; l != nil && n < coalesceReach; l, n = l.next, n+1 {
+		if l.r.id != 0 && bytes.Equal(l.r.table.key(l.k), s.Key) && l.r.mayCreate(l.k, s.Token) {
+			l.r.o.noteFollowed()
+			s.ID = l.r.id
+			return
+		}
+	}
+}
+
 // candidate is the grant of a token that most votes saw at one key.
 type candidate struct {
 	id     GrantID

@@ -46,11 +46,10 @@ func TestWorkersKeepTheOrderOfAKey(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, startServers(t, 3)...)
 	awaitVoters(t, c, "123", "")
-	key := membership.OwnKey("redlock", "k") // has no grant IDs, so nothing needs to wait for a release
 	var swaps []redlock.Swap
 	for i := range 1500 {
 		token := fmt.Sprint("token-", i)
-		swaps = append(swaps, lockSwap(key, token), unlockSwap(key, token))
+		swaps = append(swaps, lockSwap("k", token), unlockSwap("k", token))
 	}
 	for i, out := range startMany(t, c, time.Minute, swaps...) {
 		if out.Err != nil || !out.Applied {

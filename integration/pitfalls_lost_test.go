@@ -37,7 +37,8 @@ func TestALostReplyIsUnknown(t *testing.T) {
 		t.Run(fmt.Sprintf("connections end: %v", cut), func(t *testing.T) {
 			m := startMasters(t, 3)
 			relays, addrs := relayed(t, m)
-			c := dial(t, startProxyOn(t, addrs).Addr)
+			// Without grant IDs each acquire is one SET on a master, which can be counted.
+			c := dial(t, startProxyOn(t, addrs, "--unique-tokens", "*").Addr)
 			const locks = 20
 			expect(t, c, "+OK", acquire("before", "mine", lockTTL)...)
 			expect(t, c, ":1", release("before", "mine")...)

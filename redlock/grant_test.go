@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"testing"
+	"time"
 )
 
 const grantX, grantY GrantID = 1 << 20, 2 << 20

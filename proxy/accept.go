@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -27,17 +28,10 @@ func (s *Server) refusal(conn net.Conn) (status.Rejection, string) {
 	switch {
 	case s.clients.Count()-int(s.inner.Load()) >= s.cfg.MaxClients:
 		return status.MaxClients, errMaxClients
-	case s.cfg.ProtectedMode && s.admin.IsOpen() && !isLocal(conn.RemoteAddr()) && !authenticates(conn):
+	case s.cfg.ProtectedMode && s.admin.IsOpen() && !isLocal(conn.RemoteAddr()) && !wire.RequiresCertificate(conn):
 		return status.ProtectedMode, errProtected
 	}
 	return 0, ""
-}
-
-// authenticates reports whether a connection is one on which the client has to
-// show a certificate.
-func authenticates(conn net.Conn) bool {
-	c, ok := behindGuard(conn).(*tlsConn)
-	return ok && c.authenticates
 }
 
 // isLocal reports whether a peer is on this host, as Redis sees it: it came by
@@ -55,11 +49,11 @@ func isLocal(addr net.Addr) bool {
 // noteFault counts and logs why the reading from a connection ended.
 func (s *session) noteFault(err error) {
 	var protocol *resp.ProtocolError
-	var handshake *handshakeError
+	var handshake *wire.HandshakeError
 	var panicked *resp.PanicError
 	switch {
 	case errors.As(err, &handshake):
-		s.srv.journal.HandshakeFailed(s, handshake.cause)
+		s.srv.journal.HandshakeFailed(s, handshake.Cause)
 	case errors.As(err, &protocol):
 		s.srv.journal.ProtocolError()
 	case errors.As(err, &panicked):
@@ -77,7 +71,7 @@ func (s *session) noteFault(err error) {
 func (s *session) noteSlow(err error) {
 	switch {
 	case errors.Is(err, net.ErrClosed):
-	case errors.Is(err, errLate), errors.Is(err, errUnread), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, wire.ErrLate), errors.Is(err, errUnread), errors.Is(err, os.ErrDeadlineExceeded):
 		s.srv.journal.CutOff(s, status.CutUnread, "disconnected a client that did not read its replies; rolled back its undelivered grants", err)
 	default:
 		s.srv.cfg.Logger.Info("client disconnected without reading its replies; rolled back its undelivered grants", "client", s.Addr(), "error", err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/resp"
 )
@@ -75,7 +76,7 @@ func TestProtectedModeIsForWhoeverShowsNoCertificate(t *testing.T) {
 	for auth, refused := range map[tls.ClientAuthType]bool{
 		tls.NoClientCert: true, tls.VerifyClientCertIfGiven: true, tls.RequireAndVerifyClientCert: false,
 	} {
-		conn := resp.NewGuard(newTLSConn(from, &tls.Config{ClientAuth: auth}), resp.Limits{})
+		conn := resp.NewGuard(wire.NewTLSConn(from, &tls.Config{ClientAuth: auth}), resp.Limits{})
 		if _, text := s.refusal(conn); (text != "") != refused {
 			t.Errorf("%v: refused with %q, want %v", auth, text, refused)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/status"
 )
 
@@ -111,7 +112,7 @@ const lingerTime = 200 * time.Millisecond
 func (s *session) linger() {
 	defer s.srv.lingering.Done()
 	defer s.conn.Close()
-	conn := behindGuard(s.conn)
+	conn := wire.Unguarded(s.conn)
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil {
 		return

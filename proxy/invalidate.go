@@ -58,7 +58,7 @@ func appendInvalidate(dst []byte) []byte {
 // invalidate follows a tracked reply, which the caller has just added to the output.
 func (s *session) invalidate(req *request) {
 	if !req.script {
-		req.end = s.out.add(stale)
+		req.end = s.out.Add(stale)
 		return
 	}
 	v := &s.invalidations

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
@@ -64,7 +65,7 @@ func (s *session) keep(req *request, args [][]byte) {
 // probe has the system ask a silent client for signs of life so often that one whose
 // machine has vanished is noticed within a lease, or three seconds.
 func (s *session) probe(lease time.Duration) {
-	if conn, ok := socketOf(s.conn).(*net.TCPConn); ok {
+	if conn, ok := wire.Socket(s.conn).(*net.TCPConn); ok {
 		pause := max((lease / 3).Truncate(time.Second), time.Second)
 		// It fails if the connection is gone, which the reader notices.
 		_ = conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: pause, Interval: pause, Count: 2})

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net"
 	"syscall"
 	"testing"
 	"time"
@@ -26,7 +27,11 @@ func TestKeepAliveIsThatOfTheConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		rawConn(conn).Control(func(fd uintptr) {
+		raw, err := conn.(*net.TCPConn).SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		raw.Control(func(fd uintptr) {
 			option := func(level, name int) int {
 				value, err := syscall.GetsockoptInt(int(fd), level, name)
 				if err != nil {

@@ -114,7 +114,7 @@ func (s *session) weighOutgoing() {
 	p := &s.pipeline
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.outgoing = len(s.out.buf)
+	p.outgoing = s.out.Len()
 	s.weigh()
 }
 

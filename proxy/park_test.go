@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"redlock-proxy/proxy/internal/wire"
 )
 
 // sent sends a command and wants a reply.
@@ -107,7 +109,7 @@ func TestRestWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, _ := newTestServer(t)
-	sess := serveSession(s, newTLSConn(conn, &tls.Config{Certificates: certified.TLS.Certificates}))
+	sess := serveSession(s, wire.NewTLSConn(conn, &tls.Config{Certificates: certified.TLS.Certificates}))
 	slow := &halves{Conn: plain}
 	c := tls.Client(slow, &tls.Config{InsecureSkipVerify: true})
 	defer c.Close()

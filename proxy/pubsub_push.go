@@ -91,9 +91,9 @@ func (s *session) addMessages() {
 	for i := range s.messages {
 		switch m := &s.messages[i]; {
 		case m.to == nil && s.pushProto == 3:
-			s.out.buf = append(s.out.buf, m.Payload...)
+			s.out.Add(append(s.out.Spare(), m.Payload...))
 		case m.to != nil && m.to.state.Load() == listenerHears:
-			s.out.buf = m.append(s.out.buf, s.pushProto)
+			s.out.Add(m.append(s.out.Spare(), s.pushProto))
 		}
 	}
 	clear(s.messages)

@@ -17,6 +17,7 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
@@ -185,7 +186,7 @@ func (l lastListener) Accept() (net.Conn, error) {
 
 // ServeTLS is Serve with TLS; config is asked for each connection.
 func (s *Server) ServeTLS(ln net.Listener, config func() *tls.Config) error {
-	return s.Serve(tlsListener{ln, config})
+	return s.Serve(wire.TLSListener{Listener: ln, Config: config})
 }
 
 // accept decides about a new connection; false closes it.

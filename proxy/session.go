@@ -11,6 +11,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/pubsub"
@@ -25,7 +26,7 @@ type session struct {
 	srv      *Server
 	conn     guarded
 	pipeline pipeline
-	out      writer
+	out      wire.Writer
 	scripts  scriptQueue
 
 	invalidations invalidations
@@ -80,7 +81,7 @@ const commitEvery = 64
 func newSession(srv *Server, conn guarded) *session {
 	s := &session{srv: srv, conn: conn, quorumDB: -1}
 	s.pipeline.init()
-	s.out.init(conn)
+	s.out.Init(conn)
 	srv.admin.Welcome(&s.Client, conn.RemoteAddr().String(), conn.LocalAddr().String())
 	s.tellGuard()
 	return s

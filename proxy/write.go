@@ -145,13 +145,13 @@ func (s *session) write(batches int) {
 			return
 		}
 		now := time.Now()
-		err := s.out.try()
+		err := s.out.Try()
 		s.settle(now)
 		switch {
 		case err != nil:
 			s.fail()
 			return
-		case !s.out.empty():
+		case !s.out.Empty():
 			go s.writeOut()
 			return
 		}
@@ -162,9 +162,9 @@ func (s *session) write(batches int) {
 // writeOut writes what is claimed, waiting for the client, and goes on.
 func (s *session) writeOut() {
 	s.weighOutgoing()
-	for !s.out.empty() {
+	for !s.out.Empty() {
 		now := time.Now()
-		err := s.out.wait(s.srv.cfg.WriteTimeout, s.stillValid)
+		err := s.out.Wait(s.srv.cfg.WriteTimeout, s.stillValid)
 		s.settle(now)
 		if err != nil {
 			s.noteSlow(err)
@@ -182,7 +182,7 @@ func (s *session) gather() bool {
 	for s.takeBatch() {
 		s.addMessages() // before replies, for an UNSUBSCRIBE may be among them
 		s.claim()
-		if len(s.batch) > 0 || !s.out.empty() {
+		if len(s.batch) > 0 || !s.out.Empty() {
 			return true
 		}
 	}
@@ -226,7 +226,7 @@ func (s *session) claim() {
 		}
 		req.acknowledged()
 		s.pushProto = req.proto
-		req.end = s.out.add(req.reply)
+		req.end = s.out.Add(req.reply)
 		if req.cacheable && !req.unended {
 			s.invalidate(req)
 		}
@@ -256,7 +256,7 @@ func (s *session) stillValid() bool {
 // settle settles what was put into the socket from a time on. Locks are known to last from then,
 // not longer: who sleeps for a TTL may be back before we have come here.
 func (s *session) settle(now time.Time) {
-	for s.settled < len(s.batch) && s.batch[s.settled].end <= s.out.written {
+	for s.settled < len(s.batch) && s.batch[s.settled].end <= s.out.Written() {
 		s.batch[s.settled].settle(now)
 		s.settled++
 	}
@@ -284,7 +284,7 @@ func (s *session) drop() {
 		s.srv.requests.Put(req)
 	}
 	s.batch, s.settled = s.batch[:0], 0
-	s.srv.journal.Passed(0, s.out.written)
-	s.out.reset()
+	s.srv.journal.Passed(0, s.out.Written())
+	s.out.Reset()
 	s.begin(runnable)
 }

@@ -1,4 +1,4 @@
-package proxy
+package wire
 
 import (
 	"context"
@@ -13,59 +13,57 @@ import (
 	"redlock-proxy/resp"
 )
 
-// handshakeTimeout is how long a client may take to agree on TLS.
+// handshakeTimeout bounds the TLS handshake.
 const handshakeTimeout = 10 * time.Second
 
-// handshakeError is why a client could not agree on TLS with us.
-type handshakeError struct{ cause error }
+// HandshakeError is returned by a read whose TLS handshake failed.
+type HandshakeError struct{ Cause error }
 
-func (e *handshakeError) Error() string { return "TLS: " + e.cause.Error() }
-func (e *handshakeError) Unwrap() error { return e.cause }
+func (e *HandshakeError) Error() string { return "TLS: " + e.Cause.Error() }
+func (e *HandshakeError) Unwrap() error { return e.Cause }
 
 var errNoTLSYet = errors.New("TLS handshake is not complete")
 
-// tlsListener makes TLS connections of those of another. Accept waits for
-// nothing that a client has to send.
-type tlsListener struct {
+// TLSListener wraps accepted connections in TLS. Accept does not wait for the handshake.
+type TLSListener struct {
 	net.Listener
-	config func() *tls.Config // for the next connection
+	Config func() *tls.Config // for the next connection
 }
 
-func (l tlsListener) Accept() (net.Conn, error) {
+func (l TLSListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return newTLSConn(conn, l.config()), nil
+	return NewTLSConn(conn, l.Config()), nil
 }
 
-// tlsConn is a TLS connection that can be written without waiting: records are
-// made here, and put into the socket by the caller. A client can read nothing of
-// a record before it has all of it, so what is in the socket counts by whole
-// records.
+// tlsConn is a TLS connection with non-blocking writes: it encrypts records, and the
+// caller writes them to the socket. A client cannot read a partial record, so progress
+// is counted in whole records.
 //
-// One goroutine may read and another write at a time; Close may be called at
-// any time.
+// One goroutine may read while another writes. Close may be called at any time.
 type tlsConn struct {
 	*tls.Conn
 	tap           *tap
-	authenticates bool // the client has to show a certificate
-	agreed        atomic.Bool
-	unread        bool // the tls.Conn may hold data that was not read; of the reader
+	authenticates bool // the client must present a certificate
+	established   atomic.Bool
+	unread        bool // the tls.Conn may hold data that was not read; owned by the reader
 
 	sealing sync.Mutex
 	closing bool
 }
 
-func newTLSConn(conn net.Conn, config *tls.Config) *tlsConn {
+// NewTLSConn returns the server side of a TLS connection.
+func NewTLSConn(conn net.Conn, config *tls.Config) net.Conn {
 	t := &tap{Conn: conn, in: resp.NewRecords(conn)}
 	return &tlsConn{Conn: tls.Server(t, config), tap: t, authenticates: config.ClientAuth == tls.RequireAndVerifyClientCert}
 }
 
-// Read agrees on TLS first. Its error is then a *handshakeError.
+// Read completes the handshake first.
 func (c *tlsConn) Read(p []byte) (int, error) {
-	if !c.agreed.Load() {
-		if err := c.agree(); err != nil {
+	if !c.established.Load() {
+		if err := c.handshake(); err != nil {
 			return 0, err
 		}
 	}
@@ -74,10 +72,10 @@ func (c *tlsConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// AwaitRead is that of [resp.Waiter].
+// AwaitRead implements [resp.Waiter].
 func (c *tlsConn) AwaitRead() (can bool, err error) {
-	if !c.agreed.Load() {
-		if err := c.agree(); err != nil {
+	if !c.established.Load() {
+		if err := c.handshake(); err != nil {
 			return false, err
 		}
 	}
@@ -87,32 +85,31 @@ func (c *tlsConn) AwaitRead() (can bool, err error) {
 	return c.tap.in.Await()
 }
 
-func (c *tlsConn) agree() error {
+func (c *tlsConn) handshake() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	if err := c.HandshakeContext(ctx); err != nil {
 		if ctx.Err() != nil {
 			err = fmt.Errorf("no handshake within %v", handshakeTimeout)
 		}
-		return &handshakeError{err}
+		return &HandshakeError{err}
 	}
 	c.tap.hold()
-	c.agreed.Store(true)
+	c.established.Store(true)
 	return nil
 }
 
 // maxRecord is how many bytes one TLS record holds.
 const maxRecord = 16 << 10
 
-// record returns what is to be put into the socket next. If that is nothing, it
-// is a record of the beginning of plain.
+// record returns the buffered ciphertext. If there is none, it encrypts a prefix of plain.
 func (c *tlsConn) record(plain []byte) ([]byte, error) {
 	c.sealing.Lock()
 	defer c.sealing.Unlock()
 	switch {
 	case c.closing:
 		return nil, net.ErrClosed
-	case !c.agreed.Load():
+	case !c.established.Load():
 		return nil, errNoTLSYet
 	}
 	if held := c.tap.held(); len(held) > 0 {
@@ -125,12 +122,11 @@ func (c *tlsConn) record(plain []byte) ([]byte, error) {
 	return c.tap.mark(n), nil
 }
 
-// put says that n bytes of what record returned are in the socket, and returns
-// how many bytes more a client can read now.
+// put records that n bytes of ciphertext were sent, and returns the plaintext completed.
 func (c *tlsConn) put(n int) (plain int) { return c.tap.put(n) }
 
-// Write is for those who may wait. Before TLS is agreed on it fails: as with
-// Redis, a client that is turned away by then is not told why.
+// Write blocks. It fails before the handshake: as in Redis, a client that is rejected
+// that early gets no error message.
 func (c *tlsConn) Write(b []byte) (written int, err error) {
 	for written < len(b) {
 		record, err := c.record(b[written:])
@@ -146,12 +142,17 @@ func (c *tlsConn) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
-// Close tells the client about the end if nothing else is left to be told: what
-// a connection that is cut off was still to get, it must not get any more.
+// Close sends close_notify only if nothing is buffered: undelivered replies must stay so.
 func (c *tlsConn) Close() error {
 	c.sealing.Lock()
 	c.closing = true
 	c.sealing.Unlock()
 	c.tap.finish()
 	return c.Conn.Close()
+}
+
+// RequiresCertificate reports whether the client must present a certificate.
+func RequiresCertificate(conn net.Conn) bool {
+	c, ok := Unguarded(conn).(*tlsConn)
+	return ok && c.authenticates
 }

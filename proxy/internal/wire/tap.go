@@ -1,4 +1,4 @@
-package proxy
+package wire
 
 import (
 	"net"
@@ -7,11 +7,8 @@ import (
 	"redlock-proxy/resp"
 )
 
-// tap stands between a tls.Conn and its socket. It holds back what the tls.Conn
-// writes, once TLS is agreed on.
-//
-// Besides records of data a tls.Conn writes alerts, and the answer to a change
-// of keys; both may wait for the next data, or for ever.
+// tap sits between a tls.Conn and its socket, and buffers all writes after the handshake.
+// Alerts and key updates are sent with the next application data, if any.
 type tap struct {
 	net.Conn // the socket
 	in       *resp.Records
@@ -19,14 +16,13 @@ type tap struct {
 	mu      sync.Mutex
 	holding bool
 	closing bool
-	store   []byte // what is held, from off on
+	store   []byte // buffered records, from off
 	off     int
 	end     int // where in store the marked record ends
 	plain   int // the bytes of data in it
 }
 
-// maxTapped is the largest buffer that is kept for other connections: a record
-// and what may come with it.
+// maxTapped is the capacity of the largest pooled buffer: one record plus overhead.
 const maxTapped = maxRecord + 1<<10
 
 var tapBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -45,7 +41,7 @@ func (t *tap) Write(b []byte) (int, error) {
 	switch {
 	case t.closing:
 		if t.off == len(t.store) {
-			t.farewell(b)
+			t.writeAlert(b)
 		}
 		return len(b), nil
 	case t.store == nil:
@@ -55,17 +51,17 @@ func (t *tap) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// farewell writes the last alert, if the socket takes it at once.
-func (t *tap) farewell(b []byte) {
+// writeAlert writes the last alert, if the socket takes it at once.
+func (t *tap) writeAlert(b []byte) {
 	if raw := rawConn(t.Conn); raw != nil {
-		raw.Write(func(fd uintptr) bool {
-			writeNow(fd, b)
+		_ = raw.Write(func(fd uintptr) bool {
+			_, _ = writeNow(fd, b)
 			return true
 		})
 	}
 }
 
-// hold begins to hold back.
+// hold starts buffering.
 func (t *tap) hold() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -79,14 +75,14 @@ func (t *tap) finish() {
 	t.closing = true
 }
 
-// held returns what is held. It stays as it is until put is called.
+// held returns the buffered bytes, which are valid until put.
 func (t *tap) held() []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.store[t.off:]
 }
 
-// mark says that what is held ends with a record of so many bytes of data.
+// mark records the plaintext length of the last buffered record.
 func (t *tap) mark(plain int) []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -94,8 +90,7 @@ func (t *tap) mark(plain int) []byte {
 	return t.store[t.off:]
 }
 
-// put says that n bytes of what is held are in the socket, and returns the bytes
-// of data in the marked record if all of it is now.
+// put discards n sent bytes. It returns the marked length once that record is complete.
 func (t *tap) put(n int) (plain int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

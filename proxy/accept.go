@@ -4,12 +4,10 @@ import (
 	"errors"
 	"net"
 	"os"
-	"time"
 
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
 )
 
 const (
@@ -57,24 +55,13 @@ func (s *session) noteFault(err error) {
 	case errors.As(err, &protocol):
 		s.srv.journal.ProtocolError()
 	case errors.As(err, &panicked):
-		s.notePanic(panicked)
+		s.pipeline.LogPanic(panicked)
 	case errors.Is(err, resp.ErrNotRedis):
 		s.srv.journal.CutOff(s, status.CutOtherProtocol, "Possible SECURITY ATTACK detected, connection closed", err)
 	case errors.Is(err, resp.ErrSlow):
 		s.srv.journal.CutOff(s, status.CutSlow, "closed a connection that exceeded --command-timeout", err)
-	case errors.Is(err, os.ErrDeadlineExceeded) && !s.draining.Load():
+	case errors.Is(err, os.ErrDeadlineExceeded) && !s.pipeline.Draining():
 		s.srv.journal.CutOff(s, status.CutIdle, "", nil)
-	}
-}
-
-// noteSlow counts and logs that a client was cut off because it did not read.
-func (s *session) noteSlow(err error) {
-	switch {
-	case errors.Is(err, net.ErrClosed):
-	case errors.Is(err, wire.ErrLate), errors.Is(err, errUnread), errors.Is(err, os.ErrDeadlineExceeded):
-		s.srv.journal.CutOff(s, status.CutUnread, "disconnected a client that did not read its replies; rolled back its undelivered grants", err)
-	default:
-		s.srv.cfg.Logger.Info("client disconnected without reading its replies; rolled back its undelivered grants", "client", s.Addr(), "error", err)
 	}
 }
 
@@ -88,17 +75,4 @@ func (s *Server) noteDefaultTTL() {
 		}
 		s.cfg.Logger.Warn("a client set a lock without a TTL; it will never expire, even if the client dies; consider --default-ttl (logged once)")
 	})
-}
-
-// keptLikeACache is a TTL in seconds: whoever sets a lock is done earlier.
-const keptLikeACache = 24 * 3600
-
-// noteCached notes a value that is stored as in a cache: over whatever is there, and
-// for days. One a minute is enough of those: each costs a lock that all connections
-// share.
-func (s *session) noteCached(lock *commands.Command) {
-	if lock.Kind == commands.KindSet && len(lock.Swaps) == 1 && lock.Swaps[0].Absent.TTL >= keptLikeACache*1000 && s.now.Sub(s.cached) >= time.Minute {
-		s.cached = s.now
-		s.srv.journal.Misused(s, "a client appears to store cache entries (SET without NX, TTL of a day or more)")
-	}
 }

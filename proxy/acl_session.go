@@ -6,15 +6,15 @@ import (
 
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/pubsub"
-	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
 
 // forbidden answers a command that the user may not run, or not on these keys or
 // channels. It reports false for all others, and for what is wrong in itself:
 // that comes first.
-func (s *session) forbidden(req *request, args [][]byte) bool {
+func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 	r := s.Account.Rights()
 	s.env = r.Env
 	switch {
@@ -22,10 +22,10 @@ func (s *session) forbidden(req *request, args [][]byte) bool {
 		s.logOut()
 		return false
 	case !s.isInner && !r.MayRunIn(s.DB, args[0]):
-		s.deny(req, acl.DeniedCommand, shortName(args[0]), args)
+		s.deny(slot, acl.DeniedCommand, shortName(args[0]), args)
 		return true
 	case s.srv.data != nil && (s.passage.side == data.Data || s.passage.side == data.Server) && !strings.EqualFold(string(args[0]), "publish"):
-		return s.forbiddenThere(req, r, args)
+		return s.forbiddenThere(slot, r, args)
 	case r.All(), s.isInner: // whose commands were looked at
 		return false
 	}
@@ -37,18 +37,18 @@ func (s *session) forbidden(req *request, args [][]byte) bool {
 	if d == acl.Allowed {
 		return false
 	}
-	s.deny(req, d, name, args)
+	s.deny(slot, d, name, args)
 	return true
 }
 
 // deny answers a command that the user may not run.
-func (s *session) deny(req *request, d acl.Denial, name string, args [][]byte) {
+func (s *session) deny(slot *pipeline.Slot, d acl.Denial, name string, args [][]byte) {
 	s.srv.journal.Denied(s, s.Account.Name, d, name, args)
-	s.rejectCommand(req, name, d.Text(name))
+	s.rejectCommand(slot, name, d.Text(name))
 }
 
 // rejectCommand replies with an error and fails any open transaction.
-func (s *session) rejectCommand(req *request, name, text string) {
+func (s *session) rejectCommand(slot *pipeline.Slot, name, text string) {
 	switch {
 	case name == "exec":
 		s.discardAside()
@@ -59,25 +59,25 @@ func (s *session) rejectCommand(req *request, name, text string) {
 	case s.tx.open:
 		s.tx.failed, s.tx.queue = true, nil
 	}
-	s.answer(req, resp.AppendError(req.reply, text))
+	slot.Reject(text)
 }
 
 // forbiddenThere is forbidden for a command that is for the data Redis, which knows all of
 // us as one user. What it does not know only those may send who may do everything.
-func (s *session) forbiddenThere(req *request, r *acl.Rights, args [][]byte) bool {
+func (s *session) forbiddenThere(slot *pipeline.Slot, r *acl.Rights, args [][]byte) bool {
 	if r.Unlimited() {
 		return false
 	}
 	d, name := acl.DeniedCommand, shortName(args[0])
 	if err := s.srv.data.AwaitCommands(); err != nil {
-		s.rejectCommand(req, name, err.Error())
+		s.rejectCommand(slot, name, err.Error())
 		return true
 	}
 	if c, known := s.srv.data.Describe(args); known {
 		d, name = r.DeniesForeign(&c), c.Name
 	}
 	if d != acl.Allowed {
-		s.deny(req, d, name, args)
+		s.deny(slot, d, name, args)
 	}
 	return d != acl.Allowed
 }

@@ -216,7 +216,5 @@ func TestGrantThatRunsOutInAFullSocketIsNotHandedOver(t *testing.T) {
 
 // unanswered returns the length of the line.
 func (s *session) unanswered() int {
-	s.pipeline.mu.Lock()
-	defer s.pipeline.mu.Unlock()
-	return int(s.pipeline.committed - s.pipeline.head)
+	return s.pipeline.State().Pending
 }

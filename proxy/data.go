@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -27,7 +28,7 @@ type passage struct {
 	own   bool                      // it does not share a connection any more, …
 	conn  atomic.Pointer[data.Conn] // … but has this one, which whoever ends the session closes
 	used  *data.Conn                // where the last command went
-	row   *request                  // what it is part of, if the next may join that
+	row   *pipeline.Slot            // what it is part of, if the next may join that
 	count int                       // of commands since none was under way
 	side  data.Side                 // of the command that is being served, …
 	mixed string                    // … the error if it has keys of both, …
@@ -56,10 +57,10 @@ func (s *session) chooseSide(cmd redcon.Command) bool {
 		p.last = p.side
 	}
 	passes := p.side != data.Own && p.side != data.Locks
-	p.light = passes && len(cmd.Raw) < maxWrite && s.srv.data.MayShare(args)
+	p.light = passes && len(cmd.Raw) < pipeline.MaxWrite && s.srv.data.MayShare(args)
 	leaves := !p.own && (passes && !s.shares() || p.onWay)
 	p.own = p.own || leaves
-	if (leaves || p.last != before && before != data.Own || s.changesConn(args) || p.onWay) && !s.awaitAnswered() {
+	if (leaves || p.last != before && before != data.Own || s.changesConn(args) || p.onWay) && !s.pipeline.AwaitEmpty() {
 		return false
 	}
 	if p.side == data.Server && s.dataIsAway() {
@@ -72,17 +73,13 @@ func (s *session) chooseSide(cmd redcon.Command) bool {
 // have to wait with it for an element of a list, and behind replies that its client does not
 // read: so those that are under way have to be few, and short as far as can be foreseen.
 func (s *session) shares() bool {
-	p, n := &s.pipeline, &s.passage.count
-	if p.tail == p.committed { // the first of those that came together
-		p.mu.Lock()
-		p.look()
-		p.mu.Unlock()
-		if p.tail == p.seenHead {
-			*n = 0
-		}
+	p := &s.passage
+	empty, replySize := s.pipeline.Load()
+	if empty {
+		p.count = 0
 	}
-	*n++
-	return s.passage.light && !s.tx.open && *n <= commitEvery && *n*p.expected <= maxWrite
+	p.count++
+	return p.light && !s.tx.open && p.count <= pipeline.CommitEvery && p.count*replySize <= pipeline.MaxWrite
 }
 
 // changesConn reports whether a command makes the connection to the data Redis another one,
@@ -99,40 +96,33 @@ func (s *session) changesConn(args [][]byte) bool {
 	return !conn.Is(s.DB, s.Proto)
 }
 
-// awaitAnswered waits until every command is answered. It reports whether the connection
-// is still of use.
-func (s *session) awaitAnswered() bool {
-	p := &s.pipeline
-	return p.tail == p.seenHead || s.awaitHead(p.tail)
-}
-
 // passes serves a command that is not, or not only, for locks. It reports false for all
 // others.
-func (s *session) passes(req *request, cmd redcon.Command) bool {
+func (s *session) passes(slot *pipeline.Slot, cmd redcon.Command) bool {
 	p := &s.passage
 	if s.srv.data == nil || !s.Authed || s.isInner {
 		return false
 	}
-	if p.onWay && s.findLock(req, cmd) {
+	if p.onWay && s.findLock(slot, cmd) {
 		return true
 	}
-	if passes, handled := s.transactAside(req, cmd); handled {
+	if passes, handled := s.transactAside(slot, cmd); handled {
 		return passes
 	}
 	switch {
 	case p.mixed != "":
-		s.answer(req, resp.AppendError(req.reply, p.mixed))
+		slot.Reject(p.mixed)
 	case p.side == data.Both:
-		s.passScript(req, cmd)
+		s.passScript(slot, cmd)
 	case p.side == data.Own, p.side == data.Locks:
 		return false
 	case strings.EqualFold(string(cmd.Args[0]), "publish") && len(cmd.Args) == 3:
-		s.passMessage(req, cmd)
+		s.passMessage(slot, cmd)
 	default:
 		if p.term == nil {
 			s.srv.data.NoteStray(cmd.Args, func() (bool, bool) { return s.isLockScript(cmd.Args) })
 		}
-		s.pass(req, cmd.Raw, req)
+		s.pass(slot, cmd.Raw, slot)
 	}
 	return true
 }
@@ -157,30 +147,29 @@ func (s *session) isLockScript(args [][]byte) (is, known bool) {
 
 // pass sends a command to the data Redis, as part of the request before if it can be. It
 // reports false if that Redis is away, which is answered.
-func (s *session) pass(req *request, command []byte, to data.Receiver) bool {
-	s.worked, req.cacheable = true, s.MayCache()
+func (s *session) pass(slot *pipeline.Slot, command []byte, to data.Receiver) bool {
+	cacheable := s.MayCache()
+	slot.Access(cacheable)
 	p := &s.passage
-	if p.row != nil && !req.cacheable && p.row.seq+1 == req.seq && p.row.term == nil && req.term == nil && p.light && to == req && p.used.Join(command, p.row) {
-		s.pipeline.takeBack(req)
-		req.release()
-		s.srv.requests.Put(req)
+	if p.row != nil && !cacheable && p.row.Seq()+1 == slot.Seq() && p.row.Term == nil && slot.Term == nil && p.light && to == slot && p.used.Join(command, p.row) {
+		slot.Remove()
 		return true
 	}
 	for {
 		conn, err := s.dataConn()
 		switch {
 		case err != nil:
-			req.reply = resp.AppendError(req.reply, err.Error())
-			s.completed(req)
+			slot.Reply = resp.AppendError(slot.Reply, err.Error())
+			slot.Complete()
 			return false
-		case conn != p.used && !s.awaitHead(req.seq): // what went elsewhere is done first
+		case conn != p.used && !slot.AwaitFirst(): // what went elsewhere is done first
 			return false
-		case conn.Send(command, s, to):
+		case conn.Send(command, &s.pipeline, to):
 			if p.used, p.row = conn, nil; p.own && !p.light {
-				s.waits = s.pipeline.tail - 1
+				s.pipeline.Block(nil)
 			}
-			if p.light && to == req && s.pipeline.committed < s.pipeline.tail { // else it may be answered, and another's by now
-				p.row = req
+			if p.light && to == slot && s.pipeline.Uncommitted() { // else it may be answered, and another's by now
+				p.row = slot
 			}
 			return true
 		}
@@ -194,7 +183,7 @@ func (s *session) dataConn() (*data.Conn, error) {
 	}
 	return s.connAt(&s.passage.conn, func() (*data.Conn, error) {
 		if s.passage.tx.busy() { // its server has forgotten that
-			s.kill()
+			s.pipeline.Kill()
 		}
 		return s.srv.data.Connect(s.srv.ctx, s.DB, s.Proto)
 	})
@@ -210,7 +199,7 @@ func (s *session) connAt(at *atomic.Pointer[data.Conn], open func() (*data.Conn,
 		return nil, err
 	}
 	at.Store(conn)
-	if s.isDead() { // and nobody will close it
+	if s.pipeline.State().Dead { // and nobody will close it
 		conn.Close()
 	}
 	return conn, nil
@@ -237,13 +226,13 @@ func (s *session) leaveData() {
 
 // passScript makes a script known, or forgotten, on both sides: clients do not know that
 // there are two. Without the data Redis it is still there for locks.
-func (s *session) passScript(req *request, cmd redcon.Command) {
+func (s *session) passScript(slot *pipeline.Slot, cmd redcon.Command) {
 	ours, _, _ := s.srv.admin.Run(&s.Client, cmd.Args, nil)
 	if _, err := s.dataConn(); err != nil {
-		s.answer(req, append(req.reply, ours...))
+		slot.Answer(append(slot.Reply, ours...))
 		return
 	}
-	s.pass(req, cmd.Raw, &combined{req: req, with: func(theirs []byte) []byte {
+	s.pass(slot, cmd.Raw, &combined{slot: slot, with: func(theirs []byte) []byte {
 		if theirs[0] == '*' && len(theirs) == len(ours) { // of EXISTS: a script has to be on both
 			for i := range theirs {
 				theirs[i] = min(theirs[i], ours[i])
@@ -255,9 +244,9 @@ func (s *session) passScript(req *request, cmd redcon.Command) {
 
 // passMessage publishes a message. For the data Redis all clients of this proxy that
 // listen are one.
-func (s *session) passMessage(req *request, cmd redcon.Command) {
+func (s *session) passMessage(slot *pipeline.Slot, cmd redcon.Command) {
 	here := s.srv.hub.receivers(string(cmd.Args[1]))
-	s.pass(req, cmd.Raw, &combined{req: req, with: func(theirs []byte) []byte {
+	s.pass(slot, cmd.Raw, &combined{slot: slot, with: func(theirs []byte) []byte {
 		n, err := strconv.ParseInt(strings.Trim(string(theirs), ":\r\n"), 10, 64)
 		if err != nil {
 			return theirs
@@ -268,77 +257,15 @@ func (s *session) passMessage(req *request, cmd redcon.Command) {
 
 // combined makes one reply of the data Redis's and our own. It is for short ones.
 type combined struct {
-	req    *request
+	slot   *pipeline.Slot
 	with   func(theirs []byte) []byte
 	theirs []byte
 }
 
 func (c *combined) Receive(piece []byte, last, others bool) {
 	if c.theirs = append(c.theirs, piece...); last {
-		c.req.Receive(c.with(c.theirs), true, others)
+		c.slot.Receive(c.with(c.theirs), true, others)
 	}
 }
 
-func (c *combined) Cut() { c.req.Cut() }
-
-// Receive takes the reply of the data Redis, or a piece of it. It does not return before
-// the client has taken enough of what it is sent, unless others would wait with it; nothing
-// more is read meanwhile.
-func (req *request) Receive(piece []byte, last, others bool) {
-	s, p := req.s, &req.s.pipeline
-	wait := !last && !others
-	if len(piece) > firstReply && !others {
-		s.Served()
-		p.mu.Lock()
-		for p.held > int64(s.srv.cfg.MaxInFlightSize) && p.head != req.seq && !p.dead {
-			p.awaitRoom()
-		}
-		p.mu.Unlock()
-	}
-	req.reply, req.unended = append(req.reply, piece...), wait
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.dead {
-		return
-	}
-	req.ready = last || wait // nothing ever waits for it but the client
-	p.weigh(req)
-	s.weigh()
-	if !wait {
-		return
-	}
-	p.mu.Unlock()
-	s.Served()
-	p.mu.Lock()
-	for req.unended && !p.dead {
-		p.awaitRoom()
-	}
-}
-
-// Served writes what has come from the data Redis, as far as it is its turn: all that
-// came together at once.
-func (s *session) Served() {
-	s.pipeline.mu.Lock()
-	mine := s.pipeline.takeTurn()
-	s.pipeline.mu.Unlock()
-	if mine {
-		s.write(allBatches)
-	}
-}
-
-// Cut ends the client's connection, as its Redis would have: what became of the command is
-// not known.
-func (req *request) Cut() { req.s.kill() }
-
-// goOn takes leave of the requests of a batch that are answered: all but the last if only
-// a piece of its reply is written. The pipeline is locked.
-func (p *pipeline) goOn(batch []*request) (answered []*request) {
-	n := len(batch)
-	if p.torn = n > 0 && batch[n-1].unended; !p.torn {
-		return batch
-	}
-	req := batch[n-1]
-	req.reply, req.unended = req.reply[:0], false
-	p.held += req.weigh()
-	return batch[:n-1]
-}
+func (c *combined) Cut() { c.slot.Cut() }

@@ -7,7 +7,7 @@ import (
 
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/resp"
+	"redlock-proxy/proxy/internal/pipeline"
 )
 
 // A transaction is held here until its first command with keys, or a WATCH before it, shows
@@ -25,14 +25,14 @@ func (t *transactionAside) busy() bool { return t.key != nil || t.watched != nil
 
 // transactAside serves what is about transactions, or part of one. handled is false if
 // there is none; passes says what [session.passes] has to return.
-func (s *session) transactAside(req *request, cmd redcon.Command) (passes, handled bool) {
+func (s *session) transactAside(slot *pipeline.Slot, cmd redcon.Command) (passes, handled bool) {
 	switch t := &s.passage.tx; {
 	case t.key != nil:
-		return s.queueAside(req, cmd), true
+		return s.queueAside(slot, cmd), true
 	case s.tx.open:
-		return s.queueSomewhere(req, cmd), true
+		return s.queueSomewhere(slot, cmd), true
 	case strings.EqualFold(string(cmd.Args[0]), "watch"):
-		return s.watchAside(req, cmd), true
+		return s.watchAside(slot, cmd), true
 	case strings.EqualFold(string(cmd.Args[0]), "unwatch"):
 		s.unwatchAside()
 		return false, true
@@ -41,18 +41,18 @@ func (s *session) transactAside(req *request, cmd redcon.Command) (passes, handl
 }
 
 // watchAside watches keys that are no locks.
-func (s *session) watchAside(req *request, cmd redcon.Command) bool {
+func (s *session) watchAside(slot *pipeline.Slot, cmd redcon.Command) bool {
 	p := &s.passage
 	switch key := s.srv.data.KeyOf(cmd.Args); {
 	case p.mixed != "":
-		s.answer(req, resp.AppendError(req.reply, p.mixed))
+		slot.Reject(p.mixed)
 	case p.side == data.Locks && p.tx.watched != nil:
-		s.answer(req, resp.AppendError(req.reply, data.Mixed(key, p.tx.watched)))
+		slot.Reject(data.Mixed(key, p.tx.watched))
 	case p.side == data.Locks:
 		return false
-	case len(s.tx.watches) > 0:
-		s.answer(req, resp.AppendError(req.reply, data.Mixed(s.tx.watches[0].keys[0], key)))
-	case s.pass(req, cmd.Raw, req):
+	case s.locks.Watching():
+		slot.Reject(data.Mixed(s.locks.WatchedKey(), key))
+	case s.pass(slot, cmd.Raw, slot):
 		p.tx.watched = key
 	}
 	return true
@@ -75,7 +75,7 @@ func (s *session) discardAside() {
 }
 
 // queueAside passes on what belongs to a transaction of the data Redis.
-func (s *session) queueAside(req *request, cmd redcon.Command) bool {
+func (s *session) queueAside(slot *pipeline.Slot, cmd redcon.Command) bool {
 	p := &s.passage
 	t, fault := &p.tx, p.mixed
 	name := strings.ToLower(string(cmd.Args[0]))
@@ -84,10 +84,10 @@ func (s *session) queueAside(req *request, cmd redcon.Command) bool {
 		return false
 	case name == "exec" && t.refused:
 		s.discardAside()
-		s.answer(req, resp.AppendError(req.reply, errExecAborted))
+		slot.Reject(errExecAborted)
 		return true
 	case name == "exec", name == "discard" && len(cmd.Args) == 1:
-		s.pass(req, cmd.Raw, req)
+		s.pass(slot, cmd.Raw, slot)
 		*t = transactionAside{}
 		return true
 	case fault != "":
@@ -98,16 +98,16 @@ func (s *session) queueAside(req *request, cmd redcon.Command) bool {
 	}
 	if fault != "" {
 		t.refused = true
-		s.answer(req, resp.AppendError(req.reply, fault))
+		slot.Reject(fault)
 		return true
 	}
-	s.pass(req, cmd.Raw, req)
+	s.pass(slot, cmd.Raw, slot)
 	return true
 }
 
 // queueSomewhere takes a command of a transaction that may still be for either side. It
 // reports false if it is to be queued here.
-func (s *session) queueSomewhere(req *request, cmd redcon.Command) bool {
+func (s *session) queueSomewhere(slot *pipeline.Slot, cmd redcon.Command) bool {
 	p, tx := &s.passage, &s.tx
 	name, fault := strings.ToLower(string(cmd.Args[0])), p.mixed
 	key := s.srv.data.KeyOf(cmd.Args)
@@ -130,22 +130,22 @@ func (s *session) queueSomewhere(req *request, cmd redcon.Command) bool {
 		return false
 	case tx.lock != nil:
 		fault = data.Mixed(tx.lock, key)
-	case len(tx.watches) > 0:
-		fault = data.Mixed(tx.watches[0].keys[0], key)
+	case s.locks.Watching():
+		fault = data.Mixed(s.locks.WatchedKey(), key)
 	case tx.failed:
 		return false
 	}
 	if fault != "" {
 		tx.failed, tx.queue = true, nil
-		s.answer(req, resp.AppendError(req.reply, fault))
+		slot.Reject(fault)
 		return true
 	}
 	if err := s.moveTransaction(key); err != nil {
 		tx.failed, tx.queue = true, nil
-		s.answer(req, resp.AppendError(req.reply, err.Error()))
+		slot.Reject(err.Error())
 		return true
 	}
-	return s.queueAside(req, cmd)
+	return s.queueAside(slot, cmd)
 }
 
 // isAboutData reports whether some of what is held, which has no keys, is for the data Redis.

@@ -62,7 +62,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 // been told to go elsewhere.
 func (s *Server) Part() {
 	for _, sess := range s.list() {
-		if sess.parting.Store(true); sess.pipeline.keeps() {
+		if sess.parting.Store(true); sess.pipeline.Renews() {
 			sess.park() // and the reader ends instead
 		}
 	}
@@ -86,9 +86,9 @@ func (s *session) drain() {
 	if all := s.srv.cfg.ShutdownTimeout; all > 0 {
 		quiet = min(quiet, all/2)
 	}
-	s.draining.Store(true)
+	s.pipeline.Drain()
 	s.conn.SetReadDeadline(time.Now().Add(quiet))
-	if conn := s.passage.conn.Load(); conn != nil && s.hasEnded() { // else the reader does
+	if conn := s.passage.conn.Load(); conn != nil && s.pipeline.State().Closing { // else the reader does
 		conn.CloseWrite()
 	}
 }
@@ -97,8 +97,8 @@ var errDraining = errors.New("the server is shutting down")
 
 // isOver reports whether the reader has to end instead of reading on.
 func (s *session) isOver() bool {
-	return s.draining.Load() ||
-		s.parting.Load() && s.worked && !s.tx.open && len(s.tx.watches) == 0 && !s.passage.tx.busy() && len(s.listening) == 0
+	return s.pipeline.Draining() ||
+		s.parting.Load() && s.pipeline.Accessed() && !s.tx.open && !s.locks.Watching() && !s.passage.tx.busy() && len(s.listening) == 0
 }
 
 // lingerTime is how long a connection that the server closes is still read: a

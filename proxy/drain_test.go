@@ -90,10 +90,7 @@ func TestWhatCrossesTheEndDoesNotResetTheConnection(t *testing.T) {
 		if len(sessions) != 1 {
 			t.Fatalf("%d sessions, want 1", len(sessions))
 		}
-		l := &sessions[0].pipeline
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return l.ended
+		return sessions[0].pipeline.State().Closing
 	})
 	c.send("GET b")
 	done(op)

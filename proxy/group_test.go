@@ -274,8 +274,8 @@ func (q *slowQuorum) Now() time.Duration {
 
 func TestTTLsBeginAnewForALateReply(t *testing.T) {
 	keepStory(t, func(t *testing.T, s *Server) {
-		open, slow := s.open, &slowQuorum{}
-		s.open = func(db int) (quorum, error) {
+		open, slow := s.engine.Quorum, &slowQuorum{}
+		s.engine.Quorum = func(db int) (quorum, error) {
 			q, err := open(db)
 			slow.quorum = q
 			return slow, err

@@ -11,7 +11,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/proxy/internal/exec"
 )
+
+type quorum = exec.Quorum
 
 // patience is how long a test waits for what has to come, on any machine.
 const patience = time.Minute
@@ -80,7 +84,7 @@ func checkGoroutines(t testing.TB) {
 	for start := time.Now(); time.Since(start) < patience; time.Sleep(time.Millisecond) {
 		left = ""
 		for _, g := range strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
-			if strings.Contains(g, "proxy.(*session)") || strings.Contains(g, "redcon") {
+			if strings.Contains(g, "proxy.(*session)") || strings.Contains(g, "redlock-proxy/proxy/internal/") || strings.Contains(g, "redcon") {
 				left += g + "\n\n"
 			}
 		}

@@ -164,9 +164,7 @@ func TestOfTwoAcquiresOnlyTheLastWaits(t *testing.T) {
 	c.send("SET k a NX PX 100")
 	eventually(t, "it waits", func() bool {
 		for _, sess := range s.list() {
-			sess.pipeline.mu.Lock()
-			defer sess.pipeline.mu.Unlock()
-			return sess.pipeline.awaiting != nil
+			return sess.pipeline.State().Paused
 		}
 		return false
 	})

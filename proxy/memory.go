@@ -20,9 +20,6 @@ type memory struct {
 
 var errEvicted = errors.New("too much memory in use")
 
-// weightStep is how exact the weight of a connection is.
-const weightStep = 16 << 10
-
 // holds notes that connections hold so much more, or less. With more than
 // Config.MaxMemory in all, those that hold most are cut off.
 func (s *Server) holds(delta int) {
@@ -49,7 +46,7 @@ func (s *Server) evict(limit int64) {
 	var all []held
 	total := int64(0)
 	for _, sess := range s.list() {
-		if n := sess.weight(); n > 0 {
+		if n := sess.pipeline.Memory(); n > 0 {
 			all = append(all, held{sess, n})
 			total += n
 		}
@@ -64,80 +61,7 @@ func (s *Server) evict(limit int64) {
 			return
 		}
 		s.journal.CutOff(h.sess, status.CutMemory, "client buffers exceed --maxmemory-clients; disconnected the largest consumer", errEvicted)
-		closing.Go(h.sess.kill)
+		closing.Go(h.sess.pipeline.Kill)
 		total -= h.bytes
 	}
-}
-
-// weight is what the connection counts for, nothing once it is cut off.
-func (s *session) weight() int64 {
-	s.pipeline.mu.Lock()
-	defer s.pipeline.mu.Unlock()
-	if s.pipeline.dead {
-		return 0
-	}
-	return s.pipeline.weighed + int64(s.conn.Held())
-}
-
-// weigh counts what the pipeline holds, if that has changed much. The lock is held.
-func (s *session) weigh() {
-	p := &s.pipeline
-	now := p.held + int64(p.pushed+p.aside+p.outgoing+p.serving)
-	if delta := now - p.weighed; !p.left && (delta >= weightStep || -delta >= weightStep) {
-		p.weighed = now
-		s.srv.holds(int(delta))
-	}
-}
-
-// held is how many bytes the transaction keeps: what is queued, and the keys and
-// values that are watched. Those of a WATCH that is not answered, which is one
-// at or behind head, are not known yet.
-func (tx *transaction) held(head uint64) int {
-	n := tx.size
-	for _, w := range tx.watches {
-		for _, key := range w.keys {
-			n += len(key)
-		}
-		if w.seq >= head {
-			continue
-		}
-		for i := range w.seen {
-			n += len(w.seen[i].State.Value)
-		}
-	}
-	return n
-}
-
-// weighOutgoing counts what the writer has made of replies that are still in the
-// pipeline.
-func (s *session) weighOutgoing() {
-	p := &s.pipeline
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.outgoing = s.out.Len()
-	s.weigh()
-}
-
-// weighServing counts a large command while the reader holds it. The reader can
-// wait for a long time: for earlier replies, or for the data backend to read.
-func (s *session) weighServing(size int) {
-	p := &s.pipeline
-	if size < weightStep && p.serving == 0 { // only the reader writes serving
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.serving = size
-	s.weigh()
-}
-
-// unweigh takes a connection that is closed out of the account.
-func (s *session) unweigh() {
-	p := &s.pipeline
-	p.mu.Lock()
-	p.left = true
-	held := p.weighed
-	p.weighed = 0
-	p.mu.Unlock()
-	s.srv.holds(-int(held) - s.conn.Held())
 }

@@ -16,6 +16,6 @@ func TestWaitingCommandCountsTowardClientMemory(t *testing.T) {
 	}
 	eventually(t, "the parsed command is counted", func() bool {
 		all := s.list()
-		return len(all) == 1 && all[0].weight() >= int64(len(half)) && all[0].conn.Held() == 0 && s.memory.held.Load() >= int64(len(half))
+		return len(all) == 1 && all[0].pipeline.Memory() >= int64(len(half)) && all[0].conn.Held() == 0 && s.memory.held.Load() >= int64(len(half))
 	})
 }

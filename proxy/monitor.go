@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
@@ -22,7 +23,7 @@ type monitors struct {
 }
 
 // monitor lets the connection see commands once it has read its OK.
-func (s *session) monitor(req *request) {
+func (s *session) monitor(slot *pipeline.Slot) {
 	m := &s.srv.monitors
 	m.mu.Lock()
 	l := m.open[s]
@@ -35,8 +36,8 @@ func (s *session) monitor(req *request) {
 		m.count.Add(1)
 	}
 	m.mu.Unlock()
-	req.listeners = []*listener{l}
-	s.answer(req, resp.AppendStatus(req.reply, "OK"))
+	slot.OnClaim = l.acknowledge
+	slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 }
 
 // remove ends what a connection sees.
@@ -76,7 +77,7 @@ func (m *monitors) show(s *session, args [][]byte) {
 	defer m.mu.Unlock()
 	for _, l := range m.open {
 		if l.state.Load() == listenerHears && (l.s != s || !strings.EqualFold(string(args[0]), "reset")) {
-			l.s.push(message{l, &pubsub.Message{Payload: line}})
+			l.s.pipeline.Push(l, &pubsub.Message{Payload: line})
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"errors"
 	"net"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"
@@ -34,7 +34,7 @@ func (s *session) findPhase(args [][]byte) {
 	case p.side != data.Own || p.queued == nil:
 	case strings.EqualFold(string(args[0]), "exec"):
 		p.term, p.queued = p.queued, nil
-	case strings.EqualFold(string(args[0]), "multi") && !s.inTransaction(args) && len(s.tx.watches) == 0:
+	case strings.EqualFold(string(args[0]), "multi") && !s.inTransaction(args) && !s.locks.Watching():
 		p.queued = nil // of one that was not run
 	}
 	if p.side != data.Locks || p.mixed != "" {
@@ -42,7 +42,7 @@ func (s *session) findPhase(args [][]byte) {
 	}
 	t := s.srv.moves.Present()
 	if t == nil || t.Place() != membership.OnMasters && !s.srv.moves.Serves(t) {
-		s.awaitAnswered()
+		s.pipeline.AwaitEmpty()
 		patience := moving.Patience
 		if t == nil {
 			patience = s.srv.cfg.OpTimeout
@@ -79,7 +79,7 @@ func (s *session) inTransaction(args [][]byte) bool {
 
 // findLock serves a command where its locks were left behind. If there are none it finds out
 // where the command belongs.
-func (s *session) findLock(req *request, cmd redcon.Command) (served bool) {
+func (s *session) findLock(slot *pipeline.Slot, cmd redcon.Command) (served bool) {
 	p := &s.passage
 	home, old := data.Locks, data.Data
 	if p.term.Place() == membership.ToData {
@@ -87,7 +87,7 @@ func (s *session) findLock(req *request, cmd redcon.Command) (served bool) {
 	}
 	locks := s.srv.data.LocksOf(cmd.Args)
 	if len(locks) == 0 || commands.Blocks(cmd.Args[0]) { // who waits for an element takes no lock
-		return s.goHome(req, cmd, home)
+		return s.goHome(slot, cmd, home)
 	}
 	defer time.AfterFunc(moving.Patience, func() { // nobody looks meanwhile whether the client has left
 		if conn := p.aside[data.Data-data.Locks].Load(); conn != nil {
@@ -101,11 +101,11 @@ func (s *session) findLock(req *request, cmd redcon.Command) (served bool) {
 			p.mixed = err.Error()
 			return false
 		case there == data.Own:
-			return s.goHome(req, cmd, home)
+			return s.goHome(slot, cmd, home)
 		case s.inTransaction(cmd.Args):
 			p.mixed = errMovingTransaction
 			return false
-		case there == data.Data && s.forbiddenThere(req, s.Account.Rights(), cmd.Args), s.runThere(req, cmd, there):
+		case there == data.Data && s.forbiddenThere(slot, s.Account.Rights(), cmd.Args), s.runThere(slot, cmd, there):
 			return true
 		}
 		time.Sleep(10 * time.Millisecond) // what has ended on the masters is there for some moments
@@ -115,9 +115,9 @@ func (s *session) findLock(req *request, cmd redcon.Command) (served bool) {
 }
 
 // goHome serves a command only if its user may not run it where locks are taken now.
-func (s *session) goHome(req *request, cmd redcon.Command, home data.Side) (served bool) {
+func (s *session) goHome(slot *pipeline.Slot, cmd redcon.Command, home data.Side) (served bool) {
 	s.passage.side = home
-	return home == data.Data && s.forbiddenThere(req, s.Account.Rights(), cmd.Args)
+	return home == data.Data && s.forbiddenThere(slot, s.Account.Rights(), cmd.Args)
 }
 
 // findLeft finds out where locks are if some are still on the old side, and watches them there.
@@ -160,14 +160,14 @@ func (s *session) count(side data.Side, locks []string) (int, error) {
 }
 
 // runThere runs a command on a side, unless what is watched there has changed.
-func (s *session) runThere(req *request, cmd redcon.Command, side data.Side) (ran bool) {
-	s.worked, req.cacheable = true, s.MayCache()
+func (s *session) runThere(slot *pipeline.Slot, cmd redcon.Command, side data.Side) (ran bool) {
+	slot.Access(s.MayCache())
 	conn := s.passage.aside[side-data.Locks].Load()
 	replies, _ := conn.Ask([]string{"MULTI"}, words(cmd.Args), []string{"EXEC"})
 	reply, ran := strings.CutPrefix(replies[2], "*1\r\n")
 	switch {
 	case conn.Lost(): // nobody knows what became of it
-		s.kill()
+		s.pipeline.Kill()
 		return true
 	case !ran && replies[1][0] == '-':
 		reply, ran = replies[1], true
@@ -175,7 +175,7 @@ func (s *session) runThere(req *request, cmd redcon.Command, side data.Side) (ra
 		ran = true
 	}
 	if ran {
-		s.answer(req, append(req.reply, reply...))
+		slot.Answer(append(slot.Reply, reply...))
 	}
 	return ran
 }
@@ -220,29 +220,4 @@ func (s *session) inner() net.Conn {
 	s.srv.inner.Add(1)
 	go in.run(nil)
 	return here
-}
-
-// isLate reports whether the reply may not be given any more, as locks may be elsewhere. An
-// error may, and what only tells how they were.
-func (req *request) isLate() bool {
-	m := req.s.srv.moves
-	switch {
-	case m == nil || bytes.HasPrefix(req.reply, []byte("-")) || req.q != nil && !req.hasChanged():
-		return false
-	case req.term != nil:
-		return m.IsOver(req.term)
-	case req.q != nil && m.Redis == nil:
-		m.Present()
-		return m.AreElsewhere()
-	}
-	return false
-}
-
-// hasChanged reports whether masters have changed a lock for the request.
-func (req *request) hasChanged() bool {
-	changed := req.group != nil && req.group.ran.Changed
-	for i := range req.ops {
-		changed = changed || req.ops[i].Outcome.Applied
-	}
-	return changed
 }

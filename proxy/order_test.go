@@ -27,22 +27,6 @@ func committed(op *redlock.Op) {
 	op.Done(op)
 }
 
-// TestWhoReadsEachReplyNeedsNoOrder: most connections never have two commands
-// unanswered, and hold no memory for that.
-func TestWhoReadsEachReplyNeedsNoOrder(t *testing.T) {
-	q := newFakeQuorum()
-	s, addr := serve(t, Config{}, q)
-	c := dial(t, addr)
-	for range 10 {
-		c.send("SET k x NX PX 100")
-		done(q.take(1)[0])
-		c.want("+OK")
-	}
-	if n := len(s.list()[0].order.last); n > 0 {
-		t.Errorf("the order knows %d keys", n)
-	}
-}
-
 func TestWhatFollowsASecondRoundWaitsForIt(t *testing.T) {
 	q := newFakeQuorum()
 	_, addr := serve(t, Config{}, q)
@@ -286,7 +270,7 @@ func TestWhoLeavesWhileSomethingIsStartedGetsNothing(t *testing.T) {
 		case len(op.Swap.And) > 0:
 			both = op
 		case string(op.Swap.Key) == "b":
-			s.list()[0].kill()
+			s.list()[0].pipeline.Kill()
 		case string(op.Swap.Key) == "c":
 			go func() {
 				both.Outcome = redlock.Outcome{Case: redlock.CaseOther, Parts: make([]redlock.State, 1)}
@@ -297,18 +281,4 @@ func TestWhoLeavesWhileSomethingIsStartedGetsNothing(t *testing.T) {
 	c := dial(t, addr)
 	c.send(`EVAL "return redis.call('exists',KEYS[1],KEYS[2])" 2 a b`, "SET a x NX PX 100", "SET b y NX PX 100", "SET a z NX PX 100", "GET c")
 	q.await(t, 0, 5)
-}
-
-// The reader may go on for a while when the client was cut off, and uses places again then.
-func TestPlacesOfADeadPipelineAreNotLookedAt(t *testing.T) {
-	s := &session{}
-	s.pipeline.init()
-	other, req := &request{s: s}, &request{s: s}
-	s.pipeline.append(other, 0)
-	s.pipeline.append(req, 0)
-	req.keys = []requestKey{{hash: 1, before: other.seq}}
-	s.pipeline.dead = true
-	if s.comesBehind(req, func() {}) {
-		t.Error("it waits")
-	}
 }

@@ -31,10 +31,6 @@ func (s *Server) park(now time.Time) {
 
 // park wakes the reader, unless it has ended: then [session.linger] may be reading.
 func (s *session) park() {
-	s.pipeline.mu.Lock()
-	defer s.pipeline.mu.Unlock()
-	if !s.pipeline.ended {
-		s.grown.Store(false)
-		s.conn.Wake()
-	}
+	s.grown.Store(false)
+	s.pipeline.WakeReader()
 }

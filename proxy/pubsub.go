@@ -7,47 +7,54 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
 
 // converse runs a command about messages, whose arity was checked.
-func (s *session) converse(req *request, args [][]byte) {
+func (s *session) converse(slot *pipeline.Slot, args [][]byte) {
 	switch name := strings.ToLower(string(args[0])); name {
 	case "publish":
-		s.send(req, string(args[1]), string(args[2]))
+		s.send(slot, string(args[1]), string(args[2]))
 	case "subscribe", "psubscribe":
-		s.subscribe(req, args[1:], name[0] == 'p')
+		s.subscribe(slot, args[1:], name[0] == 'p')
 	default:
-		s.unsubscribe(req, args[1:], name[0] == 'p')
+		s.unsubscribe(slot, args[1:], name[0] == 'p')
 	}
 }
 
 // send publishes a message. The reply is the number of receivers that one
 // server knows of, as in Redis: this proxy, or the master that tells most.
-func (s *session) send(req *request, channel, payload string) {
+func (s *session) send(slot *pipeline.Slot, channel, payload string) {
 	here := s.srv.hub.receivers(channel)
 	s.srv.hub.bus.Publish(channel, payload, func(receivers int64, err error) {
 		if err != nil {
-			req.reply = resp.AppendError(req.reply, "NOQUORUM PUBLISH: "+err.Error())
+			slot.Reply = resp.AppendError(slot.Reply, "NOQUORUM PUBLISH: "+err.Error())
 		} else {
-			req.reply = resp.AppendInt(req.reply, max(receivers, here))
+			slot.Reply = resp.AppendInt(slot.Reply, max(receivers, here))
 		}
-		s.completed(req)
+		slot.Complete()
 	})
 }
 
 // subscribe adds topics. It is acknowledged when a quorum of masters has them,
 // so that no message which is published later is missed.
-func (s *session) subscribe(req *request, names [][]byte, pattern bool) {
+func (s *session) subscribe(slot *pipeline.Slot, names [][]byte, pattern bool) {
 	if fault := s.mayListen(names); fault != "" {
-		s.answer(req, resp.AppendError(req.reply, fault))
+		slot.Reject(fault)
 		return
 	}
 	command := "subscribe"
 	if pattern {
 		command = "psubscribe"
+	}
+	var listeners []*listener
+	slot.OnClaim = func() {
+		for _, l := range listeners {
+			l.acknowledge()
+		}
 	}
 	for _, name := range names {
 		topic := pubsub.Topic{Name: string(name), Pattern: pattern}
@@ -59,18 +66,18 @@ func (s *session) subscribe(req *request, names [][]byte, pattern bool) {
 		if s.srv.expectsLockEvents(topic) {
 			s.srv.journal.SubscribedToLockEvents(s, topic.Name)
 		}
-		req.listeners = append(req.listeners, l)
-		req.reply = s.appendAcknowledgement(req.reply, command, topic.Name)
+		listeners = append(listeners, l)
+		slot.Reply = s.appendAcknowledgement(slot.Reply, command, topic.Name)
 	}
-	s.heedChange(req.listeners)
+	s.heedChange(listeners)
 	var waits atomic.Int32
 	waits.Store(1)
 	ready := func() {
 		if waits.Add(-1) == 0 {
-			s.completed(req)
+			slot.Complete()
 		}
 	}
-	for _, l := range req.listeners {
+	for _, l := range listeners {
 		for _, sub := range l.topic.subs {
 			waits.Add(1)
 			sub.WhenReady(ready)
@@ -95,7 +102,7 @@ func (s *session) mayListen(names [][]byte) (fault string) {
 }
 
 // unsubscribe ends subscriptions: the named ones, or all of the kind.
-func (s *session) unsubscribe(req *request, names [][]byte, pattern bool) {
+func (s *session) unsubscribe(slot *pipeline.Slot, names [][]byte, pattern bool) {
 	command := "unsubscribe"
 	if pattern {
 		command = "punsubscribe"
@@ -113,14 +120,14 @@ func (s *session) unsubscribe(req *request, names [][]byte, pattern bool) {
 			l.close()
 			s.listens(topic, nil)
 		}
-		req.reply = s.appendAcknowledgement(req.reply, command, name)
+		slot.Reply = s.appendAcknowledgement(slot.Reply, command, name)
 	}
 	if len(list) == 0 {
-		req.reply = resp.AppendPush(req.reply, req.proto, 3)
-		req.reply = resp.AppendNull(resp.AppendBulkString(req.reply, command), req.proto)
-		req.reply = resp.AppendInt(req.reply, int64(len(s.listening)))
+		slot.Reply = resp.AppendPush(slot.Reply, slot.Proto, 3)
+		slot.Reply = resp.AppendNull(resp.AppendBulkString(slot.Reply, command), slot.Proto)
+		slot.Reply = resp.AppendInt(slot.Reply, int64(len(s.listening)))
 	}
-	s.answer(req, req.reply)
+	slot.Answer(slot.Reply)
 }
 
 // topics are the names of the connection's channels or patterns, sorted.
@@ -171,7 +178,7 @@ func (s *session) appendAcknowledgement(dst []byte, command, name string) []byte
 // whileListening answers what a connection with subscriptions may not ask in
 // RESP2, where replies and messages look the same, and PING, whose reply looks
 // like a message then. It reports false for everything else.
-func (s *session) whileListening(req *request, args [][]byte) bool {
+func (s *session) whileListening(slot *pipeline.Slot, args [][]byte) bool {
 	if len(s.listening) == 0 || s.Proto == 3 {
 		return false
 	}
@@ -187,8 +194,8 @@ func (s *session) whileListening(req *request, args [][]byte) bool {
 		if len(args) == 2 {
 			echo = args[1]
 		}
-		req.reply = resp.AppendBulkString(resp.AppendArray(req.reply, 2), "pong")
-		s.answer(req, resp.AppendBulk(req.reply, echo))
+		slot.Reply = resp.AppendBulkString(resp.AppendArray(slot.Reply, 2), "pong")
+		slot.Answer(resp.AppendBulk(slot.Reply, echo))
 		return true
 	}
 	if !known || catalog.ArityError(args) != "" {
@@ -198,7 +205,7 @@ func (s *session) whileListening(req *request, args [][]byte) bool {
 	if name == "exec" {
 		code = "EXECABORT Transaction discarded because of:"
 	}
-	s.answer(req, resp.AppendError(req.reply, code+" Can't execute '"+name+
-		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"))
+	slot.Reject(code + " Can't execute '" + name +
+		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"redlock-proxy/redlock/pubsub"
+	"redlock-proxy/resp"
 )
 
 // Bounds of what clients subscribe to: per connection, and of all together in
@@ -55,6 +56,25 @@ const (
 	listenerHears
 	listenerClosed
 )
+
+// acknowledge starts delivery, once the subscription's reply is being written.
+func (l *listener) acknowledge() { l.state.CompareAndSwap(listenerNew, listenerHears) }
+
+// AppendMessage implements [pipeline.Subscriber].
+func (l *listener) AppendMessage(dst []byte, m *pubsub.Message, proto int) []byte {
+	switch {
+	case l.state.Load() != listenerHears:
+		return dst
+	case l.topic == nil: // MONITOR
+		return resp.AppendStatus(dst, m.Payload)
+	case m.Topic.Pattern:
+		dst = resp.AppendBulkString(resp.AppendPush(dst, proto, 4), "pmessage")
+		dst = resp.AppendBulkString(dst, m.Topic.Name)
+	default:
+		dst = resp.AppendBulkString(resp.AppendPush(dst, proto, 3), "message")
+	}
+	return resp.AppendBulkString(resp.AppendBulkString(dst, m.Channel), m.Payload)
+}
 
 func newHub(bus *pubsub.Bus) *hub {
 	return &hub{bus: bus, topics: map[pubsub.Topic]*topic{}, patterns: map[*topic]struct{}{}}
@@ -118,7 +138,7 @@ func (t *topic) receive(m *pubsub.Message) {
 	for l := range t.listeners {
 		if l.state.Load() == listenerHears {
 			l.s.srv.journal.Delivered()
-			l.s.push(message{l, m})
+			l.s.pipeline.Push(l, m)
 		}
 	}
 }

@@ -258,7 +258,7 @@ func TestAMessageOfAReleaseWaitsForNobody(t *testing.T) {
 	op := q.take(1)[0]
 	c.conn.Close()
 	for _, sess := range s.list() {
-		sess.kill()
+		sess.pipeline.Kill()
 	}
 	q.await(t, 2, 1)
 	op.Outcome = redlock.Outcome{Applied: true, Case: redlock.CaseMine}

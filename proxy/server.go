@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,8 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
@@ -29,22 +30,17 @@ import (
 
 // Server serves lock clients. Make one with [NewServer].
 type Server struct {
-	cfg      Config
-	admin    *admin.Commands
-	clients  admin.Clients
-	env      commands.Env
-	open     func(db int) (quorum, error)
-	groups   registers     // nil: there are only plain locks
-	data     *data.Redis   // what is no lock; nil: it is refused
-	moves    *moving.Moves // nil: locks are always on the masters
-	inner    atomic.Int64  // sessions that are no clients, see [session.inner]
-	waiting  waiting
-	watches  watchIndex
-	turns    *turns
-	seed     maphash.Seed
-	requests sync.Pool // of *request
-	hub      *hub
-	journal  *status.Journal
+	cfg       Config
+	admin     *admin.Commands
+	clients   admin.Clients
+	env       commands.Env
+	data      *data.Redis   // what is no lock; nil: it is refused
+	moves     *moving.Moves // nil: locks are always on the masters
+	inner     atomic.Int64  // sessions that are no clients, see [session.inner]
+	engine    *exec.Engine
+	pipelines pipeline.Config
+	hub       *hub
+	journal   *status.Journal
 
 	ctx    context.Context // ends with Shutdown
 	cancel context.CancelFunc
@@ -64,16 +60,12 @@ type Server struct {
 	memory       memory
 }
 
-// reservedKeys is how the keys begin in which package redlock keeps the records
-// of a quorum on its masters.
-const reservedKeys = "redlock-proxy:"
-
 // NewServer returns a server that does not listen yet.
 func NewServer(cfg Config) (*Server, error) {
 	if cfg.Locks == nil {
 		return nil, errNoLocks
 	}
-	s := newServer(cfg, func(db int) (quorum, error) { return cfg.Locks.DB(db) })
+	s := newServer(cfg, func(db int) (exec.Quorum, error) { return cfg.Locks.DB(db) })
 	if cfg.ACLFile != "" {
 		var err error
 		if s.admin.Users, err = acl.Open(cfg.ACLFile, admin.ACLCommands(), &s.env); err != nil {
@@ -83,13 +75,10 @@ func NewServer(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-func newServer(cfg Config, open func(db int) (quorum, error)) *Server {
+func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	s := &Server{
 		cfg:      cfg.withDefaults(),
 		data:     cfg.Data,
-		open:     open,
-		seed:     maphash.MakeSeed(),
-		requests: sync.Pool{New: newRequest},
 		sessions: map[*session]struct{}{},
 		idle:     make(chan struct{}),
 	}
@@ -97,7 +86,8 @@ func newServer(cfg Config, open func(db int) (quorum, error)) *Server {
 	if cfg.Locks != nil {
 		bus = cfg.Locks.Bus()
 	}
-	s.hub, s.waiting.bus, s.turns = newHub(bus), bus, newTurns(bus)
+	s.hub = newHub(bus)
+	waiters := exec.NewQueue(bus)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	scripts := commands.NewScripts() // one cache for all connections
 	var behind status.Data
@@ -110,28 +100,39 @@ func newServer(cfg Config, open func(db int) (quorum, error)) *Server {
 	}
 	s.journal = status.New(status.Config{
 		Data:    behind,
-		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: s.turns, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
+		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: waiters, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
 		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns,
 		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,
 	})
 	cfg.Metrics.attach(s.journal)
+	s.engine = exec.New(exec.Config{
+		Quorum: open, Bus: bus, Queue: waiters, Moves: s.moves, Journal: s.journal,
+		OpTimeout: s.cfg.OpTimeout, WaitFor: s.cfg.waitFor, OnDefaultTTL: s.noteDefaultTTL,
+	})
+	s.pipelines = pipeline.Config{
+		MaxCommands: s.cfg.MaxInFlight, MaxBytes: s.cfg.MaxInFlightSize, MaxPushed: s.cfg.MaxPushed, WriteTimeout: s.cfg.WriteTimeout,
+		Moves: s.moves, Journal: s.journal, Logger: s.cfg.Logger, Held: s.holds,
+	}
 	s.env = commands.Env{
 		Wall:       time.Now,
 		DefaultTTL: cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),
 		MaxTTL:     s.cfg.MaxTTL.Milliseconds(),
-		Reserved:   reservedKeys,
+		Reserved:   exec.ReservedPrefix,
+		Groups:     true,
 		Scripts:    scripts,
 		Receivers:  func(channel []byte) int64 { return s.hub.receivers(string(channel)) },
 	}
 	if cfg.Locks != nil {
-		s.groups, s.env.Groups = cfg.Locks, true
+		s.engine.Register = cfg.Locks.Register
 		s.env.Keys = func(db int, pattern []byte) ([]string, error) {
 			return cfg.Locks.Keys(s.ctx, db, masters.KeyFilter{Pattern: pattern})
 		}
 	}
 	var flush func(context.Context, int, func(string) bool) error
 	if cfg.AllowFlush {
-		flush = s.deleteAll
+		flush = func(ctx context.Context, db int, may func(string) bool) error {
+			return s.engine.Flush(ctx, cfg.Locks, db, may)
+		}
 	}
 	s.admin = admin.New(admin.Config{
 		RedisVersion: version,
@@ -240,7 +241,7 @@ func (s *Server) enter(sess *session) bool {
 
 // leave takes leave of a session whose connection is closed.
 func (s *Server) leave(sess *session) {
-	sess.unweigh()
+	sess.pipeline.ReleaseMemory()
 	if sess.isInner {
 		s.inner.Add(-1)
 	}
@@ -281,7 +282,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	left := s.list()
 	for _, sess := range left {
-		sess.kill()
+		sess.pipeline.Kill()
 	}
 	s.cancel()
 	<-s.idle

@@ -11,55 +11,37 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
-	"redlock-proxy/proxy/moving"
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
 )
 
 // session is one client connection. One goroutine, the reader, runs
-// [session.run]; the rest happens where operations are done, see write.go.
+// [session.run] and dispatches each command.
 type session struct {
 	admin.Client
 	srv      *Server
 	conn     guarded
-	pipeline pipeline
-	out      wire.Writer
-	scripts  scriptQueue
-
-	invalidations invalidations
+	pipeline pipeline.Pipeline
+	locks    exec.Conn
 
 	detached bool        // redcon has let go of the connection
 	grown    atomic.Bool // the reader has served commands on its present stack
 	parting  atomic.Bool // the reader has to end when its client waits for nothing
-	draining atomic.Bool // the reader has to end
 
 	// The reader's own.
-	order    order
-	tx       transaction
-	now      time.Time     // when the present batch was read
-	cached   time.Time     // when it was last noted that values are stored as in a cache
-	worked   bool          // the last command was one that a client connects for
-	parked   bool          // it only goes on waiting, see [Server.park]
-	engaged  bool          // see engage
-	waits    uint64        // the place of the last command that may wait for an element of a list
-	popWake  chan struct{} // wakes the last command, if that is a [popper]
-	quorum   quorum        // of the database of quorumDB
-	quorumDB int
-	env      *commands.Env // what the present command depends on, by the user's rights
-	passage  passage
-	isInner  bool // it is another session's, see inner
+	tx      transaction
+	now     time.Time     // when the present batch was read
+	parked  bool          // it only goes on waiting, see [Server.park]
+	env     *commands.Env // what the present command depends on, by the user's rights
+	passage passage
+	isInner bool // it is another session's, see inner
 
 	listening map[pubsub.Topic]*listener
 	patterns  int // of listening
-
-	// Of whoever has the turn to write.
-	batch     []*request // what is being claimed and written
-	settled   int        // how many of them are in the socket
-	messages  []message
-	pushProto int // RESP version of messages: that of the last reply
 }
 
 // guarded is a connection that returns commands in batches, as they come in;
@@ -74,14 +56,10 @@ type guarded interface {
 	Wake()     // makes ReadCommands or AwaitEnd return resp.ErrWoken
 }
 
-// commitEvery is how many commands may be started before finished replies go
-// out, though more have been read.
-const commitEvery = 64
-
 func newSession(srv *Server, conn guarded) *session {
-	s := &session{srv: srv, conn: conn, quorumDB: -1}
-	s.pipeline.init()
-	s.out.Init(conn)
+	s := &session{srv: srv, conn: conn}
+	s.pipeline.Init(&srv.pipelines, conn, s)
+	s.locks.Init(srv.engine, &s.Client, &s.pipeline, wire.Socket(conn))
 	srv.admin.Welcome(&s.Client, conn.RemoteAddr().String(), conn.LocalAddr().String())
 	s.tellGuard()
 	return s
@@ -103,12 +81,13 @@ func (s *session) run(cmds []redcon.Command) {
 		go s.run(nil)
 		return
 	}
-	s.end()
+	s.resetTransaction()
+	s.pipeline.End()
 }
 
 // readAll reports whether another goroutine has to go on, see [Server.park].
 func (s *session) readAll(cmds []redcon.Command) (parked bool) {
-	defer s.readerPanicked()
+	defer s.pipeline.RecoverReader()
 	for len(cmds) == 0 || s.serveAll(cmds) {
 		var err error
 		if cmds, err = s.read(); err == resp.ErrWoken {
@@ -132,193 +111,112 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 	more, size := true, 0
 	for i, cmd := range cmds {
 		size += len(cmd.Raw)
-		s.weighServing(len(cmd.Raw))
-		for s.pipeline.full(s.srv.cfg.MaxInFlight, s.srv.cfg.MaxInFlightSize) {
-			if !s.awaitHead(s.pipeline.seenHead + 1) {
-				return false
-			}
+		s.pipeline.Serving(len(cmd.Raw))
+		if !s.pipeline.AwaitRoom() {
+			return false
 		}
 		if more = s.serve(cmd); !more {
 			break
 		}
-		if i%commitEvery == commitEvery-1 {
-			s.commit()
+		if i%pipeline.CommitEvery == pipeline.CommitEvery-1 {
+			s.pipeline.Commit()
 		}
 	}
-	s.weighServing(0)
+	s.pipeline.Serving(0)
 	s.srv.journal.Passed(size, 0)
-	return s.commit() && more
+	return s.pipeline.Commit() && more
 }
 
 // serve starts or answers one command. It reports whether to read on.
 func (s *session) serve(cmd redcon.Command) bool {
-	if !s.awaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || !s.chooseSide(cmd) {
+	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || !s.chooseSide(cmd) {
 		return false
 	}
-	req := s.append(len(cmd.Raw))
-	s.worked = false
+	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
+	slot.Term = s.passage.term
 	if s.Tracks() {
-		req.noteScript(cmd.Args)
+		slot.Track(cmd.Args)
 	}
 	if s.Authed && !s.isInner {
 		s.srv.monitors.show(s, cmd.Args)
 	}
 	switch {
-	case s.Authed && s.forbidden(req, cmd.Args):
-	case s.whileListening(req, cmd.Args):
-	case s.passes(req, cmd):
-	case s.tx.open && s.queue(req, cmd.Args, len(cmd.Raw)):
-	case s.blocks(req, cmd.Args):
+	case s.Authed && s.forbidden(slot, cmd.Args):
+	case s.whileListening(slot, cmd.Args):
+	case s.passes(slot, cmd):
+	case s.tx.open && s.queue(slot, cmd.Args, len(cmd.Raw)):
 	case !commands.IsLock(cmd.Args[0]):
-		return s.serveUtility(req, cmd.Args)
+		return s.serveUtility(slot, cmd.Args)
 	case !s.Authed:
-		s.answer(req, resp.AppendError(req.reply, admin.ErrNoAuth))
+		slot.Reject(admin.ErrNoAuth)
+	case commands.Blocks(cmd.Args[0]):
+		s.locks.Pop(s.command(slot, cmd.Args))
 	default:
-		s.serveLock(req, cmd.Args)
+		s.locks.Run(s.command(slot, cmd.Args))
 	}
 	return true
 }
 
-// append puts a new request at the end of the pipeline.
-func (s *session) append(size int) *request {
-	req := s.srv.requests.Get().(*request)
-	req.s, req.proto, req.read, req.term = s, s.Proto, s.now, s.passage.term
-	req.watches = s.tx.watches
-	s.pipeline.append(req, size)
-	return req
-}
-
-// answer completes a request that has not been committed, at once.
-func (s *session) answer(req *request, reply []byte) {
-	req.reply, req.ready = reply, true
-	s.pipeline.weighOwn(req)
+// command adds the connection's context to a command for the masters.
+func (s *session) command(slot *pipeline.Slot, args [][]byte) *exec.Command {
+	return &exec.Command{Slot: slot, Args: args, Env: s.env, Read: s.now}
 }
 
 // serveUtility answers a command that is no lock command.
-func (s *session) serveUtility(req *request, args [][]byte) bool {
+func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	authed, account := s.Authed, s.Account
-	reply, next, later := s.srv.admin.Run(&s.Client, args, req.reply)
+	reply, next, later := s.srv.admin.Run(&s.Client, args, slot.Reply)
 	if s.Authed != authed {
 		s.tellGuard()
 	}
 	if s.Account != account {
 		s.forgetAside()
 	}
-	req.proto = s.Proto // it may have been HELLO
+	slot.Proto = s.Proto // it may have been HELLO
 	if s.Wait > 0 {
-		s.delay(req, reply)
+		s.delay(slot, reply)
 		return true
 	}
 	switch next {
 	case admin.Apart:
-		go s.reply(req, later)
+		go s.reply(slot, later)
 		return true
 	case admin.InOrder:
-		if s.awaitHead(req.seq) {
-			s.reply(req, later)
+		if slot.AwaitFirst() {
+			s.reply(slot, later)
 		}
 		return true
 	case admin.Transact:
-		s.transact(req, args)
+		s.transact(slot, args)
 		return true
 	case admin.Converse:
-		s.converse(req, args)
+		s.converse(slot, args)
 		return true
 	case admin.Inspect:
-		s.inspect(req, args)
+		s.locks.Inspect(s.command(slot, args))
 		return true
 	case admin.Fence:
-		s.fence(req, args)
+		s.locks.Fence(s.command(slot, args))
 		return true
 	case admin.Keep:
-		s.keep(req, args)
+		s.locks.Keep(s.command(slot, args))
 		return true
 	case admin.Monitor:
-		s.monitor(req)
+		s.monitor(slot)
 		return true
 	case admin.Reset:
 		s.resetTransaction()
 		s.stopListening()
 		s.forgetData()
 	}
-	s.answer(req, reply)
+	slot.Answer(reply)
 	return next != admin.Close
 }
 
 // reply completes a request with what the masters say.
-func (s *session) reply(req *request, later admin.Later) {
-	req.reply = later(s.srv.ctx, req.reply)
-	s.completed(req)
-}
-
-// serveLock starts a lock command. It keeps args: redcon's reader has made a
-// copy of the command for us.
-func (s *session) serveLock(req *request, args [][]byte) {
-	lock := &req.lock
-	fault := s.env.Parse(lock, args, s.DB)
-	if s.isGrouped(lock, fault) {
-		s.startGrouped(req)
-		return
-	}
-	if fault != "" {
-		s.srv.journal.Invalid(s, lock.Kind, args, fault)
-		s.answer(req, resp.AppendError(req.reply, fault))
-		return
-	}
-	s.startLock(req)
-}
-
-// startLock starts what the request's lock asks for.
-func (s *session) startLock(req *request) {
-	lock := &req.lock
-	s.worked, s.Locked, req.cacheable = true, true, s.MayCache()
-	if lock.DefaultTTL {
-		s.srv.noteDefaultTTL()
-	}
-	s.noteCached(lock)
-	if len(lock.Swaps) == 0 {
-		var none redlock.Swap
-		reply, _ := lock.Reply(req.reply, req.proto, nil, &none)
-		req.publish()
-		s.answer(req, reply)
-		return
-	}
-	q, err := s.quorumOf(lock.DB)
-	if err != nil {
-		s.answer(req, resp.AppendError(req.reply, "ERR "+err.Error()))
-		return
-	}
-	req.prepare(q)
-	if s.srv.groups != nil && lock.Counts() && mayBeLock(lock) {
-		req.ops[0].Swap.Absent, lock.MayLearn = redlock.Leaf{}, true // what then is up to the group
-	}
-	req.lookFirst()
-	req.mayWait()
-	if lock.MayLearn {
-		req.deadline = s.deadline(q) // for all rounds together
-	}
-	if !s.follow(req) {
-		s.engage(true)
-		if !req.linesUp() {
-			req.start()
-		}
-		s.engage(false)
-	}
-}
-
-// quorumOf returns the quorum of a database.
-func (s *session) quorumOf(db int) (quorum, error) {
-	if s.srv.moves.AreElsewhere() {
-		return nil, moving.ErrNoData
-	}
-	if s.quorumDB == db {
-		return s.quorum, nil
-	}
-	q, err := s.srv.open(db)
-	if err == nil {
-		s.quorum, s.quorumDB = q, db
-	}
-	return q, err
+func (s *session) reply(slot *pipeline.Slot, later admin.Later) {
+	slot.Reply = later(s.srv.ctx, slot.Reply)
+	slot.Complete()
 }
 
 // read waits for the next batch.
@@ -332,7 +230,7 @@ func (s *session) read() ([]redcon.Command, error) {
 		}
 		cmds, err := s.conn.ReadCommands()
 		s.parked = err == resp.ErrWoken
-		if errors.Is(err, os.ErrDeadlineExceeded) && !s.draining.Load() && (s.hasWork() || len(s.listening) > 0) {
+		if errors.Is(err, os.ErrDeadlineExceeded) && !s.pipeline.Draining() && (s.pipeline.State().Pending > 0 || len(s.listening) > 0) {
 			continue // it is the client that waits, for a reply or a message
 		}
 		return cmds, err
@@ -346,47 +244,71 @@ func (s *session) limitIdle() {
 	}
 }
 
-// hasWork reports whether the client waits for a reply.
-func (s *session) hasWork() bool {
-	s.pipeline.mu.Lock()
-	defer s.pipeline.mu.Unlock()
-	return s.pipeline.head != s.pipeline.committed
-}
-
 // readFailed does what the end of the commands asks for. As with Redis, a
 // client that has only closed its side gets the replies to what it has sent.
 func (s *session) readFailed(err error) {
 	s.noteFault(err)
-	if conn := s.passage.conn.Load(); conn != nil && (err != errDraining || s.draining.Load()) {
+	if conn := s.passage.conn.Load(); conn != nil && (err != errDraining || s.pipeline.Draining()) {
 		conn.CloseWrite() // who only has to part gets the whole of a large reply
 	}
 	var protocol *resp.ProtocolError
 	switch {
 	case errors.As(err, &protocol):
-		s.answer(s.append(0), resp.AppendError(nil, "ERR "+protocol.Error()))
-		s.commit()
+		s.pipeline.Append(0, s.Proto).Reject("ERR " + protocol.Error())
+		s.pipeline.Commit()
 	case errors.Is(err, resp.ErrNotRedis):
-		s.kill()
+		s.pipeline.Kill()
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		s.hangUp()
+		s.pipeline.HangUp()
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, resp.ErrSlow), errors.Is(err, errDraining):
 	default:
-		s.kill()
+		s.pipeline.Kill()
 	}
 }
 
 // delay answers a command when its time has come. Only this connection waits: its
 // reader is nobody else's.
-func (s *session) delay(req *request, reply []byte) {
+func (s *session) delay(slot *pipeline.Slot, reply []byte) {
 	wait := s.Wait
 	s.Wait = 0
-	req.reply = reply
-	if !s.commit() {
+	slot.Reply = reply
+	if !s.pipeline.Commit() {
 		return
 	}
 	select {
 	case <-time.After(wait):
 	case <-s.srv.ctx.Done():
 	}
-	s.completed(req)
+	slot.Complete()
+}
+
+// Flush and the methods below implement [pipeline.Owner].
+func (s *session) Flush() {
+	if conn := s.passage.used; conn != nil {
+		s.passage.row = nil
+		conn.Flush()
+	}
+}
+
+func (s *session) Buffered(head uint64) int { return s.tx.size + s.locks.WatchedBytes(head) }
+
+func (s *session) Unblocked(gone bool) {
+	if conn := s.passage.conn.Load(); gone && conn != nil {
+		conn.CloseWrite()
+	}
+	s.limitIdle()
+}
+
+func (s *session) Aborted() { s.leaveData() }
+
+func (s *session) Finished() {
+	if s.pipeline.Draining() || s.parting.Load() {
+		s.srv.lingering.Add(1)
+		go s.linger()
+	} else {
+		s.conn.Close()
+	}
+	s.stopListening()
+	s.leaveData()
+	s.srv.leave(s)
 }

@@ -17,8 +17,14 @@ import (
 	"redlock-proxy/proxy/reload"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/membership"
+	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp"
 )
+
+// registers is where groups are.
+type registers interface {
+	Register(db int) (*register.Register, error)
+}
 
 // Locks is where lock operations go; *masters.Cluster implements it.
 type Locks interface {

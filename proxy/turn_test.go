@@ -66,10 +66,10 @@ func inLine(t *testing.T, play func(t *testing.T, s *Server), change ...func(*Co
 		s, _ := newTestServer(t, append(change, func(cfg *Config) { cfg.Locks = locks })...)
 		play(t, s)
 		for _, sess := range s.list() {
-			sess.kill()
+			sess.pipeline.Kill()
 		}
 		time.Sleep(time.Second)
-		if s.turns.busy.Load() {
+		if s.engine.Queue.Busy() {
 			t.Error("somebody is in line who has gone")
 		}
 	})
@@ -225,7 +225,7 @@ func TestHandingOverTakesOneRound(t *testing.T) {
 		want(t, "waiter", waiter.hears(), ":7")
 		q.check(t)
 		for _, sess := range s.list() {
-			sess.kill()
+			sess.pipeline.Kill()
 		}
 	})
 }
@@ -265,7 +265,7 @@ func TestWhoMeetsAHashHoldsUpNobodyInLine(t *testing.T) {
 		want(t, "hash", holder.says("HSET k field 1"), ":1")
 		want(t, "who meets it", other.says("SET k other NX PX 30000"), "$-1")
 		want(t, "who wants a number", other.says("REDLOCK LOCK k other 30000 WAIT 60000"), "-"+errNotPlain)
-		if n := s.turns.Len(); n != 0 {
+		if n := s.engine.Queue.Len(); n != 0 {
 			t.Errorf("%d are in line, want nobody", n)
 		}
 	}, func(cfg *Config) { cfg.WaitKeys, cfg.WaitTime = "*", time.Minute })

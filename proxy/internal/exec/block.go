@@ -1,0 +1,88 @@
+package exec
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"redlock-proxy/resp/commands"
+)
+
+// blocking is a command that waits for an element, such as BLPOP.
+type blocking struct {
+	take  string // the non-blocking equivalent
+	keys  [][]byte
+	rest  [][]byte // its arguments after the key
+	named bool     // the reply includes the key
+	until time.Time
+}
+
+const (
+	badTimeout      = "ERR timeout is not a float or out of range"
+	negativeTimeout = "ERR timeout is negative"
+)
+
+// bytesPerBlockedKey estimates the memory needed to wait for one key.
+const bytesPerBlockedKey = 1 << 10
+
+// pollInterval bounds the delay if a notification of a new element is lost.
+const pollInterval = time.Second
+
+// blockingOf parses a blocking command.
+func blockingOf(args [][]byte) (b blocking, errText string) {
+	name, last := strings.ToLower(string(args[0])), len(args)-1
+	switch name {
+	case "blpop", "brpop", "bzpopmin", "bzpopmax":
+		b.take, b.named = name[1:], true
+		if last >= 2 {
+			b.keys = args[1:last]
+		}
+	case "brpoplpush":
+		if b.take = "rpoplpush"; last == 3 {
+			b.keys, b.rest = args[1:2], args[2:3]
+		}
+	case "blmove":
+		if b.take = "lmove"; last == 5 {
+			b.keys, b.rest = args[1:2], args[2:5]
+		}
+	}
+	if b.keys == nil {
+		return b, "ERR wrong number of arguments for '" + name + "' command"
+	}
+	if errText = commands.TooMany(b.keys); errText != "" {
+		return b, errText
+	}
+	seconds, err := strconv.ParseFloat(string(args[last]), 64)
+	switch {
+	case err != nil || math.IsNaN(seconds) || seconds > 1e9:
+		return b, badTimeout
+	case seconds < 0:
+		return b, negativeTimeout
+	case seconds > 0:
+		b.until = time.Now().Add(time.Duration(seconds * float64(time.Second)))
+	}
+	return b, ""
+}
+
+// Pop executes a blocking command once the commands before it are answered.
+func (c *Conn) Pop(cmd *Command) {
+	slot := cmd.Slot
+	b, errText := blockingOf(cmd.Args)
+	if errText != "" {
+		slot.Reject(errText)
+		return
+	}
+	if slot.Charge(bytesPerBlockedKey * len(b.keys)); !slot.AwaitFirst() {
+		return
+	}
+	p := &popper{blocking: &b, origin: c.origin(slot), db: c.client.DB, wake: make(chan struct{}, 1), cancel: make(chan bool), done: make(chan struct{})}
+	c.pipe.Block(p.wake)
+	c.engine.blocked.add(p)
+	go func() {
+		slot.Reply = append(slot.Reply[:0], p.run()...)
+		close(p.done)
+		c.engine.blocked.remove(p)
+		slot.Complete()
+	}()
+}

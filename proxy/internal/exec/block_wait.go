@@ -1,0 +1,179 @@
+package exec
+
+import (
+	"errors"
+	"time"
+
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/keyspace"
+)
+
+const errUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
+
+// yieldPause is how long a new command gives blocked clients to take their elements
+// before it reads the key again.
+const yieldPause = 2 * time.Millisecond
+
+// popper runs one blocking command. It first tries each key, like the non-blocking
+// command. If all are empty it is blocked, and from then on pops only from keys in whose
+// queue it is first.
+type popper struct {
+	*blocking
+	origin
+	db int
+
+	blocked bool          // guarded by blockedClients.mu; written only by the popper's goroutine
+	wake    chan struct{} // a key may have an element, or the client has left
+	cancel  chan bool     // from CLIENT UNBLOCK; true asks for an error
+	done    chan struct{} // closed when the reply is decided
+}
+
+// notify wakes the receiver of a buffered channel.
+func notify(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
+// run returns the reply.
+func (p *popper) run() []byte {
+	for _, key := range p.keys {
+		reply, yielded := p.pop(key)
+		for yielded {
+			if time.Sleep(yieldPause); p.abandoned() {
+				return p.timedOut()
+			}
+			reply, yielded = p.pop(key)
+		}
+		if reply != nil {
+			return reply
+		}
+	}
+	p.engine.blocked.markBlocked(p)
+	p.conn.client.SetBlocked(p.unblock)
+	defer p.conn.client.SetBlocked(nil)
+	return p.wait()
+}
+
+// wait returns the reply of a blocked command.
+func (p *popper) wait() []byte {
+	for p.pause() > 0 && !p.abandoned() {
+		select {
+		case <-p.wake:
+		case <-time.After(p.pause()):
+		case withError := <-p.cancel:
+			if withError {
+				return resp.AppendError(nil, errUnblocked)
+			}
+			return p.timedOut()
+		}
+		for _, key := range p.keys {
+			if p.abandoned() || !p.engine.blocked.isFirst(p, key) {
+				continue
+			}
+			if reply, _ := p.pop(key); reply != nil {
+				return reply
+			}
+		}
+	}
+	return p.timedOut()
+}
+
+// pause is the time until the next poll; it is not positive after the timeout.
+func (p *popper) pause() time.Duration {
+	if p.until.IsZero() {
+		return pollInterval
+	}
+	return min(pollInterval, time.Until(p.until))
+}
+
+// abandoned reports whether the client has left, so that an element would be lost.
+func (p *popper) abandoned() bool {
+	state := p.conn.pipe.State()
+	return state.Closing || state.Dead
+}
+
+func (p *popper) timedOut() []byte { return resp.AppendNullArray(nil, p.slot.Proto) }
+
+// unblock ends the wait. It reports false if a pop in flight got an element first.
+func (p *popper) unblock(withError bool) bool {
+	select {
+	case p.cancel <- withError:
+		return true
+	case <-p.done:
+		return false
+	}
+}
+
+// popped is the result of one attempt on one key.
+type popped struct {
+	reply   keyspace.Reply
+	pushed  [][]byte
+	yielded bool // the key has elements, but a blocked client comes first
+	err     error
+}
+
+// pop returns the reply with an element of the key, or nil if there is none to take.
+func (p *popper) pop(key []byte) (reply []byte, yielded bool) {
+	result := make(chan popped, 1)
+	p.change(p.db, keyspace.Group(key), func(keys *keyspace.Keys) any { return p.popFrom(keys, key) }, func(reply any, err error) {
+		r, _ := reply.(popped)
+		r.err = err
+		result <- r
+	})
+	r := <-result
+	switch isLock := errors.Is(r.err, register.ErrString); {
+	case isLock && p.blocked:
+		return nil, false
+	case isLock:
+		return resp.AppendError(nil, keyspace.WrongType), false
+	case r.err != nil:
+		return resp.AppendError(nil, "NOQUORUM "+r.err.Error()), false
+	}
+	p.engine.blocked.pushed(p.db, r.pushed)
+	return p.format(key, r.reply), r.yielded
+}
+
+// popFrom runs in the register. As in Redis, a key of another type is an error only
+// before the client is blocked.
+func (p *popper) popFrom(keys *keyspace.Keys, key []byte) popped {
+	now := time.Now()
+	ready := string(keys.Do([][]byte{[]byte("type"), key}, now).Text) == p.keyType()
+	switch {
+	case p.blocked && !ready:
+		return popped{}
+	case ready && p.engine.blocked.yields(p, key):
+		return popped{yielded: true}
+	}
+	reply := keys.Do(append([][]byte{[]byte(p.take), key}, p.rest...), now)
+	return popped{reply: reply, pushed: keys.Pushed()}
+}
+
+// keyType is the TYPE of the keys that the command pops from.
+func (b *blocking) keyType() string {
+	if b.take[0] == 'z' {
+		return "zset"
+	}
+	return "list"
+}
+
+// format converts the reply of the non-blocking command; it returns nil for an empty one.
+func (p *popper) format(key []byte, reply keyspace.Reply) []byte {
+	switch {
+	case reply.Kind == keyspace.Null, reply.Kind >= keyspace.Array && len(reply.Items) == 0:
+		return nil
+	case !p.named, reply.Kind == keyspace.Error:
+		return reply.Append(nil, p.slot.Proto)
+	}
+	items := reply.Items
+	if items == nil {
+		items = []keyspace.Reply{reply}
+	}
+	dst := resp.AppendBulk(resp.AppendArray(nil, 1+len(items)), key)
+	for i := range items {
+		dst = items[i].Append(dst, p.slot.Proto)
+	}
+	return dst
+}

@@ -1,0 +1,77 @@
+package exec
+
+import (
+	"net"
+	"time"
+
+	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/resp/commands"
+)
+
+// Conn executes the commands of one connection. Only the reader may call its methods.
+type Conn struct {
+	engine  *Engine
+	client  *admin.Client
+	pipe    *pipeline.Pipeline
+	socket  net.Conn
+	scripts serialQueue
+
+	quorum   Quorum // cached for quorumDB
+	quorumDB int
+	watches  []*watch
+	warned   time.Time // see warnIfCache
+}
+
+// Init prepares a zero Conn for use.
+func (c *Conn) Init(e *Engine, client *admin.Client, pipe *pipeline.Pipeline, socket net.Conn) {
+	c.engine, c.client, c.pipe, c.socket, c.quorumDB = e, client, pipe, socket, -1
+}
+
+// Command is a command to execute. The method that receives it completes its slot.
+type Command struct {
+	Slot *pipeline.Slot
+	Args [][]byte      // retained until the reply is delivered
+	Env  *commands.Env // reflects the user's permissions
+	Read time.Time     // when the command arrived
+}
+
+// Run executes a command on keys, or a script.
+func (c *Conn) Run(cmd *Command) {
+	j := c.newJob(cmd)
+	j.submit(cmd.Args, cmd.Env.Parse(&j.cmd, cmd.Args, c.client.DB))
+}
+
+// Inspect executes MEMORY USAGE or OBJECT.
+func (c *Conn) Inspect(cmd *Command) {
+	if j := c.newJob(cmd); !j.rejected(cmd.Env.Inspect(&j.cmd, cmd.Args, c.client.DB)) {
+		j.startLock()
+	}
+}
+
+func (c *Conn) quorumOf(db int) (q Quorum, errText string) {
+	if c.engine.Moves.AreElsewhere() {
+		return nil, "ERR " + moving.ErrNoData.Error()
+	}
+	if c.quorumDB != db {
+		q, err := c.engine.Quorum(db)
+		if err != nil {
+			return nil, "ERR " + err.Error()
+		}
+		c.quorum, c.quorumDB = q, db
+	}
+	return c.quorum, ""
+}
+
+// cacheTTL, in milliseconds, is longer than any plausible lock.
+const cacheTTL = 24 * 3600 * 1000
+
+// warnIfCache reports an unconditional SET with a long TTL. It does so once a minute,
+// because a report takes a mutex that all connections share.
+func (c *Conn) warnIfCache(cmd *commands.Command, now time.Time) {
+	if cmd.Kind == commands.KindSet && len(cmd.Swaps) == 1 && cmd.Swaps[0].Absent.TTL >= cacheTTL && now.Sub(c.warned) >= time.Minute {
+		c.warned = now
+		c.engine.Journal.Misused(c.client, "a client appears to store cache entries (SET without NX, TTL of a day or more)")
+	}
+}

@@ -1,0 +1,103 @@
+package exec
+
+import (
+	"time"
+
+	"redlock-proxy/proxy/status"
+	"redlock-proxy/redlock"
+)
+
+// This file implements the methods of [pipeline.Job] that surround the write of a reply.
+
+func (j *job) Claim() bool {
+	n := len(j.ops)
+	if n == 0 {
+		return !j.restartTTLs()
+	}
+	j.pending.Store(int32(n))
+	claimed, last := 0, false
+	for i := range j.ops {
+		if j.q.Claim(&j.ops[i]) {
+			claimed++
+			last = j.pending.Add(-1) == 0
+		}
+	}
+	if claimed == n {
+		j.publish()
+	} else if last {
+		j.step() // the retries have already finished
+	}
+	return claimed == n
+}
+
+func (j *job) Valid() bool {
+	for i := range j.ops {
+		if !j.q.Claim(&j.ops[i]) {
+			return false
+		}
+	}
+	return !j.proposalIsLate()
+}
+
+func (j *job) Changed() bool {
+	changed := j.group != nil && j.group.ran.Changed
+	for i := range j.ops {
+		changed = changed || j.ops[i].Outcome.Applied
+	}
+	return changed
+}
+
+func (j *job) Settle(at time.Time) {
+	for i := range j.ops {
+		j.q.Settle(&j.ops[i])
+	}
+	if c, g := j.record(), j.group; g != nil {
+		j.engine.Journal.Ran(&c, g.name, g.ran.Changed, g.err, at)
+	} else if len(j.ops) > 0 {
+		j.engine.Journal.Answered(&c, at)
+	}
+}
+
+func (j *job) Abandon() {
+	for i := range j.ops {
+		j.q.Abandon(&j.ops[i])
+	}
+	j.waiter.leave(false)
+	if len(j.ops) > 0 {
+		c := j.record()
+		j.engine.Journal.Abandoned(&c)
+	}
+	j.endLease()
+}
+
+func (j *job) record() status.Command {
+	return status.Command{Client: j.conn.client, Kind: j.cmd.Kind, DB: j.cmd.DB, Read: j.read, Ops: j.ops, Outs: j.outs}
+}
+
+// publish sends the command's messages and wakes waiters, once per outcome.
+func (j *job) publish() {
+	if j.published {
+		return
+	}
+	j.published = true
+	j.notifyReleased()
+	j.engine.publish(j.cmd.Publications())
+	if len(j.ops) == 1 && j.ops[0].Outcome.Applied {
+		for _, list := range j.cmd.Signals() {
+			go j.engine.signal(j.cmd.DB, list)
+		}
+	}
+}
+
+// isFinal reports whether the outcome stands even if the reply is lost, as a release does.
+// Its messages then need not wait for the claim.
+func (j *job) isFinal() bool {
+	for i := range j.ops {
+		op := &j.ops[i]
+		deletes := len(op.Swap.And) == 0 && op.Swap.Leaf(op.Outcome.Case).Effect == redlock.Delete
+		if op.Outcome.Applied && !deletes {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,37 @@
+// Package exec runs commands on the masters. String locks use a Redlock quorum; counters
+// and collections use the CASPaxos register. route.go chooses between them.
+//
+// An [Engine] holds what a server's connections share, and a [Conn] the state of one. Each
+// command becomes a job, which the pipeline starts in key order. A job has no goroutine:
+// whoever finishes its last operation calls job.step, which acts on the job's state.
+//
+// # States
+//
+// A job starts in voting, in proposing if it needs the register, or in renewing for
+// REDLOCK KEEP. It starts in probing if it presents the token of an expired grant.
+//
+//	state       waits for             event                            next
+//	voting      the command's swaps   a script needs another round     voting
+//	                                  some keys are in the register    voting, with their results
+//	                                  the key is in the register       proposing
+//	                                  denied by a lock near expiry     probing
+//	                                  denied, and may queue            (pause) voting
+//	                                  no fencing token for the grant   revoking
+//	                                  otherwise                        reply
+//	probing     a read of the TTL     only TTL padding is left         (pause) probing
+//	                                  otherwise                        confirming, or renewing
+//	confirming  the command's swap    as in voting, but with no further probe or key lookup
+//	proposing   the register          the key is a string lock         inspecting, or voting
+//	                                  a key has only padding left      (pause) proposing
+//	                                  otherwise                        reply
+//	inspecting  a read of that lock   always                           reply
+//	renewing    an extend             extended, or there is time left  (pause) renewing
+//	                                  otherwise                        reply
+//	revoking    a release             always                           reply
+//
+// A job keeps its state after it replies. If the claim then fails because a grant came too
+// late, the quorum retries the operation and the same step runs again. A job can be
+// abandoned in any state.
+//
+// Blocking pops are not jobs. They run alone on their connection, on their own goroutine.
+package exec

@@ -1,0 +1,52 @@
+package exec
+
+import (
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp"
+)
+
+// Fence executes REDLOCK LOCK or REDLOCK FENCE: it acquires or reads a lock, and then gets
+// its fencing token.
+func (c *Conn) Fence(cmd *Command) {
+	if j := c.newJob(cmd); !j.rejected(cmd.Env.Fence(&j.cmd, cmd.Args, c.client.DB)) {
+		j.startLock()
+	}
+}
+
+// fence requests the fencing token if the reply needs one, and reports whether it did.
+func (j *job) fence() bool {
+	switch token, wanted, held := j.cmd.Fenced(j.outs); {
+	case !wanted:
+	case j.state == revoking:
+		j.slot.Reply = resp.AppendError(j.slot.Reply[:0], noQuorum(j.fenceErr))
+	case !held:
+		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
+	default:
+		j.q.Fence(j.ops[0].Swap.Key, token, j.ops[0].Swap.Absent.Effect == redlock.Set, j.fenced)
+		return true
+	}
+	return false
+}
+
+// fenced replies with the fencing token, which is 0 if the lock is already lost. A new grant
+// that gets no token is released.
+func (j *job) fenced(n int64, err error) {
+	switch swap := &j.ops[0].Swap; {
+	case err != nil && swap.Absent.Effect == redlock.Set:
+		release := redlock.Swap{Key: swap.Key, Token: swap.Absent.Value, HasToken: true, Mine: redlock.Leaf{Effect: redlock.Delete}}
+		j.restart(func() {
+			if j.replaceOps(&release) { // otherwise the acquire is retried, and fenced again
+				j.state, j.fenceErr = revoking, err
+				j.q.Start(&j.ops[0], j.deadline)
+			}
+		})
+	case err != nil:
+		j.slot.Fail(noQuorum(err))
+	case n == 0:
+		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
+		j.slot.Complete()
+	default:
+		j.slot.Reply = resp.AppendInt(j.slot.Reply[:0], n)
+		j.slot.Complete()
+	}
+}

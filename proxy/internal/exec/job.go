@@ -1,0 +1,201 @@
+package exec
+
+import (
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/commands"
+)
+
+// state says what a job's operations in flight are for. doc.go lists the transitions.
+type state uint8
+
+const (
+	voting state = iota
+	probing
+	confirming
+	proposing
+	inspecting
+	renewing
+	revoking
+)
+
+// origin says where a command came from.
+type origin struct {
+	engine  *Engine
+	conn    *Conn
+	slot    *pipeline.Slot
+	watches []*watch // of the connection, when the command was read
+}
+
+func (c *Conn) origin(slot *pipeline.Slot) origin { return origin{c.engine, c, slot, c.watches} }
+
+// job executes one command and implements [pipeline.Job]. One goroutine owns it at a time:
+// the one that starts it, the one that finishes its last operation, and then the writer.
+type job struct {
+	execution
+	cmd     commands.Command
+	pending atomic.Int32 // unfinished operations, plus one until Started is called
+
+	// These let a recycled job run a single operation without allocating.
+	oneOp  [1]redlock.Op
+	oneOut [1]redlock.Outcome
+	onDone func(*redlock.Op)
+}
+
+// execution is the part of a job that is cleared between commands.
+type execution struct {
+	origin
+	state     state
+	routed    bool // the register has been consulted, so the outcomes are final
+	published bool // the command's messages have been sent
+
+	q        Quorum
+	ops      []redlock.Op
+	outs     []redlock.Outcome
+	read     time.Time
+	deadline time.Duration // on the quorum's clock; 0 for its default
+
+	group    *proposal        // in proposing and inspecting
+	probe    *probe           // from probing on
+	lease    *lease           // for REDLOCK KEEP
+	waiter   *waiter          // for an acquire that may queue
+	watch    *watch           // for WATCH
+	early    *redlock.Outcome // see deleteInRegister
+	fenceErr error            // in revoking
+}
+
+func allocateJob() any {
+	j := &job{}
+	j.onDone = func(*redlock.Op) { j.finishOne() }
+	return j
+}
+
+func (c *Conn) newJob(cmd *Command) *job {
+	j := c.engine.jobs.Get().(*job)
+	j.origin, j.read = c.origin(cmd.Slot), cmd.Read
+	return j
+}
+
+func (j *job) Release() {
+	e := j.engine
+	j.oneOp[0].Swap, j.oneOp[0].Outcome, j.oneOut[0] = redlock.Swap{}, redlock.Outcome{}, redlock.Outcome{}
+	j.execution = execution{}
+	e.jobs.Put(j)
+}
+
+// rejected ends an unsubmitted job with an error reply, unless errText is empty.
+func (j *job) rejected(errText string) bool {
+	if errText != "" {
+		j.slot.Reject(errText)
+		j.Release()
+	}
+	return errText != ""
+}
+
+// access records that the client uses lock keys.
+func (j *job) access() {
+	j.conn.client.Locked = true
+	j.slot.Access(j.conn.client.MayCache())
+}
+
+// open sets the job's quorum, or rejects the job and reports false.
+func (j *job) open() bool {
+	var errText string
+	j.q, errText = j.conn.quorumOf(j.cmd.DB)
+	return !j.rejected(errText)
+}
+
+func (j *job) Start(deferred bool) {
+	switch {
+	case j.state == proposing:
+		j.propose()
+	case deferred || !j.enqueue():
+		j.vote()
+	}
+}
+
+func (j *job) Started() { j.finishOne() }
+
+func (j *job) finishOne() {
+	if j.pending.Add(-1) == 0 {
+		j.step()
+	}
+}
+
+// step advances a job whose operations have all finished.
+func (j *job) step() {
+	for i := range j.ops {
+		j.outs[i] = j.ops[i].Outcome
+	}
+	j.observeLocks()
+	switch j.state {
+	case voting:
+		if !j.reroute() {
+			j.voted()
+		}
+	case confirming, revoking:
+		j.voted()
+	case probing:
+		j.probed()
+	case proposing:
+		j.proposed()
+	case inspecting:
+		j.conn.scripts.run(j.inspected)
+	case renewing:
+		j.renewed()
+	}
+}
+
+// restart calls start, which starts one operation in place of the finished ones.
+func (j *job) restart(start func()) {
+	j.pending.Store(2) // the operation, and Started
+	j.slot.Restart(start)
+}
+
+// restartInRegister is restart for an operation on the register.
+func (j *job) restartInRegister(start func()) {
+	j.pending.Store(2)
+	j.slot.RestartInRegister(start)
+}
+
+// run enters a state and runs one swap in it.
+func (j *job) run(next state, swap *redlock.Swap) {
+	j.restart(func() {
+		if j.state = next; j.replaceOps(swap) {
+			j.q.Start(&j.ops[0], j.deadline)
+		}
+	})
+}
+
+// settleOps settles the finished operations. It reports false if a grant came too late; the
+// quorum then retries it.
+func (j *job) settleOps() bool {
+	if !j.Valid() {
+		return false
+	}
+	for i := range j.ops {
+		j.q.Settle(&j.ops[i])
+	}
+	return true
+}
+
+// replaceOps is settleOps, and then makes swap the only operation.
+func (j *job) replaceOps(swap *redlock.Swap) bool {
+	if !j.settleOps() {
+		return false
+	}
+	if len(j.ops) == 0 {
+		j.ops, j.outs = j.oneOp[:], j.oneOut[:]
+		j.ops[0].Done = j.onDone
+	}
+	j.ops, j.outs = j.ops[:1], j.outs[:1]
+	j.ops[0].Swap = *swap
+	return true
+}
+
+func (j *job) resetDeadline() { j.deadline = j.q.Now() + j.engine.OpTimeout }
+
+func noQuorum(err error) string { return "NOQUORUM " + err.Error() }

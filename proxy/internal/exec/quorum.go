@@ -1,0 +1,117 @@
+package exec
+
+import (
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/queue"
+)
+
+// startLock submits a parsed command to the quorum.
+func (j *job) startLock() {
+	if j.access(); j.cmd.DefaultTTL {
+		j.engine.OnDefaultTTL()
+	}
+	j.conn.warnIfCache(&j.cmd, j.read)
+	if len(j.cmd.Swaps) == 0 {
+		var none redlock.Swap
+		reply, _ := j.cmd.Reply(j.slot.Reply, j.slot.Proto, nil, &none)
+		j.publish()
+		j.slot.Answer(reply)
+		j.Release()
+		return
+	}
+	if !j.open() {
+		return
+	}
+	j.prepareOps()
+	counter := j.cmd.Counts() && mayShadowLock(&j.cmd)
+	if counter {
+		j.ops[0].Swap.Absent = redlock.Leaf{} // if there is no lock, the register creates the key
+	}
+	j.probeIfExpired()
+	j.prepareWaiter()
+	barrier := j.cmd.MayLearn || counter || j.state == probing || j.waiter != nil
+	if barrier {
+		j.resetDeadline()
+	}
+	j.slot.Submit(j, barrier)
+}
+
+// prepareOps makes one operation per swap and declares the keys.
+func (j *job) prepareOps() {
+	n, db := len(j.cmd.Swaps), j.cmd.DB
+	j.ops, j.outs = j.oneOp[:], j.oneOut[:]
+	if n != 1 {
+		j.ops, j.outs = make([]redlock.Op, n), make([]redlock.Outcome, n)
+	}
+	for i := range j.ops {
+		swap := &j.ops[i].Swap
+		*swap = j.cmd.Swaps[i]
+		if swap.NeedsLook() || swap.MayShorten() || len(swap.And) > 0 || mayBeInGroup(swap) {
+			j.cmd.MayLearn = true // also makes Later return a script's other keys
+		}
+		j.ops[i].Done, j.ops[i].Ordered = j.onDone, false
+		j.slot.AddKey(i, db, swap.Key)
+		for k := range swap.And {
+			j.slot.AddKey(i, db, swap.And[k].Key)
+		}
+	}
+	for _, key := range j.cmd.Later() {
+		j.slot.AddKey(0, db, key)
+	}
+	j.pending.Store(int32(n))
+}
+
+// vote starts the operations. They may finish before it returns.
+func (j *job) vote() {
+	j.deleteInRegister()
+	q, deadline, fifo, releasing := j.q, j.deadline, j.engine.Queue, j.releasing()
+	for i := range j.ops {
+		q.Start(&j.ops[i], deadline)
+	}
+	if releasing != "" { // the next waiter's acquire directly follows the release
+		fifo.update(func(q *queue.Queue, now time.Duration) { q.Releasing(releasing, now) })
+	}
+}
+
+// voted continues with the quorum's outcomes. They arrive on a master's I/O goroutine,
+// where a slow script would stall every client.
+func (j *job) voted() {
+	if j.cmd.ReplyRunsScript(j.outs) {
+		j.conn.scripts.run(j.conclude)
+	} else {
+		j.conclude()
+	}
+}
+
+// conclude replies, unless the command needs another step.
+func (j *job) conclude() {
+	var next redlock.Swap
+	switch more, ok := j.buildReply(&next); {
+	case !ok: // the connection is about to be closed
+	case more:
+		j.run(j.state, &next)
+	case j.cmd.NeedsKeys():
+		j.moveToRegister()
+	case j.probeIfDenied(), j.requeue(), j.fence():
+	default:
+		if j.published = false; j.isFinal() {
+			j.publish()
+		}
+		j.slot.Complete()
+	}
+}
+
+// buildReply sets the reply, or fills next and reports more. ok is false after a panic.
+func (j *job) buildReply(next *redlock.Swap) (more, ok bool) {
+	defer j.conn.pipe.RecoverReply()
+	if j.watch != nil {
+		j.watch.record(j.q, j.outs)
+	}
+	reply, more := j.cmd.Reply(j.slot.Reply[:0], j.slot.Proto, j.outs, next)
+	if !more {
+		j.slot.Reply = reply
+	}
+	return more, true
+}

@@ -1,0 +1,185 @@
+package exec
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/commands"
+	"redlock-proxy/resp/keyspace"
+)
+
+// EXEC compares each watched key with what WATCH read. That misses a change that was
+// reverted or that stored the same value. A watch is therefore also marked as dirty when
+// any client of this proxy writes one of its keys, and when its own connection reads a
+// different state: the client may have based its transaction on that read.
+
+// dbKey identifies a key across databases.
+type dbKey struct {
+	db  int
+	key string
+}
+
+// watchIndex finds the watches of all connections by key. The zero value is empty.
+type watchIndex struct {
+	size  atomic.Int64 // lets writes skip the mutex while nothing is watched
+	mu    sync.RWMutex
+	byKey map[dbKey]map[*watch]struct{}
+}
+
+func (x *watchIndex) add(w *watch) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.size.Add(1) == 1 {
+		x.byKey = map[dbKey]map[*watch]struct{}{}
+	}
+	for _, key := range w.keys {
+		k := dbKey{w.db, string(key)}
+		if x.byKey[k] == nil {
+			x.byKey[k] = map[*watch]struct{}{}
+		}
+		x.byKey[k][w] = struct{}{}
+	}
+}
+
+func (x *watchIndex) remove(w *watch) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.size.Add(-1)
+	for _, key := range w.keys {
+		k := dbKey{w.db, string(key)}
+		if delete(x.byKey[k], w); len(x.byKey[k]) == 0 {
+			delete(x.byKey, k)
+		}
+	}
+}
+
+// written marks the watches of a key that a command wrote, except those that follow the
+// command in its own pipeline.
+func (x *watchIndex) written(db int, key []byte, by *origin) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	for w := range x.byKey[dbKey{db, string(key)}] {
+		if w.owner != by.conn || w.seq < by.slot.Seq() {
+			w.dirty.Store(true)
+		}
+	}
+}
+
+// watchedBefore yields the keys of a database that the connection watched before it sent
+// the command, with the state that WATCH read.
+func (from *origin) watchedBefore(db int, yield func(*watch, *commands.Watched)) {
+	for _, w := range from.watches {
+		if w.db == db && w.known.Load() {
+			for i := range w.seen {
+				yield(w, &w.seen[i])
+			}
+		}
+	}
+}
+
+// observeLocks marks the watches that the command's outcomes invalidate.
+func (j *job) observeLocks() {
+	if j.engine.watches.size.Load() == 0 {
+		return
+	}
+	for i := range j.ops {
+		swap, out := &j.ops[i].Swap, &j.outs[i]
+		for k := 0; k < swap.Keys() && out.Err == nil; k++ {
+			j.observeLock(swap, out, k)
+		}
+	}
+}
+
+// observeLock is observeLocks for key k of one swap.
+func (j *job) observeLock(swap *redlock.Swap, out *redlock.Outcome, k int) {
+	key, db := swap.Part(k).Key, j.cmd.DB
+	if wrote(swap, out, k) {
+		j.engine.watches.written(db, key, &j.origin)
+	}
+	if j.routed { // these outcomes stand in for replies of the register
+		return
+	}
+	j.watchedBefore(db, func(w *watch, seen *commands.Watched) {
+		if bytes.Equal(seen.Key, key) && contradicts(swap, out, k, seen) {
+			w.dirty.Store(true)
+		}
+	})
+}
+
+// wrote reports whether a swap changed its key k.
+func wrote(swap *redlock.Swap, out *redlock.Outcome, k int) bool {
+	effect, existed := swap.Leaf(out.Case).Effect, out.Case != redlock.CaseAbsent
+	if len(swap.And) > 0 {
+		effect, existed = swap.Part(k).Leaf(out.Case).Effect, existed && swap.Part(k).HasToken
+	}
+	return out.Applied && (effect == redlock.Set || existed && (effect == redlock.Expire || effect == redlock.Delete))
+}
+
+// contradicts reports whether an outcome shows key k in another state than WATCH read.
+func contradicts(swap *redlock.Swap, out *redlock.Outcome, k int, seen *commands.Watched) bool {
+	was, now := &seen.State, out.State
+	switch {
+	case k > len(out.Parts):
+		return false
+	case k > 0:
+		now = out.Parts[k-1]
+	case len(swap.And) > 0:
+	case out.Case == redlock.CaseMine:
+		now.Kind, now.Value = redlock.Text, swap.Token
+	case now.Kind == redlock.Absent && (swap.Alike || out.Case != redlock.CaseAbsent):
+		return swap.Case(was) == redlock.CaseMine // all that is known: it is not the token
+	}
+	if was.Kind != redlock.Text && now.Kind != redlock.Text {
+		// A group's record can come and go while the key stays absent.
+		return seen.Print != 0 && was.Kind == redlock.WrongType && now.Kind == redlock.Absent
+	}
+	return was.Kind != now.Kind || !bytes.Equal(was.Value, now.Value) || !was.ID.Matches(now.ID)
+}
+
+// groupObserver collects what a command reads and writes in a group. The register may
+// run a command several times, at first on an outdated value, so only the last run counts.
+type groupObserver struct {
+	written [][]byte
+	stale   []*watch
+}
+
+// run calls f, which runs the command on keys.
+func (o *groupObserver) run(from *origin, db int, keys *keyspace.Keys, f func(*keyspace.Keys) any) any {
+	*o = groupObserver{}
+	if from.engine.watches.size.Load() == 0 {
+		return f(keys)
+	}
+	from.watchedBefore(db, func(w *watch, seen *commands.Watched) {
+		if seen.State.Kind != redlock.Text && keys.Has(seen.Key) && keys.Print(seen.Key) != seen.Print {
+			o.stale = append(o.stale, w)
+		}
+	})
+	keys.OnWrite(func(key []byte) { o.written = append(o.written, bytes.Clone(key)) })
+	defer keys.OnWrite(nil)
+	reply := f(keys)
+	if !keys.Changed() {
+		o.written = nil
+	}
+	return reply
+}
+
+// commit marks the watches that the last run invalidates.
+func (o *groupObserver) commit(from *origin, db int) {
+	for _, w := range o.stale {
+		w.dirty.Store(true)
+	}
+	for _, key := range o.written {
+		from.engine.watches.written(db, key, from)
+	}
+}
+
+// change is [Engine.change] for a change that watches must notice.
+func (from *origin) change(db int, group []byte, f func(*keyspace.Keys) any, done func(any, error)) {
+	var o groupObserver
+	from.engine.change(db, group, func(keys *keyspace.Keys) any { return o.run(from, db, keys, f) }, func(reply any, err error) {
+		o.commit(from, db)
+		done(reply, err)
+	})
+}

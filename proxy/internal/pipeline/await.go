@@ -1,0 +1,94 @@
+package pipeline
+
+import (
+	"time"
+
+	"redlock-proxy/resp"
+)
+
+// Only the reader calls the methods in this file. Those that return a bool report whether
+// the connection is still usable.
+
+// AwaitRoom waits until the pipeline is within its limits.
+func (p *Pipeline) AwaitRoom() bool {
+	for p.tail-p.seenHead >= uint64(p.cfg.MaxCommands) || p.seenHeld+p.uncommitted >= int64(p.cfg.MaxBytes) {
+		if !p.awaitHead(p.seenHead + 1) {
+			return false
+		}
+	}
+	return true
+}
+
+// AwaitBefore waits until the replies before slot seq are delivered.
+func (p *Pipeline) AwaitBefore(seq uint64) bool { return seq <= p.seenHead || p.awaitHead(seq) }
+
+// AwaitEmpty waits until all replies are delivered.
+func (p *Pipeline) AwaitEmpty() bool { return p.AwaitBefore(p.tail) }
+
+// AwaitFirst commits the slot and waits until all earlier replies are delivered.
+func (s *Slot) AwaitFirst() bool { return s.p.awaitHead(s.seq) }
+
+// Block marks the last slot as one that may block indefinitely. If wake is not nil, it is
+// signaled when the client may have left, and AwaitUnblocked waits for the slot.
+func (p *Pipeline) Block(wake chan<- struct{}) { p.blocking, p.wake = p.tail-1, wake }
+
+// AwaitUnblocked holds a command back until a blocking command before it is answered.
+func (p *Pipeline) AwaitUnblocked() bool {
+	if p.wake != nil && !p.AwaitEmpty() {
+		return false
+	}
+	p.wake = nil
+	return true
+}
+
+func (p *Pipeline) wakeBlocked() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// awaitHead commits and waits until head reaches seq. No slot may pause meanwhile, because
+// the client has sent a further command.
+func (p *Pipeline) awaitHead(seq uint64) bool {
+	p.mu.Lock()
+	p.stalled = true
+	p.mu.Unlock()
+	if !p.Commit() {
+		return false
+	}
+	p.monitorClient(seq)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.head < seq && !p.dead {
+		p.progress.Wait()
+	}
+	p.stalled = false
+	p.refresh()
+	return !p.dead
+}
+
+// monitorClient watches for a disconnect while a blocking command precedes seq, so that
+// no element is popped for a client that has left. It gives up if the client sends much more.
+func (p *Pipeline) monitorClient(seq uint64) {
+	blocked := func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.monitored = p.head < seq && p.head <= p.blocking && !p.dead
+		return p.monitored
+	}
+	if !blocked() {
+		return
+	}
+	_ = p.conn.SetReadDeadline(time.Time{}) // a blocked client is not idle
+	err := resp.ErrWoken
+	for err == resp.ErrWoken && blocked() && !p.Draining() {
+		err = p.conn.AwaitEnd()
+	}
+	gone := err != nil && blocked()
+	p.mu.Lock()
+	p.monitored, p.gone = false, p.gone || gone
+	p.mu.Unlock()
+	p.wakeBlocked()
+	p.owner.Unblocked(gone)
+}

@@ -1,0 +1,148 @@
+package pipeline
+
+import (
+	"errors"
+	"net"
+	"os"
+
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/proxy/status"
+)
+
+// A pipeline finishes in one of two ways. Normally the reader ends and the remaining
+// replies are delivered. Otherwise the connection dies and unanswered jobs are abandoned.
+
+// Drain records that the server, not the client, is ending the connection.
+func (p *Pipeline) Drain() { p.draining.Store(true) }
+
+// Draining reports whether Drain was called.
+func (p *Pipeline) Draining() bool { return p.draining.Load() }
+
+// WakeReader interrupts the reader's wait for input, unless the reader has ended.
+func (p *Pipeline) WakeReader() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.ended {
+		p.conn.Wake()
+	}
+}
+
+// HangUp forbids resending any operation, because the client has closed its side. A client
+// that gives up often releases the lock over another connection, and an acquire resent after
+// that release would be granted to nobody. Reader only.
+func (p *Pipeline) HangUp() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.started(p.head, p.tail) {
+		for op := range s.job.Ops() {
+			s.follow(op)
+		}
+	}
+}
+
+// End is the reader's last call.
+func (p *Pipeline) End() {
+	p.mu.Lock()
+	p.ended = true
+	finished, pause := p.finish(), p.interruptPause()
+	p.mu.Unlock()
+	p.wakeBlocked()
+	if pause != nil {
+		pause.interrupted()
+	}
+	if finished {
+		p.owner.Finished()
+	}
+}
+
+// finish reports, once, that the pipeline is empty for good. The mutex is held.
+func (p *Pipeline) finish() bool {
+	if p.finished || !p.ended || p.head != p.committed {
+		return false
+	}
+	p.finished = true
+	return true
+}
+
+// Kill closes the connection and abandons the unanswered jobs. Any goroutine may call it.
+func (p *Pipeline) Kill() {
+	p.mu.Lock()
+	locked := p.markDead()
+	p.mu.Unlock()
+	p.disconnect(locked)
+}
+
+// fail is Kill for the holder of the write lock.
+func (p *Pipeline) fail() {
+	p.Kill()
+	p.abort()
+}
+
+// markDead reports whether it took the write lock. If not, the holder will call abort. The
+// mutex is held.
+func (p *Pipeline) markDead() (locked bool) {
+	locked = !p.writing
+	p.writing, p.dead, p.pushes, p.pushed = true, true, nil, 0
+	p.stopPause()
+	p.progress.Broadcast()
+	return locked
+}
+
+func (p *Pipeline) disconnect(locked bool) {
+	_ = p.conn.Close()
+	if locked {
+		p.abort()
+	}
+}
+
+// abort abandons the committed jobs of a dead pipeline. The caller holds the write lock.
+func (p *Pipeline) abort() {
+	p.mu.Lock()
+	p.advance(p.settled)
+	lost := p.started(p.head, p.committed)
+	p.head = p.committed
+	finished := p.finish()
+	p.mu.Unlock()
+	p.batch, p.settled = nil, 0
+	p.owner.Aborted()
+	abandon(lost)
+	if finished {
+		p.owner.Finished()
+	}
+}
+
+// withdraw removes the uncommitted slots and returns those to abandon. The mutex is held.
+func (p *Pipeline) withdraw() []*Slot {
+	lost := p.started(p.committed, p.tail)
+	p.tail = p.committed
+	return lost
+}
+
+// started returns the slots in a range whose jobs have been started. A job that is being
+// started is left to [Pipeline.endStart]. The mutex is held.
+func (p *Pipeline) started(from, to uint64) (slots []*Slot) {
+	for seq := from; seq < to; seq++ {
+		if s := *p.at(seq); s.job != nil && s.blockers == 0 && !s.starting {
+			slots = append(slots, s)
+		}
+	}
+	return slots
+}
+
+func abandon(slots []*Slot) {
+	for _, s := range slots {
+		if s.launched {
+			s.job.Abandon()
+		}
+	}
+}
+
+func (p *Pipeline) logWriteError(err error) {
+	switch {
+	case errors.Is(err, net.ErrClosed):
+	case errors.Is(err, wire.ErrLate), errors.Is(err, errPushLimit), errors.Is(err, os.ErrDeadlineExceeded):
+		p.cfg.Journal.CutOff(p.owner, status.CutUnread, "disconnected a client that did not read its replies; rolled back its undelivered grants", err)
+	default:
+		p.cfg.Logger.Info("client disconnected without reading its replies; rolled back its undelivered grants", "client", p.owner.Addr(), "error", err)
+	}
+}

@@ -1,0 +1,23 @@
+// Package pipeline orders the commands of one connection and delivers their replies.
+//
+// Each command has a [Slot] from the time it is read until its reply is in the socket. A
+// command that runs on the masters also has a [Job]. The pipeline guarantees:
+//
+//   - Reply order. Replies are written in command order, however the jobs finish.
+//   - Key order. Jobs that share a key take effect in command order.
+//   - Claim before write. A job is claimed just before its reply is written, and validated
+//     again whenever a full socket has delayed the reply.
+//   - Rollback. If the connection dies, every started job with an undelivered reply is
+//     abandoned, exactly once.
+//   - Backpressure. The reader waits while too many commands or bytes are in flight.
+//
+// # Goroutines
+//
+// One goroutine, the reader, appends slots and commits them in batches. Methods marked
+// "reader only" belong to it. There is no writer goroutine: whoever completes the oldest
+// slot takes the write lock and writes all ready replies without blocking. A goroutine is
+// started only to batch writes or to wait for a full socket.
+//
+// The write lock is a flag under the pipeline's mutex. The mutex itself is never held
+// while a job is started, claimed or abandoned, or while the socket is written.
+package pipeline

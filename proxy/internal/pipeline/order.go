@@ -1,0 +1,173 @@
+package pipeline
+
+import (
+	"hash/maphash"
+	"maps"
+)
+
+// keyOrder maps each key to the connection's last unanswered operation on it. Keys are
+// identified by a 64-bit hash; a collision only orders two commands needlessly.
+type keyOrder struct {
+	last    map[uint64]position
+	indexed uint64 // slots before this one are in last
+	limit   int    // size of last at which answered operations are pruned
+}
+
+type position struct {
+	seq uint64
+	op  int
+}
+
+type slotKey struct {
+	hash     uint64
+	op       int
+	previous uint64 // the last earlier slot with this key, or 0
+}
+
+// waiter is a slot that waits for operation op of another.
+type waiter struct {
+	slot *Slot
+	op   int
+}
+
+const minOrderLimit = 64
+
+var keySeed = maphash.MakeSeed()
+
+// AddKey declares that operation op of the slot's job uses a key. Call it before Submit.
+func (s *Slot) AddKey(op, db int, key []byte) {
+	s.keys = append(s.keys, slotKey{hash: maphash.Bytes(keySeed, key) ^ uint64(db), op: op})
+}
+
+// index adds the slots before seq that bypassed sequence. The mutex is held.
+func (o *keyOrder) index(p *Pipeline, seq uint64) {
+	if len(o.last) >= o.limit {
+		o.prune(p.head)
+	}
+	for i := max(o.indexed, p.head); i < seq; i++ {
+		for _, key := range (*p.at(i)).keys {
+			o.last[key.hash] = position{i, key.op}
+		}
+	}
+	o.indexed = seq + 1
+}
+
+// prune removes answered operations. Maps do not shrink, so a sparse one is replaced.
+func (o *keyOrder) prune(head uint64) {
+	maps.DeleteFunc(o.last, func(_ uint64, at position) bool { return at.seq < head })
+	if o.last == nil || len(o.last) < o.limit/4 {
+		live := make(map[uint64]position, len(o.last))
+		maps.Copy(live, o.last)
+		o.last = live
+	}
+	o.limit = max(minOrderLimit, 2*len(o.last))
+}
+
+// sequence orders the last slot after earlier ones on the same keys. It reports whether the
+// reader must start the job; otherwise the job has joined another or is deferred.
+func (p *Pipeline) sequence(s *Slot) (start bool) {
+	if s.seq == p.seenHead {
+		return true
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refresh(); s.seq == p.head {
+		return true
+	}
+	p.order.index(p, s.seq)
+	for i := range s.keys {
+		key := &s.keys[i]
+		if at, ok := p.order.last[key.hash]; ok && at.seq >= p.head && at.seq < s.seq {
+			key.previous = at.seq
+			s.orderAfter(key.op, *p.at(at.seq), at.op)
+		}
+		p.order.last[key.hash] = position{s.seq, key.op}
+	}
+	if s.blockers > 0 {
+		s.job.Defer()
+	}
+	return s.blockers == 0 && !s.launched
+}
+
+// The mutex is held in all functions below.
+
+// orderAfter orders operation op of s after an operation of an earlier slot.
+func (s *Slot) orderAfter(op int, earlier *Slot, earlierOp int) {
+	if s.join(earlier, earlierOp) {
+		return
+	}
+	if s.job.Order(op); earlier.blocks(s) {
+		s.waitFor(earlier, earlierOp)
+	} else {
+		earlier.follow(earlierOp)
+	}
+}
+
+func (s *Slot) waitFor(earlier *Slot, op int) {
+	earlier.waiters = append(earlier.waiters, waiter{s, op})
+	s.blockers++
+}
+
+// join tries to coalesce s with an operation in flight. Clients that share one connection
+// between threads poll with consecutive acquires of one key.
+func (s *Slot) join(earlier *Slot, op int) bool {
+	if len(s.keys) > 1 || s.resume != nil || earlier.ready || earlier.blockers > 0 || earlier.starting || op >= earlier.ops() {
+		return false
+	}
+	s.launched = s.job.Join(earlier.job, op)
+	return s.launched
+}
+
+// blocks reports whether next, a later slot on the same key, must wait for s.
+func (s *Slot) blocks(next *Slot) bool {
+	switch {
+	case next.resume != nil:
+		return !s.ready && !s.inRegister
+	case s.blockers > 0 || s.starting:
+		return true
+	}
+	// A job in the register waits because s may yet be rerouted there.
+	return !s.ready && (s.barrier || s.job != nil && s.job.Waiting() || next.job.InRegister())
+}
+
+// follow records that a later operation on the key of op has started.
+func (s *Slot) follow(op int) {
+	if s.followed = true; op < s.ops() {
+		s.job.Follow(op)
+	}
+}
+
+// ops allows for a slot without a job: a dead pipeline reuses sequence numbers, so its key
+// order may point to any slot.
+func (s *Slot) ops() int {
+	if s.job == nil {
+		return 0
+	}
+	return s.job.Ops()
+}
+
+// unblock releases the waiters that s no longer blocks or that can join it. It appends
+// those with no blocker left to runnable, which the caller must pass to startAll.
+func (s *Slot) unblock(runnable []*Slot) []*Slot {
+	if len(s.waiters) == 0 || s.blockers > 0 || s.starting {
+		return runnable
+	}
+	var kept []waiter
+	for _, w := range s.waiters {
+		switch {
+		case w.slot.blockers == 1 && w.slot.join(s, w.op):
+		case s.blocks(w.slot):
+			kept = append(kept, w)
+			continue
+		default:
+			s.follow(w.op)
+			w.slot.job.Unblock(s.job, s.ready)
+		}
+		if w.slot.blockers--; w.slot.blockers == 0 {
+			w.slot.starting = true
+			runnable = append(runnable, w.slot)
+		}
+	}
+	s.waiters = kept
+	return runnable
+}

@@ -1,0 +1,228 @@
+package pipeline
+
+import (
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/status"
+)
+
+// Config is shared by the pipelines of a server. It must not be copied after first use.
+type Config struct {
+	MaxCommands  int           // in flight on one connection
+	MaxBytes     int           // of those commands and their replies
+	MaxPushed    int           // bytes of unsent push messages
+	WriteTimeout time.Duration // for a client to accept more output
+	Moves        *moving.Moves // nil if locks cannot migrate
+	Journal      *status.Journal
+	Logger       *slog.Logger
+	Held         func(delta int) // reports a change in buffered bytes; must not block
+
+	slots sync.Pool
+}
+
+// Conn is the client's connection; [resp.Guard] implements it.
+type Conn interface {
+	net.Conn
+	AwaitEnd() error
+	Wake()
+	Held() int
+}
+
+// Owner is the session that reads commands into a pipeline.
+type Owner interface {
+	status.Client
+	// Flush sends buffered commands. The reader calls it before each commit.
+	Flush()
+	// Buffered returns the bytes of the open transaction, given the oldest undelivered
+	// slot. The reader calls it with the mutex held.
+	Buffered(head uint64) int
+	// Unblocked is called when the reader stops monitoring a blocked client. The read
+	// deadline has been cleared. gone is true if the client has left or must leave.
+	Unblocked(gone bool)
+	// Aborted is called when the connection has died, before its jobs are abandoned.
+	Aborted()
+	// Finished is called once, when the reader has ended and no slot is left.
+	Finished()
+}
+
+// Pipeline holds the unanswered commands of one connection. Slots are numbered from 1:
+//
+//	head ≤ committed ≤ tail
+//
+// The reader appends at tail. The holder of the write lock removes committed slots at head.
+type Pipeline struct {
+	cfg           *Config
+	conn          Conn
+	owner         Owner
+	draining      atomic.Bool
+	invalidations invalidations
+
+	// Owned by the reader.
+	tail        uint64
+	uncommitted int64  // bytes
+	seenHead    uint64 // head at the last refresh
+	seenHeld    int64  // held at the last refresh
+	expected    int    // largest at the last refresh
+	order       keyOrder
+	blocking    uint64          // the last slot that may block, as BLPOP does
+	wake        chan<- struct{} // see [Pipeline.Block]
+	accessed    bool            // see [Slot.Access]
+	critical    bool            // a panic now cannot be contained
+
+	// Owned by the holder of the write lock.
+	out       wire.Writer
+	batch     []*Slot // being claimed and written
+	settled   int     // how many of batch are in the socket
+	messages  []message
+	pushProto int // RESP version of the last reply
+
+	mu        sync.Mutex
+	progress  sync.Cond // output was written, or the pipeline died
+	ring      []*Slot   // the length is a power of two; only the reader grows it
+	head      uint64
+	committed uint64
+	pushes    []message
+	pause     *Pause // of the last slot
+	usage
+
+	writing   bool // the write lock; never released once dead
+	midReply  bool // a fragment has been written, so push messages must wait
+	stalled   bool // the reader has a further command and waits in awaitHead
+	monitored bool // the reader is waiting for the client to disconnect
+	gone      bool // it saw the client disconnect, or the server drain
+	ended     bool // the reader will append nothing more
+	dead      bool // nothing more can be written
+	finished  bool // the owner has been told
+}
+
+const (
+	minRing = 4
+	// initialReplySize is assumed until there has been a reply: a client may request many
+	// large values before the first one arrives.
+	initialReplySize = 4 << 10
+	// CommitEvery is how many commands the reader should start between commits.
+	CommitEvery = 64
+	// MaxWrite is roughly how many bytes are claimed and written at once.
+	MaxWrite = 64 << 10
+)
+
+// Init prepares a zero Pipeline for use.
+func (p *Pipeline) Init(cfg *Config, conn Conn, owner Owner) {
+	p.cfg, p.conn, p.owner, p.progress.L = cfg, conn, owner, &p.mu
+	p.expected, p.largest = initialReplySize, initialReplySize
+	p.tail, p.seenHead, p.head, p.committed = 1, 1, 1, 1
+	p.out.Init(conn)
+}
+
+func (p *Pipeline) at(seq uint64) **Slot { return &p.ring[seq&uint64(len(p.ring)-1)] }
+
+// Append adds a slot for a command of size bytes. Reader only.
+func (p *Pipeline) Append(size, proto int) *Slot {
+	if p.tail-p.seenHead == uint64(len(p.ring)) {
+		p.grow()
+	}
+	s, ok := p.cfg.slots.Get().(*Slot)
+	if !ok {
+		s = new(Slot)
+	}
+	s.p, s.seq, s.Proto, s.size, s.held, s.keys = p, p.tail, proto, size, size+p.expected, s.oneKey[:0]
+	p.uncommitted += int64(s.held)
+	*p.at(p.tail), p.accessed = s, false
+	p.tail++
+	return s
+}
+
+// grow enlarges the ring if it is full.
+func (p *Pipeline) grow() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.seenHead = p.head
+	if p.tail-p.head < uint64(len(p.ring)) {
+		return
+	}
+	old := p.ring
+	p.ring = make([]*Slot, max(minRing, 2*len(old)))
+	for seq := p.head; seq < p.tail; seq++ {
+		*p.at(seq) = old[seq&uint64(len(old)-1)]
+	}
+}
+
+// Commit hands the appended slots to the writer and writes the ready replies. It reports
+// whether the connection is still usable. Reader only.
+func (p *Pipeline) Commit() bool {
+	p.owner.Flush()
+	p.mu.Lock()
+	if p.dead {
+		lost := p.withdraw()
+		p.mu.Unlock()
+		abandon(lost)
+		return false
+	}
+	p.committed, p.held, p.uncommitted = p.tail, p.held+p.uncommitted, 0
+	p.refresh()
+	p.transaction = p.owner.Buffered(p.head)
+	p.account()
+	locked, pause := p.tryWriteLock(), p.interruptPause()
+	p.mu.Unlock()
+	p.critical = true
+	if pause != nil {
+		pause.interrupted()
+	}
+	if locked {
+		p.write(allBatches)
+	}
+	p.critical = false
+	return true
+}
+
+// refresh updates the reader's view. The mutex is held.
+func (p *Pipeline) refresh() { p.seenHead, p.seenHeld, p.expected = p.head, p.held, p.largest }
+
+// Uncommitted reports whether a slot was appended since the last commit. Reader only.
+func (p *Pipeline) Uncommitted() bool { return p.committed < p.tail }
+
+// Accessed reports whether the last command called [Slot.Access]. Reader only.
+func (p *Pipeline) Accessed() bool { return p.accessed }
+
+// Load reports whether the pipeline is empty, and the expected size of a reply. Reader only.
+func (p *Pipeline) Load() (empty bool, replySize int) {
+	if !p.Uncommitted() {
+		p.mu.Lock()
+		p.refresh()
+		p.mu.Unlock()
+	}
+	return p.tail == p.seenHead, p.expected
+}
+
+// State is a snapshot of a pipeline.
+type State struct {
+	Pending int  // committed slots whose replies are undelivered
+	Paused  bool // see [Slot.Pause]
+	Closing bool // the reader has ended or is about to
+	Dead    bool // no more replies can be delivered
+}
+
+// State returns a snapshot.
+func (p *Pipeline) State() State {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return State{int(p.committed - p.head), p.pause != nil, p.ended || p.gone, p.dead}
+}
+
+// Renews reports whether a pending slot has [Slot.Renews] set.
+func (p *Pipeline) Renews() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for seq := p.head; seq < p.committed; seq++ {
+		if (*p.at(seq)).Renews {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,77 @@
+package pipeline
+
+import (
+	"errors"
+
+	"redlock-proxy/redlock/pubsub"
+)
+
+// Subscriber encodes push messages just before they are written.
+type Subscriber interface {
+	// AppendMessage appends m to dst, or nothing if the subscription has ended.
+	AppendMessage(dst []byte, m *pubsub.Message, proto int) []byte
+}
+
+type message struct {
+	to Subscriber // nil if the payload is already encoded in RESP3
+	*pubsub.Message
+}
+
+// messageOverhead estimates the bytes of a queued message besides its text.
+const messageOverhead = 64
+
+func (m message) size() int { return messageOverhead + len(m.Channel) + len(m.Payload) }
+
+var errPushLimit = errors.New("pub/sub output buffer limit exceeded")
+
+// Push sends a message between two replies, without waiting for pending commands. It never
+// blocks. A client that exceeds [Config.MaxPushed] is disconnected.
+func (p *Pipeline) Push(to Subscriber, m *pubsub.Message) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dead {
+		return
+	}
+	p.pushes = append(p.pushes, message{to, m})
+	p.pushed += message{to, m}.size()
+	p.account()
+	if p.pushed > p.cfg.MaxPushed && len(p.pushes) > 1 {
+		locked := p.markDead()
+		go func() {
+			p.logWriteError(errPushLimit)
+			p.disconnect(locked)
+		}()
+	} else if p.tryWriteLock() {
+		go p.writeSoon()
+	}
+}
+
+// takeMessages moves about MaxWrite bytes of messages to the batch. The mutex is held.
+func (p *Pipeline) takeMessages() {
+	if p.midReply || p.pushes == nil {
+		return
+	}
+	n, size := 0, 0
+	for ; n < len(p.pushes) && size < MaxWrite; n++ {
+		size += p.pushes[n].size()
+	}
+	p.messages = append(p.messages, p.pushes[:n]...)
+	clear(p.pushes[:n])
+	p.pushed -= size
+	if p.pushes = p.pushes[n:]; len(p.pushes) == 0 {
+		p.pushes = nil
+	}
+}
+
+// addMessages encodes the batch's messages into the output buffer.
+func (p *Pipeline) addMessages() {
+	for _, m := range p.messages {
+		if m.to != nil {
+			p.out.Add(m.to.AppendMessage(p.out.Spare(), m.Message, p.pushProto))
+		} else if p.pushProto == 3 {
+			p.out.Add([]byte(m.Payload))
+		}
+	}
+	clear(p.messages)
+	p.messages = p.messages[:0]
+}

@@ -1,0 +1,163 @@
+package pipeline
+
+import (
+	"time"
+
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/resp"
+)
+
+// Job executes a command on the masters, as one or more operations.
+type Job interface {
+	// Start starts the job. deferred is true if it had to wait for earlier jobs.
+	Start(deferred bool)
+	// Started ends a deferred start, [Slot.Restart] or [Slot.RestartInRegister]. The job
+	// must not advance before this call, even if its operations have finished.
+	Started()
+	// Claim reports whether the reply may be written now. If not, the job must complete
+	// its slot again.
+	Claim() bool
+	// Valid reports whether a claimed reply may still be written.
+	Valid() bool
+	// Changed reports whether the completed job wrote to the masters.
+	Changed() bool
+	// Settle reports that the reply entered the socket at or after the given time.
+	Settle(at time.Time)
+	// Release recycles a settled job.
+	Release()
+	// Abandon rolls the job back, because its reply will never be read.
+	Abandon()
+
+	Ordering
+}
+
+// Ordering is the part of a [Job] that key order needs. Its methods are called with the
+// pipeline's mutex held, so they must not block or call the pipeline.
+type Ordering interface {
+	// Ops returns the number of Redlock operations that the job has at present.
+	Ops() int
+	// InRegister reports whether the job is routed to the register.
+	InRegister() bool
+	// Waiting reports whether an operation may still need another round.
+	Waiting() bool
+	// Join tries to start the job by coalescing it with operation op of an earlier job.
+	Join(earlier Job, op int) bool
+	// Order reports that an earlier operation on the key of op is unanswered.
+	Order(op int)
+	// Follow forbids resending op, because a later operation on its key has started.
+	Follow(op int)
+	// Defer reports that the job must wait for earlier jobs.
+	Defer()
+	// Unblock reports that the job no longer waits for earlier, which may have completed.
+	Unblock(earlier Job, completed bool)
+}
+
+// Slot is a command's position in the pipeline. Its exported fields belong to whoever
+// executes the command, until that completes the slot. Slots are recycled.
+type Slot struct {
+	Reply   []byte
+	Proto   int          // RESP version of the reply
+	Term    *moving.Term // migration term in which the reply is valid; nil for any
+	Renews  bool         // the command renews a lock until it is interrupted; set before commit
+	OnClaim func()       // if set, called just before the reply is written
+
+	p       *Pipeline
+	seq     uint64
+	size    int  // bytes of the command
+	end     int  // end offset of the reply in the output buffer
+	partial bool // Reply is a fragment, see [Slot.Receive]
+	tracked tracked
+
+	job      Job
+	keys     []slotKey
+	oneKey   [1]slotKey
+	launched bool   // the job has been started, or is being started
+	resume   func() // replaces Job.Start, see [Slot.RestartInRegister]
+
+	// Guarded by p.mu.
+	ready      bool // completed, and not yet taken by the writer
+	held       int  // bytes accounted
+	barrier    bool // later jobs on the same keys wait until this one completes
+	followed   bool // a later job on one of its keys has started
+	starting   bool // a deferred start or a restart is in progress
+	inRegister bool // the job has been rerouted and has its position in the register
+	blockers   int  // number of operations that this job waits for
+	waiters    []waiter
+}
+
+// maxKept is the capacity of the largest reply buffer that is reused.
+const maxKept = 4 << 10
+
+// Seq returns the slot's sequence number within its connection.
+func (s *Slot) Seq() uint64 { return s.seq }
+
+// Answer completes an uncommitted slot. Reader only.
+func (s *Slot) Answer(reply []byte) {
+	s.Reply, s.ready = reply, true
+	s.p.uncommitted += s.reweigh()
+}
+
+// Reject is Answer with an error reply.
+func (s *Slot) Reject(text string) { s.Answer(resp.AppendError(s.Reply, text)) }
+
+// Complete delivers s.Reply. Any goroutine may call it, and must not use the slot or its
+// job afterwards.
+func (s *Slot) Complete() {
+	p := s.p
+	p.mu.Lock()
+	if p.dead {
+		p.mu.Unlock()
+		return
+	}
+	s.ready = true
+	p.accountReply(s)
+	runnable := s.unblock(nil)
+	locked := p.tryWriteLock()
+	alone := p.committed-p.head == 1
+	p.mu.Unlock()
+	p.startAll(runnable)
+	switch {
+	case !locked:
+	case alone:
+		p.write(1)
+	default:
+		go p.writeSoon() // other slots may complete in a moment and share the write
+	}
+}
+
+// Fail is Complete with an error reply.
+func (s *Slot) Fail(text string) {
+	s.Reply = resp.AppendError(s.Reply[:0], text)
+	s.Complete()
+}
+
+// Access marks a command as using keys, unlike connection setup and health checks. If
+// cacheable is set, an invalidation follows the reply. Reader only.
+func (s *Slot) Access(cacheable bool) { s.p.accessed, s.tracked.cacheable = true, cacheable }
+
+// IsFirst reports whether all earlier replies are delivered.
+func (s *Slot) IsFirst() bool {
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	return s.p.head == s.seq
+}
+
+// Remove takes the last, uncommitted slot out of the pipeline. Reader only.
+func (s *Slot) Remove() {
+	p := s.p
+	p.tail--
+	*p.at(p.tail) = nil
+	p.uncommitted -= int64(s.held)
+	s.release()
+}
+
+func (s *Slot) release() {
+	if s.job != nil {
+		s.job.Release()
+	}
+	pool, reply := &s.p.cfg.slots, s.Reply[:0]
+	if *s = (Slot{}); cap(reply) <= maxKept {
+		s.Reply = reply
+	}
+	pool.Put(s)
+}

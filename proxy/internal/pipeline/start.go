@@ -1,0 +1,106 @@
+package pipeline
+
+import "slices"
+
+// Submit attaches a job to the last slot and starts it as soon as key order allows. A job
+// that may need a second round must set barrier, which makes later jobs on its keys wait
+// until it completes. Reader only.
+func (s *Slot) Submit(job Job, barrier bool) {
+	p := s.p
+	s.job, s.barrier = job, barrier
+	if p.sequence(s) {
+		p.critical, s.launched = true, true
+		job.Start(false)
+		p.critical = false
+	}
+}
+
+// TryBarrier makes a running job a barrier, unless another command already follows it.
+func (s *Slot) TryBarrier() bool {
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	ok := s.p.isLast(s.seq) && !s.followed
+	s.barrier = s.barrier || ok
+	return ok
+}
+
+// Restart calls start, which may replace the job's operations; the pipeline does not touch
+// the job meanwhile. On a dead connection it does nothing, and the job is abandoned.
+func (s *Slot) Restart(start func()) {
+	p := s.p
+	p.mu.Lock()
+	dead := p.dead
+	s.starting, s.inRegister = !dead, false
+	p.mu.Unlock()
+	if !dead {
+		start()
+		p.startAll(p.endStart(s, nil))
+	}
+}
+
+// RestartInRegister is Restart for a job that is rerouted to the register. It first waits
+// for earlier jobs on the same keys that may be rerouted too.
+func (s *Slot) RestartInRegister(start func()) {
+	if !s.deferRestart(start) {
+		s.Restart(start)
+	}
+}
+
+// deferRestart reports whether there are such jobs. If so, resume is called after them.
+func (s *Slot) deferRestart(resume func()) bool {
+	p := s.p
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dead { // sequence numbers may have been reused
+		return false
+	}
+	s.resume = resume
+	for _, key := range s.keys {
+		for seq := key.previous; seq >= p.head; {
+			earlier := *p.at(seq)
+			if earlier.inRegister { // and so are all before it
+				break
+			}
+			if earlier.blocks(s) {
+				s.waitFor(earlier, 0)
+			}
+			seq = earlier.keys[slices.IndexFunc(earlier.keys, func(k slotKey) bool { return k.hash == key.hash })].previous
+		}
+	}
+	if s.blockers == 0 {
+		s.resume = nil
+		return false
+	}
+	s.launched = false
+	return true
+}
+
+// startAll starts unblocked jobs, and then those that waited only for them to start.
+func (p *Pipeline) startAll(runnable []*Slot) {
+	for len(runnable) > 0 {
+		s := runnable[0]
+		joined, resume := s.launched, s.resume
+		s.launched, s.resume = true, nil
+		if resume != nil {
+			resume()
+		} else if !joined {
+			s.job.Start(true)
+		}
+		runnable = p.endStart(s, runnable[1:])
+	}
+}
+
+// endStart ends a deferred start or a restart, and appends newly unblocked slots to runnable.
+func (p *Pipeline) endStart(s *Slot, runnable []*Slot) []*Slot {
+	p.mu.Lock()
+	if p.dead {
+		p.mu.Unlock()
+		abandon(append(runnable, s)) // abort skips slots that are starting
+		return nil
+	}
+	s.starting, s.inRegister = false, s.job.InRegister()
+	runnable = s.unblock(runnable)
+	p.mu.Unlock()
+	s.job.Started()
+	return runnable
+}

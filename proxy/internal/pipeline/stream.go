@@ -1,0 +1,59 @@
+package pipeline
+
+// A Slot is a data.Receiver and a Pipeline is a data.Client, so replies of the data backend
+// stream to the client without being buffered whole.
+
+// Receive appends a fragment of the reply. It blocks until the client has read enough,
+// unless other clients are waiting on the same backend connection.
+func (s *Slot) Receive(fragment []byte, last, others bool) {
+	p, wait := s.p, !last && !others
+	if len(fragment) > initialReplySize && !others {
+		p.writeWhile(func() bool { return p.held > int64(p.cfg.MaxBytes) && p.head != s.seq })
+	}
+	s.Reply, s.partial = append(s.Reply, fragment...), wait
+	p.mu.Lock()
+	if !p.dead {
+		s.ready = last || wait
+		p.accountReply(s)
+	}
+	p.mu.Unlock()
+	if wait {
+		p.writeWhile(func() bool { return s.partial })
+	}
+}
+
+// Cut closes the client's connection, because the outcome of the command is unknown.
+func (s *Slot) Cut() { s.p.Kill() }
+
+// Served writes the replies that have been received.
+func (p *Pipeline) Served() {
+	p.mu.Lock()
+	locked := p.tryWriteLock()
+	p.mu.Unlock()
+	if locked {
+		p.write(allBatches)
+	}
+}
+
+// writeWhile starts writing and waits while cond, which runs under the mutex, is true.
+func (p *Pipeline) writeWhile(cond func() bool) {
+	p.Served()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for !p.dead && cond() {
+		p.progress.Wait()
+	}
+}
+
+// trimFragment returns the fully answered slots of a written batch. If the last reply was a
+// fragment, its slot is prepared for the next one. The mutex is held.
+func (p *Pipeline) trimFragment(batch []*Slot) []*Slot {
+	n := len(batch)
+	if p.midReply = n > 0 && batch[n-1].partial; !p.midReply {
+		return batch
+	}
+	s := batch[n-1]
+	s.Reply, s.partial = s.Reply[:0], false
+	p.held += s.reweigh()
+	return batch[:n-1]
+}

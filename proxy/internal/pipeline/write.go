@@ -1,0 +1,218 @@
+package pipeline
+
+import (
+	"bytes"
+	"runtime"
+	"slices"
+	"time"
+)
+
+const allBatches = -1
+
+// tryWriteLock takes the write lock if it is free and there is output. The mutex is held.
+// All other functions in this file need the write lock.
+func (p *Pipeline) tryWriteLock() bool {
+	if p.writing {
+		return false
+	}
+	p.writing = p.head < p.committed && (*p.at(p.head)).ready || len(p.pushes) > 0 && !p.midReply
+	return p.writing
+}
+
+// writeSoon lets other goroutines complete their slots, then writes.
+func (p *Pipeline) writeSoon() {
+	runtime.Gosched()
+	p.write(allBatches)
+}
+
+// write writes up to the given number of batches without blocking. It releases the write
+// lock, or passes it to a new goroutine together with the remaining output.
+func (p *Pipeline) write(batches int) {
+	for ; p.gather(); batches-- {
+		if batches == 0 {
+			go p.writeBlocking()
+			return
+		}
+		now := time.Now()
+		err := p.out.Try()
+		p.settle(now)
+		switch {
+		case err != nil:
+			p.fail()
+			return
+		case !p.out.Empty():
+			go p.writeBlocking()
+			return
+		}
+		p.finishBatch()
+	}
+}
+
+// writeBlocking waits until the client has accepted the batch, then continues with write.
+func (p *Pipeline) writeBlocking() {
+	p.mu.Lock()
+	p.outgoing = p.out.Len()
+	p.account()
+	p.mu.Unlock()
+	for !p.out.Empty() {
+		now := time.Now()
+		err := p.out.Wait(p.cfg.WriteTimeout, p.stillValid)
+		p.settle(now)
+		if err != nil {
+			p.logWriteError(err)
+			p.fail()
+			return
+		}
+	}
+	p.finishBatch()
+	p.write(allBatches)
+}
+
+// gather fills the output buffer. It reports false if it has released the write lock.
+func (p *Pipeline) gather() bool {
+	for p.takeBatch() {
+		p.addMessages() // first, because the replies may include an UNSUBSCRIBE
+		p.claim()
+		if len(p.batch) > 0 || !p.out.Empty() {
+			return true
+		}
+	}
+	return false
+}
+
+// takeBatch collects ready slots and messages. If there are none, it releases the write lock.
+func (p *Pipeline) takeBatch() bool {
+	p.mu.Lock()
+	if p.dead {
+		p.mu.Unlock()
+		p.abort()
+		return false
+	}
+	p.takeSlots()
+	p.takeMessages()
+	more := len(p.batch)+len(p.messages) > 0
+	p.writing = more
+	finished := !more && p.finish()
+	p.mu.Unlock()
+	if finished {
+		p.owner.Finished()
+	}
+	return more
+}
+
+// takeSlots makes a batch of the ready slots at head. They no longer count as ready,
+// because a failed claim restarts the job. The mutex is held.
+func (p *Pipeline) takeSlots() {
+	p.batch = p.batch[:0]
+	for seq, size := p.head, 0; seq < p.committed && size < MaxWrite; seq++ {
+		s := *p.at(seq)
+		if !s.ready {
+			break
+		}
+		s.ready = false
+		size += len(s.Reply)
+		if p.batch = append(p.batch, s); s.partial {
+			break
+		}
+	}
+}
+
+// claim copies replies to the output buffer. The first failed claim ends the batch.
+func (p *Pipeline) claim() {
+	for i, s := range p.batch {
+		if s.outlivedTerm() {
+			p.Kill()
+			p.batch = p.batch[:i]
+			return
+		}
+		if s.job != nil && !s.job.Claim() {
+			p.putBack(p.batch[i+1:])
+			p.batch = p.batch[:i]
+			return
+		}
+		if s.OnClaim != nil {
+			s.OnClaim()
+		}
+		p.pushProto = s.Proto
+		s.end = p.out.Add(s.Reply)
+		if s.tracked.cacheable && !s.partial {
+			p.invalidate(s)
+		}
+	}
+}
+
+// outlivedTerm reports whether the reply must be withheld because locks may have migrated.
+// Errors and reads from the masters are always safe to deliver.
+func (s *Slot) outlivedTerm() bool {
+	m := s.p.cfg.Moves
+	switch {
+	case m == nil || bytes.HasPrefix(s.Reply, []byte("-")) || s.job != nil && !s.job.Changed():
+		return false
+	case s.Term != nil:
+		return m.IsOver(s.Term)
+	case s.job != nil && m.Redis == nil:
+		m.Present()
+		return m.AreElsewhere()
+	}
+	return false
+}
+
+// putBack leaves unclaimed slots for a later batch.
+func (p *Pipeline) putBack(slots []*Slot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range slots {
+		s.ready = true
+	}
+}
+
+// stillValid reports whether the undelivered part of the batch may still be sent.
+func (p *Pipeline) stillValid() bool {
+	return !slices.ContainsFunc(p.batch[p.settled:], func(s *Slot) bool { return s.job != nil && !s.job.Valid() })
+}
+
+// settle settles the delivered replies. The time is taken before the write, because a
+// client that sleeps for its TTL may be back before this runs.
+func (p *Pipeline) settle(at time.Time) {
+	for ; p.settled < len(p.batch) && p.batch[p.settled].end <= p.out.Written(); p.settled++ {
+		if job := p.batch[p.settled].job; job != nil {
+			job.Settle(at)
+		}
+	}
+}
+
+// finishBatch removes the written batch from the pipeline.
+func (p *Pipeline) finishBatch() {
+	p.mu.Lock()
+	answered := p.trimFragment(p.batch)
+	p.advance(len(answered))
+	if p.monitored {
+		p.conn.Wake()
+	}
+	p.outgoing = 0
+	p.account()
+	var runnable []*Slot
+	for _, s := range answered {
+		s.ready = true // nothing has to wait for it any longer
+		runnable = s.unblock(runnable)
+	}
+	p.mu.Unlock()
+	for _, s := range answered {
+		s.release()
+	}
+	p.batch, p.settled = p.batch[:0], 0
+	p.cfg.Journal.Passed(0, p.out.Written())
+	p.out.Reset()
+	p.startAll(runnable)
+}
+
+// advance removes n slots at head. The mutex is held.
+func (p *Pipeline) advance(n int) {
+	for range n {
+		at := p.at(p.head)
+		p.held -= int64((*at).held)
+		*at = nil
+		p.head++
+	}
+	p.progress.Broadcast()
+}

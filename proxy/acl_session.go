@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"redlock-proxy/proxy/acl"
-	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp/catalog"
@@ -24,8 +23,8 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 	case !s.isInner && !r.MayRunIn(s.DB, args[0]):
 		s.deny(slot, acl.DeniedCommand, shortName(args[0]), args)
 		return true
-	case s.srv.data != nil && (s.passage.side == data.Data || s.passage.side == data.Server) && !strings.EqualFold(string(args[0]), "publish"):
-		return s.forbiddenThere(slot, r, args)
+	case s.data.ToData() && !strings.EqualFold(string(args[0]), "publish"):
+		return s.DeniedOnData(slot, args)
 	case r.All(), s.isInner: // whose commands were looked at
 		return false
 	}
@@ -49,22 +48,18 @@ func (s *session) deny(slot *pipeline.Slot, d acl.Denial, name string, args [][]
 
 // rejectCommand replies with an error and fails any open transaction.
 func (s *session) rejectCommand(slot *pipeline.Slot, name, text string) {
-	switch {
-	case name == "exec":
-		s.discardAside()
+	if s.tx.Fail(); name == "exec" {
+		s.data.Discard()
 		s.resetTransaction()
 		text = "EXECABORT Transaction discarded because of: " + text
-	case s.passage.tx.key != nil:
-		s.passage.tx.refused = true
-	case s.tx.open:
-		s.tx.failed, s.tx.queue = true, nil
 	}
 	slot.Reject(text)
 }
 
-// forbiddenThere is forbidden for a command that is for the data Redis, which knows all of
+// DeniedOnData is forbidden for a command that is for the data Redis, which knows all of
 // us as one user. What it does not know only those may send who may do everything.
-func (s *session) forbiddenThere(slot *pipeline.Slot, r *acl.Rights, args [][]byte) bool {
+func (s *session) DeniedOnData(slot *pipeline.Slot, args [][]byte) bool {
+	r := s.Account.Rights()
 	if r.Unlimited() {
 		return false
 	}
@@ -91,7 +86,7 @@ func shortName(command []byte) string {
 func (s *session) logOut() {
 	s.resetTransaction()
 	s.stopListening()
-	s.forgetData()
+	s.data.Reset()
 	s.LogOut()
 	s.tellGuard()
 }

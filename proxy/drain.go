@@ -88,8 +88,8 @@ func (s *session) drain() {
 	}
 	s.pipeline.Drain()
 	s.conn.SetReadDeadline(time.Now().Add(quiet))
-	if conn := s.passage.conn.Load(); conn != nil && s.pipeline.State().Closing { // else the reader does
-		conn.CloseWrite()
+	if s.pipeline.State().Closing { // else the reader does
+		s.data.CloseWrite()
 	}
 }
 
@@ -98,7 +98,7 @@ var errDraining = errors.New("the server is shutting down")
 // isOver reports whether the reader has to end instead of reading on.
 func (s *session) isOver() bool {
 	return s.pipeline.Draining() ||
-		s.parting.Load() && s.pipeline.Accessed() && !s.tx.open && !s.locks.Watching() && !s.passage.tx.busy() && len(s.listening) == 0
+		s.parting.Load() && s.pipeline.Accessed() && !s.tx.Local() && !s.locks.Watching() && !s.data.InTransaction() && len(s.listening) == 0
 }
 
 // lingerTime is how long a connection that the server closes is still read: a

@@ -17,6 +17,7 @@ import (
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
@@ -30,17 +31,18 @@ import (
 
 // Server serves lock clients. Make one with [NewServer].
 type Server struct {
-	cfg       Config
-	admin     *admin.Commands
-	clients   admin.Clients
-	env       commands.Env
-	data      *data.Redis   // what is no lock; nil: it is refused
-	moves     *moving.Moves // nil: locks are always on the masters
-	inner     atomic.Int64  // sessions that are no clients, see [session.inner]
-	engine    *exec.Engine
-	pipelines pipeline.Config
-	hub       *hub
-	journal   *status.Journal
+	cfg        Config
+	admin      *admin.Commands
+	clients    admin.Clients
+	env        commands.Env
+	data       *data.Redis   // what is no lock; nil: it is refused
+	moves      *moving.Moves // nil: locks are always on the masters
+	inner      atomic.Int64  // sessions that are no clients, see [session.DialLocks]
+	engine     *exec.Engine
+	forwarding forward.Config
+	pipelines  pipeline.Config
+	hub        *hub
+	journal    *status.Journal
 
 	ctx    context.Context // ends with Shutdown
 	cancel context.CancelFunc
@@ -139,6 +141,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Version:      s.cfg.Version, User: s.cfg.User, MaxClients: s.cfg.MaxClients, Settings: s.cfg.settings(),
 		Scripts: scripts, Journal: s.journal, Clients: &s.clients, Masters: s.cfg.Locks, Topics: s.hub, Reload: s.Reload, Flush: flush, Move: s.moves.Move,
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
+	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, OpTimeout: s.cfg.OpTimeout, Receivers: s.hub.receivers}
 	return s
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/proxy/internal/forward"
+	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/redlock/pubsub"
@@ -33,12 +35,12 @@ type session struct {
 	parting  atomic.Bool // the reader has to end when its client waits for nothing
 
 	// The reader's own.
-	tx      transaction
+	tx      multi.Transaction
 	now     time.Time     // when the present batch was read
 	parked  bool          // it only goes on waiting, see [Server.park]
 	env     *commands.Env // what the present command depends on, by the user's rights
-	passage passage
-	isInner bool // it is another session's, see inner
+	data    forward.Conn
+	isInner bool // it is another session's, see DialLocks
 
 	listening map[pubsub.Topic]*listener
 	patterns  int // of listening
@@ -60,6 +62,7 @@ func newSession(srv *Server, conn guarded) *session {
 	s := &session{srv: srv, conn: conn}
 	s.pipeline.Init(&srv.pipelines, conn, s)
 	s.locks.Init(srv.engine, &s.Client, &s.pipeline, wire.Socket(conn))
+	s.data.Init(&srv.forwarding, s, &s.Client, &s.pipeline, &s.locks, &s.tx)
 	srv.admin.Welcome(&s.Client, conn.RemoteAddr().String(), conn.LocalAddr().String())
 	s.tellGuard()
 	return s
@@ -129,11 +132,11 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 
 // serve starts or answers one command. It reports whether to read on.
 func (s *session) serve(cmd redcon.Command) bool {
-	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || !s.chooseSide(cmd) {
+	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || s.forwards() && !s.data.Route(cmd) {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
-	slot.Term = s.passage.term
+	slot.Term = s.data.Term()
 	if s.Tracks() {
 		slot.Track(cmd.Args)
 	}
@@ -143,8 +146,8 @@ func (s *session) serve(cmd redcon.Command) bool {
 	switch {
 	case s.Authed && s.forbidden(slot, cmd.Args):
 	case s.whileListening(slot, cmd.Args):
-	case s.passes(slot, cmd):
-	case s.tx.open && s.queue(slot, cmd.Args, len(cmd.Raw)):
+	case s.forwards() && s.data.Serve(slot, cmd):
+	case s.tx.Local() && s.queue(slot, cmd.Args, len(cmd.Raw)):
 	case !commands.IsLock(cmd.Args[0]):
 		return s.serveUtility(slot, cmd.Args)
 	case !s.Authed:
@@ -156,6 +159,9 @@ func (s *session) serve(cmd redcon.Command) bool {
 	}
 	return true
 }
+
+// forwards reports whether commands may go to the data backend.
+func (s *session) forwards() bool { return s.srv.data != nil && s.Authed && !s.isInner }
 
 // command adds the connection's context to a command for the masters.
 func (s *session) command(slot *pipeline.Slot, args [][]byte) *exec.Command {
@@ -170,7 +176,7 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 		s.tellGuard()
 	}
 	if s.Account != account {
-		s.forgetAside()
+		s.data.UserChanged()
 	}
 	slot.Proto = s.Proto // it may have been HELLO
 	if s.Wait > 0 {
@@ -207,7 +213,7 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	case admin.Reset:
 		s.resetTransaction()
 		s.stopListening()
-		s.forgetData()
+		s.data.Reset()
 	}
 	slot.Answer(reply)
 	return next != admin.Close
@@ -248,8 +254,8 @@ func (s *session) limitIdle() {
 // client that has only closed its side gets the replies to what it has sent.
 func (s *session) readFailed(err error) {
 	s.noteFault(err)
-	if conn := s.passage.conn.Load(); conn != nil && (err != errDraining || s.pipeline.Draining()) {
-		conn.CloseWrite() // who only has to part gets the whole of a large reply
+	if err != errDraining || s.pipeline.Draining() {
+		s.data.CloseWrite() // who only has to part gets the whole of a large reply
 	}
 	var protocol *resp.ProtocolError
 	switch {
@@ -283,23 +289,18 @@ func (s *session) delay(slot *pipeline.Slot, reply []byte) {
 }
 
 // Flush and the methods below implement [pipeline.Owner].
-func (s *session) Flush() {
-	if conn := s.passage.used; conn != nil {
-		s.passage.row = nil
-		conn.Flush()
-	}
-}
+func (s *session) Flush() { s.data.Flush() }
 
-func (s *session) Buffered(head uint64) int { return s.tx.size + s.locks.WatchedBytes(head) }
+func (s *session) Buffered(head uint64) int { return s.tx.Size() + s.locks.WatchedBytes(head) }
 
 func (s *session) Unblocked(gone bool) {
-	if conn := s.passage.conn.Load(); gone && conn != nil {
-		conn.CloseWrite()
+	if gone {
+		s.data.CloseWrite()
 	}
 	s.limitIdle()
 }
 
-func (s *session) Aborted() { s.leaveData() }
+func (s *session) Aborted() { s.data.Close() }
 
 func (s *session) Finished() {
 	if s.pipeline.Draining() || s.parting.Load() {
@@ -309,6 +310,22 @@ func (s *session) Finished() {
 		s.conn.Close()
 	}
 	s.stopListening()
-	s.leaveData()
+	s.data.Close()
 	s.srv.leave(s)
+}
+
+// DialLocks implements [forward.Owner].
+func (s *session) DialLocks() net.Conn {
+	here, there := net.Pipe()
+	in := newSession(s.srv, resp.NewGuard(there, s.srv.cfg.Limits))
+	in.LogInAs(&s.Client)
+	in.tellGuard()
+	in.isInner = true
+	if !s.srv.enter(in) {
+		there.Close()
+		return here
+	}
+	s.srv.inner.Add(1)
+	go in.run(nil)
+	return here
 }

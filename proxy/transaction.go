@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -15,26 +16,14 @@ const (
 	errWatchInMulti = "ERR WATCH inside MULTI is not allowed"
 	errExecAlone    = "ERR EXEC without MULTI"
 	errDiscardAlone = "ERR DISCARD without MULTI"
-	errExecAborted  = "EXECABORT Transaction discarded because of previous errors."
 
 	errQueueFull = "ERR redlock-proxy: this transaction exceeds the connection's command or size limit; EXEC will not run it"
 )
 
-// transaction is what a connection has queued. It belongs
-// to the reader.
-type transaction struct {
-	open   bool       // between MULTI and EXEC
-	multi  uint64     // the place of MULTI in the pipeline
-	failed bool       // a command could not be queued
-	queue  [][][]byte // arguments of the commands
-	size   int        // their bytes, as sent
-	lock   []byte     // the key for which they cannot be for the data Redis; nil if they can
-}
-
 // resetTransaction discards the queued commands and ends all watches.
 func (s *session) resetTransaction() {
 	s.locks.Unwatch()
-	s.tx = transaction{}
+	s.tx.Reset()
 }
 
 // isTransactional reports whether a command acts on the transaction itself, and
@@ -52,25 +41,25 @@ func (s *session) transact(slot *pipeline.Slot, args [][]byte) {
 	tx := &s.tx
 	fault := ""
 	switch name := strings.ToLower(string(args[0])); {
-	case name == "watch" && tx.open:
+	case name == "watch" && tx.Local():
 		fault = errWatchInMulti
 	case name == "watch":
 		s.locks.Watch(s.command(slot, args))
 		return
-	case name == "exec" && !tx.open:
+	case name == "exec" && !tx.Local():
 		fault = errExecAlone
-	case name == "exec" && tx.failed:
-		fault = errExecAborted
+	case name == "exec" && tx.Failed():
+		fault = multi.ErrAborted
 		s.resetTransaction()
 	case name == "exec":
-		s.locks.Exec(s.command(slot, args), tx.queue, s.queuedFault)
+		s.locks.Exec(s.command(slot, args), tx.Queue(), s.queuedFault)
 		s.resetTransaction()
 		return
-	case name == "multi" && tx.open:
+	case name == "multi" && tx.Local():
 		fault = errNestedMulti
 	case name == "multi":
-		tx.open, tx.multi = true, slot.Seq()
-	case name == "discard" && !tx.open:
+		tx.Begin(slot.Seq())
+	case name == "discard" && !tx.Local():
 		fault = errDiscardAlone
 	default: // DISCARD and UNWATCH
 		s.resetTransaction()
@@ -93,25 +82,23 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 		case cmd.Name == "exec":
 			s.resetTransaction()
 		default:
-			tx.failed = true
+			tx.Fail()
 		}
 		return false
 	}
 	fault := s.queueFault(cmd, args)
-	if fault == "" && (len(tx.queue) == s.srv.cfg.MaxInFlight || tx.size+size > s.srv.cfg.MaxInFlightSize) {
+	if fault == "" && (len(tx.Queue()) == s.srv.cfg.MaxInFlight || tx.Size()+size > s.srv.cfg.MaxInFlightSize) {
 		fault = errQueueFull
 	}
 	if fault != "" {
-		tx.failed, tx.queue = true, nil
+		tx.Fail()
 		if cmd != nil || commands.IsLock(args[0]) {
 			s.srv.journal.NotQueued(s, args, fault)
 		}
 		slot.Reject(fault)
 		return true
 	}
-	if !tx.failed { // else nobody will run it
-		tx.queue, tx.size = append(tx.queue, args), tx.size+size
-	}
+	tx.Add(args, size)
 	slot.Answer(resp.AppendStatus(slot.Reply, "QUEUED"))
 	return true
 }
@@ -138,8 +125,8 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) string {
 // what they saw decides whether it runs. A client that waits for these replies pays
 // nothing. It reports whether the connection is still of use.
 func (s *session) awaitWatched(name []byte) bool {
-	if !s.locks.Watching() || !s.tx.open || !strings.EqualFold(string(name), "exec") {
+	if !s.locks.Watching() || !s.tx.Local() || !strings.EqualFold(string(name), "exec") {
 		return true
 	}
-	return s.pipeline.AwaitBefore(s.tx.multi)
+	return s.pipeline.AwaitBefore(s.tx.Seq())
 }

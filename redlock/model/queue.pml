@@ -1,4 +1,4 @@
-/* Waiting in line for one lock (package redlock/queue; proxy/turn.go).  The lock itself is one value: that only one has it is up to the other models.
+/* Waiting in line for one lock (package redlock/queue; proxy/internal/exec/waiter.go).  The lock itself is one value: that only one has it is up to the other models.
  *
  * Two proxies, and waiters that come one after the other, each at either proxy, and go when they have had the lock or are out of patience.
  *

@@ -1,0 +1,105 @@
+package forward
+
+import (
+	"sync/atomic"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+)
+
+// mayShare reports whether the command may use the shared backend connection. Other clients
+// would wait behind it, so the client's commands must be few, short and non-blocking.
+func (c *Conn) mayShare() bool {
+	empty, replySize := c.pipe.Load()
+	if empty {
+		c.inFlight = 0
+	}
+	c.inFlight++
+	return c.light && !c.tx.Local() && c.inFlight <= pipeline.CommitEvery && c.inFlight*replySize <= pipeline.MaxWrite
+}
+
+// changesBackend reports whether a command closes the backend connection, or may be the first
+// one forwarded after SELECT or HELLO. See [data.Conn.Use].
+func (c *Conn) changesBackend(args [][]byte) bool {
+	switch {
+	case c.used == nil || c.side == data.Locks:
+		return false
+	case c.side == data.Own && !is(args, "exec"):
+		return is(args, "reset") || is(args, "quit")
+	}
+	return !c.used.Is(c.client.DB, c.client.Proto)
+}
+
+// backend returns a backend connection with the client's database and protocol.
+func (c *Conn) backend() (*data.Conn, error) {
+	if !c.exclusive {
+		return c.cfg.Redis.Shared(c.cfg.Context, c.client.ID(), c.client.DB, c.client.Proto)
+	}
+	return c.reuse(&c.dedicated, func() (*data.Conn, error) {
+		if c.InTransaction() { // which was lost with the old connection
+			c.pipe.Kill()
+		}
+		return c.cfg.Redis.Connect(c.cfg.Context, c.client.DB, c.client.Proto)
+	})
+}
+
+func (c *Conn) reachable() bool {
+	_, err := c.backend()
+	return err == nil
+}
+
+// lookupConn returns a connection to one side that is independent of the client's
+// transactions. Migration uses it to locate locks.
+func (c *Conn) lookupConn(side data.Side) (*data.Conn, error) {
+	return c.reuse(c.lookup(side), func() (*data.Conn, error) {
+		if side == data.Data {
+			return c.cfg.Redis.Connect(c.cfg.Context, c.client.DB, c.client.Proto)
+		}
+		return data.Over(c.cfg.Context, c.owner.DialLocks(), c.client.DB, c.client.Proto)
+	})
+}
+
+func (c *Conn) lookup(side data.Side) *atomic.Pointer[data.Conn] { return &c.lookups[side-data.Locks] }
+
+// reuse returns the cached connection, or replaces it if it is lost.
+func (c *Conn) reuse(cached *atomic.Pointer[data.Conn], open func() (*data.Conn, error)) (*data.Conn, error) {
+	if conn := cached.Load(); conn != nil && !conn.Lost() {
+		return conn, conn.Use(c.client.DB, c.client.Proto)
+	}
+	conn, err := open()
+	if err != nil {
+		return nil, err
+	}
+	if cached.Store(conn); c.pipe.State().Dead { // Close may have missed it
+		conn.Close()
+	}
+	return conn, nil
+}
+
+// Reset discards the client's state on the data backend.
+func (c *Conn) Reset() {
+	closeAll(c.dedicated.Swap(nil))
+	c.exclusive, c.used, c.batch, c.watched, c.txTerm = false, nil, nil, nil, nil
+	c.UserChanged()
+}
+
+// UserChanged closes the lookup connections, one of which is logged in as the old user.
+func (c *Conn) UserChanged() { closeAll(c.lookups[0].Swap(nil), c.lookups[1].Swap(nil)) }
+
+// CloseWrite half-closes the dedicated connection, which ends a blocking command.
+func (c *Conn) CloseWrite() {
+	if conn := c.dedicated.Load(); conn != nil {
+		conn.CloseWrite()
+	}
+}
+
+// Close closes the client's own backend connections.
+func (c *Conn) Close() { closeAll(c.dedicated.Load(), c.lookups[0].Load(), c.lookups[1].Load()) }
+
+func closeAll(conns ...*data.Conn) {
+	for _, conn := range conns {
+		if conn != nil {
+			conn.Close()
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package forward
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp/commands"
+)
+
+// Package moving describes the phases and rules of a migration.
+
+const (
+	errMovingApart       = "ERR redlock-proxy: locks are moving, and only some of these keys have migrated; retry when REDLOCK MOVE reports completion"
+	errMovingTransaction = "ERR redlock-proxy: locks are moving, and a transaction cannot use a key that has not migrated yet; retry after its release"
+	errMovingChanges     = "NOQUORUM the key keeps changing during the migration; nothing was changed, try again"
+	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or migrating; complete REDLOCK MOVE MASTERS before using this command"
+)
+
+// applyPhase adjusts the route of a lock command to the migration phase.
+func (c *Conn) applyPhase(args [][]byte) {
+	c.term, c.migrating = nil, false
+	switch {
+	case c.side != data.Own || c.txTerm == nil:
+	case is(args, "exec"):
+		c.term, c.txTerm = c.txTerm, nil
+	case is(args, "multi") && !c.transactional(args) && !c.locks.Watching():
+		c.txTerm = nil // left by a discarded transaction
+	}
+	if c.side != data.Locks || c.errText != "" {
+		return
+	}
+	if c.term, c.errText = c.awaitTerm(); c.term == nil {
+		return
+	}
+	if c.transactional(args) {
+		c.txTerm = c.term
+	}
+	switch {
+	case c.term.Place() == membership.OnMasters:
+	case is(args, "redlock"):
+		c.errText = errElsewhere
+	case c.term.Place() == membership.OnData:
+		c.side = data.Data
+	default:
+		c.migrating = true
+	}
+}
+
+// awaitTerm returns a term in which locks are served.
+func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
+	last, timeout := c.cfg.Moves.Present(), moving.Patience
+	if last == nil {
+		timeout = c.cfg.OpTimeout
+	} else if last.Place() == membership.OnMasters || c.cfg.Moves.Serves(last) {
+		return last, ""
+	}
+	c.pipe.AwaitEmpty()
+	term, err := c.cfg.Moves.Await(c.cfg.Context, timeout)
+	switch {
+	case err == nil:
+		return term, ""
+	case last == nil:
+		return &moving.Term{}, "" // already over, so the client gets the masters' error but no grant
+	}
+	return nil, err.Error()
+}
+
+// transactional reports whether a command is part of a transaction, including its WATCH.
+func (c *Conn) transactional(args [][]byte) bool {
+	return c.tx.Local() || c.InTransaction() || is(args, "watch")
+}
+
+// serveUnmigrated runs a command whose locks have not migrated yet. For any other command
+// it completes the route and reports false.
+func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
+	target, source := data.Locks, data.Data
+	if c.term.Place() == membership.ToData {
+		target, source = source, target
+	}
+	locks := c.cfg.Redis.LocksOf(args)
+	if len(locks) == 0 || commands.Blocks(args[0]) { // a blocking pop acquires no lock
+		return c.routeTo(target, slot, args)
+	}
+	// The reader cannot notice a disconnect meanwhile, so the lookup needs a timeout.
+	defer time.AfterFunc(moving.Patience, func() { closeAll(c.lookup(data.Data).Load()) }).Stop()
+	for range 10 {
+		switch side, err := c.locate(locks, target, source); {
+		case err != nil:
+			c.errText = err.Error()
+			return false
+		case side == data.Own:
+			return c.routeTo(target, slot, args)
+		case c.transactional(args):
+			c.errText = errMovingTransaction
+			return false
+		case side == data.Data && c.owner.DeniedOnData(slot, args), c.runWatched(side, slot, args):
+			return true
+		}
+		time.Sleep(10 * time.Millisecond) // an expired lock stays on the masters for its padding
+	}
+	c.errText = errMovingChanges
+	return false
+}
+
+// routeTo sets the command's side, and rejects it if the user may not run it there.
+func (c *Conn) routeTo(side data.Side, slot *pipeline.Slot, args [][]byte) (rejected bool) {
+	c.side = side
+	return side == data.Data && c.owner.DeniedOnData(slot, args)
+}
+
+// locate watches locks and returns their side, or data.Own if none is on the source.
+func (c *Conn) locate(locks []string, target, source data.Side) (data.Side, error) {
+	onSource, err := c.watchAndCount(source, locks)
+	if onSource == 0 || err != nil {
+		return data.Own, err
+	}
+	onTarget, err := c.watchAndCount(target, locks)
+	onMasters, onData := onSource, onTarget
+	if target == data.Locks {
+		onMasters, onData = onTarget, onSource
+	}
+	switch {
+	case err != nil:
+		return data.Own, err
+	case onMasters == len(locks):
+		// If a lock is on both sides, one grant came too late and was never delivered. If that
+		// is the masters' grant, it is rolled back and the next attempt finds the other.
+		return data.Locks, nil
+	case onMasters == 0 && onData == len(locks):
+		return data.Data, nil
+	}
+	return data.Own, errors.New(errMovingApart)
+}
+
+// watchAndCount watches locks on one side and returns how many exist there.
+func (c *Conn) watchAndCount(side data.Side, locks []string) (int, error) {
+	conn, err := c.lookupConn(side)
+	if err != nil {
+		return 0, err
+	}
+	replies, err := conn.Ask([]string{"UNWATCH"}, append([]string{"WATCH"}, locks...), append([]string{"EXISTS"}, locks...))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.Trim(replies[2], ":\r\n"))
+}
+
+// runWatched runs a command on one side. It reports false if a watched lock has changed.
+func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bool {
+	slot.Access(c.client.MayCache())
+	conn, words := c.lookup(side).Load(), make([]string, len(args))
+	for i, arg := range args {
+		words[i] = string(arg)
+	}
+	replies, _ := conn.Ask([]string{"MULTI"}, words, []string{"EXEC"})
+	switch reply, ran := strings.CutPrefix(replies[2], "*1\r\n"); {
+	case conn.Lost(): // the outcome is unknown
+		c.pipe.Kill()
+	case !ran && replies[1][0] == '-':
+		slot.Answer(append(slot.Reply, replies[1]...))
+	case ran || reply[0] == '-':
+		slot.Answer(append(slot.Reply, reply...))
+	default:
+		return false
+	}
+	return true
+}

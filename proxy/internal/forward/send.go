@@ -1,0 +1,90 @@
+package forward
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/resp"
+)
+
+// send forwards a command, in the previous command's slot if possible. It reports false if
+// it could not; the client then has an error reply or is gone.
+func (c *Conn) send(slot *pipeline.Slot, command []byte, to data.Receiver) bool {
+	cacheable, batchable := c.client.MayCache(), c.light && to == slot
+	slot.Access(cacheable)
+	if b := c.batch; b != nil && batchable && !cacheable && b.Seq()+1 == slot.Seq() && b.Term == nil && slot.Term == nil && c.used.Join(command, b) {
+		slot.Remove()
+		return true
+	}
+	for {
+		switch conn, err := c.backend(); {
+		case err != nil:
+			slot.Fail(err.Error())
+			return false
+		case conn != c.used && !slot.AwaitFirst(): // commands on another connection finish first
+			return false
+		case conn.Send(command, c.pipe, to):
+			if c.used, c.batch = conn, nil; c.exclusive && !c.light {
+				c.pipe.Block(nil)
+			}
+			if batchable && c.pipe.Uncommitted() { // a committed slot may already be recycled
+				c.batch = slot
+			}
+			return true
+		}
+	}
+}
+
+// Flush sends the buffered commands. It must precede each commit of the pipeline.
+func (c *Conn) Flush() {
+	if c.batch = nil; c.used != nil {
+		c.used.Flush()
+	}
+}
+
+// sendScript runs a SCRIPT command on both script caches, or only on the proxy's if the
+// data backend is down.
+func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
+	local, _, _ := c.cfg.Admin.Run(c.client, cmd.Args, nil)
+	if !c.reachable() {
+		slot.Answer(append(slot.Reply, local...))
+		return
+	}
+	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
+		if remote[0] == '*' && len(remote) == len(local) { // EXISTS: a script must be in both
+			for i := range remote {
+				remote[i] = min(remote[i], local[i])
+			}
+		}
+		return remote
+	}})
+}
+
+// sendPublish corrects the reply of PUBLISH: the backend counts this proxy as one subscriber.
+func (c *Conn) sendPublish(slot *pipeline.Slot, cmd redcon.Command) {
+	local := c.cfg.Receivers(string(cmd.Args[1]))
+	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
+		n, err := strconv.ParseInt(strings.Trim(string(remote), ":\r\n"), 10, 64)
+		if err != nil {
+			return remote
+		}
+		return resp.AppendInt(nil, max(n, local))
+	}})
+}
+
+// merger buffers a short reply and rewrites it.
+type merger struct {
+	data.Receiver
+	merge  func(remote []byte) []byte
+	remote []byte
+}
+
+func (m *merger) Receive(fragment []byte, last, others bool) {
+	if m.remote = append(m.remote, fragment...); last {
+		m.Receiver.Receive(m.merge(m.remote), true, others)
+	}
+}

@@ -1,0 +1,136 @@
+package forward
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/multi"
+	"redlock-proxy/proxy/internal/pipeline"
+)
+
+// A transaction stays local until its first key, or an earlier WATCH, shows where it belongs.
+// If that is the data backend, the queue is replayed there and the rest is passed through.
+
+// InTransaction reports whether the data backend holds a transaction or a watch.
+func (c *Conn) InTransaction() bool { return c.tx.Remote() || c.watched != nil }
+
+// Discard ends the transaction and the watches on the data backend.
+func (c *Conn) Discard() {
+	if c.tx.Remote() {
+		c.dedicated.Load().Tell([]byte("DISCARD"))
+		c.endRemote()
+	}
+	c.unwatch()
+}
+
+func (c *Conn) endRemote() {
+	c.tx.Reset()
+	c.watched = nil
+}
+
+func (c *Conn) unwatch() {
+	if c.watched != nil {
+		c.dedicated.Load().Tell([]byte("UNWATCH"))
+	}
+	c.watched = nil
+}
+
+// watch is Serve for WATCH.
+func (c *Conn) watch(slot *pipeline.Slot, cmd redcon.Command) bool {
+	switch key := c.cfg.Redis.KeyOf(cmd.Args); {
+	case c.side == data.Locks && c.watched != nil:
+		slot.Reject(data.Mixed(key, c.watched))
+	case c.side == data.Locks:
+		return false
+	case c.locks.Watching():
+		slot.Reject(data.Mixed(c.locks.WatchedKey(), key))
+	case c.send(slot, cmd.Raw, slot):
+		c.watched = key
+	}
+	return true
+}
+
+// queueRemote is Serve within a remote transaction.
+func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
+	switch name := strings.ToLower(string(cmd.Args[0])); {
+	case name == "quit", name == "reset":
+		return false
+	case name == "exec" && c.tx.Failed():
+		c.Discard()
+		slot.Reject(multi.ErrAborted)
+	case name == "exec", name == "discard" && len(cmd.Args) == 1:
+		c.send(slot, cmd.Raw, slot)
+		c.endRemote()
+	case c.errText != "":
+		c.fail(slot, c.errText)
+	case c.side == data.Locks:
+		c.fail(slot, data.Mixed(c.cfg.Redis.KeyOf(cmd.Args), c.tx.Key()))
+	case c.side == data.Own && !isNeutral(name) && name != "multi" && name != "discard" && name != "watch" && name != "unwatch":
+		c.fail(slot, admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI"))
+	default:
+		c.send(slot, cmd.Raw, slot)
+	}
+	return true
+}
+
+// queueUndecided is Serve within a local transaction, which may still become remote.
+func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
+	switch name, key := strings.ToLower(string(cmd.Args[0])), c.cfg.Redis.KeyOf(cmd.Args); {
+	case name == "exec" && !c.tx.Failed() && c.tx.Key() == nil && (c.watched != nil || slices.ContainsFunc(c.tx.Queue(), c.isData)):
+		return c.makeRemote(slot, cmd, key)
+	case name == "exec", name == "discard", name == "reset":
+		c.unwatch()
+		return false
+	case c.errText != "":
+		c.fail(slot, c.errText)
+	case isNeutral(name) || c.side == data.Own || c.side == data.Both:
+		return false
+	case c.side == data.Locks && c.watched != nil:
+		c.fail(slot, data.Mixed(key, c.watched))
+	case c.side == data.Locks:
+		c.tx.Pin(key)
+		return false
+	case c.tx.Key() != nil:
+		c.fail(slot, data.Mixed(c.tx.Key(), key))
+	case c.locks.Watching():
+		c.fail(slot, data.Mixed(c.locks.WatchedKey(), key))
+	default:
+		return !c.tx.Failed() && c.makeRemote(slot, cmd, key)
+	}
+	return true
+}
+
+// makeRemote replays the queue on the data backend, and then serves cmd.
+func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) bool {
+	conn, err := c.backend()
+	if err != nil {
+		c.fail(slot, err.Error())
+		return true
+	}
+	conn.Tell([]byte("MULTI"))
+	for _, args := range c.tx.Queue() {
+		conn.Tell(args...)
+	}
+	c.locks.Unwatch()
+	c.tx.Forward(key)
+	return c.queueRemote(slot, cmd)
+}
+
+func (c *Conn) fail(slot *pipeline.Slot, errText string) {
+	c.tx.Fail()
+	slot.Reject(errText)
+}
+
+func (c *Conn) isData(args [][]byte) bool {
+	side, _ := c.cfg.Redis.SideOf(args)
+	return side == data.Data
+}
+
+// isNeutral reports whether a command may be in any transaction. PUBLISH follows the keys.
+func isNeutral(name string) bool {
+	return name == "ping" || name == "echo" || name == "time" || name == "publish"
+}

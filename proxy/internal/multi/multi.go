@@ -1,0 +1,60 @@
+// Package multi holds a connection's state between MULTI and EXEC. A transaction starts
+// locally, where its commands are queued. It becomes remote if it turns out to belong to
+// the data backend, which then does the queueing.
+package multi
+
+// ErrAborted is the reply to the EXEC of a failed transaction.
+const ErrAborted = "EXECABORT Transaction discarded because of previous errors."
+
+// Transaction belongs to the connection's reader. The zero value is no transaction.
+type Transaction struct {
+	local, remote, failed bool
+
+	seq   uint64
+	key   []byte
+	queue [][][]byte
+	size  int
+}
+
+// Begin starts a local transaction whose MULTI is in pipeline slot seq.
+func (t *Transaction) Begin(seq uint64) { *t = Transaction{local: true, seq: seq} }
+
+// Add queues a command of size bytes, unless the transaction has failed.
+func (t *Transaction) Add(args [][]byte, size int) {
+	if !t.failed {
+		t.queue, t.size = append(t.queue, args), t.size+size
+	}
+}
+
+// Pin records a lock key, which ties the transaction to the masters.
+func (t *Transaction) Pin(key []byte) { t.key = key }
+
+// Forward makes the transaction remote because of a non-lock key, and drops the queue.
+func (t *Transaction) Forward(key []byte) { *t = Transaction{remote: true, key: key} }
+
+// Fail makes EXEC abort. Outside a transaction it does nothing.
+func (t *Transaction) Fail() { t.failed, t.queue = t.local || t.remote, nil }
+
+// Reset ends the transaction.
+func (t *Transaction) Reset() { *t = Transaction{} }
+
+// Local reports whether the proxy is queueing commands.
+func (t *Transaction) Local() bool { return t.local }
+
+// Remote reports whether the data backend is queueing commands.
+func (t *Transaction) Remote() bool { return t.remote }
+
+// Failed reports whether EXEC must abort.
+func (t *Transaction) Failed() bool { return t.failed }
+
+// Seq returns the argument of Begin.
+func (t *Transaction) Seq() uint64 { return t.seq }
+
+// Key returns the argument of Pin or Forward, or nil.
+func (t *Transaction) Key() []byte { return t.key }
+
+// Queue returns the arguments of the queued commands.
+func (t *Transaction) Queue() [][][]byte { return t.queue }
+
+// Size returns the bytes of the commands that were queued.
+func (t *Transaction) Size() int { return t.size }

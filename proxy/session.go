@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/forward"
@@ -143,16 +144,16 @@ func (s *session) serve(cmd redcon.Command) bool {
 	if s.Authed && !s.isInner {
 		s.srv.monitors.show(s, cmd.Args)
 	}
-	switch {
+	switch route := descriptor.RouteOf(cmd.Args[0]); {
 	case s.Authed && s.forbidden(slot, cmd.Args):
 	case s.whileListening(slot, cmd.Args):
 	case s.forwards() && s.data.Serve(slot, cmd):
 	case s.tx.Local() && s.queue(slot, cmd.Args, len(cmd.Raw)):
-	case !commands.IsLock(cmd.Args[0]):
+	case route != descriptor.Keys && route != descriptor.Blocking:
 		return s.serveUtility(slot, cmd.Args)
 	case !s.Authed:
 		slot.Reject(admin.ErrNoAuth)
-	case commands.Blocks(cmd.Args[0]):
+	case route == descriptor.Blocking:
 		s.locks.Pop(s.command(slot, cmd.Args))
 	default:
 		s.locks.Run(s.command(slot, cmd.Args))

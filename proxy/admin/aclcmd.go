@@ -13,16 +13,16 @@ import (
 func aclCommand() *Command {
 	const file = "edit the --aclfile, then run ACL LOAD or send SIGHUP"
 	return withSubs("acl",
-		&Command{Name: "whoami", arity: 2, run: aclWhoami},
-		&Command{Name: "list", arity: 2, run: aclList},
-		&Command{Name: "users", arity: 2, run: aclUsers},
-		&Command{Name: "getuser", arity: 3, run: aclGetUser},
-		&Command{Name: "load", arity: 2, run: aclLoad},
-		&Command{Name: "cat", arity: -2, run: aclCat},
-		&Command{Name: "setuser", arity: -3, run: text(Refusal("ACL SETUSER", file))},
-		&Command{Name: "deluser", arity: -3, run: text(Refusal("ACL DELUSER", file))},
-		&Command{Name: "save", arity: 2, run: text(Refusal("ACL SAVE", file))},
-		&Command{Name: "help", arity: 2, run: help(
+		&Command{Name: "whoami", run: aclWhoami},
+		&Command{Name: "list", run: aclList},
+		&Command{Name: "users", run: aclUsers},
+		&Command{Name: "getuser", run: aclGetUser},
+		&Command{Name: "load", run: aclLoad},
+		&Command{Name: "cat", run: aclCat},
+		&Command{Name: "setuser", run: text(Refusal("ACL SETUSER", file))},
+		&Command{Name: "deluser", run: text(Refusal("ACL DELUSER", file))},
+		&Command{Name: "save", run: text(Refusal("ACL SAVE", file))},
+		&Command{Name: "help", run: help(
 			"ACL WHOAMI | CAT [category]",
 			"ACL LIST | USERS | GETUSER name | LOAD",
 			"Users are defined by --aclfile, or by --user and --requirepass.")},

@@ -13,12 +13,12 @@ import (
 // serverCommands are the small commands that every client library may send.
 func serverCommands() []*Command {
 	return []*Command{
-		{Name: "ping", arity: -1, run: ping},
-		{Name: "echo", arity: 2, run: echo},
-		{Name: "time", arity: 1, run: timeNow},
-		{Name: "role", arity: 1, run: role},
-		{Name: "wait", arity: 3, run: wait},
-		{Name: "info", arity: -1, run: info},
+		{Name: "ping", run: ping},
+		{Name: "echo", run: echo},
+		{Name: "time", run: timeNow},
+		{Name: "role", run: role},
+		{Name: "wait", run: wait},
+		{Name: "info", run: info},
 	}
 }
 
@@ -27,11 +27,11 @@ func serverCommands() []*Command {
 // in it; StackExchange.Redis takes anything but an error for a cluster.
 func probeCommands() []*Command {
 	return []*Command{
-		{Name: "cluster", arity: -2, run: text(errNoCluster)},
-		{Name: "asking", arity: 1, run: text(errNoCluster)},
-		{Name: "readonly", arity: 1, run: ok},
-		{Name: "readwrite", arity: 1, run: ok},
-		withSubs("module", &Command{Name: "list", arity: 2, run: none}),
+		{Name: "cluster", run: text(errNoCluster)},
+		{Name: "asking", run: text(errNoCluster)},
+		{Name: "readonly", run: ok},
+		{Name: "readwrite", run: ok},
+		withSubs("module", &Command{Name: "list", run: none}),
 	}
 }
 

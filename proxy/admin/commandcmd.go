@@ -14,17 +14,16 @@ import (
 // commandCommand is COMMAND, which describes what is served.
 func commandCommand() *Command {
 	cmd := withSubs("command",
-		&Command{Name: "count", arity: 2, run: commandCount},
-		&Command{Name: "info", arity: -2, run: commandInfo},
-		&Command{Name: "docs", arity: -2, run: commandDocs},
-		&Command{Name: "list", arity: -2, run: commandList},
-		&Command{Name: "getkeys", arity: -4, run: commandGetKeys},
-		&Command{Name: "help", arity: 2, run: help(
+		&Command{Name: "count", run: commandCount},
+		&Command{Name: "info", run: commandInfo},
+		&Command{Name: "docs", run: commandDocs},
+		&Command{Name: "list", run: commandList},
+		&Command{Name: "getkeys", run: commandGetKeys},
+		&Command{Name: "help", run: help(
 			"COMMAND | COMMAND COUNT | INFO [name ...] | DOCS [name ...]",
 			"COMMAND LIST [FILTERBY MODULE name|ACLCAT category|PATTERN pattern]",
 			"COMMAND GETKEYS command [arg ...]")},
 	)
-	cmd.arity = -1
 	cmd.run = func(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		if len(args) > 1 {
 			return unknownSubcommand(s, c, args, dst)

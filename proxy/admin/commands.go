@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/masters"
@@ -233,7 +234,7 @@ func commandTable() map[string]*Command {
 		{clientCommand(), configCommand(), commandCommand(), scriptCommand(), redlockCommand(), aclCommand()},
 	} {
 		for _, cmd := range group {
-			cmd.index = len(table)
+			cmd.index, cmd.arity = len(table), descriptor.Of(cmd.Name).Arity
 			table[cmd.Name] = cmd
 		}
 	}
@@ -253,10 +254,11 @@ func Names() []string {
 // withSubs makes a command of subcommands; their names are completed. A bare
 // name or an unknown subcommand gets Redis's error.
 func withSubs(name string, subs ...*Command) *Command {
-	cmd := &Command{Name: name, arity: -2, run: unknownSubcommand, subs: map[string]*Command{}}
+	cmd := &Command{Name: name, run: unknownSubcommand, subs: map[string]*Command{}}
 	for _, sub := range subs {
 		cmd.subs[sub.Name] = sub
 		sub.Name = name + "|" + sub.Name
+		sub.arity = descriptor.Of(sub.Name).Arity
 	}
 	return cmd
 }

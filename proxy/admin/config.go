@@ -15,11 +15,11 @@ import (
 func configCommand() *Command {
 	const flags = "settings are flags and environment variables, see redlock-proxy --help"
 	return withSubs("config",
-		&Command{Name: "get", arity: -3, run: configGet},
-		&Command{Name: "set", arity: -4, run: text(Refusal("CONFIG SET", flags))},
-		&Command{Name: "rewrite", arity: 2, run: text(Refusal("CONFIG REWRITE", flags))},
-		&Command{Name: "resetstat", arity: 2, run: ok}, // without effect: counters only grow
-		&Command{Name: "help", arity: 2, run: help("CONFIG GET pattern [pattern ...]", "Changes: "+flags+".")},
+		&Command{Name: "get", run: configGet},
+		&Command{Name: "set", run: text(Refusal("CONFIG SET", flags))},
+		&Command{Name: "rewrite", run: text(Refusal("CONFIG REWRITE", flags))},
+		&Command{Name: "resetstat", run: ok}, // without effect: counters only grow
+		&Command{Name: "help", run: help("CONFIG GET pattern [pattern ...]", "Changes: "+flags+".")},
 	)
 }
 

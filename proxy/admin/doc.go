@@ -11,7 +11,7 @@
 //   - A connection has a [Client], which commands change and nobody else does.
 //   - [Commands.Run] neither blocks nor asks a master. What takes longer is returned
 //     as a [Later], with what the connection has to do about it in [Next].
-//   - A command is a row in the table of its file: name, arity, handler. Replies are
+//   - A command is a row in the table of its file: name and handler. Replies are
 //     Redis's to the byte, for clients look at them; tests compare them with a real
 //     server.
 //   - Commands on transactions and messages are only listed here: they act on the

@@ -11,8 +11,8 @@ import (
 // stay.
 func flushCommands() []*Command {
 	return []*Command{
-		{Name: "flushdb", arity: -1, later: flush, next: InOrder},
-		{Name: "flushall", arity: -1, later: flush, next: InOrder},
+		{Name: "flushdb", later: flush, next: InOrder},
+		{Name: "flushall", later: flush, next: InOrder},
 	}
 }
 

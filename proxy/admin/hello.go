@@ -24,11 +24,11 @@ const defaultUser = "default"
 // connectionCommands change the connection they come in on.
 func connectionCommands() []*Command {
 	return []*Command{
-		{Name: "hello", arity: -1, run: hello},
-		{Name: "auth", arity: -2, run: auth},
-		{Name: "select", arity: 2, run: selectDB},
-		{Name: "reset", arity: 1, run: reset, next: Reset},
-		{Name: "quit", arity: -1, run: quit, next: Close},
+		{Name: "hello", run: hello},
+		{Name: "auth", run: auth},
+		{Name: "select", run: selectDB},
+		{Name: "reset", run: reset, next: Reset},
+		{Name: "quit", run: quit, next: Close},
 	}
 }
 

@@ -18,10 +18,10 @@ import (
 
 func keyspaceCommands() []*Command {
 	return []*Command{
-		{Name: "keys", arity: 2, later: listKeys, next: InOrder},
-		{Name: "scan", arity: -2, later: scanKeys, next: InOrder},
-		{Name: "randomkey", arity: 1, later: randomKey, next: InOrder},
-		{Name: "dbsize", arity: 1, later: countKeys, next: InOrder},
+		{Name: "keys", later: listKeys, next: InOrder},
+		{Name: "scan", later: scanKeys, next: InOrder},
+		{Name: "randomkey", later: randomKey, next: InOrder},
+		{Name: "dbsize", later: countKeys, next: InOrder},
 	}
 }
 

@@ -2,5 +2,5 @@ package admin
 
 // monitorCommands shows every command that clients send, tokens too.
 func monitorCommands() []*Command {
-	return []*Command{{Name: "monitor", arity: 1, next: Monitor}}
+	return []*Command{{Name: "monitor", next: Monitor}}
 }

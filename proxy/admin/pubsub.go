@@ -11,20 +11,20 @@ import (
 // subscriptions, or sends, is left to the session.
 func pubsubCommands() []*Command {
 	return []*Command{
-		{Name: "subscribe", arity: -2, next: Converse},
-		{Name: "psubscribe", arity: -2, next: Converse},
-		{Name: "unsubscribe", arity: -1, next: Converse},
-		{Name: "punsubscribe", arity: -1, next: Converse},
-		{Name: "publish", arity: 3, next: Converse},
+		{Name: "subscribe", next: Converse},
+		{Name: "psubscribe", next: Converse},
+		{Name: "unsubscribe", next: Converse},
+		{Name: "punsubscribe", next: Converse},
+		{Name: "publish", next: Converse},
 		withSubs("pubsub",
-			&Command{Name: "channels", arity: -2, run: pubsubChannels},
-			&Command{Name: "numsub", arity: -2, run: pubsubNumSub},
-			&Command{Name: "numpat", arity: 2, run: pubsubNumPat},
+			&Command{Name: "channels", run: pubsubChannels},
+			&Command{Name: "numsub", run: pubsubNumSub},
+			&Command{Name: "numpat", run: pubsubNumPat},
 			// Shard channels belong to clusters. Redisson asks whether there
 			// are any.
-			&Command{Name: "shardchannels", arity: -2, run: pubsubShardChannels},
-			&Command{Name: "shardnumsub", arity: -2, run: pubsubShardNumSub},
-			&Command{Name: "help", arity: 2, run: help(
+			&Command{Name: "shardchannels", run: pubsubShardChannels},
+			&Command{Name: "shardnumsub", run: pubsubShardNumSub},
+			&Command{Name: "help", run: help(
 				"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
 				"Only subscriptions on this proxy are shown.")},
 		),

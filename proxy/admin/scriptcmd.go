@@ -7,12 +7,12 @@ import "redlock-proxy/resp"
 // right behind the EVAL that fills the cache.
 func scriptCommand() *Command {
 	return withSubs("script",
-		&Command{Name: "load", arity: 3, run: scriptLoad},
-		&Command{Name: "exists", arity: -3, run: scriptExists},
-		&Command{Name: "flush", arity: -2, run: scriptFlush},
-		&Command{Name: "kill", arity: 2, run: text("NOTBUSY No scripts in execution right now.")},
-		&Command{Name: "debug", arity: 3, run: scriptDebug},
-		&Command{Name: "help", arity: 2, run: help(
+		&Command{Name: "load", run: scriptLoad},
+		&Command{Name: "exists", run: scriptExists},
+		&Command{Name: "flush", run: scriptFlush},
+		&Command{Name: "kill", run: text("NOTBUSY No scripts in execution right now.")},
+		&Command{Name: "debug", run: scriptDebug},
+		&Command{Name: "help", run: help(
 			"SCRIPT LOAD script | EXISTS sha1 [sha1 ...] | FLUSH [ASYNC|SYNC]",
 			"Any script that compiles can be loaded; unsupported operations are rejected when it runs.")},
 	)

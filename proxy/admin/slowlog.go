@@ -15,21 +15,21 @@ const slowlogShown = 10
 func slowCommands() []*Command {
 	return []*Command{
 		withSubs("slowlog",
-			&Command{Name: "get", arity: -2, run: slowlogGet},
-			&Command{Name: "len", arity: 2, run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
+			&Command{Name: "get", run: slowlogGet},
+			&Command{Name: "len", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 				return resp.AppendInt(dst, int64(len(s.cfg.Journal.Slow(-1))))
 			}},
-			&Command{Name: "reset", arity: 2, run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
+			&Command{Name: "reset", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 				s.cfg.Journal.ForgetSlow()
 				return resp.AppendStatus(dst, "OK")
 			}},
-			&Command{Name: "help", arity: 2, run: help("SLOWLOG GET [count] | LEN | RESET", "The lock commands that took more than 10 ms, without their tokens.")}),
+			&Command{Name: "help", run: help("SLOWLOG GET [count] | LEN | RESET", "The lock commands that took more than 10 ms, without their tokens.")}),
 		withSubs("latency",
-			&Command{Name: "latest", arity: 2, run: none},
-			&Command{Name: "history", arity: 3, run: none},
-			&Command{Name: "reset", arity: -2, run: number(0)},
-			&Command{Name: "histogram", arity: -2, run: func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return resp.AppendMap(dst, c.Proto, 0) }},
-			&Command{Name: "help", arity: 2, run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "No latency events are recorded; use the Prometheus metrics.")}),
+			&Command{Name: "latest", run: none},
+			&Command{Name: "history", run: none},
+			&Command{Name: "reset", run: number(0)},
+			&Command{Name: "histogram", run: func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return resp.AppendMap(dst, c.Proto, 0) }},
+			&Command{Name: "help", run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "No latency events are recorded; use the Prometheus metrics.")}),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -27,9 +28,7 @@ const (
 func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 	var buf [16]byte
 	switch string(resp.Fold(buf[:], args[0])) {
-	case "hello", "auth", "select", "client", "quit", "reset", "ping", "echo", "cluster", "asking", "readonly", "readwrite",
-		"acl", "monitor", "multi", "exec", "discard", "unwatch",
-		"subscribe", "psubscribe", "unsubscribe", "punsubscribe", "ssubscribe", "sunsubscribe", "pubsub":
+	case "ssubscribe", "sunsubscribe":
 		return Own, ""
 	case "redlock":
 		switch key := commands.AccessOf(args).First; {
@@ -43,9 +42,6 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		if len(args) == 2 && strings.EqualFold(string(args[1]), "redlock") {
 			return Own, ""
 		}
-		return Server, ""
-	case "command", "config", "role", "time":
-		return Server, ""
 	case "script":
 		if len(args) > 1 {
 			switch string(resp.Fold(buf[:], args[1])) {
@@ -68,6 +64,12 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 			}
 			return Data, ""
 		}
+	}
+	switch descriptor.RouteOf(args[0]) {
+	case descriptor.Proxy:
+		return Own, ""
+	case descriptor.Server:
+		return Server, ""
 	}
 	return r.sideOfKeys(args)
 }

@@ -6,6 +6,8 @@ package catalog
 import (
 	"sort"
 	"strings"
+
+	"redlock-proxy/internal/descriptor"
 )
 
 // Command is what COMMAND says about one command.
@@ -23,6 +25,18 @@ type Command struct {
 	Group             string
 	Since             string // the server version that brought it
 	Summary           string
+}
+
+var commands, subcommands = listed(false), listed(true)
+
+// listed returns the commands, or the subcommands, that COMMAND shows.
+func listed(subs bool) (list []Command) {
+	for _, d := range descriptor.All() {
+		if d.Doc.Summary != "" && subs == (d.Route == descriptor.Sub) {
+			list = append(list, Command{d.Name, d.Arity, d.Doc.Flags, d.Keys.First, d.Keys.Last, d.Keys.Step, d.Doc.Group, d.Doc.Since, d.Doc.Summary})
+		}
+	}
+	return list
 }
 
 // All lists the commands that are served, sorted by name and without

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -23,47 +24,51 @@ type modelCommand struct {
 type modelRun func(m *machine, args [][]byte) (lua.Value, error)
 
 // modelCommands is only read.
-var modelCommands = map[string]modelCommand{
-	"get":         {2, false, modelGet},
-	"keys":        {2, false, modelKeys},
-	"getrange":    {4, false, modelGetRange},
-	"substr":      {4, false, modelGetRange},
-	"strlen":      {2, false, modelStrlen},
-	"digest":      {2, false, modelDigest},
-	"exists":      {-2, false, modelExists},
-	"touch":       {-2, false, modelExists},
-	"mget":        {-2, false, modelMget},
-	"ttl":         {2, false, modelTTLIn(keyspace.Seconds)},
-	"pttl":        {2, false, modelTTLIn(keyspace.Millis)},
-	"expiretime":  {2, false, modelTTLIn(keyspace.SecondsAt)},
-	"pexpiretime": {2, false, modelTTLIn(keyspace.MillisAt)},
-	"type":        {2, false, modelType},
-	"select":      {2, false, modelSelect},
-	"time":        {1, false, modelTime},
-	"echo":        {2, false, modelEcho},
-	"ping":        {-1, false, modelPing},
+var modelCommands = descriptor.Bind(newModelCommand, map[string]modelRun{
+	"get":         modelGet,
+	"keys":        modelKeys,
+	"getrange":    modelGetRange,
+	"substr":      modelGetRange,
+	"strlen":      modelStrlen,
+	"digest":      modelDigest,
+	"exists":      modelExists,
+	"touch":       modelExists,
+	"mget":        modelMget,
+	"ttl":         modelTTLIn(keyspace.Seconds),
+	"pttl":        modelTTLIn(keyspace.Millis),
+	"expiretime":  modelTTLIn(keyspace.SecondsAt),
+	"pexpiretime": modelTTLIn(keyspace.MillisAt),
+	"type":        modelType,
+	"select":      modelSelect,
+	"time":        modelTime,
+	"echo":        modelEcho,
+	"ping":        modelPing,
 
-	"set":       {-3, true, modelSet},
-	"setnx":     {3, true, modelSetNX},
-	"setex":     {4, true, modelSetWithin(keyspace.Seconds, "setex")},
-	"psetex":    {4, true, modelSetWithin(keyspace.Millis, "psetex")},
-	"mset":      {-3, true, modelMset},
-	"msetnx":    {-3, true, modelMsetNX},
-	"del":       {-2, true, modelDel},
-	"unlink":    {-2, true, modelDel},
-	"getset":    {3, true, modelGetSet},
-	"getex":     {-2, true, modelGetEx},
-	"getdel":    {2, true, modelGetDel},
-	"delex":     {-2, true, modelDelex},
-	"delifeq":   {3, true, modelDelIfEq},
-	"expire":    {-3, true, modelExpireBy(keyspace.Seconds, "expire")},
-	"pexpire":   {-3, true, modelExpireBy(keyspace.Millis, "pexpire")},
-	"expireat":  {-3, true, modelExpireBy(keyspace.SecondsAt, "expireat")},
-	"pexpireat": {-3, true, modelExpireBy(keyspace.MillisAt, "pexpireat")},
-	"persist":   {2, true, modelPersist},
-	"lpush":     {-3, true, modelPush},
-	"rpush":     {-3, true, modelPush},
-	"publish":   {3, true, modelPublish},
+	"set":       modelSet,
+	"setnx":     modelSetNX,
+	"setex":     modelSetWithin(keyspace.Seconds, "setex"),
+	"psetex":    modelSetWithin(keyspace.Millis, "psetex"),
+	"mset":      modelMset,
+	"msetnx":    modelMsetNX,
+	"del":       modelDel,
+	"unlink":    modelDel,
+	"getset":    modelGetSet,
+	"getex":     modelGetEx,
+	"getdel":    modelGetDel,
+	"delex":     modelDelex,
+	"delifeq":   modelDelIfEq,
+	"expire":    modelExpireBy(keyspace.Seconds, "expire"),
+	"pexpire":   modelExpireBy(keyspace.Millis, "pexpire"),
+	"expireat":  modelExpireBy(keyspace.SecondsAt, "expireat"),
+	"pexpireat": modelExpireBy(keyspace.MillisAt, "pexpireat"),
+	"persist":   modelPersist,
+	"lpush":     modelPush,
+	"rpush":     modelPush,
+	"publish":   modelPublish,
+})
+
+func newModelCommand(d *descriptor.Descriptor, run modelRun) modelCommand {
+	return modelCommand{d.Arity, d.In("write") || d.Name == "publish", run}
 }
 
 // modelCommandOf finds a command by its name in any case; run is nil if

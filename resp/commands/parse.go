@@ -3,6 +3,7 @@ package commands
 import (
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -82,55 +83,61 @@ func (k Kind) String() string {
 
 // parser says how to parse one command.
 type parser struct {
-	kind  Kind // unless the options say otherwise
-	arity int  // as in [catalog.Command]
-	fill  fill
+	arity int // as in [catalog.Command]
+	handler
+}
+
+type handler struct {
+	kind Kind // unless the options say otherwise
+	fill fill
 }
 
 // fill fills a command from the arguments, whose number has been checked. It
 // returns the text of an error reply, or nothing.
 type fill func(e *Env, c *Command, args [][]byte) (errText string)
 
-// maxName is the length of the longest name of a lock command.
-const maxName = len("pexpiretime")
+// maxName bounds the length of a command name.
+const maxName = descriptor.MaxName
 
 // parsers is only read.
-var parsers = map[string]parser{
-	"set":         {KindSet, -3, (*Env).set},
-	"get":         {KindRead, 2, (*Env).get},
-	"del":         {KindDelete, -2, (*Env).del},
-	"unlink":      {KindDelete, -2, (*Env).del},
-	"eval":        {KindScript, -3, (*Env).eval},
-	"eval_ro":     {KindScript, -3, (*Env).eval},
-	"evalsha":     {KindScript, -3, (*Env).evalSHA},
-	"evalsha_ro":  {KindScript, -3, (*Env).evalSHA},
-	"delex":       {KindDelete, -2, (*Env).delex},
-	"digest":      {KindRead, 2, (*Env).onModel},
-	"delifeq":     {KindRelease, 3, (*Env).delIfEq},
-	"setnx":       {KindAcquire, 3, (*Env).setNX},
-	"msetnx":      {KindAcquire, -3, (*Env).onModel},
-	"setex":       {KindSet, 4, setWithin(keyspace.Seconds, "setex")},
-	"psetex":      {KindSet, 4, setWithin(keyspace.Millis, "psetex")},
-	"getset":      {KindSet, 3, (*Env).getSet},
-	"getdel":      {KindDelete, 2, (*Env).getDel},
-	"getex":       {KindRead, -2, (*Env).getEx},
-	"mget":        {KindRead, -2, (*Env).mget},
-	"exists":      {KindRead, -2, (*Env).exists},
-	"touch":       {KindRead, -2, (*Env).exists},
-	"getrange":    {KindRead, 4, (*Env).onModel},
-	"substr":      {KindRead, 4, (*Env).onModel},
-	"strlen":      {KindRead, 2, (*Env).onModel},
-	"type":        {KindRead, 2, (*Env).typeOf},
-	"ttl":         {KindRead, 2, timeAs(answerTTL)},
-	"pttl":        {KindRead, 2, timeAs(answerPTTL)},
-	"expiretime":  {KindRead, 2, timeAs(answerExpire)},
-	"pexpiretime": {KindRead, 2, timeAs(answerPExpire)},
-	"expire":      {KindExtend, -3, expireBy(keyspace.Seconds, "expire")},
-	"pexpire":     {KindExtend, -3, expireBy(keyspace.Millis, "pexpire")},
-	"expireat":    {KindExtend, -3, expireBy(keyspace.SecondsAt, "expireat")},
-	"pexpireat":   {KindExtend, -3, expireBy(keyspace.MillisAt, "pexpireat")},
-	"persist":     {KindExtend, 2, (*Env).onModel},
-}
+var parsers = descriptor.Bind(newParser, map[string]handler{
+	"set":         {KindSet, (*Env).set},
+	"get":         {KindRead, (*Env).get},
+	"del":         {KindDelete, (*Env).del},
+	"unlink":      {KindDelete, (*Env).del},
+	"eval":        {KindScript, (*Env).eval},
+	"eval_ro":     {KindScript, (*Env).eval},
+	"evalsha":     {KindScript, (*Env).evalSHA},
+	"evalsha_ro":  {KindScript, (*Env).evalSHA},
+	"delex":       {KindDelete, (*Env).delex},
+	"digest":      {KindRead, (*Env).onModel},
+	"delifeq":     {KindRelease, (*Env).delIfEq},
+	"setnx":       {KindAcquire, (*Env).setNX},
+	"msetnx":      {KindAcquire, (*Env).onModel},
+	"setex":       {KindSet, setWithin(keyspace.Seconds, "setex")},
+	"psetex":      {KindSet, setWithin(keyspace.Millis, "psetex")},
+	"getset":      {KindSet, (*Env).getSet},
+	"getdel":      {KindDelete, (*Env).getDel},
+	"getex":       {KindRead, (*Env).getEx},
+	"mget":        {KindRead, (*Env).mget},
+	"exists":      {KindRead, (*Env).exists},
+	"touch":       {KindRead, (*Env).exists},
+	"getrange":    {KindRead, (*Env).onModel},
+	"substr":      {KindRead, (*Env).onModel},
+	"strlen":      {KindRead, (*Env).onModel},
+	"type":        {KindRead, (*Env).typeOf},
+	"ttl":         {KindRead, timeAs(answerTTL)},
+	"pttl":        {KindRead, timeAs(answerPTTL)},
+	"expiretime":  {KindRead, timeAs(answerExpire)},
+	"pexpiretime": {KindRead, timeAs(answerPExpire)},
+	"expire":      {KindExtend, expireBy(keyspace.Seconds, "expire")},
+	"pexpire":     {KindExtend, expireBy(keyspace.Millis, "pexpire")},
+	"expireat":    {KindExtend, expireBy(keyspace.SecondsAt, "expireat")},
+	"pexpireat":   {KindExtend, expireBy(keyspace.MillisAt, "pexpireat")},
+	"persist":     {KindExtend, (*Env).onModel},
+})
+
+func newParser(d *descriptor.Descriptor, h handler) parser { return parser{d.Arity, h} }
 
 // parserOf returns the parser of a command, named in any case; one
 // without fill if it is no lock command.
@@ -142,23 +149,13 @@ func parserOf(name []byte) parser {
 // IsLock reports whether name is a command that [Env.Parse] knows: one for locks, or for
 // the keys of a group.
 func IsLock(name []byte) bool {
-	if parserOf(name).fill != nil {
-		return true
-	}
-	ok, _ := keyspace.Serves(name)
-	return ok || Blocks(name)
+	route := descriptor.RouteOf(name)
+	return route == descriptor.Keys || route == descriptor.Blocking
 }
 
 // Blocks reports whether name is a command that waits for an element, such as BLPOP. It is
 // not parsed here.
-func Blocks(name []byte) bool {
-	var buf [maxName]byte
-	switch string(resp.Fold(buf[:], name)) {
-	case "blpop", "brpop", "brpoplpush", "blmove", "bzpopmin", "bzpopmax":
-		return true
-	}
-	return false
-}
+func Blocks(name []byte) bool { return descriptor.RouteOf(name) == descriptor.Blocking }
 
 // Parse fills c from a command sent to database db. The slices in args
 // are kept, not copied: they must not be modified until c, and every operation

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
@@ -11,12 +12,16 @@ import (
 // command is how a command runs. Its arguments begin with its name.
 type command struct {
 	arity int // with the name; -n means n or more
-	does  effect
-	run   func(k *Keys, args [][]byte) Reply
+	keys  descriptor.KeySpec
+	handler
 }
 
-// effect is what a command does to its keys, and which of its arguments they are: the
-// first, unless it says otherwise.
+type handler struct {
+	does effect
+	run  func(k *Keys, args [][]byte) Reply
+}
+
+// effect is what a command does to its keys.
 type effect byte
 
 const (
@@ -24,9 +29,6 @@ const (
 	changes                    // it
 	adds                       // more to it
 
-	onTwo     // the first two arguments are keys
-	onAll     // all are
-	onPairs   // every other one is, from the first
 	onSources // a counted list of keys to read follows the first, see [SourcesOf]
 	matches   // it compares every member with a pattern
 
@@ -36,12 +38,9 @@ const (
 	steps        = looks | grows
 )
 
-// maxName is the length of the longest name of a command.
-const maxName = len("zrevrangebyscore")
-
 // commandOf finds a command by its name in any case; run is nil if there is none.
 func commandOf(name []byte) command {
-	var buf [maxName]byte
+	var buf [descriptor.MaxName]byte
 	return commands[string(resp.Fold(buf[:], name))]
 }
 
@@ -75,11 +74,11 @@ func AccessOf(args [][]byte) Access {
 	}
 	a := Access{1, 1, 1, c.does&looks != 0, c.does&changes != 0}
 	switch {
-	case c.does&onTwo != 0:
+	case c.keys.Last == 2:
 		a.Last = min(2, last)
-	case c.does&onAll != 0:
+	case c.keys.Last < 0 && c.keys.Step == 1:
 		a.Last = last
-	case c.does&onPairs != 0:
+	case c.keys.Step == 2:
 		a.Last, a.Step = max(last-1, 1), 2 // a name without a value is not a key
 	}
 	return a
@@ -162,110 +161,112 @@ func OtherGroup(key, group []byte) string {
 }
 
 // commands is only read.
-var commands = map[string]command{
-	"append":      {3, grows, appendText},
-	"decr":        {2, steps, add(-1)},
-	"decrby":      {3, steps, addGiven(-1)},
-	"delex":       {-2, changes, delex},
-	"delifeq":     {3, changes, delIfEq},
-	"digest":      {2, looks, digest},
-	"get":         {2, looks, get},
-	"getdel":      {2, takes, getDel},
-	"getex":       {-2, takes, getEx},
-	"getrange":    {4, looks, getRange},
-	"getset":      {3, steps, getSet},
-	"incr":        {2, steps, add(1)},
-	"incrby":      {3, steps, addGiven(1)},
-	"incrbyfloat": {3, steps, addFloat},
-	"mget":        {-2, looks | onAll, mget},
-	"mset":        {-3, grows | onPairs, mset},
-	"msetnx":      {-3, grows | onPairs, msetNX},
-	"psetex":      {4, grows, setWithin(Millis, "psetex")},
-	"set":         {-3, grows, set},
-	"setex":       {4, grows, setWithin(Seconds, "setex")},
-	"setnx":       {3, grows, setNX},
-	"strlen":      {2, asks, strlen},
-	"substr":      {4, looks, getRange},
+var commands = descriptor.Bind(newCommand, map[string]handler{
+	"append":      {grows, appendText},
+	"decr":        {steps, add(-1)},
+	"decrby":      {steps, addGiven(-1)},
+	"delex":       {changes, delex},
+	"delifeq":     {changes, delIfEq},
+	"digest":      {looks, digest},
+	"get":         {looks, get},
+	"getdel":      {takes, getDel},
+	"getex":       {takes, getEx},
+	"getrange":    {looks, getRange},
+	"getset":      {steps, getSet},
+	"incr":        {steps, add(1)},
+	"incrby":      {steps, addGiven(1)},
+	"incrbyfloat": {steps, addFloat},
+	"mget":        {looks, mget},
+	"mset":        {grows, mset},
+	"msetnx":      {grows, msetNX},
+	"psetex":      {grows, setWithin(Millis, "psetex")},
+	"set":         {grows, set},
+	"setex":       {grows, setWithin(Seconds, "setex")},
+	"setnx":       {grows, setNX},
+	"strlen":      {asks, strlen},
+	"substr":      {looks, getRange},
 
-	"del":         {-2, changes | onAll, del},
-	"exists":      {-2, asks | onAll, exists},
-	"expire":      {-3, changes, expireBy(Seconds, "expire")},
-	"expireat":    {-3, changes, expireBy(SecondsAt, "expireat")},
-	"expiretime":  {2, looks, ttlIn(SecondsAt)},
-	"persist":     {2, changes, persist},
-	"pexpire":     {-3, changes, expireBy(Millis, "pexpire")},
-	"pexpireat":   {-3, changes, expireBy(MillisAt, "pexpireat")},
-	"pexpiretime": {2, looks, ttlIn(MillisAt)},
-	"pttl":        {2, looks, ttlIn(Millis)},
-	"rename":      {3, takes | onTwo, rename},
-	"renamenx":    {3, takes | onTwo, renameNX},
-	"touch":       {-2, asks | onAll, exists},
-	"ttl":         {2, looks, ttlIn(Seconds)},
-	"type":        {2, asks, typeOf},
-	"unlink":      {-2, changes | onAll, del},
+	"del":         {changes, del},
+	"exists":      {asks, exists},
+	"expire":      {changes, expireBy(Seconds, "expire")},
+	"expireat":    {changes, expireBy(SecondsAt, "expireat")},
+	"expiretime":  {looks, ttlIn(SecondsAt)},
+	"persist":     {changes, persist},
+	"pexpire":     {changes, expireBy(Millis, "pexpire")},
+	"pexpireat":   {changes, expireBy(MillisAt, "pexpireat")},
+	"pexpiretime": {looks, ttlIn(MillisAt)},
+	"pttl":        {looks, ttlIn(Millis)},
+	"rename":      {takes, rename},
+	"renamenx":    {takes, renameNX},
+	"touch":       {asks, exists},
+	"ttl":         {looks, ttlIn(Seconds)},
+	"type":        {asks, typeOf},
+	"unlink":      {changes, del},
 
-	"hdel":         {-3, changes, takeFrom(kindHash)},
-	"hexists":      {3, asks, has(kindHash)},
-	"hget":         {3, looks, hget},
-	"hgetall":      {2, looks, all(kindHash, Map, true, true)},
-	"hincrby":      {4, steps, hincrBy},
-	"hincrbyfloat": {4, steps, hincrByFloat},
-	"hkeys":        {2, looks, all(kindHash, Array, true, false)},
-	"hlen":         {2, asks, lengthOf(kindHash)},
-	"hmget":        {-3, looks, each(hget)},
-	"hmset":        {-4, grows, hset},
-	"hscan":        {-3, looks | matches, scanMembers(kindHash)},
-	"hset":         {-4, grows, hset},
-	"hsetnx":       {4, grows, hsetNX},
-	"hstrlen":      {3, asks, hstrlen},
-	"hvals":        {2, looks, all(kindHash, Array, false, true)},
+	"hdel":         {changes, takeFrom(kindHash)},
+	"hexists":      {asks, has(kindHash)},
+	"hget":         {looks, hget},
+	"hgetall":      {looks, all(kindHash, Map, true, true)},
+	"hincrby":      {steps, hincrBy},
+	"hincrbyfloat": {steps, hincrByFloat},
+	"hkeys":        {looks, all(kindHash, Array, true, false)},
+	"hlen":         {asks, lengthOf(kindHash)},
+	"hmget":        {looks, each(hget)},
+	"hmset":        {grows, hset},
+	"hscan":        {looks | matches, scanMembers(kindHash)},
+	"hset":         {grows, hset},
+	"hsetnx":       {grows, hsetNX},
+	"hstrlen":      {asks, hstrlen},
+	"hvals":        {looks, all(kindHash, Array, false, true)},
 
-	"linsert":   {5, grows, linsert},
-	"lindex":    {3, looks, on(kindList, Reply{}, lindex)},
-	"llen":      {2, asks, lengthOf(kindList)},
-	"lmove":     {5, steps | onTwo, lmove},
-	"lpop":      {-2, takes, pop(true)},
-	"lpos":      {-3, looks, lpos},
-	"lpush":     {-3, grows, push(true, false)},
-	"lpushx":    {-3, grows, push(true, true)},
-	"lrange":    {4, looks, lrange},
-	"lrem":      {4, changes, lrem},
-	"lset":      {4, grows, on(kindList, fault(noSuchKey), lset)},
-	"ltrim":     {4, changes, ltrim},
-	"rpop":      {-2, takes, pop(false)},
-	"rpoplpush": {3, steps | onTwo, rpoplpush},
-	"rpush":     {-3, grows, push(false, false)},
-	"rpushx":    {-3, grows, push(false, true)},
+	"linsert":   {grows, linsert},
+	"lindex":    {looks, on(kindList, Reply{}, lindex)},
+	"llen":      {asks, lengthOf(kindList)},
+	"lmove":     {steps, lmove},
+	"lpop":      {takes, pop(true)},
+	"lpos":      {looks, lpos},
+	"lpush":     {grows, push(true, false)},
+	"lpushx":    {grows, push(true, true)},
+	"lrange":    {looks, lrange},
+	"lrem":      {changes, lrem},
+	"lset":      {grows, on(kindList, fault(noSuchKey), lset)},
+	"ltrim":     {changes, ltrim},
+	"rpop":      {takes, pop(false)},
+	"rpoplpush": {steps, rpoplpush},
+	"rpush":     {grows, push(false, false)},
+	"rpushx":    {grows, push(false, true)},
 
-	"sadd":        {-3, grows, sadd},
-	"scard":       {2, asks, lengthOf(kindSet)},
-	"sismember":   {3, asks, has(kindSet)},
-	"smembers":    {2, looks, all(kindSet, Set, true, false)},
-	"smismember":  {-3, looks, each(has(kindSet))},
-	"smove":       {4, takes | onTwo, smove},
-	"spop":        {-2, takes, spop},
-	"srandmember": {-2, looks, srandmember},
-	"srem":        {-3, changes, takeFrom(kindSet)},
-	"sscan":       {-3, looks | matches, scanMembers(kindSet)},
+	"sadd":        {grows, sadd},
+	"scard":       {asks, lengthOf(kindSet)},
+	"sismember":   {asks, has(kindSet)},
+	"smembers":    {looks, all(kindSet, Set, true, false)},
+	"smismember":  {looks, each(has(kindSet))},
+	"smove":       {takes, smove},
+	"spop":        {takes, spop},
+	"srandmember": {looks, srandmember},
+	"srem":        {changes, takeFrom(kindSet)},
+	"sscan":       {looks | matches, scanMembers(kindSet)},
 
-	"zadd":             {-4, grows, zadd},
-	"zcard":            {2, asks, lengthOf(kindSorted)},
-	"zcount":           {4, looks, zcount},
-	"zincrby":          {4, steps, zincrBy},
-	"zinterstore":      {-4, changes | onSources, zcombine(true)},
-	"zmscore":          {-3, looks, each(zscore)},
-	"zpopmax":          {-2, takes, zpop(true)},
-	"zpopmin":          {-2, takes, zpop(false)},
-	"zrange":           {-4, looks, zrange},
-	"zrangebyscore":    {-4, looks, zrangeAs(slice{byScore: true})},
-	"zrank":            {3, looks, zrank(false)},
-	"zrem":             {-3, changes, takeFrom(kindSorted)},
-	"zremrangebyrank":  {4, changes, zremRange(slice{})},
-	"zremrangebyscore": {4, changes, zremRange(slice{byScore: true})},
-	"zrevrange":        {-4, looks, zrangeAs(slice{reverse: true})},
-	"zrevrangebyscore": {-4, looks, zrangeAs(slice{byScore: true, reverse: true})},
-	"zrevrank":         {3, looks, zrank(true)},
-	"zscan":            {-3, looks | matches, scanMembers(kindSorted)},
-	"zscore":           {3, looks, zscore},
-	"zunionstore":      {-4, changes | onSources, zcombine(false)},
-}
+	"zadd":             {grows, zadd},
+	"zcard":            {asks, lengthOf(kindSorted)},
+	"zcount":           {looks, zcount},
+	"zincrby":          {steps, zincrBy},
+	"zinterstore":      {changes | onSources, zcombine(true)},
+	"zmscore":          {looks, each(zscore)},
+	"zpopmax":          {takes, zpop(true)},
+	"zpopmin":          {takes, zpop(false)},
+	"zrange":           {looks, zrange},
+	"zrangebyscore":    {looks, zrangeAs(slice{byScore: true})},
+	"zrank":            {looks, zrank(false)},
+	"zrem":             {changes, takeFrom(kindSorted)},
+	"zremrangebyrank":  {changes, zremRange(slice{})},
+	"zremrangebyscore": {changes, zremRange(slice{byScore: true})},
+	"zrevrange":        {looks, zrangeAs(slice{reverse: true})},
+	"zrevrangebyscore": {looks, zrangeAs(slice{byScore: true, reverse: true})},
+	"zrevrank":         {looks, zrank(true)},
+	"zscan":            {looks | matches, scanMembers(kindSorted)},
+	"zscore":           {looks, zscore},
+	"zunionstore":      {changes | onSources, zcombine(false)},
+})
+
+func newCommand(d *descriptor.Descriptor, h handler) command { return command{d.Arity, d.Keys, h} }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp"
 )
 
@@ -44,7 +45,7 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 }
 
 func (k *Keys) observe(args [][]byte, reply *Reply) recorded {
-	var buf [maxName]byte
+	var buf [descriptor.MaxName]byte
 	switch string(resp.Fold(buf[:], args[0])) {
 	case "ttl", "pttl", "expiretime", "pexpiretime":
 		if reply.Kind == Int && reply.Int >= 0 {

@@ -73,9 +73,9 @@ func (t *Table) Get(l Lock) (grant Grant) {
 func (t *Table) Put(l Lock, update func(*Grant)) {
 	s := t.lock(l.Key)
 	defer s.mu.Unlock()
-	e, _ := s.find(l.Key)
+	e, tag := s.find(l.Key)
 	if e == nil || e.token != l.Token {
-		e = s.supersede(e, l)
+		e = s.supersede(e, tag, l)
 	}
 	e.Superseded, e.Deleted = false, false
 	update(&e.Grant)

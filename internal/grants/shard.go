@@ -64,22 +64,25 @@ func (s *shard) find(hash uint64) (e *entry, tag *byte) {
 }
 
 // supersede replaces the latest entry of a key, which may be nil, with that of l.
-func (s *shard) supersede(latest *entry, l Lock) *entry {
-	next := entry{hash: l.Key, token: l.Token}
+func (s *shard) supersede(latest *entry, latestTag *byte, l Lock) *entry {
+	var grant Grant
 	if e, tag := s.find(l.superseded()); e != nil {
-		next.Grant, *tag = e.Grant, free
+		grant, *tag = e.Grant, free
 	}
 	if latest != nil {
-		e, tag := s.find(l.Key)
-		e.hash, e.Superseded, *tag = Lock{l.Key, e.token}.superseded(), true, free
-		s.insert(*e)
+		old := *latest
+		old.hash, old.Superseded, *latestTag = Lock{l.Key, old.token}.superseded(), true, free
+		*s.insert(old.hash) = old
 	}
-	return s.insert(next)
+	e := s.insert(l.Key)
+	e.token, e.Grant = l.Token, grant
+	return e
 }
 
-func (s *shard) insert(e entry) *entry {
-	i := s.vacancy(e.hash)
-	s.all[i], s.tags[i] = e, tagOf(e.hash)
+// insert returns a new entry, of which only the hash is initialized.
+func (s *shard) insert(hash uint64) *entry {
+	i := s.vacancy(hash)
+	s.all[i].hash, s.tags[i] = hash, tagOf(hash)
 	return &s.all[i]
 }
 
@@ -108,7 +111,7 @@ func (s *shard) grow() {
 	s.tags, s.all = make([]byte, size), make([]entry, size)
 	for i, tag := range tags {
 		if tag != free {
-			s.insert(all[i])
+			*s.insert(all[i].hash) = all[i]
 		}
 	}
 }

@@ -36,36 +36,36 @@ func (j *Journal) NoteEnd(db int, key, token []byte, from time.Time, ttl int64) 
 
 // noteReturn notes a release or an extend that only the holder of a lock can make.
 func (j *Journal) noteReturn(c *Command, swap *redlock.Swap, out *redlock.Outcome) {
-	first := redlock.Part{Key: swap.Key, Token: swap.Token, HasToken: swap.HasToken, Absent: swap.Absent, Mine: swap.Mine}
-	j.returned(c, &first, &out.State, out)
+	if swap.HasToken && swap.Absent.Effect == redlock.Keep && swap.Mine.Effect != redlock.Keep {
+		j.returned(c, swap.Key, swap.Token, swap.Mine.Effect, &out.State, out)
+	}
 	for k := range swap.And {
 		var found redlock.State
 		if k < len(out.Parts) {
 			found = out.Parts[k]
 		}
-		j.returned(c, &swap.And[k], &found, out)
+		if p := &swap.And[k]; p.HasToken && p.Absent.Effect == redlock.Keep && p.Mine.Effect != redlock.Keep {
+			j.returned(c, p.Key, p.Token, p.Mine.Effect, &found, out)
+		}
 	}
 }
 
 // returned is noteReturn for one key, given what was found there. The end of a lock
 // is forgotten by its release, whatever came of that: the client may not have got
 // the reply, and try again.
-func (j *Journal) returned(c *Command, p *redlock.Part, found *redlock.State, out *redlock.Outcome) {
-	if !p.HasToken || p.Absent.Effect != redlock.Keep || p.Mine.Effect == redlock.Keep {
-		return
-	}
+func (j *Journal) returned(c *Command, key, token []byte, effect redlock.Effect, found *redlock.State, out *redlock.Outcome) {
 	var late time.Duration
 	var overran, taken bool
-	j.grants.Update(grants.LockOf(c.DB, p.Key, p.Token), func(g *grants.Grant) {
+	j.grants.Update(grants.LockOf(c.DB, key, token), func(g *grants.Grant) {
 		if g.Expiry != 0 {
 			late, taken = j.grants.Time(c.Read)-g.Expiry, g.Superseded
 		}
 		switch {
 		case late > 0 && out.Err != nil: // the next attempt tells
 			return
-		case late > 0 && out.Case != redlock.CaseMine && string(found.Value) != string(p.Token):
+		case late > 0 && out.Case != redlock.CaseMine && string(found.Value) != string(token):
 			overran = true
-		case p.Mine.Effect != redlock.Delete:
+		case effect != redlock.Delete:
 			return
 		}
 		// A release removes the ID when it starts, so an ID here belongs to a newer grant.
@@ -74,7 +74,7 @@ func (j *Journal) returned(c *Command, p *redlock.Part, found *redlock.State, ou
 		}
 	})
 	if overran {
-		j.noteOverrun(c, p.Key, late, found.Kind == redlock.Text, taken)
+		j.noteOverrun(c, key, late, found.Kind == redlock.Text, taken)
 	}
 }
 

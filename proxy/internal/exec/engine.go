@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"sync"
 	"time"
 
 	"redlock-proxy/proxy/moving"
@@ -45,14 +44,13 @@ type Config struct {
 // Engine is the state that all connections share.
 type Engine struct {
 	Config
-	jobs    sync.Pool
 	blocked blockedClients
 	watches watchIndex
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
-	return &Engine{Config: cfg, jobs: sync.Pool{New: allocateJob}, blocked: blockedClients{bus: cfg.Bus}}
+	return &Engine{Config: cfg, blocked: blockedClients{bus: cfg.Bus}}
 }
 
 // change runs f on the keys of a group, and calls done with the committed result.

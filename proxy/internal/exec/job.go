@@ -67,23 +67,25 @@ type execution struct {
 	fenceErr error            // in revoking
 }
 
-func allocateJob() any {
-	j := &job{}
+func allocateJob() *job {
+	j := new(job)
 	j.onDone = func(*redlock.Op) { j.finishOne() }
 	return j
 }
 
 func (c *Conn) newJob(cmd *Command) *job {
-	j := c.engine.jobs.Get().(*job)
+	j, ok := cmd.Slot.Spare.(*job)
+	if !ok {
+		j = allocateJob()
+		cmd.Slot.Spare = j
+	}
 	j.origin, j.read = c.origin(cmd.Slot), cmd.Read
 	return j
 }
 
 func (j *job) Release() {
-	e := j.engine
 	j.oneOp[0].Swap, j.oneOp[0].Outcome, j.oneOut[0] = redlock.Swap{}, redlock.Outcome{}, redlock.Outcome{}
 	j.execution = execution{}
-	e.jobs.Put(j)
 }
 
 // rejected ends an unsubmitted job with an error reply, unless errText is empty.

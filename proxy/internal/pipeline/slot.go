@@ -23,7 +23,7 @@ type Job interface {
 	Changed() bool
 	// Settle reports that the reply entered the socket at or after the given time.
 	Settle(at time.Time)
-	// Release recycles a settled job.
+	// Release clears a settled job for reuse.
 	Release()
 	// Abandon rolls the job back, because its reply will never be read.
 	Abandon()
@@ -60,6 +60,7 @@ type Slot struct {
 	Term    *moving.Term // migration term in which the reply is valid; nil for any
 	Renews  bool         // the command renews a lock until it is interrupted; set before commit
 	OnClaim func()       // if set, called just before the reply is written
+	Spare   Job          // survives recycling, so that jobs need no pool of their own
 
 	p       *Pipeline
 	seq     uint64
@@ -155,8 +156,9 @@ func (s *Slot) release() {
 	if s.job != nil {
 		s.job.Release()
 	}
-	pool, reply := &s.p.cfg.slots, s.Reply[:0]
-	if *s = (Slot{}); cap(reply) <= maxKept {
+	pool, reply, spare := &s.p.cfg.slots, s.Reply[:0], s.Spare
+	*s = Slot{}
+	if s.Spare = spare; cap(reply) <= maxKept {
 		s.Reply = reply
 	}
 	pool.Put(s)

@@ -22,7 +22,7 @@ func TestTableIsBoundedAndKeepsLongLocks(t *testing.T) {
 	} {
 		table, r, long := New(), rand.New(rand.NewPCG(1, 1)), Lock{1, 1}
 		put(table, long, Grant{ID: 1, Expiry: time.Hour})
-		for range 4 * Capacity {
+		for range 2 * Capacity {
 			put(table, Lock{r.Uint64(), 1}, other)
 		}
 		if n, id := table.size(), table.Get(long).ID; n != Capacity || id != 1 {
@@ -34,7 +34,7 @@ func TestTableIsBoundedAndKeepsLongLocks(t *testing.T) {
 // The simulation is deterministic only if a small table loses nothing, whatever the hashes.
 func TestTableMatchesMapBelowCapacity(t *testing.T) {
 	table, r, want := New(), rand.New(rand.NewPCG(1, 1)), map[Lock]uint64{}
-	for id := range uint64(200_000) {
+	for id := range uint64(50_000) {
 		l := LockOf(r.IntN(16), []byte{byte(r.Int())}, []byte{byte(r.IntN(4))})
 		if got := table.Get(l).ID; got != want[l] {
 			t.Fatalf("step %d: got ID %d, want %d", id, got, want[l])

@@ -57,6 +57,7 @@ type round struct {
 
 	listings listings
 	unwanted atomic.Bool // unsent calls of this round are pointless
+	doomed   atomic.Bool // a release of its grant is already under way, so it leaves no hint
 
 	calls []Call
 	votes []Answer
@@ -263,7 +264,7 @@ func (r *round) succeed(t *tally, do *actions) {
 	r.phase = closed
 	if r.class == classAcquire || r.class == classModify {
 		r.phase = granted
-		if r.id != 0 {
+		if r.id != 0 && !r.doomed.Load() {
 			r.noteGrant(t.appliedVote)
 			r.surplus = r.aimed && r.table.Absent.ID != 0 && out.Case == CaseMine
 		}

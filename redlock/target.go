@@ -47,6 +47,7 @@ func (r *round) aimBehind(l *listing) {
 	for n := 0; l != nil && n < coalesceReach; l, n = l.next, n+1 {
 		if l.r.id != 0 && bytes.Equal(l.r.table.key(l.k), s.Key) && l.r.mayCreate(l.k, s.Token) {
 			l.r.o.noteFollowed()
+			l.r.doomed.Store(true)
 			s.ID = l.r.id
 			return
 		}

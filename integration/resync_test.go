@@ -41,7 +41,7 @@ func TestManyLocksAreResynchronisedWithoutAStall(t *testing.T) {
 func lockName(i int) string  { return fmt.Sprintf("many:%d", i) }
 func lockToken(i int) string { return fmt.Sprintf("token-%032d", i) }
 
-// takeMany takes n locks with TTLs from one to eleven minutes, by pipelines.
+// takeMany takes n locks with TTLs from ten to twenty minutes, by pipelines.
 func takeMany(t *testing.T, addr string, n int) {
 	t.Helper()
 	const pipelines = 4
@@ -86,7 +86,7 @@ func takeMany(t *testing.T, addr string, n int) {
 }
 
 func takeOne(i int) []string {
-	return acquire(lockName(i), lockToken(i), strconv.Itoa(60_000+i%600*1000))
+	return acquire(lockName(i), lockToken(i), strconv.Itoa(600_000+i%600*1000))
 }
 
 // copyOf is what a master holds of a lock: its value and the end of its time.

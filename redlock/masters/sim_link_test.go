@@ -71,6 +71,10 @@ func (l *simLink) Down() string { return l.u.Down() }
 // Send implements Master.
 func (l *simLink) Send(c *redlock.Call) bool {
 	s := l.s
+	if hook := s.beforeAccept; hook != nil && c.Step != nil && c.Step.Kind == acceptor.Accept {
+		s.beforeAccept = nil
+		hook()
+	}
 	began, ok := c.Round()
 	if ok = ok && c.Step == nil; ok {
 		s.rounds[&c.Table.Key[0]] = simRound{c.Table, l.proxy.quorum.Voters()}
@@ -108,9 +112,6 @@ func (l *simLink) disturb(c *redlock.Call) {
 	s := l.s
 	if s.cfg.aimed {
 		l.aim(c)
-	}
-	if s.cfg.lagging && s.chance(0.1) {
-		l.blocked = max(l.blocked, s.now+s.between(55, 150))
 	}
 }
 

@@ -49,9 +49,6 @@ type simProxy struct {
 func newSimProxy(s *sim, slot int) *simProxy {
 	p := &simProxy{s: s, slot: slot, sessions: make([]func(), s.cfg.clients+simUsers)}
 	timeout := simTimeout
-	if s.cfg.patient {
-		timeout *= 4
-	}
 	shape := membership.Config{Name: simQuorum, Size: len(s.masters), OpTimeout: timeout.Milliseconds(), Drift: simDrift, Founders: s.founders(), Unclaimed: s.cfg.skip.claims}
 	p.reconciler = newReconciler(shape, p, simLog)
 	p.reconciler.ctx = simContext

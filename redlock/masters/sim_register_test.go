@@ -131,10 +131,7 @@ func (u *simRegister) do(user int, op register.Op, then func(r register.Result, 
 
 func (u *simRegister) count(user int) {
 	s := u.s
-	u.do(user, register.Op{Group: []byte("count"), Run: func(value []byte, _ time.Duration) register.Result {
-		n, _ := strconv.Atoi(string(value))
-		return register.Result{Write: true, Value: strconv.AppendInt(nil, int64(n+1), 10), Life: redlock.Forever, TTL: redlock.Forever, Reply: n + 1}
-	}}, func(r register.Result, err error) {
+	u.do(user, register.Op{Group: []byte("count"), Run: countUp}, func(r register.Result, err error) {
 		s.AfterFunc(s.between(0, 30), func() { u.count(user) })
 		n, _ := r.Reply.(int)
 		switch s.note("user %d counts %d, %v", user, n, err); {
@@ -246,11 +243,11 @@ func withRegisters(c *simConfig) { c.registers, c.clients = true, 1 }
 func TestSimulationOfRegistersCatches(t *testing.T) {
 	tests := map[string]func(*simConfig){
 		"no generation and no identity check": func(c *simConfig) { c.skip.votes = true },
-		"records not copied":                  func(c *simConfig) { c.skip.records = true },
-		"too few peers read":                  func(c *simConfig) { c.skip.peers = true },
-		"records read while rounds go on":     func(c *simConfig) { c.skip.rounds = true },
-		"votes in rounds from before":         func(c *simConfig) { c.skip.since = true },
-		"what comes after its deadline":       func(c *simConfig) { c.skip.deadline = true },
+		"records not copied":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.records = true },
+		"too few peers read":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.peers = true },
+		"records read while rounds go on":     func(c *simConfig) { c.stage(acceptorEmptied(10, 45)); c.skip.rounds = true },
+		"votes in rounds from before":         func(c *simConfig) { c.skip.since, c.flushes, c.sluggish = true, true, true },
+		"what comes after its deadline":       func(c *simConfig) { c.stage(acceptAfterDeadline); c.skip.deadline = true },
 		"answered with what is not chosen":    func(c *simConfig) { c.off.Chosen = true },
 		"run again though it has happened":    func(c *simConfig) { c.off.Found = true },
 		"TTLs not begun anew":                 func(c *simConfig) { c.off.Begun = true },

@@ -22,26 +22,27 @@ import (
 
 // sim is one schedule.
 type sim struct {
-	rand    *rand.Rand
-	now     time.Duration
-	events  eventHeap
-	seq     int
-	masters []*simMaster
-	proxies []*simProxy // by slot; one that died is replaced
-	clients []*simClient
-	cfg     simConfig
-	faults  []string
-	count   simCount
-	end     simEnd
-	serial  int           // of markers
-	early   bool          // nobody does anything yet
-	created int           // copies, by anybody
-	aimedAt *redlock.Swap // see simLink.aim
-	victim  int
-	rounds  map[*byte]simRound // the last of each operation, by its key
-	fences  []simFence
-	users   simRegister // of registers
-	log     []string
+	rand         *rand.Rand
+	now          time.Duration
+	events       eventHeap
+	seq          int
+	masters      []*simMaster
+	proxies      []*simProxy // by slot; one that died is replaced
+	clients      []*simClient
+	cfg          simConfig
+	faults       []string
+	count        simCount
+	end          simEnd
+	serial       int           // of markers
+	early        bool          // nobody does anything yet
+	created      int           // copies, by anybody
+	aimedAt      *redlock.Swap // see simLink.aim
+	victim       int
+	beforeAccept func()             // of a scene; runs once
+	rounds       map[*byte]simRound // the last of each operation, by its key
+	fences       []simFence
+	users        simRegister // of registers
+	log          []string
 }
 
 // simRound is a round that was sent to masters.
@@ -67,8 +68,6 @@ type simConfig struct {
 	far        bool // some locks are taken for long, and horizons measured
 	flushes    bool // masters are emptied all the time
 	aimed      bool // masters are emptied just after they have voted for an acquire, before others get it
-	lagging    bool // many acquires reach one of the masters after their deadline
-	patient    bool // proxies have four times simTimeout
 	sluggish   bool // much of what is sent takes as long as an op timeout
 	several    bool // clients lock two keys at once
 	keep       bool // who holds a lock at the end keeps it

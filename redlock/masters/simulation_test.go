@@ -7,7 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"redlock-proxy/redlock/internal/rules"
 )
 
 var (
@@ -113,11 +114,11 @@ func report(t *testing.T, seed uint64, s *sim) {
 // them. The models are also where the rules of changes of the set are switched off.
 func TestSimulationCatches(t *testing.T) {
 	catches(t, map[string]func(*simConfig){
-		"blind undo by value":                 func(c *simConfig) { c.off.CarefulUndo = true },
+		"blind undo by value":                 func(c *simConfig) { c.off.CarefulUndo, c.tokens, c.masters = true, renewingTokens, 3 },
 		"no generation and no identity check": func(c *simConfig) { c.skip.votes = true },
-		"undo by value, whosever copy it is":  func(c *simConfig) { c.off.Window = true },
+		"undo by value, whosever copy it is":  func(c *simConfig) { c.off.Window, c.tokens, c.masters, c.sluggish = true, renewingTokens, 3, true },
 		"removal without a look":              func(c *simConfig) { c.off.Look, c.tokens = true, uniqueTokens },
-		"late extends that take time away":    func(c *simConfig) { c.skip.longer, c.patient, c.tokens = true, true, uniqueTokens },
+		"late extends that take time away":    func(c *simConfig) { c.stage(extendsOutOfOrder); c.skip.longer = true },
 		"late commands by value":              func(c *simConfig) { c.skip.deadline, c.hasty = true, true },
 		"too few peers read":                  func(c *simConfig) { c.skip.peers = true },
 		"emptied again while it is filled":    func(c *simConfig) { c.skip.mark, c.flushes = true, true },
@@ -134,8 +135,8 @@ func TestSimulationCatches(t *testing.T) {
 		},
 
 		"old server not excluded first":     func(c *simConfig) { c.skip.claims, c.moves = true, true },
-		"votes beside one of an old server": func(c *simConfig) { c.skip.deposed, c.moves = true, true },
-		"votes kept of an old server":       func(c *simConfig) { c.skip.revoked, c.moves = true, true },
+		"votes beside one of an old server": func(c *simConfig) { c.skip.deposed, c.moves, c.masters = true, true, 3 },
+		"votes kept of an old server":       func(c *simConfig) { c.skip.revoked, c.moves, c.masters = true, true, 3 },
 
 		"horizon not waited for":                func(c *simConfig) { c.skip.outwait, c.calamities = true, true },
 		"horizon not raised":                    func(c *simConfig) { c.skip.horizon, c.calamities = true, true },
@@ -146,15 +147,15 @@ func TestSimulationCatches(t *testing.T) {
 		"FLUSHALL not looked for":               func(c *simConfig) { c.skip.record, c.flushes = true, true },
 		"promotion not looked for":              func(c *simConfig) { c.skip.replication = true },
 		"peers read that do not vote":           func(c *simConfig) { c.skip.peerVotes = true },
-		"reading of a peer not confirmed":       func(c *simConfig) { c.skip.confirm, c.flushes = true, true },
+		"reading of a peer not confirmed":       func(c *simConfig) { c.stage(sourceEmptiedDuringResync); c.skip.confirm = true },
 		"admitted with a disputed key":          func(c *simConfig) { c.skip.disputed = true },
 		"TTLs of copies not raised":             func(c *simConfig) { c.skip.raise = true },
 		"copies of failed acquires not removed": func(c *simConfig) { c.off.Undo = true },
 		"what masters missed not given back":    func(c *simConfig) { c.off.Heal = true },
 		"copies removed at the first look":      func(c *simConfig) { c.off.Twice = true },
 		"copies after the deadline not looked at": func(c *simConfig) {
-			c.off.Late, c.skip.scrub, c.tokens, c.last = true, true, uniqueTokens, 3*time.Second
-			c.clients, c.proxies, c.deaths, c.lagging = 2, 3, false, true
+			c.stage(acquireAfterRelease)
+			c.off.Late, c.skip.scrub = true, true
 		},
 	})
 }
@@ -162,19 +163,14 @@ func TestSimulationCatches(t *testing.T) {
 // noticed is where the search begins for what takes thousands of schedules to notice:
 // a little before the one that did last. It goes on from there as long as from 1.
 var noticed = map[string]uint64{
-	"emptied again while it is filled":        18_950,
-	"peers read that do not vote":             5_850,
-	"votes beside one of an old server":       6_150,
-	"votes kept of an old server":             2_600,
-	"reading of a peer not confirmed":         8_750,
-	"peers read while rounds go on":           35_950,
-	"copies after the deadline not looked at": 14_050,
-	"late commands by value":                  15_050,
-	"late extends that take time away":        2_600,
-	"promotion not looked for":                5_450,
-	"records not copied":                      6_800,
-	"records read while rounds go on":         27_350,
-	"what comes after its deadline":           8_800,
+	"emptied again while it is filled":  18_950,
+	"peers read that do not vote":       5_850,
+	"votes beside one of an old server": 2_900,
+	"votes kept of an old server":       6_300,
+	"TTLs of copies not raised":         800,
+	"peers read while rounds go on":     35_950,
+	"late commands by value":            15_050,
+	"promotion not looked for":          5_450,
 }
 
 // catches runs without grant IDs unless clients share tokens: IDs hide the loss of the rules
@@ -188,8 +184,11 @@ func catches(t *testing.T, tests map[string]func(*simConfig)) {
 	for name, off := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			broken := func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }
+			intact := func(c *simConfig) { broken(c); c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub} }
 			for seed := max(noticed[name], 1); seed <= noticed[name]+20_000; seed++ {
-				if s := runSeed(seed, func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }); len(s.faults) > 0 {
+				if s := runSeed(seed, broken); len(s.faults) > 0 {
+					report(t, seed, runSeed(seed, intact)) // the missing rule must be the cause
 					t.Logf("found with seed %d: %s", seed, s.faults[0])
 					return
 				}

@@ -17,9 +17,8 @@ var acquireScript string
 // compare-and-expire and nothing else, which canonicalScript does.
 func isCanonical(c *redlock.Call) bool {
 	t := c.Table
-	return t.HasToken && len(t.And) == 0 && t.TTLAtMost == 0 && c.Bounded() &&
-		c.End == 0 &&
-		(t.Mine.Effect == redlock.Delete || t.Mine.Effect == redlock.Expire) &&
+	return t.HasToken && len(t.And) == 0 && t.TTLAtMost == 0 &&
+		(t.Mine.Effect == redlock.Delete || t.Mine.Effect == redlock.Expire && c.End == 0) &&
 		t.Absent.Effect == redlock.Keep && t.Other.Effect == redlock.Keep && t.Wrong.Effect == redlock.Keep
 }
 
@@ -92,6 +91,9 @@ type treatment struct{ notAfter, end string }
 func (e *encoder) treatment(c *redlock.Call, f form) treatment {
 	if f == formAcquire {
 		return treatment{end: e.spell(c, c.Table.Absent.TTL)}
+	}
+	if c.End != 0 { // a rollback is bound to its copy instead of a deadline
+		return treatment{notAfter: "only", end: e.digitsOf(c.End, &e.end)}
 	}
 	t := treatment{notAfter: e.notAfter(c)}
 	if c.Table.Mine.Effect == redlock.Expire {

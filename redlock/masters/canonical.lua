@@ -4,7 +4,7 @@
 -- KEYS  the keys, all different
 -- ARGV  their tokens; 'ids' and their grant IDs, or '' to match any grant; then, for each
 --       run of keys that are treated alike, its length, the deadline, and the new expiry or
---       '' to delete
+--       '' to delete; or its length, 'only', and the expiry that a key needs to be deleted
 --
 -- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
@@ -38,7 +38,9 @@ end
 
 local out, doomed, count, first = {}, {}, 0, 1
 for run = named and 2 * n + 2 or n + 2, #argv, 3 do
-  local last, late, ends = first + argv[run] - 1, now > tonumber(argv[run + 1]), argv[run + 2]
+  local last, ends = first + argv[run] - 1, argv[run + 2]
+  local only = argv[run + 1] == 'only' and tonumber(ends)
+  local late = not only and now > tonumber(argv[run + 1])
   for i = first, last do
     local key, held, target = keys[i], values[i], named and argv[n + 1 + i] or '0'
     -- A companion that shows the target needs no check: the empty ID would match too.
@@ -48,9 +50,9 @@ for run = named and 2 * n + 2 or n + 2, #argv, 3 do
       out[i] = -9
     elseif not held then
       out[i] = try('GET', key) or -2 -- MGET hides other types
-    elseif held ~= argv[i] or id ~= target and not matches(id, target) then
+    elseif held ~= argv[i] or id ~= target and not matches(id, target) or only and call('PEXPIRETIME', key) ~= only then
       out[i] = {0, -1, id, held}
-    elseif ends == '' then
+    elseif only or ends == '' then
       if id ~= target then out[i] = {1, -1, id} end
       count = count + 1
       doomed[count] = i

@@ -39,8 +39,7 @@ func formOf(c *redlock.Call) form {
 }
 
 // combine brings the batch into the order in which it is to be executed, and notes
-// how many calls each command takes. Calls change places only if each has a key
-// of its own: on one key their order stays.
+// how many calls each command takes. Calls on one key keep their order.
 func (w *worker) combine(conn *masterConn) {
 	combines := len(w.batch) >= combineFrom && !conn.apart
 	w.sizes = w.sizes[:0]
@@ -58,18 +57,25 @@ func (w *worker) combine(conn *masterConn) {
 	}
 }
 
-// simple is how many calls the batch begins with that are plain acquires, or
-// canonical, of different keys. It sorts them into w.forms.
-func (w *worker) simple(batch []*redlock.Call) int {
+// simple sorts the first call on each key into w.forms, up to the first general call, and
+// returns how many those are. It leaves room for them at the front of the batch, ahead of
+// later calls on the same keys: a burst of retries alternates rollbacks and acquires.
+func (w *worker) simple(batch []*redlock.Call) (n int) {
 	w.seen.empty()
-	for i, c := range batch {
+	repeated := batch[:0]
+	for _, c := range batch {
 		f := formOf(c)
-		if f == formGeneral || !w.seen.add(c.Table.Key) {
-			return i
+		if f == formGeneral || len(repeated) > n { // bounds the work on a batch with few keys
+			break
 		}
-		w.forms[f] = append(w.forms[f], c)
+		if w.seen.add(c.Table.Key) {
+			w.forms[f], n = append(w.forms[f], c), n+1
+		} else {
+			repeated = append(repeated, c)
+		}
 	}
-	return len(batch)
+	copy(batch[n:], repeated)
+	return n
 }
 
 // gather moves w.forms back into the calls that they came from, form by form.

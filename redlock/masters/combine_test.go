@@ -183,6 +183,18 @@ func TestCombiningKeepsTheOrderOfEachKey(t *testing.T) {
 	}
 }
 
+func TestRetriesAreCombined(t *testing.T) {
+	w := newWorker(nil)
+	for i := range 50 {
+		rollback, retry := unlockSwap(fmt.Sprint(i), "t"), lockSwap(fmt.Sprint(i), "t")
+		rollback.ID, retry.Absent.ID = 64, 65
+		w.batch = append(w.batch, &redlock.Call{Table: &rollback, End: 1}, &redlock.Call{Table: &retry})
+	}
+	if w.combine(&masterConn{}); len(w.sizes) != 2 {
+		t.Errorf("got commands of %v calls, want two of 50", w.sizes)
+	}
+}
+
 // TestOneForbiddenKeyIsNoneOfTheOthersBusiness: a master refuses a whole command
 // for one key that the proxy's user may not touch.
 func TestOneForbiddenKeyIsNoneOfTheOthersBusiness(t *testing.T) {

@@ -102,6 +102,10 @@ func randomCall(rnd *rand.Rand) *redlock.Call {
 	if rnd.IntN(3) == 0 {
 		t.Mine, t.Other, t.Wrong = redlock.Leaf{}, redlock.Leaf{}, redlock.Leaf{}
 	}
+	if rnd.IntN(4) == 0 { // a release, an extend or a rollback
+		t.Absent, t.Other, t.Wrong = redlock.Leaf{}, redlock.Leaf{}, redlock.Leaf{}
+		t.Mine = redlock.Leaf{Effect: redlock.Expire + redlock.Effect(rnd.IntN(2)), TTL: 100_000}
+	}
 	if rnd.IntN(3) == 0 {
 		t.TTLAtMost = []int64{30_000, 90_000, 500_000}[rnd.IntN(3)]
 		t.TTLAtLeast = []int64{0, 30_000, 90_000}[rnd.IntN(3)]
@@ -159,7 +163,7 @@ func differ(call *redlock.Call, got redlock.Answer, want verdict, now int64) str
 		return "mine"
 	case got.Applied != want.applied:
 		return "applied"
-	case (scripted || isCanonical(call) && want.mine) && !near(got.Before.TTL, want.before.TTL):
+	case (scripted || isCanonical(call) && want.mine && call.Table.Mine.Effect == redlock.Expire) && !near(got.Before.TTL, want.before.TTL):
 		return "TTL"
 	case scripted && want.end > 0 && got.End != now+want.end, scripted && want.end < 0 && got.End != want.end:
 		return "end"
@@ -317,8 +321,9 @@ func TestScriptSendsOnlyWhatTheTableNeeds(t *testing.T) {
 	e := encoderNow()
 	unlock := unlockSwap("k", "t")
 	removal := &redlock.Call{Table: &unlock, End: 7}
+	removal.Table.Wrong.Effect = redlock.Delete // needs the general script
 	e.encode(removal, &dialect{swap: "sha"})
-	if want := dial.AppendCommand(nil, "EVALSHA", "sha", "1", "k", "kdkk=p-", "t", "0", "7"); !bytes.Equal(e.out, want) {
+	if want := dial.AppendCommand(nil, "EVALSHA", "sha", "1", "k", "kdkd=p-", "t", "0", "7"); !bytes.Equal(e.out, want) {
 		t.Errorf("got %q, want %q", e.out, want)
 	}
 }

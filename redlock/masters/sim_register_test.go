@@ -246,7 +246,7 @@ func TestSimulationOfRegistersCatches(t *testing.T) {
 		"records not copied":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.records = true },
 		"too few peers read":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.peers = true },
 		"records read while rounds go on":     func(c *simConfig) { c.stage(acceptorEmptied(10, 45)); c.skip.rounds = true },
-		"votes in rounds from before":         func(c *simConfig) { c.skip.since = true },
+		"votes in polls from before":          func(c *simConfig) { c.skip.since = true },
 		"what comes after its deadline":       func(c *simConfig) { c.stage(acceptAfterDeadline); c.skip.deadline = true },
 		"answered with what is not chosen":    func(c *simConfig) { c.off.Chosen = true },
 		"run again though it has happened":    func(c *simConfig) { c.off.Found = true },

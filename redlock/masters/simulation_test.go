@@ -171,6 +171,7 @@ var noticed = map[string]uint64{
 	"peers read while rounds go on":     35_950,
 	"late commands by value":            15_050,
 	"promotion not looked for":          5_450,
+	"votes in polls from before":        3_100,
 }
 
 // catches runs without grant IDs unless clients share tokens: IDs hide the loss of the rules

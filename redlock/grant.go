@@ -1,16 +1,13 @@
 package redlock
 
-import (
-	"bytes"
-	"math/rand/v2"
-)
+import "math/rand/v2"
 
 // GrantID identifies one attempt to acquire a lock. Redlock needs a value that is unique
 // per attempt, and a client's token may be a constant, so a copy of a lock is a token plus
 // an ID. Clients see only the token.
 //
 // The zero ID is empty. A copy has it if an older proxy, a Redlock library or an
-// unconditional SET wrote it, or if [Config.UniqueTokens] covers its key. Such a copy
+// overwrite wrote it, or if [Config.UniqueTokens] covers its key. Such a copy
 // counts towards every grant with the same token.
 type GrantID uint64
 
@@ -48,17 +45,16 @@ func (o *operation) issued(id GrantID) bool {
 	return id != 0 && id>>attemptBits == o.id>>attemptBits
 }
 
-// stamp adds grant IDs to the round's table: a new one to each value that it writes under a
-// condition, and a target to each token that it compares before a write.
+// stamp adds grant IDs to the round's table: a new one to each key that it creates, and a
+// target to each token that it compares before a write. A value that replaces another gets
+// no ID: it cannot be rolled back, so concurrent writes of one value must add up to a quorum.
 func (r *round) stamp() {
 	s, o := &r.table, r.o
 	switch {
 	case r.class == classRead:
 		return
 	case s.Other.Effect == Set:
-		// Concurrent unconditional writes of one value must add up to a quorum, so they
-		// get no ID unless that has already failed: see replaceRivals.
-		if o.replaces {
+		if o.replaces { // see replaceRivals
 			s.Absent.ID = o.nextID()
 			s.Other.ID = s.Absent.ID
 		}
@@ -81,7 +77,7 @@ func (r *round) stampKey(p *Part, targeted bool) {
 	if p.Absent.Effect == Set {
 		p.Absent.ID = r.ownID()
 	}
-	if p.Mine.Effect == Set && (!p.HasToken || !bytes.Equal(p.Mine.Value, p.Token)) {
+	if p.Mine.Effect == Set && !p.HasToken {
 		p.Mine.ID = r.ownID()
 	}
 	if targeted && p.HasToken {

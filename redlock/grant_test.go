@@ -108,6 +108,31 @@ func TestReleaseNamesAnUnansweredAcquire(t *testing.T) {
 	}
 }
 
+func TestCompareAndSetWritesNoID(t *testing.T) {
+	h := newHandDriven(t, 3)
+	s := releaseOf("a")
+	s.Mine = acquireOf("b").Absent
+	h.start(s)
+	if id := h.take(0).Table.Mine.ID; id != 0 {
+		t.Errorf("got ID %d: concurrent writes of one value would leave it without a quorum", id)
+	}
+}
+
+func TestGuardedDeleteFailsWhenAnotherKeyDiffers(t *testing.T) {
+	h := newHandDriven(t, 3)
+	h.masters[2].down = "unreachable"
+	op := h.start(Swap{Key: []byte("k"), Token: []byte("a"), HasToken: true,
+		And: []Part{{Key: []byte("second"), Token: []byte("b"), HasToken: true, Mine: Leaf{Effect: Delete}}}})
+	for i := range 4 {
+		guard := State{Kind: Text, Value: []byte("a"), TTL: 1000, ID: grantX}
+		h.take(i % 2).Deliver(Answer{Status: Answered, Votes: true, Before: guard, And: []State{{}}})
+	}
+	h.wantDone(1)
+	if op.Outcome.Applied {
+		t.Errorf("got %+v", op.Outcome)
+	}
+}
+
 func TestReleaseDoesNotGuessBetweenTwoGrants(t *testing.T) {
 	h := newHandDriven(t, 3)
 	id := h.grant()

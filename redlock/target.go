@@ -32,7 +32,8 @@ const (
 // aim sets the target of one key, unless the caller has named one.
 func (r *round) aim(p *Part) {
 	q := r.o.q
-	hint := q.hint(p.Key, p.Token, p.Mine.Effect == Delete || p.Mine.ID != 0)
+	replaces := p.Mine.Effect == Set && !bytes.Equal(p.Mine.Value, p.Token)
+	hint := q.hint(p.Key, p.Token, p.Mine.Effect == Delete || replaces)
 	if p.ID == 0 && !q.off.Target {
 		p.ID = cmp.Or(r.o.targets[string(p.Key)], hint, anonymous)
 		r.aimed = true
@@ -184,7 +185,7 @@ func (r *round) released() Outcome {
 func (r *round) missedTarget(out Outcome, t *tally) Outcome {
 	s := &r.table
 	switch {
-	case r.releasesTarget() && (r.o.partial || t.applied+t.unknown > 0) && t.kept == 0:
+	case r.releasesTarget() && (r.o.partial || t.applied > 0 || t.unknown > 0 && !t.several) && t.kept == 0:
 		// The other copies went to the first round, or to the granting proxy's stale hint.
 		return r.released()
 	case r.o.partial:

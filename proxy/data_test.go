@@ -131,6 +131,7 @@ func TestLocksAreKeptApart(t *testing.T) {
 		{"MULTI", "+OK"}, {"GET other", "+QUEUED"}, {"GET lock:a", "-ERR redlock-proxy: by"}, {"EXEC", "-EXECABORT"},
 		{"WATCH other", "+OK"}, {"WATCH lock:a", "-ERR redlock-proxy: by"}, {"MULTI", "+OK"}, {"DEL lock:a", "-ERR redlock-proxy: by"}, {"EXEC", "-EXECABORT"},
 		{"WATCH lock:a", "+OK"}, {"WATCH other", "-ERR redlock-proxy: by"}, {"MULTI", "+OK"}, {"SET other 1", "-ERR redlock-proxy: by"}, {"EXEC", "-EXECABORT"},
+		{"WATCH lock:a", "+OK"}, {"PEXPIRE lock:a 900000", ":1"}, {"MULTI", "+OK"}, {"PUBLISH free m", "+QUEUED"}, {"EXEC", "*-1"},
 		{"MULTI", "+OK"}, {"DEL lock:a", "+QUEUED"}, {"PUBLISH free m", "+QUEUED"}, {"EXEC", "*2"}, {"", ":1"}, {"", ":0"},
 		{"EXISTS lock:a", ":0"},
 	} {

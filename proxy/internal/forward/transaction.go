@@ -80,7 +80,7 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 // queueUndecided is Serve within a local transaction, which may still become remote.
 func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 	switch name, key := strings.ToLower(string(cmd.Args[0])), c.cfg.Redis.KeyOf(cmd.Args); {
-	case name == "exec" && !c.tx.Failed() && c.tx.Key() == nil && (c.watched != nil || slices.ContainsFunc(c.tx.Queue(), c.isData)):
+	case name == "exec" && !c.tx.Failed() && c.tx.Key() == nil && !c.locks.Watching() && (c.watched != nil || slices.ContainsFunc(c.tx.Queue(), c.isData)):
 		return c.makeRemote(slot, cmd, key)
 	case name == "exec", name == "discard", name == "reset":
 		c.unwatch()
@@ -115,7 +115,6 @@ func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) b
 	for _, args := range c.tx.Queue() {
 		conn.Tell(args...)
 	}
-	c.locks.Unwatch()
 	c.tx.Forward(key)
 	return c.queueRemote(slot, cmd)
 }

@@ -204,6 +204,7 @@ func (x *simRestore) readNext() {
 // dump reads the keys of a peer.
 func (x *simRestore) dump(l *simLink, names []string) {
 	seen, end, sent, conn := make(map[string]found), suffix{}, x.p.Now(), l.u.conn
+	source := membership.Bitset(1) << (x.read - 1)
 	l.ask(func() {
 		end = l.master.suffix()
 		x.fence = max(x.fence, l.master.fenceFloor())
@@ -213,7 +214,7 @@ func (x *simRestore) dump(l *simLink, names []string) {
 					seen[name] = found{record: r, ttl: ttl}
 					continue
 				}
-				seen[name] = found{value: string(value), ttl: ttl, tag: x.p.readTag(l.master, name), fencedBy: 1 << (x.read - 1)}
+				seen[name] = found{value: string(value), ttl: ttl, tag: x.p.readTag(l.master, name), fencedBy: source}
 				x.p.s.note("m%d p%d read for m%d: %s is %q ttl %d", l.master.index, x.p.slot, x.index, name, value, ttl)
 			}
 		}

@@ -10,6 +10,36 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
+// Clients that multiplex one connection queue their pollers behind a release.
+func TestPollersBehindAReleaseShareRounds(t *testing.T) {
+	const pollers = 200
+	m := startMasters(t, 3)
+	c := dial(t, startProxy(t, m, "--op-timeout", "5s").Addr)
+	expect(t, c, "+OK", acquire("k", "holder", lockTTL)...)
+	before := executed(t, m[0], "set")
+	m[0].Freeze()
+	m[1].Freeze()
+	c.Queue(release("k", "holder")...)
+	for i := range pollers {
+		c.Queue(acquire("k", fmt.Sprint(i), lockTTL)...)
+	}
+	c.Queue(acquire("last", "t", lockTTL)...)
+	if err := c.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	waitHeld(t, m[2:], "last", "t") // the proxy has read all pollers
+	m[0].Thaw()
+	m[1].Thaw()
+	for range pollers + 2 {
+		if _, err := c.Read(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := executed(t, m[0], "set") - before; n > pollers/4 {
+		t.Errorf("%d SETs on a master for %d pollers", n, pollers)
+	}
+}
+
 // TestAThousandPollersOfOneLock: each tries again as soon as it is told that
 // the lock is held. One of them has it at a time; those that come while one is
 // being answered share its round, so a master gets a tenth of what the clients

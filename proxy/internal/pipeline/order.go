@@ -154,6 +154,7 @@ func (s *Slot) unblock(runnable []*Slot) []*Slot {
 	}
 	var kept []waiter
 	for _, w := range s.waiters {
+		w.slot.job.Unblock(s.job, s.ready) // first: a job cannot join one with a later deadline
 		switch {
 		case w.slot.blockers == 1 && w.slot.join(s, w.op):
 		case s.blocks(w.slot):
@@ -161,7 +162,6 @@ func (s *Slot) unblock(runnable []*Slot) []*Slot {
 			continue
 		default:
 			s.follow(w.op)
-			w.slot.job.Unblock(s.job, s.ready)
 		}
 		if w.slot.blockers--; w.slot.blockers == 0 {
 			w.slot.starting = true

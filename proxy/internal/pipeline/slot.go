@@ -48,7 +48,7 @@ type Ordering interface {
 	Follow(op int)
 	// Defer reports that the job must wait for earlier jobs.
 	Defer()
-	// Unblock reports that the job no longer waits for earlier, which may have completed.
+	// Unblock reports that a job that this one waits for has started or completed.
 	Unblock(earlier Job, completed bool)
 }
 

@@ -13,6 +13,7 @@ import (
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/internal/memo"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/redlock/register"
@@ -202,6 +203,7 @@ func (c *Cluster) start(d *database) {
 // connect prepares the upstreams of a database and their reconciler.
 func (c *Cluster) connect(d *database, n int) {
 	shape := membership.Config{Name: c.cfg.Name, Size: len(c.cfg.Masters), OpTimeout: c.cfg.OpTimeout.Milliseconds(), Drift: int64(c.cfg.DriftPPM)}
+	shape.Parsed = new(memo.Cache[*membership.Record])
 	s := newReconciler(shape, c.cfg.Clock, c.cfg.Logger)
 	if n > 0 {
 		s.root, s.db = c.databases[0].reconciler, n

@@ -150,7 +150,8 @@ func (s *sim) majorityLost() bool {
 
 // admitted is the admission in force by the master's own record.
 func (m *simMaster) admitted() membership.Admission {
-	r, err := membership.ParseRecord(m.record(), simQuorum)
+	config := membership.Config{Name: simQuorum, Parsed: &m.s.parsed}
+	r, err := config.Parse(m.record())
 	if err != nil {
 		return membership.Admission{}
 	}

@@ -50,6 +50,7 @@ func newSimProxy(s *sim, slot int) *simProxy {
 	p := &simProxy{s: s, slot: slot, sessions: make([]func(), s.cfg.clients+simUsers)}
 	timeout := simTimeout
 	shape := membership.Config{Name: simQuorum, Size: len(s.masters), OpTimeout: timeout.Milliseconds(), Drift: simDrift, Founders: s.founders(), Unclaimed: s.cfg.skip.claims}
+	shape.Parsed = &s.parsed
 	p.reconciler = newReconciler(shape, p, simLog)
 	p.reconciler.ctx = simContext
 	p.reconciler.settles = 500 * time.Millisecond // proxies find their masters again sooner here

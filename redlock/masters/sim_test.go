@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/memo"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
 )
@@ -43,6 +44,7 @@ type sim struct {
 	fences       []simFence
 	users        simRegister // of registers
 	log          []string
+	parsed       memo.Cache[*membership.Record]
 }
 
 // simRound is a round that was sent to masters.

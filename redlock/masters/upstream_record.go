@@ -34,7 +34,7 @@ func (u *upstream) adopt(generation uint64, end suffix) bool {
 	if bytes.Equal(end.record, v.record) {
 		return look
 	}
-	r, err := membership.ParseRecord(end.record, u.config.Name)
+	r, err := u.config.Parse(end.record)
 	if err != nil || u.in == nil || r.SetName() != u.in.Set {
 		return true
 	}

@@ -47,7 +47,7 @@ func (m *evaluation) read() {
 		if v.Record == nil {
 			continue
 		}
-		r, err := ParseRecord(v.Record, m.Name)
+		r, err := m.Parse(v.Record)
 		if err != nil {
 			m.why[k] = err.Error()
 			continue
@@ -203,7 +203,9 @@ func (m *evaluation) plan(first bool) Plan {
 		Voters: &Voters{m.masters, m.names(), m.merged.SetName()}, Notes: m.notes,
 	}
 	for k := range m.all {
-		p.Statuses[k].Reason, p.Statuses[k].Cause = cmp.Or(m.why[k], m.outside(k)), m.causeOutside(k)
+		if !slices.Contains(m.masters, k) {
+			p.Statuses[k].Reason, p.Statuses[k].Cause = cmp.Or(m.why[k], m.outside(k)), m.causeOutside(k)
+		}
 	}
 	p.Listed, p.Free = m.lists()
 	m.count()

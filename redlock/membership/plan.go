@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock/internal/abstain"
+	"redlock-proxy/redlock/internal/memo"
 )
 
 // View is what one proxy knows of one master of a database.
@@ -61,6 +62,13 @@ type Config struct {
 	Proposal  *Record  // a change of the set that is to be begun, see change.go
 	Phase     Phase    // that this proxy has been told to begin
 	Unclaimed bool     // claims are not made: off in a test
+
+	Parsed *memo.Cache[*Record] // for Parse; may be nil
+}
+
+// Parse is [ParseRecord] for this quorum, with a cache. The result must not be modified.
+func (e *Config) Parse(text []byte) (*Record, error) {
+	return e.Parsed.Get(text, func() (*Record, error) { return ParseRecord(text, e.Name) })
 }
 
 // Status is whether a master may vote: by the admission with this serial, or

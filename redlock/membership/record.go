@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -78,7 +80,7 @@ func (id Identity) String() string {
 
 // MarshalText spells an admission as "serial identity".
 func (a Admission) MarshalText() ([]byte, error) {
-	return fmt.Appendf(nil, "%d %s", a.Serial, a.Identity), nil
+	return []byte(strconv.FormatUint(a.Serial, 10) + " " + a.Identity), nil
 }
 
 // UnmarshalText is the opposite of MarshalText.
@@ -170,7 +172,9 @@ func (r *Record) SameSet(b *Record) bool {
 }
 
 // SetName names the set of masters that the record speaks of.
-func (r *Record) SetName() string { return fmt.Sprint(r.ID, "/", r.Epoch, "/", r.Change) }
+func (r *Record) SetName() string {
+	return r.ID + "/" + strconv.FormatUint(r.Epoch, 10) + "/" + r.Change
+}
 
 // follows reports whether b is a record of the set before the last change.
 func (r *Record) follows(b *Record) bool {
@@ -184,8 +188,8 @@ func (r *Record) outlives(b *Record) bool {
 	return r != nil && r.Decided && r.ID == b.ID && r.Epoch > b.Epoch
 }
 
-// at is the record as the master at place (from 0) keeps it.
-func (r *Record) at(place int) []byte {
+// copyFor is the record as the master at place (from 0) keeps it.
+func (r *Record) copyFor(place int) Record {
 	own := *r
 	own.Place = place + 1
 	switch {
@@ -196,7 +200,21 @@ func (r *Record) at(place int) []byte {
 	default:
 		own.Format = 1
 	}
-	text, err := json.Marshal(own)
+	return own
+}
+
+// sameContent is reflect.DeepEqual, which is slow on slices.
+func sameContent(a, b Record) bool {
+	if !slices.Equal(a.Admitted, b.Admitted) || !slices.Equal(a.Masters, b.Masters) {
+		return false
+	}
+	a.Admitted, a.Masters, b.Admitted, b.Masters = nil, nil, nil, nil
+	return reflect.DeepEqual(a, b)
+}
+
+// at is the text of copyFor.
+func (r *Record) at(place int) []byte {
+	text, err := json.Marshal(r.copyFor(place))
 	if err != nil {
 		panic(err) // strings and integers only
 	}

@@ -383,6 +383,8 @@ func (m *evaluation) write(i int) []byte {
 		return nil // (the record of a server that lost its place shows that it did)
 	case m.records[i] == nil && !m.previous[i] && !(m.statuses[i].admitted && (v.Record == nil || m.outdated[i])):
 		return nil
+	case m.records[i] != nil && sameContent(*m.records[i], m.merged.copyFor(i)):
+		return nil
 	}
 	if text := m.merged.at(i); !upToDate(v.Record, text) {
 		return text

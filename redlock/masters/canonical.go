@@ -32,41 +32,50 @@ func (e *encoder) notAfter(c *redlock.Call) string {
 func (e *encoder) combined(calls []*redlock.Call, d *dialect) {
 	f, n := formOf(calls[0]), len(calls)
 	e.findRuns(calls, f)
-	script, args := d.canonical, 2*n+1
+	packed := share(e.pack(calls, f))
+	script, args := d.canonical, []string{packed, ""}
 	switch f {
 	case formAcquire:
-		script, args = d.acquire, 3*n
+		script, args = d.acquire, args[:1]
 	case formTargeted:
-		args += n
+		args[1] = "ids"
 	}
-	e.out = dial.AppendHead(e.out, '*', 3+args+len(e.runs))
+	e.out = dial.AppendHead(e.out, '*', 3+n+len(args)+len(e.runs))
 	e.out = dial.AppendArgs(e.out, "EVALSHA", script, e.digitsOf(int64(n), &e.count))
 	for _, c := range calls {
 		e.out = dial.AppendArgs(e.out, share(c.Table.Key))
 	}
-	if f == formAcquire {
-		for _, c := range calls {
-			e.out = dial.AppendArgs(e.out, share(c.Table.Absent.Value), e.grant(c.Table.Absent.ID))
-		}
-	} else {
-		e.tokens(calls, f)
-	}
+	e.out = dial.AppendArgs(e.out, args...)
 	e.out = dial.AppendArgs(e.out, e.runs...)
 }
 
-// tokens appends what canonicalScript compares.
-func (e *encoder) tokens(calls []*redlock.Call, f form) {
+// pack returns the tokens and grant IDs of the calls, valid until it is called again.
+func (e *encoder) pack(calls []*redlock.Call, f form) msgpack {
+	m := e.packed[:0]
+	switch f {
+	case formAcquire:
+		for _, c := range calls {
+			m = m.null().text(share(c.Table.Absent.Value)).null().text(e.grant(c.Table.Absent.ID))
+		}
+	case formTargeted:
+		m = packTokens(m.array(2*len(calls)), calls)
+		for _, c := range calls {
+			m = m.text(e.grant(c.Table.ID))
+		}
+	default:
+		m = packTokens(m.array(len(calls)), calls)
+	}
+	if cap(m) <= dial.KeptBuffer {
+		e.packed = m
+	}
+	return m
+}
+
+func packTokens(m msgpack, calls []*redlock.Call) msgpack {
 	for _, c := range calls {
-		e.out = dial.AppendArgs(e.out, share(c.Table.Token))
+		m = m.text(share(c.Table.Token))
 	}
-	if f != formTargeted {
-		e.out = dial.AppendArgs(e.out, "")
-		return
-	}
-	e.out = dial.AppendArgs(e.out, "ids")
-	for _, c := range calls {
-		e.out = dial.AppendArgs(e.out, e.grant(c.Table.ID))
-	}
+	return m
 }
 
 // findRuns fills e.runs with the treatments of the calls, run-length encoded.
@@ -114,7 +123,7 @@ func (e *encoder) endRun(t treatment, n int) {
 }
 
 // decodeCombined reads the answers to combined calls, and gives add each. An
-// error of all of them says that the script did not begin.
+// error of all of them says that the script changed nothing.
 func decodeCombined(calls []*redlock.Call, r dial.Reply, add func(redlock.Answer)) {
 	all, rest := r.Kind == ':' && r.Int() == int64(len(calls)), r.Text
 	for _, c := range calls {

@@ -2,9 +2,10 @@
 -- what swap.lua would, but reads and deletes all keys at once.
 --
 -- KEYS  the keys, all different
--- ARGV  their tokens; 'ids' and their grant IDs, or '' to match any grant; then, for each
---       run of keys that are treated alike, its length, the deadline, and the new expiry or
---       '' to delete; or its length, 'only', and the expiry that a key needs to be deleted
+-- ARGV  a MessagePack array of their tokens, followed by their grant IDs if the next argument
+--       is 'ids' ('' matches any grant); then, for each run of keys that are treated alike,
+--       its length, the deadline, and the new expiry or '' to delete; or its length, 'only',
+--       and the expiry that a key needs to be deleted
 --
 -- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
@@ -12,15 +13,21 @@
 -- {1, TTL, ID} if it changed a copy with another ID, or {0, -1, ID, value} if it did nothing.
 local keys, argv = KEYS, ARGV
 local n, time = #keys, call('TIME')
-local now, named = time[1] * 1000 + time[2] / 1000, argv[n + 1] ~= ''
+local now, named = time[1] * 1000 + time[2] / 1000, argv[2] ~= ''
+
+-- A lock without an ID has a companion only if fencing tokens are in use.
+if named or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 then
+  for i = 1, n do keys[n + i] = companion .. keys[i] end
+end
 local values = try('MGET', unpack(keys))
 if values.err then return values end
 
--- A lock without an ID has a companion only if fencing tokens are in use.
-local names, tags = {}, {}
-if named or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 then
-  for i = 1, n do names[i] = companion .. keys[i] end
-  tags = call('MGET', unpack(names))
+-- Fast path: every call is a timely release that finds exactly what it expects.
+local releases = true
+for run = 3, #argv, 3 do releases = releases and argv[run + 2] == '' and now <= argv[run + 1] + 0 end
+if releases and cmsgpack.pack(values) == argv[1] then
+  local done = try('DEL', unpack(keys))
+  return type(done) == 'number' and n or done
 end
 
 -- extend never reduces a TTL: see ../shorten.go.
@@ -36,43 +43,43 @@ local function extend(key, ends, tagged)
   return ttl
 end
 
-local out, doomed, count, first = {}, {}, 0, 1
-for run = named and 2 * n + 2 or n + 2, #argv, 3 do
+local expected, out, doomed, first = cmsgpack.unpack(argv[1]), {}, {}, 1
+for run = 3, #argv, 3 do
   local last, ends = first + argv[run] - 1, argv[run + 2]
   local only = argv[run + 1] == 'only' and tonumber(ends)
   local late = not only and now > tonumber(argv[run + 1])
   for i = first, last do
-    local key, held, target = keys[i], values[i], named and argv[n + 1 + i] or '0'
+    local key, held, tag, token, target = keys[i], values[i], values[n + i], expected[i], expected[n + i] or '0'
     -- A companion that shows the target needs no check: the empty ID would match too.
-    local id = tags[i] or '0'
-    if held and id ~= '0' and (id ~= target or held ~= argv[i]) then id = grantOf(key) end
+    local id = tag or '0'
+    if held and id ~= '0' and (id ~= target or held ~= token) then id = grantOf(key) end
     if late then
       out[i] = -9
     elseif not held then
       out[i] = try('GET', key) or -2 -- MGET hides other types
-    elseif held ~= argv[i] or id ~= target and not matches(id, target) or only and call('PEXPIRETIME', key) ~= only then
+    elseif held ~= token or id ~= target and not matches(id, target) or only and call('PEXPIRETIME', key) ~= only then
       out[i] = {0, -1, id, held}
     elseif only or ends == '' then
       if id ~= target then out[i] = {1, -1, id} end
-      count = count + 1
-      doomed[count] = i
+      doomed[#doomed + 1] = i
     else
-      local ttl = extend(key, ends, tags[i])
+      local ttl = extend(key, ends, tag)
       out[i] = id ~= target and type(ttl) == 'number' and {1, ttl, id} or ttl
     end
   end
   first = last + 1
 end
 
-if count < n then
-  keys = {}
-  for j = 1, count do keys[j], names[j] = KEYS[doomed[j]], names[doomed[j]] end
-end
-local done = count == 0 and 0 or try('DEL', unpack(keys))
-if type(done) ~= 'number' then
-  for j = 1, count do out[doomed[j]] = done end
-elseif count > 0 and names[1] then
-  call('DEL', unpack(names, 1, count))
+if doomed[1] then
+  local names = {}
+  for _, i in ipairs(doomed) do
+    names[#names + 1] = keys[i]
+    if values[n + i] then names[#names + 1] = keys[n + i] end
+  end
+  local done = try('DEL', unpack(names))
+  if type(done) ~= 'number' then
+    for _, i in ipairs(doomed) do out[i] = done end
+  end
 end
 if next(out) == nil then return n end
 for i = 1, n do out[i] = out[i] or -1 end

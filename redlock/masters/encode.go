@@ -44,6 +44,7 @@ type encoder struct {
 	shape    string
 	digits   []byte   // of the numbers of the batch
 	runs     []string // see findRuns
+	packed   msgpack  // see pack
 }
 
 // spelled is a number and its digits, which belong to the batch.

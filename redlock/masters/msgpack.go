@@ -1,0 +1,37 @@
+package masters
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// msgpack is a script argument in MessagePack. A master parses, copies and frees each
+// argument separately, so one packed argument is cheaper than one per value.
+//
+// Every value has its shortest encoding, as in Redis's cmsgpack, so a script can compare
+// packed values without unpacking them.
+type msgpack []byte
+
+func (m msgpack) null() msgpack { return append(m, 0xc0) }
+
+// array appends the header of an array of fewer than 65,536 values.
+func (m msgpack) array(n int) msgpack {
+	if n < 16 {
+		return append(m, 0x90|byte(n))
+	}
+	return binary.BigEndian.AppendUint16(append(m, 0xdc), uint16(n))
+}
+
+func (m msgpack) text(s string) msgpack {
+	switch n := len(s); {
+	case n < 32:
+		m = append(m, 0xa0|byte(n))
+	case n <= math.MaxUint8:
+		m = append(m, 0xd9, byte(n))
+	case n <= math.MaxUint16:
+		m = binary.BigEndian.AppendUint16(append(m, 0xda), uint16(n))
+	default:
+		m = binary.BigEndian.AppendUint32(append(m, 0xdb), uint32(n))
+	}
+	return append(m, s...)
+}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
@@ -73,6 +74,9 @@ type Register struct {
 	// [Result]. Set it before the first operation. If it is nil, only the records of empty
 	// values are collected.
 	Life func(value []byte, age time.Duration) int64
+	// Stage reports whether keys are frozen. Set it before the first operation; the default
+	// is record format 3, which freezes none.
+	Stage func() stage.Stage
 
 	redlock.Config
 	quorum *redlock.Quorum
@@ -100,7 +104,8 @@ type Stats struct {
 
 // New returns the register over the masters of a quorum.
 func New(q *redlock.Quorum) *Register {
-	return &Register{Config: q.Config(), quorum: q, proxy: uint64(q.Config().Rand(math.MaxInt64)), groups: make(map[string]*queue), ahead: make(map[string]*round), debts: newDebts()}
+	return &Register{Config: q.Config(), quorum: q, proxy: uint64(q.Config().Rand(math.MaxInt64)), groups: make(map[string]*queue), ahead: make(map[string]*round), debts: newDebts(),
+		Stage: func() stage.Stage { return stage.Split }}
 }
 
 // queue is the operations that wait for the turn of their group.

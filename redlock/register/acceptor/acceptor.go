@@ -91,6 +91,11 @@ type Step struct {
 
 	Hold time.Duration // of a promise: how long other proxies are refused that come later
 
+	// A Read or Prepare shows the copies at Keys and at the group's name. With Freezes, a
+	// Prepare, even a refused one, and a successful Accept freeze them: see freeze.go.
+	Keys    []Key
+	Freezes bool
+
 	// Of an Accept.
 	Value []byte
 	Age   time.Duration // so long ago TTLs in it began
@@ -127,6 +132,8 @@ type Answer struct {
 	Instead bool // an Accept was not done, but its next ballot is promised
 	Record
 	Age time.Duration // of Value
+
+	Copies []Copy
 }
 
 // Take takes a step at a time of the master's clock in microseconds, where it holds r if

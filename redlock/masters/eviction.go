@@ -4,13 +4,116 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
+	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
 
-// A master that evicts keys when it is out of memory forgets locks. It is
-// warned of when the policy allows it, and once a key was evicted the master's
-// vote ends as after a restart: it is resynchronised from the others.
+// A master that evicts keys forgets locks, so an eviction ends its vote as a restart does.
+// Unless the policy is noeviction, every batch ends by reading evicted_keys, and its replies
+// count only if the counter has not changed. The counter is also stored on the master, for
+// proxies that connect later.
+
+// The INFO command that ends a batch.
+const (
+	infoReplication = "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n"
+	infoEvictions   = "*3\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n$5\r\nstats\r\n"
+)
+
+// infoCommand is the INFO command that ends a batch on this server.
+func (f *facts) infoCommand() string {
+	if f.evicts.Load() {
+		return infoEvictions
+	}
+	return infoReplication
+}
+
+// mayEvict reports whether the policy allows eviction, or is unknown.
+func mayEvict(info map[string]string) bool { return info["maxmemory_policy"] != "noeviction" }
+
+// evictions is a reading of evicted_keys.
+type evictions struct {
+	count int64
+	known bool
+}
+
+func evictionsOf(info string) evictions {
+	_, text, found := strings.Cut(info, "\nevicted_keys:")
+	if !found {
+		return evictions{}
+	}
+	text, _, _ = strings.Cut(text, "\r")
+	n, err := strconv.ParseInt(text, 10, 64)
+	return evictions{n, err == nil}
+}
+
+// baseline is the eviction counter with which one admission of a master has voted.
+type baseline struct {
+	run    string
+	serial uint64
+	count  int64
+}
+
+const baselineFormat = "%s %d %d"
+
+func baselineKey(quorum string) string { return membership.OwnKey(quorum, "evicted") }
+
+// parseBaseline returns the zero baseline for invalid text.
+func parseBaseline(text string) (b baseline) {
+	if _, err := fmt.Sscanf(text, baselineFormat, &b.run, &b.serial, &b.count); err != nil {
+		return baseline{}
+	}
+	return b
+}
+
+// resumeEvictions detects evictions from before a new connection. u.mu is held.
+func (u *upstream) resumeEvictions(f *facts) {
+	r, err := u.config.Parse(f.end.record)
+	switch {
+	case err == nil && f.baseline.run == f.id.Run && f.baseline.serial == r.Own().Serial:
+		u.evicted = f.baseline.count
+	case u.old.run != f.id.Run:
+		u.evicted = f.end.evicted.count
+	}
+	u.noteEvictions(f.end.evicted)
+}
+
+// noteEvictions ends the vote if keys were evicted since the last reading, and reports
+// whether it did. u.mu is held.
+func (u *upstream) noteEvictions(e evictions) bool {
+	if !e.known || e.count == u.evicted {
+		return false
+	}
+	if u.evicted = e.count; e.count == 0 { // CONFIG RESETSTAT
+		return false
+	}
+	u.forget("it has evicted keys (set maxmemory-policy noeviction)", u.clock.Now(), 1)
+	if u.claim.Serial > 0 { // its record may be among the evicted keys
+		u.check.lastSeen = max(u.check.lastSeen, u.claim.Serial+1)
+	}
+	return true
+}
+
+// storeBaseline updates the baseline of a voting master that may evict.
+func (u *upstream) storeBaseline(conn *masterConn) {
+	f := conn.facts
+	u.mu.Lock()
+	votes, _ := u.check.votes()
+	b := baseline{f.id.Run, u.check.serial, u.evicted}
+	due := votes && u.conn == conn && f.evicts.Load() && b != f.baseline
+	u.mu.Unlock()
+	if !due {
+		return
+	}
+	text := fmt.Sprintf(baselineFormat, b.run, b.serial, b.count)
+	if conn.client.Do(context.Background(), conn.client.B().Arbitrary("SET", baselineKey(u.config.Name), text).Build()).Error() != nil {
+		return // the next inspection retries
+	}
+	u.mu.Lock()
+	f.baseline = b
+	u.mu.Unlock()
+}
 
 // evictionWarning is what to tell an operator about a server's settings; empty
 // if there is nothing.
@@ -22,19 +125,53 @@ func evictionWarning(info map[string]string) string {
 	return fmt.Sprintf("maxmemory-policy is %s, so locks can be evicted; set it to noeviction", policy)
 }
 
+// warnOfEviction records the master's evictionWarning, and logs a new one.
+func (u *upstream) warnOfEviction(warning string) {
+	u.mu.Lock()
+	changed := u.warned != warning
+	u.warned = warning
+	u.mu.Unlock()
+	if changed && warning != "" {
+		u.log.Warn("unsafe master configuration", "master", u.addr.Address, "reason", warning)
+	}
+}
+
+// withEvictionWarning adds the members that can evict locks to a summary.
+func (c *Cluster) withEvictionWarning(h health.Summary) health.Summary {
+	root := c.inUse()[0].reconciler
+	if root == nil {
+		return h
+	}
+	var names []string
+	for _, u := range root.ups {
+		u.mu.Lock()
+		if u.warned != "" && u.member {
+			names = append(names, u.Name())
+		}
+		u.mu.Unlock()
+	}
+	if len(names) == 0 {
+		return h
+	}
+	h.Tone = max(h.Tone, health.Act)
+	h.Sentence += " " + strings.Join(names, ", ") + " can evict locks when full, and will then stop voting."
+	h.Step = strings.TrimSpace(strings.TrimPrefix(h.Step, "Nothing to do.") + " Set maxmemory-policy noeviction.")
+	return h
+}
+
 // ownKeys is a command that counts the keys that proxies keep on a master for long.
 func (u *upstream) ownKeys() []string {
 	command := []string{"EXISTS"}
-	for _, name := range []string{"record", "horizon", "measured", "scrub", "fence", "fence floor"} {
+	for _, name := range []string{"record", "horizon", "measured", "scrub", "evicted", "fence", "fence floor"} {
 		command = append(command, membership.OwnKey(u.config.Name, name))
 	}
 	return command
 }
 
-// countKeys notes how many keys the master holds, and how many have expired. It ends the
-// master's vote if it has evicted some since its connection was opened.
+// countKeys notes how many keys the master holds, and how many have expired. It also
+// follows changes of the eviction policy.
 func (u *upstream) countKeys(conn *masterConn) error {
-	replies := conn.client.DoMulti(context.Background(), conn.client.B().Arbitrary("INFO", "stats", "keyspace").Build(),
+	replies := conn.client.DoMulti(context.Background(), conn.client.B().Arbitrary("INFO", "memory", "stats", "keyspace").Build(),
 		conn.client.B().Arbitrary(u.ownKeys()...).Build(),
 		conn.client.B().Arbitrary("EVAL", withGrants(u.config.Name, sampleScript), "0").Build())
 	text, err := replies[0].ToString()
@@ -42,10 +179,8 @@ func (u *upstream) countKeys(conn *masterConn) error {
 		return err
 	}
 	info := parseInfo(text)
-	evicted, err := strconv.ParseInt(info["evicted_keys"], 10, 64)
-	if err != nil {
-		return err // not told
-	}
+	conn.facts.evicts.Store(mayEvict(info))
+	u.warnOfEviction(evictionWarning(info))
 	own, _ := replies[1].AsInt64()
 	sample, _ := replies[2].AsIntSlice()
 	keys := int64(0)
@@ -53,17 +188,13 @@ func (u *upstream) countKeys(conn *masterConn) error {
 	expired, _ := strconv.ParseInt(info["expired_keys"], 10, 64)
 	u.mu.Lock()
 	u.keys, u.expired = u.census.update(sample, max(keys-own, 0), expired)
-	lost := evicted - conn.facts.evicted
-	conn.facts.evicted = evicted
+	lost := u.conn == conn && u.noteEvictions(evictionsOf(text))
 	emptied := keys == 0 && conn.facts.keys > 0 // then it may be for a first start
 	if emptied {
 		conn.facts.keys = 0
 	}
-	if lost > 0 && u.conn == conn {
-		u.forget(fmt.Sprintf("it has evicted %d keys (set maxmemory-policy noeviction)", lost), u.clock.Now(), 1)
-	}
 	u.mu.Unlock()
-	if lost > 0 || emptied {
+	if lost || emptied {
 		u.changed()
 	}
 	return nil

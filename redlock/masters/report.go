@@ -125,7 +125,7 @@ func (c *Cluster) Health() health.Summary {
 	if err != nil {
 		return health.Summary{Tone: health.NoLocks, Sentence: "No locks available: " + err.Error() + ".", Step: "Nothing to do."}
 	}
-	return c.withLegacyWarning(health.Of(masters, size, need))
+	return c.withLegacyWarning(c.withEvictionWarning(health.Of(masters, size, need)))
 }
 
 // judged are the masters, the size of the quorum, and how many masters an operation

@@ -29,6 +29,7 @@ type simMaster struct {
 	rate     float64       // of its wall clock
 	stopped  time.Duration // executes nothing before this time
 	lives    int
+	evicted  int64         // keys, in this life
 	links    []*simLink    // of living proxies
 	before   *simMaster    // the server that had its name, and lives on …
 	moved    time.Duration // … and is reached by it until then
@@ -69,6 +70,7 @@ func (m *simMaster) newClock() { m.rate = 1 + (m.s.rand.Float64()-0.5)*500e-6 }
 // newLife is what a new process has.
 func (m *simMaster) newLife() {
 	m.lives++
+	m.evicted = 0
 	m.id.Run = fmt.Sprintf("m%d-life%d", m.index, m.lives)
 	m.newReplication()
 }
@@ -168,6 +170,7 @@ func (m *simMaster) del(key string) {
 func (m *simMaster) suffix() suffix {
 	end := suffix{timeMicros: m.micros(), record: m.record(), replication: m.id.Replication, ok: true}
 	skip := &m.s.cfg.skip
+	end.evicted = evictions{m.evicted, !skip.evictions}
 	if skip.clock {
 		end.timeMicros -= m.step.Microseconds()
 	}

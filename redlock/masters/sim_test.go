@@ -114,6 +114,7 @@ type skips struct {
 	clock       bool // do not look at masters' clocks
 	record      bool // do not look at the record at the end of a batch
 	replication bool // tell lives of masters apart by run_id alone
+	evictions   bool // do not read the eviction counter
 	claims      bool // fill a master that is not the one that was admitted before all know
 	deposed     bool // a master's votes count until it is decided that it has none
 	revoked     bool // rounds keep the votes of a master that has lost its own

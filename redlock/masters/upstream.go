@@ -27,7 +27,6 @@ type upstream struct {
 	changed     func()
 	revocations *redlock.Revocations
 	horizonAt   time.Duration // when the horizon was last read; of the supervisor alone
-	warned      string        // of the supervisor alone
 
 	worker *worker
 	done   chan struct{} // closed by close
@@ -78,6 +77,8 @@ type upstream struct {
 	shownAt    time.Duration    // … since this Clock time
 	took       time.Duration    // moving average of a batch
 	lastAt     time.Duration    // when the last batch ended
+	warned     string           // see evictionWarning
+	evicted    int64            // the eviction counter, as last read
 	census     census
 	keys       int64 // of clients
 	expired    int64 // of all, since the server was started
@@ -194,6 +195,7 @@ func (u *upstream) opened(conn *masterConn) {
 	u.mu.Lock()
 	conn.generation = u.check.opened(f.id, f.sent, f.received, f.end)
 	u.conn, u.facts, u.raw, u.asked = conn, f, f.end.record, f.sent
+	u.resumeEvictions(f)
 	u.old = previous{run: f.id.Run, clientID: f.clientID}
 	u.barred, u.refuses = membership.Pending, writes{}
 	u.lastAt = f.received
@@ -205,10 +207,7 @@ func (u *upstream) opened(conn *masterConn) {
 	for _, what := range news {
 		u.log.Warn("cannot read master settings; assuming the worst case", "master", u.addr.Address, "reason", what)
 	}
-	if f.warning != "" && u.warned != f.warning {
-		u.warned = f.warning
-		u.log.Warn("unsafe master configuration", "master", u.addr.Address, "reason", f.warning)
-	}
+	u.warnOfEviction(f.warning)
 	u.nudge()
 	u.changed()
 }
@@ -218,6 +217,7 @@ func (u *upstream) inspect(conn *masterConn) {
 	u.tryWrites(conn)
 	if u.readHorizon(conn) == nil {
 		u.countKeys(conn)
+		u.storeBaseline(conn)
 	}
 }
 

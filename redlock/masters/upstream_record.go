@@ -31,6 +31,7 @@ func (u *upstream) adopt(generation uint64, end suffix) bool {
 	look := !bytes.Equal(end.record, u.raw) || v.movement.asked
 	v.movement.asked = false
 	u.raw = end.record
+	look = u.noteEvictions(end.evicted) || look
 	if bytes.Equal(end.record, v.record) {
 		return look
 	}

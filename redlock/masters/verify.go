@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -22,9 +23,10 @@ type facts struct {
 	end      suffix // TIME and record
 	sent     time.Duration
 	received time.Duration
-	evicted  int64    // keys evicted so far
-	warning  string   // what an operator should change
-	unread   []string // what could not be read, and was taken as the unsafe case
+	evicts   atomic.Bool // every batch must read the eviction counter
+	baseline baseline    // as stored on the server
+	warning  string      // what an operator should change
+	unread   []string    // what could not be read, and was taken as the unsafe case
 }
 
 // previous is the connection that a new one replaces.
@@ -59,7 +61,8 @@ func verify(r *dial.Conn, addr *Addr, db int, quorum string, old previous, now f
 	}
 	f.durable = f.durable && info["aof_enabled"] == "1" && !wasReplica(info)
 	f.warning = evictionWarning(info)
-	f.evicted, _ = strconv.ParseInt(info["evicted_keys"], 10, 64)
+	f.evicts.Store(mayEvict(info))
+	f.end.evicted = evictionsOf(replies[0].Text)
 	return f, nil
 }
 
@@ -112,6 +115,7 @@ func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() t
 		{"CLIENT", "SETNAME", "redlock-proxy"},
 		{"TIME"},
 		{"GET", membership.RecordKey(quorum)},
+		{"GET", baselineKey(quorum)},
 	}...)
 	if old.clientID != "" && old.run == f.id.Run {
 		replies, err := r.Do([]string{"CLIENT", "KILL", "ID", old.clientID})
@@ -138,6 +142,7 @@ func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() t
 	}
 	fsync, rewrite := f.known("CONFIG", replies[1]), f.known("CONFIG", replies[2])
 	f.durable = fsync == "appendfsync always" && rewrite == "no-appendfsync-on-rewrite no"
+	f.baseline = parseBaseline(replies[6].Text)
 	return f.readEnd(replies[4], replies[5])
 }
 

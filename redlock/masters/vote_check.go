@@ -26,6 +26,7 @@ type suffix struct {
 	timeMicros  int64
 	record      []byte
 	replication string
+	evicted     evictions
 	ok          bool
 }
 

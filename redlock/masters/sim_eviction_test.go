@@ -1,0 +1,36 @@
+package masters
+
+import "testing"
+
+// evicting adds evictions to a schedule. Proxies do not die, because simulated masters store
+// no baseline for their successors.
+func evicting(c *simConfig) { c.scene, c.deaths, c.moves = (*sim).evictLater, false, false }
+
+// evictLater has one master after another evict all client keys.
+func (s *sim) evictLater() {
+	s.AfterFunc(s.between(100, 900), func() {
+		if s.calm() {
+			return
+		}
+		if m := s.masters[s.rand.IntN(len(s.masters))]; len(m.names()) > 0 {
+			m.durable = false // a restart resets the counter, and would hide the eviction
+			m.lose(m.evict)
+		}
+		s.evictLater()
+	})
+}
+
+func (m *simMaster) evict() {
+	m.s.note("m%d evicts its locks", m.index)
+	for _, name := range m.names() {
+		m.del(name)
+		m.evicted++
+	}
+}
+
+func TestSimulationOfEvictions(t *testing.T) {
+	n := *simSchedules / 20
+	if c := simulate(t, n, evicting); *simSeed == 0 && !t.Failed() && c.grants < n {
+		t.Errorf("only %d grants in %d schedules", c.grants, n)
+	}
+}

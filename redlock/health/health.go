@@ -230,14 +230,22 @@ func (a *assembly) step() string {
 	}
 	switch {
 	case len(steps) == 0 && a.locks < a.need:
-		return "Wait; recovery is automatic."
+		steps = append(steps, "Wait; recovery is automatic.")
 	case len(steps) == 0:
 		steps = append(steps, "Nothing to do.")
+	}
+	if a.locks < a.need && slices.ContainsFunc(slices.Concat(a.guilty, a.healing), (*Master).delayed) {
+		steps = append(steps, "REDLOCK ADMIT ALL FORCE ends the wait now, but can give a lock a second holder and reset counters.")
 	}
 	if a.locks == a.need && len(a.guilty)+len(a.healing) > 0 {
 		steps = append(steps, "Do not restart any other master.")
 	}
 	return strings.Join(steps, " ")
+}
+
+// delayed reports whether the master is in a delayed restart.
+func (r *Master) delayed() bool {
+	return r.Cause == membership.Outwaits || r.Cause == membership.Uncertain
 }
 
 // remedies are what to do about a master, by cause.

@@ -31,6 +31,7 @@ func TestHealth(t *testing.T) {
 		r.VotesIn = d
 		return r
 	}
+	const waitOrForce = "Wait; recovery is automatic. REDLOCK ADMIT ALL FORCE ends the wait now, but can give a lock a second holder and reset counters."
 	const oom = "OOM command not allowed when used memory > 'maxmemory'"
 	for _, tt := range []struct {
 		name           string
@@ -66,9 +67,9 @@ func TestHealth(t *testing.T) {
 		{"there are keys", []Master{masterIn("a", membership.HoldsKeys, "a holds 7 keys"), masterIn("b", membership.HoldsKeys, "a holds 7 keys"), masterIn("c", membership.HoldsKeys, "a holds 7 keys")}, NoLocks, false,
 			"No locks yet: a holds 7 keys.", "If no client holds locks on these masters, run REDLOCK ADMIT ALL."},
 		{"two have forgotten", []Master{masterIn("a", membership.Waits, "it waits"), waits("b", 52*time.Second), waits("c", time.Minute)}, NoLocks, false,
-			"No locks for 1m0s at most: b and c do not vote (it restarted without its data).", "Wait; recovery is automatic."},
+			"No locks for 1m0s at most: b and c do not vote (it restarted without its data).", waitOrForce},
 		{"nobody knows how long it takes", []Master{waits("a", 0), waits("b", 0), waits("c", 0)}, NoLocks, false,
-			"No locks available: a, b and c do not vote (it restarted without its data).", "Wait; recovery is automatic."},
+			"No locks available: a, b and c do not vote (it restarted without its data).", waitOrForce},
 		{"a member is not listed", []Master{well("a"), well("b")}, Act, true,
 			"Locks work, but no other master may fail: 1 of the quorum's masters are missing from this proxy's --masters.",
 			"Give this proxy the same --masters as the others."},

@@ -71,6 +71,18 @@ func (r *Conn) Receive(n int) (replies string, err error) {
 	}
 }
 
+// Await blocks until there is something to receive. It invalidates earlier replies.
+func (r *Conn) Await() error {
+	_, err := r.Receive(0)
+	for err == nil && r.used == len(r.in) {
+		err = r.read()
+	}
+	return err
+}
+
+// Buffered returns the bytes that were read from the server but not received yet.
+func (r *Conn) Buffered() []byte { return r.in[r.used:] }
+
 func (r *Conn) read() error {
 	if len(r.in) > longestReplies {
 		return errTooLong

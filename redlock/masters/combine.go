@@ -41,7 +41,7 @@ func formOf(c *redlock.Call) form {
 // combine brings the batch into the order in which it is to be executed, and notes
 // how many calls each command takes. Calls on one key keep their order.
 func (w *worker) combine(conn *masterConn) {
-	combines := len(w.batch) >= combineFrom && !conn.apart
+	combines := len(w.batch) >= combineFrom && !conn.apart.Load()
 	w.sizes = w.sizes[:0]
 	for rest := w.batch; len(rest) > 0; {
 		n := 0

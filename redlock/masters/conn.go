@@ -5,9 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,37 +23,40 @@ const (
 )
 
 // masterConn is one verified connection of one generation. Two speak over it: the worker,
-// whose batches are nearly all there is, and rueidis, for everything else. They
-// take turns. rueidis never dials: when the connection is gone so is the client,
-// and the next connection is verified and gets a new one.
+// whose batches are nearly all there is, and rueidis, for everything else. Neither waits
+// for the replies of the other: see conn_pipeline.go. rueidis never dials: when the
+// connection is gone so is the client, and the next connection gets a new one.
 type masterConn struct {
 	generation uint64
 	client     rueidis.Client
 	facts      *facts
-	// checked is when the last batch was sent that ended with all of it; of the
-	// worker alone.
-	checked time.Duration
+	// checked is the Clock time at which the last answered batch with INFO was sent.
+	checked atomic.Int64
+	// unchecked is an answered batch that waits for the INFO of the next one.
+	unchecked atomic.Pointer[flight]
 	// apart is set when calls must not be combined any more: this proxy's user may
-	// not touch every key; of the worker alone.
-	apart bool
+	// not touch every key.
+	apart atomic.Bool
 	// reload is set when the server forgot our script.
 	reload atomic.Bool
 	// horizon is how far the horizon on the master is known to reach.
 	horizon       reach
 	horizonReadAt atomic.Int64 // Clock time it was last asked for, of a master that had lost nothing
 
-	turn sync.Mutex // of whoever speaks; it guards what follows
 	dial.Conn
-	record []byte // as last read, which nobody modifies
+	writing    sync.Mutex // keeps pending in the order of the writes
+	pending    requests
+	unanswered atomic.Int32 // requests, including the one being read
+	reader     sync.WaitGroup
+	record     []byte // as last read, which nobody modifies; of the reader alone
 
 	ending []byte // of a batch, see suffix
 	brief  int    // how much of that there is without INFO
 
-	hangUp *os.File // see awaitHangUp
-	once   sync.Once
-	gone   chan struct{}    // closed when the connection is
-	why    string           // valid when gone is closed
-	cause  membership.Cause // likewise
+	once  sync.Once
+	gone  chan struct{}    // closed when the connection is
+	why   string           // valid when gone is closed
+	cause membership.Cause // likewise
 }
 
 // connect opens a connection to a master and verifies it.
@@ -72,7 +73,7 @@ func connect(ctx context.Context, addr *Addr, db int, quorum string, old previou
 // open verifies the connection and gives it to a rueidis client, too. It closes one
 // that is of no use.
 func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
-	conn := &masterConn{Conn: dial.Conn{Conn: socket}, hangUp: newHangUp(socket), gone: make(chan struct{})}
+	conn := &masterConn{Conn: dial.Conn{Conn: socket}, gone: make(chan struct{})}
 	var err error
 	if conn.facts, err = verify(&conn.Conn, addr, db, quorum, old, now); err != nil {
 		conn.closeFor(membership.NoCause, closedReason)
@@ -82,6 +83,7 @@ func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now 
 	conn.ending = dial.AppendCommand(dial.AppendCommand(nil, "TIME"), "GET", membership.RecordKey(quorum))
 	conn.brief = len(conn.ending)
 	conn.ending = dial.AppendCommand(conn.ending, "INFO", "replication")
+	conn.reader.Go(conn.readReplies)
 	var taken atomic.Bool
 	conn.client, err = rueidis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{addr.Address},
@@ -111,18 +113,7 @@ func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now 
 		conn.lose(err.Error())
 		return nil, errors.New(conn.why)
 	}
-	if conn.hangUp != nil {
-		go conn.awaitHangUp()
-	}
 	return conn, nil
-}
-
-// awaitHangUp notices that the server has hung up while nobody speaks.
-func (c *masterConn) awaitHangUp() {
-	awaitHangUp(c.hangUp)
-	c.turn.Lock() // what was answered before that still counts
-	defer c.turn.Unlock()
-	c.lose(dial.ErrLost.Error())
 }
 
 // lose closes the connection, for the first reason given.
@@ -133,7 +124,6 @@ func (c *masterConn) closeFor(cause membership.Cause, why string) {
 	c.once.Do(func() {
 		c.cause, c.why = cause, why
 		c.Conn.Close()
-		c.hangUp.Close()
 		close(c.gone)
 	})
 }
@@ -141,6 +131,7 @@ func (c *masterConn) closeFor(cause membership.Cause, why string) {
 // release frees what is left of a lost connection.
 func (c *masterConn) release() {
 	c.closeFor(membership.NoCause, closedReason)
+	c.reader.Wait()
 	c.client.Close()
 }
 
@@ -150,27 +141,6 @@ func (c *masterConn) suffix(whole bool) []byte {
 		return c.ending
 	}
 	return c.ending[:c.brief]
-}
-
-// converse sends n commands, and behind them the end of a batch. It returns all
-// replies, which are good until the turn ends, and what those to the end say. An
-// error ends the connection.
-//
-// Nothing in a reply tells what it answers. If a server says too much, each reply
-// passes for that to the next command; but then something else is where the time
-// and the record have to be.
-func (c *masterConn) converse(commands []byte, n int, whole bool) (replies string, end suffix, err error) {
-	last := 2
-	if whole {
-		last = 3
-	}
-	if replies, err = c.Ask(commands, n+last); err == nil {
-		end, err = c.readEnd(dial.Skip(replies, n), whole)
-	}
-	if err != nil {
-		c.lose(dial.WhyLost(err))
-	}
-	return replies, end, err
 }
 
 // readEnd reads the replies to the end of a batch. An error reply, as of a server
@@ -209,17 +179,6 @@ func timeOf(r dial.Reply) (micros int64, ok bool) {
 	s, err1 := strconv.ParseInt(seconds.Text, 10, 64)
 	f, err2 := strconv.ParseInt(fraction.Text, 10, 64)
 	return s*1e6 + f, seconds.Kind == '$' && fraction.Kind == '$' && err1 == nil && err2 == nil
-}
-
-// exchange is converse in a turn of its own, for who does not watch the time. The
-// replies are the caller's, without those to the end of the batch.
-func (c *masterConn) exchange(commands []byte, n int, whole bool) (string, suffix, error) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
-	c.Conn.SetDeadline(time.Now().Add(dial.Timeout))
-	defer c.Conn.SetDeadline(time.Time{})
-	replies, end, err := c.converse(append(commands[:len(commands):len(commands)], c.suffix(whole)...), n, whole)
-	return strings.Clone(replies[:len(replies)-len(dial.Skip(replies, n))]), end, err
 }
 
 // showEnd asks for the whole end of a batch.

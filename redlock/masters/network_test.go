@@ -50,8 +50,8 @@ func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
 	u.changed = func() {
 		if conn, _ := u.connection(); conn != nil {
 			once.Do(func() { // as the worker would
-				conn.turn.Lock()
-				u.worker.sentAt.Store(int64(u.clock.Now()))
+				conn.writing.Lock()
+				u.worker.onlyFlight()
 				busy <- conn
 			})
 		}
@@ -59,7 +59,7 @@ func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
 	u.start()
 	defer u.close()
 	conn := <-busy
-	defer conn.turn.Unlock()
+	defer conn.writing.Unlock()
 	select {
 	case <-conn.gone:
 	case <-time.After(2 * dial.AnswerTimeout):

@@ -142,7 +142,8 @@ func TestRepliesOutOfStepAreNoAnswers(t *testing.T) {
 				io.WriteString(theirs, said)
 			}()
 			conn := &masterConn{Conn: dial.Conn{Conn: ours}, gone: make(chan struct{})}
-			_, end, err := conn.converse([]byte("GET x\r\n"), 1, whole)
+			go conn.readReplies()
+			_, end, err := conn.exchange([]byte("GET x\r\n"), 1, whole)
 			if end.ok != (before == "") || (err == nil) != (before == "") {
 				t.Errorf("after %q: %+v, %v", before, end, err)
 			}

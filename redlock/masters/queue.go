@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -10,8 +11,7 @@ import (
 // queueLimit is how many calls may wait in one queue.
 const queueLimit = 16384
 
-// callQueue is a bounded queue of calls with one consumer, which takes all of
-// it at once.
+// callQueue is a bounded queue of calls with one consumer.
 type callQueue struct {
 	wake chan struct{} // there may be something to do
 
@@ -45,6 +45,13 @@ func (q *callQueue) nudge() {
 	}
 }
 
+// prepend puts calls back that were taken.
+func (q *callQueue) prepend(calls []*redlock.Call) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.calls = slices.Insert(q.calls, 0, calls...)
+}
+
 // take empties the queue; buffer is what the consumer has done with.
 func (q *callQueue) take(buffer []*redlock.Call) []*redlock.Call {
 	clear(buffer)
@@ -53,6 +60,37 @@ func (q *callQueue) take(buffer []*redlock.Call) []*redlock.Call {
 	calls := q.calls
 	q.calls = buffer[:0]
 	return calls
+}
+
+// takeBatch moves the next batch into an empty buffer. It also returns the batch's size,
+// assuming that each answer takes so many bytes.
+func (q *callQueue) takeBatch(buffer []*redlock.Call, answer int) (batch []*redlock.Call, bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	n := 0
+	for ; n < len(q.calls) && n < batchLimit && bytes < batchBytes; n++ {
+		bytes += sizeOfCall(q.calls[n]) + answer
+	}
+	buffer = append(buffer, q.calls[:n]...)
+	q.calls = slices.Delete(q.calls, 0, n)
+	return buffer, bytes
+}
+
+func sizeOfCall(c *redlock.Call) int {
+	if c.Step != nil {
+		return sizeOfSwap(c.Table) + len(c.Step.Value)
+	}
+	return sizeOfSwap(c.Table)
+}
+
+// sizeOfSwap is how many bytes a swap sends, about.
+func sizeOfSwap(s *redlock.Swap) int {
+	n := len(s.Key) + len(s.Token) + len(s.Absent.Value) + len(s.Mine.Value) + len(s.Other.Value) + len(s.Wrong.Value)
+	for i := range s.And {
+		p := &s.And[i]
+		n += len(p.Key) + len(p.Token) + len(p.Absent.Value) + len(p.Mine.Value)
+	}
+	return n
 }
 
 // expired takes the calls whose deadline has passed.

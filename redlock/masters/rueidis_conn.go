@@ -8,14 +8,14 @@ import (
 	"redlock-proxy/redlock/dial"
 )
 
-// rueidisConn is the connection as rueidis has it. Each Write is a turn: it gives whole
+// rueidisConn is the connection as rueidis has it. Each Write gives whole
 // commands to the server, and Read the replies, whole ones and one for each
 // command. rueidis trusts a server so far that any other ends the process.
 type rueidisConn struct {
 	net.Conn
 	conn    *masterConn
 	begun   []byte      // a command that is not all there yet
-	replies chan string // to the last turn
+	replies chan string // to the last Write
 	rest    string      // of them, still to be read
 }
 

@@ -28,8 +28,10 @@ type upstream struct {
 	revocations *redlock.Revocations
 	horizonAt   time.Duration // when the horizon was last read; of the supervisor alone
 
+	roundTrip roundTrip
+
 	worker *worker
-	done   chan struct{} // closed by close
+	done   chan struct{} // closed when the last connection has ended
 	stop   context.CancelFunc
 	ended  sync.WaitGroup
 
@@ -107,7 +109,7 @@ func (u *upstream) Send(c *redlock.Call) bool {
 		u.fail("down", 1)
 		return false
 	}
-	if u.worker.queue.push(c) {
+	if u.worker.sendDirect(c) || u.worker.queue.push(c) {
 		return true
 	}
 	u.fail("queue full", 1)
@@ -149,7 +151,6 @@ func (u *upstream) start() {
 // sent afterwards.
 func (u *upstream) close() {
 	u.stop()
-	close(u.done)
 	u.ended.Wait()
 }
 
@@ -157,6 +158,8 @@ func (u *upstream) close() {
 func (u *upstream) supervise(ctx context.Context) {
 	dial.Again(ctx, func() time.Duration { return u.serve(ctx) })
 	u.setDown(membership.NoCause, closedReason)
+	close(u.done)
+	u.nudge()
 }
 
 // serve opens a connection and returns when it is gone; it tells how long it
@@ -180,6 +183,7 @@ func (u *upstream) serve(ctx context.Context) time.Duration {
 	u.watch(ctx, conn)
 	u.lost(conn)
 	conn.release()
+	conn.deliverUnchecked(suffix{}, u.clock.Now())
 	return u.clock.Now() - since
 }
 
@@ -199,6 +203,7 @@ func (u *upstream) opened(conn *masterConn) {
 	u.old = previous{run: f.id.Run, clientID: f.clientID}
 	u.barred, u.refuses = membership.Pending, writes{}
 	u.lastAt = f.received
+	u.roundTrip.observe(f.sent, f.received, 0)
 	u.refusing.Store(false)
 	news := u.newlyUnread(f)
 	u.mu.Unlock()
@@ -289,11 +294,7 @@ func (u *upstream) look(conn *masterConn) {
 	default:
 	}
 	now := u.clock.Now()
-	sent := time.Duration(u.worker.sentAt.Load())
-	waits := now - sent
-	if sent == 0 {
-		waits = 0
-	}
+	waits, busy := u.worker.waiting(now)
 	if waits > dial.AnswerTimeout {
 		conn.closeFor(membership.Silent, reasonSilent)
 		return // what was sent over it may still be executed: the master is not back
@@ -309,14 +310,14 @@ func (u *upstream) look(conn *masterConn) {
 		conn.lose(membership.ReasonTaken)
 		return
 	}
-	if waits > watchPeriod {
+	if waits > watchPeriod+u.roundTrip.get() {
 		return
 	}
 	if now-u.horizonAt > horizonPeriod {
 		u.horizonAt = now
 		go u.inspect(conn)
 	}
-	if sent == 0 && idle > idleProbe {
+	if !busy && idle > idleProbe {
 		u.worker.probe()
 	}
 }
@@ -375,6 +376,7 @@ func (u *upstream) judge(conn *masterConn, calls []*redlock.Call, voted bool, an
 	look := u.adopt(conn.generation, end)
 	if end.ok && conn.generation == u.check.generation {
 		u.asked = sent
+		u.roundTrip.observe(sent, received, len(calls))
 	}
 	_, before := u.check.votes()
 	votes, reason := u.check.judge(conn.generation, sent, received, end)

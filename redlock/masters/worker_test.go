@@ -202,7 +202,8 @@ func TestABatchIsSmallWhereMuchIsSentOrAnswered(t *testing.T) {
 	} {
 		swap := lockSwap("k", strings.Repeat("x", tt.value))
 		calls := slices.Repeat([]*redlock.Call{{Table: &swap}}, 2*batchLimit)
-		if got := (&worker{answered: tt.answered}).portion(calls); got != tt.want {
+		batch, _ := (&callQueue{calls: calls}).takeBatch(nil, tt.answered)
+		if got := len(batch); got != tt.want {
 			t.Errorf("%d calls of %d bytes, answered by %d, want %d", got, tt.value, tt.answered, tt.want)
 		}
 	}

@@ -1,0 +1,89 @@
+package masters
+
+import (
+	"bytes"
+	"slices"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/dial"
+)
+
+// A master skips a call if it has forgotten the script, or if the call was combined with
+// one whose key the proxy's user may not touch. Such a call is sent again, unless that
+// would reorder it with a later call on the same key. Later calls may be in flight, so
+// the worker sends nothing until all of them are answered.
+
+const (
+	reasonNoScript     = "NOSCRIPT"
+	reasonNoPermission = "NOPERM"
+	// reasonApart is that of calls combined with others, one of which gave it.
+	reasonApart = "NOPERM, combined"
+)
+
+// skippedCall is a call that waits to be resent, with the answer it gets if it cannot be.
+type skippedCall struct {
+	call   *redlock.Call
+	answer redlock.Answer
+}
+
+func isSkipped(a *redlock.Answer) bool {
+	return a.Status == redlock.Failed && (a.Reason == reasonApart || dial.ErrorCode(a.Reason) == reasonNoScript)
+}
+
+// withholdSkipped takes the skipped calls out of a flight. It adds to the flight the
+// withheld calls that one of its own has overtaken.
+func (w *worker) withholdSkipped(f *flight) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first := 0
+	for len(w.skipped) == 0 && first < len(f.answers) && !isSkipped(&f.answers[first]) {
+		first++
+	}
+	calls, answers := slices.Clone(f.calls[first:]), slices.Clone(f.answers[first:])
+	clear(f.calls[first:])
+	f.calls, f.answers = f.calls[:first], f.answers[:first]
+	for i, c := range calls {
+		a := answers[i]
+		resend := isSkipped(&a) && !f.reloads // otherwise loading the scripts does not help
+		if a.Reason == reasonApart {
+			resend, a.Reason = true, reasonNoPermission
+		}
+		if resend {
+			w.skipped = append(w.skipped, skippedCall{c, a})
+			continue
+		}
+		w.skipped = slices.DeleteFunc(w.skipped, func(s skippedCall) bool {
+			overtaken := shareKey(s.call.Table, c.Table)
+			if overtaken {
+				f.calls, f.answers = append(f.calls, s.call), append(f.answers, s.answer)
+			}
+			return overtaken
+		})
+		f.calls, f.answers = append(f.calls, c), append(f.answers, a)
+	}
+}
+
+// requeueSkipped puts the withheld calls at the head of the queue. w.mu is held.
+func (w *worker) requeueSkipped() {
+	if len(w.skipped) == 0 {
+		return
+	}
+	calls := make([]*redlock.Call, len(w.skipped))
+	for i, s := range w.skipped {
+		calls[i] = s.call
+	}
+	w.skipped = nil
+	w.queue.prepend(calls)
+}
+
+// shareKey reports whether two swaps have a key in common.
+func shareKey(a, b *redlock.Swap) bool {
+	for k := range a.Keys() {
+		for j := range b.Keys() {
+			if bytes.Equal(a.Part(k).Key, b.Part(j).Key) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,43 @@
+package masters
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// roundTripPeriod is the least time for which a sample is remembered.
+	roundTripPeriod = 200 * time.Millisecond
+	// callCost is the most that one call adds to its batch, on a slow and busy machine.
+	callCost = 100 * time.Microsecond
+)
+
+// roundTrip estimates the network delay to a master and back. It is the minimum over
+// two periods, so a stall or a queue is not mistaken for distance.
+type roundTrip struct {
+	estimate atomic.Int64
+
+	// Guarded by upstream.mu.
+	current, previous time.Duration
+	periodEnd         time.Duration
+}
+
+func (r *roundTrip) get() time.Duration { return time.Duration(r.estimate.Load()) }
+
+// observe adds the sample of one batch. A large batch raises the estimate only by as
+// much as its size cannot explain.
+func (r *roundTrip) observe(sent, received time.Duration, calls int) {
+	took := received - sent
+	sample := min(max(r.get(), took-time.Duration(calls)*callCost), took)
+	switch {
+	case r.periodEnd == 0:
+		r.previous, r.current, r.periodEnd = sample, sample, received+roundTripPeriod
+	case received >= r.periodEnd:
+		r.previous, r.current, r.periodEnd = r.current, sample, received+roundTripPeriod
+	case sample < r.current:
+		r.current = sample
+	default:
+		return
+	}
+	r.estimate.Store(int64(min(r.previous, r.current)))
+}

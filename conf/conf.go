@@ -47,6 +47,8 @@ type Config struct {
 	ClientCertificates bool          // whoever connects with TLS has to show one
 	MastersTLS         *Certificates // of connections to rediss:// masters; nil without any
 
+	Sentinel Sentinel
+
 	Masters         []Master // empty: EmbeddedMasters
 	EmbeddedMasters int      // number of in-memory masters if Masters is empty
 	QuorumName      string

@@ -15,6 +15,7 @@ func (p *parser) finish() {
 	p.finishPasswords()
 	p.finishMasters()
 	p.finishTLS()
+	p.finishSentinel()
 	p.checkAccess()
 	p.checkTTLs()
 	p.checkBuffers()

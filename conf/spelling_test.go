@@ -33,6 +33,7 @@ func effect(c Config) string {
 	}
 	c.Masters, c.Data, c.TLS, c.MastersTLS, c.dataTLS = nil, nil, nil, nil, nil
 	c.Warnings, c.PasswordFiles, c.LogLocks = nil, PasswordFiles{}, ""
+	c.Sentinel.PasswordFile = nil
 	return b.String() + fmt.Sprintf("%+v", c)
 }
 
@@ -41,7 +42,7 @@ func TestEverySettingIsAFlagAndAVariable(t *testing.T) {
 	read := files(map[string]string{"cert": cert, "key": key, "cert2": cert, "key2": key, "pass": "secret"})
 	base := map[string]string{
 		"masters": "rediss://a,b,c", "masters-tls-cert-file": "cert", "masters-tls-key-file": "key", "data": "rediss://d",
-		"tls-port": "1", "tls-cert-file": "cert", "tls-key-file": "key", "tls-ca-cert-file": "cert",
+		"tls-port": "1", "tls-cert-file": "cert", "tls-key-file": "key", "tls-ca-cert-file": "cert", "sentinel-listen": "2",
 	}
 	values := map[string]string{ // by option name, or else by type
 		"host:port": "host:7000", "port": "7001", "password": "secret", "name": "alice", "path": "pass", "true|false": "yes",
@@ -57,8 +58,8 @@ func TestEverySettingIsAFlagAndAVariable(t *testing.T) {
 				value = values[o.arg]
 			}
 			settings := maps.Clone(base)
-			if o.name == "user" {
-				settings["requirepass"] = "secret"
+			if o.name == "user" || o.name == "sentinel-user" {
+				settings["requirepass"], settings["sentinel-password"] = "secret", "secret"
 			}
 			run := func(args ...string) string {
 				var environ []string

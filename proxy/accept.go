@@ -26,7 +26,7 @@ func (s *Server) refusal(conn net.Conn) (status.Rejection, string) {
 	switch {
 	case s.clients.Count()-int(s.inner.Load()) >= s.cfg.MaxClients:
 		return status.MaxClients, errMaxClients
-	case s.cfg.ProtectedMode && s.admin.IsOpen() && !isLocal(conn.RemoteAddr()) && !wire.RequiresCertificate(conn):
+	case s.isProtected() && !isLocal(conn.RemoteAddr()) && !wire.RequiresCertificate(conn):
 		return status.ProtectedMode, errProtected
 	}
 	return 0, ""

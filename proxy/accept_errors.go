@@ -29,6 +29,9 @@ func fitClients(c *Config) {
 	if c.Data != nil {
 		each = 2 // with the connection to that Redis
 	}
+	if c.Sentinel.Listen != "" {
+		each++ // the Sentinel port admits as many
+	}
 	if c.MaxClients = affordable(full.MaxClients, files/each); c.MaxClients < full.MaxClients {
 		full.Logger.Warn("the open files limit is too low for --maxclients; raise it (ulimit -n, LimitNOFILE, nofile)",
 			"maxclients", c.MaxClients, "open_files", files)

@@ -32,6 +32,7 @@ const drainReport = 5 * time.Second
 // the error of a server that failed.
 func drain(c Config, server *Server, pages *status.Server, failed <-chan error) error {
 	pages.Drain()
+	server.handOver()
 	if c.DrainTime <= 0 {
 		return nil
 	}
@@ -62,7 +63,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 // been told to go elsewhere.
 func (s *Server) Part() {
 	for _, sess := range s.list() {
-		if sess.parting.Store(true); sess.pipeline.Renews() {
+		if sess.parting.Store(!sess.isInner); sess.pipeline.Renews() {
 			sess.park() // and the reader ends instead
 		}
 	}
@@ -95,10 +96,19 @@ func (s *session) drain() {
 
 var errDraining = errors.New("the server is shutting down")
 
+// beginBatch prepares for a batch that may be the last. Its reply and the end of the
+// connection must arrive together, or a busy client sends its next command in between.
+func (s *session) beginBatch(commands int) {
+	if s.mayPart = s.parting.Load(); s.mayPart && commands == 1 && s.pipeline.State().Pending == 0 {
+		wire.Cork(s.conn, true)
+	}
+}
+
 // isOver reports whether the reader has to end instead of reading on.
 func (s *session) isOver() bool {
 	return s.pipeline.Draining() ||
-		s.parting.Load() && s.pipeline.Accessed() && !s.tx.Local() && !s.locks.Watching() && !s.data.InTransaction() && len(s.listening) == 0
+		s.parting.Load() && (s.mayPart || s.parked || s.pipeline.Renews()) &&
+			s.pipeline.Accessed() && !s.tx.Local() && !s.locks.Watching() && !s.data.InTransaction() && len(s.listening) == 0
 }
 
 // lingerTime is how long a connection that the server closes is still read: a

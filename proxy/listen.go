@@ -23,9 +23,9 @@ func listen(ctx context.Context, address string, keepAlive time.Duration) (net.L
 }
 
 // Ports are where a proxy is reached; nil where it is not.
-type Ports struct{ plain, secure, status net.Listener }
+type Ports struct{ plain, secure, status, sentinel net.Listener }
 
-// Listen opens c.Listen and c.TLSListen for clients, and c.StatusAddr, and notes in c
+// Listen opens c.Listen, c.TLSListen and c.Sentinel.Listen for clients, and c.StatusAddr, and notes in c
 // what they have become. It comes before anything else: a proxy that can
 // not have its ports has no business with the masters.
 func Listen(ctx context.Context, c *Config) (*Ports, error) {
@@ -34,7 +34,10 @@ func Listen(ctx context.Context, c *Config) (*Ports, error) {
 		flag    string
 		address *string
 		ln      *net.Listener
-	}{{"--listen", &c.Listen, &p.plain}, {"--tls-port", &c.TLSListen, &p.secure}, {"--metrics-addr", &c.StatusAddr, &p.status}} {
+	}{
+		{"--listen", &c.Listen, &p.plain}, {"--tls-port", &c.TLSListen, &p.secure}, {"--metrics-addr", &c.StatusAddr, &p.status},
+		{"--sentinel-listen", &c.Sentinel.Listen, &p.sentinel},
+	} {
 		if *port.address == "" {
 			continue
 		}
@@ -50,7 +53,7 @@ func Listen(ctx context.Context, c *Config) (*Ports, error) {
 
 // Close closes the ports. Closing again does nothing.
 func (p *Ports) Close() {
-	for _, ln := range []net.Listener{p.plain, p.secure, p.status} {
+	for _, ln := range []net.Listener{p.plain, p.secure, p.status, p.sentinel} {
 		if ln != nil {
 			ln.Close()
 		}

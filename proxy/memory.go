@@ -24,7 +24,9 @@ var errEvicted = errors.New("too much memory in use")
 // Config.MaxMemory in all, those that hold most are cut off.
 func (s *Server) holds(delta int) {
 	held, limit := s.memory.held.Add(int64(delta)), int64(s.cfg.MaxMemory)
-	s.journal.Holds(held)
+	if !s.isSentinel() {
+		s.journal.Holds(held)
+	}
 	if held > limit && limit > 0 && delta > 0 && s.memory.evicting.Add(1) == 1 {
 		go func() {
 			for done := false; !done; {

@@ -205,7 +205,10 @@ func (s *session) whileListening(slot *pipeline.Slot, args [][]byte) bool {
 	if name == "exec" {
 		code = "EXECABORT Transaction discarded because of:"
 	}
-	slot.Reject(code + " Can't execute '" + name +
-		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+	slot.Reject(code + " " + notWhileListening(name))
 	return true
+}
+
+func notWhileListening(command string) string {
+	return "Can't execute '" + command + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }

@@ -30,7 +30,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	failed := make(chan error, 3)
+	failed := make(chan error, 4)
 	pages := server.statusServer()
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()
@@ -41,6 +41,10 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	}
 	manager := systemd.Notify(func() string { return status.OneLine(server.journal.Headline().Sentence) }, c.Logger)
 	defer manager.Stop()
+	if ports.sentinel != nil {
+		stop := server.startSentinel(ports.sentinel, failed)
+		defer stop()
+	}
 	if ports.plain != nil {
 		go func() { failed <- server.Serve(ports.plain) }()
 	}

@@ -32,5 +32,8 @@ func (s *Server) reloadSources(pages *status.Server) []reload.Source {
 	if file := s.cfg.StatusPasswordSource; file != nil {
 		sources = append(sources, appliedPassword{file, pages.SetPassword})
 	}
+	if file := s.cfg.Sentinel.PasswordSource; file != nil && s.sentinel != nil {
+		sources = append(sources, appliedPassword{file, s.sentinel.server.admin.Users.SetPassword})
+	}
 	return sources
 }

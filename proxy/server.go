@@ -44,6 +44,9 @@ type Server struct {
 	hub        *hub
 	journal    *status.Journal
 
+	sentinel    *sentinelPort             // nil: off
+	pausedUntil atomic.Pointer[time.Time] // see [Server.handOver]
+
 	ctx    context.Context // ends with Shutdown
 	cancel context.CancelFunc
 

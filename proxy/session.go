@@ -38,6 +38,7 @@ type session struct {
 	// The reader's own.
 	tx      multi.Transaction
 	now     time.Time     // when the present batch was read
+	mayPart bool          // parting was set before the present batch
 	parked  bool          // it only goes on waiting, see [Server.park]
 	env     *commands.Env // what the present command depends on, by the user's rights
 	data    forward.Conn
@@ -107,6 +108,10 @@ func (s *session) readAll(cmds []redcon.Command) (parked bool) {
 
 // serveAll starts a batch of commands. It reports whether to read on.
 func (s *session) serveAll(cmds []redcon.Command) bool {
+	if !s.awaitHandOver() {
+		return false
+	}
+	s.beginBatch(len(cmds))
 	s.now = time.Now()
 	s.Touch(s.now)
 	if !s.grown.Load() {
@@ -137,6 +142,10 @@ func (s *session) serve(cmd redcon.Command) bool {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
+	if s.srv.isSentinel() {
+		return s.serveSentinel(slot, cmd.Args)
+	}
+	s.hintClientMode(cmd.Args[0])
 	slot.Term = s.data.Term()
 	if s.Tracks() {
 		slot.Track(cmd.Args)
@@ -234,6 +243,9 @@ func (s *session) read() ([]redcon.Command, error) {
 		}
 		if s.isOver() {
 			return nil, errDraining
+		}
+		if s.mayPart {
+			wire.Cork(s.conn, false)
 		}
 		cmds, err := s.conn.ReadCommands()
 		s.parked = err == resp.ErrWoken

@@ -50,6 +50,8 @@ type Config struct {
 	TLS       func() *tls.Config // for the next such connection
 	Reload    []reload.Source    // what [Run] reads again
 
+	Sentinel SentinelConfig
+
 	// ACLFile is the file of users; empty: there is one, with RequirePass.
 	ACLFile       string
 	RequirePass   string // empty: no password

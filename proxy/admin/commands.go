@@ -39,6 +39,8 @@ type Config struct {
 	Reload     func() error // reads the file of users again
 	// RedisVersion is what clients are told; nil: redisVersion.
 	RedisVersion func() string
+	// SentinelInfo is set on the Sentinel port. It returns the lines of that section of INFO.
+	SentinelInfo func() string
 	// Flush deletes the keys of a database that may be deleted; nil: FLUSHDB and
 	// FLUSHALL are refused.
 	Flush func(ctx context.Context, db int, may func(key string) bool) error

@@ -66,7 +66,7 @@ func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	if s.cfg.RedisVersion != nil {
 		version = s.cfg.RedisVersion()
 	}
-	return appendHello(dst, c, version)
+	return appendHello(dst, c, version, s.mode())
 }
 
 func parseHello(args [][]byte) (g greeting, fault string) {
@@ -100,13 +100,13 @@ func parseHello(args [][]byte) (g greeting, fault string) {
 }
 
 // appendHello describes this server: a map, or a flat array in RESP2.
-func appendHello(dst []byte, c *Client, version string) []byte {
+func appendHello(dst []byte, c *Client, version, mode string) []byte {
 	dst = resp.AppendMap(dst, c.Proto, 7)
 	dst = appendPair(dst, "server", "redis")
 	dst = appendPair(dst, "version", version)
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "proto"), int64(c.Proto))
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "id"), c.id)
-	dst = appendPair(dst, "mode", "standalone")
+	dst = appendPair(dst, "mode", mode)
 	dst = appendPair(dst, "role", "master")
 	return resp.AppendArray(resp.AppendBulkString(dst, "modules"), 0)
 }

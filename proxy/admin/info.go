@@ -19,7 +19,14 @@ type infoSection struct {
 }
 
 // infoSections are all sections, in Redis's order. The last is our own.
-func infoSections() []infoSection {
+func (s *Commands) infoSections() []infoSection {
+	if s.cfg.SentinelInfo != nil {
+		return []infoSection{
+			{"Server", "info", infoServer},
+			{"Clients", "info", infoClients},
+			{"Sentinel", "info", func(s *Commands, _ *Client, b *strings.Builder) { b.WriteString(s.cfg.SentinelInfo()) }},
+		}
+	}
 	return []infoSection{
 		{"Server", "info", infoServer},
 		{"Clients", "info", infoClients},
@@ -38,7 +45,7 @@ func infoSections() []infoSection {
 // whether data is being loaded from it, and refuse to start without.
 func info(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	var b strings.Builder
-	for _, section := range infoSections() {
+	for _, section := range s.infoSections() {
 		if !asked(args[1:], strings.ToLower(section.title)) || !c.Account.Rights().MayRun(section.right) {
 			continue
 		}
@@ -71,12 +78,20 @@ func fields(b *strings.Builder, pairs ...any) {
 	}
 }
 
+// mode is the kind of server that HELLO and INFO report.
+func (s *Commands) mode() string {
+	if s.cfg.SentinelInfo != nil {
+		return "sentinel"
+	}
+	return "standalone"
+}
+
 func infoServer(s *Commands, c *Client, b *strings.Builder) {
 	up := time.Since(s.started)
 	now := time.Now()
 	fields(b,
 		"redis_version", redisVersion,
-		"redis_mode", "standalone",
+		"redis_mode", s.mode(),
 		"os", runtime.GOOS+" "+runtime.GOARCH,
 		"arch_bits", 32<<(^uint(0)>>63),
 		"process_id", os.Getpid(),

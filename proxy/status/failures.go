@@ -44,6 +44,7 @@ type failure struct {
 const (
 	reasonTooSlow      = "too_slow"
 	reasonNotServed    = "not_served"
+	reasonHint         = "hint"
 	reasonAuth         = "auth"
 	reasonNoPermission = "no_permission"
 )
@@ -78,6 +79,12 @@ func (f *failures) note(n failure) {
 	f.next = (f.next + 1) % failuresKept
 }
 
+// Hint adds advice about a command to REDLOCK FAILURES. It does not count as a failure,
+// because correctly configured clients may send the command too.
+func (j *Journal) Hint(c Client, command, advice string) {
+	j.failures.note(failure{at: time.Now(), kind: command, reason: reasonHint, text: advice, client: c.Addr()})
+}
+
 // latest returns the failures that are remembered, the latest first, n at most.
 func (f *failures) latest(n int) []failure {
 	f.mu.Lock()
@@ -93,7 +100,7 @@ func (f *failures) lately(now time.Time) map[string]uint64 {
 	defer f.mu.Unlock()
 	counts := map[string]uint64{}
 	for reason, l := range f.late {
-		if n := l.sum(now); n > 0 {
+		if n := l.sum(now); n > 0 && reason != reasonHint {
 			counts[reason] = n
 		}
 	}

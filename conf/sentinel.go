@@ -1,0 +1,115 @@
+package conf
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Sentinel configures the port for Redis Sentinel clients.
+type Sentinel struct {
+	Listen string // empty: off
+	Name   string // the master name that clients ask for
+	TLS    bool
+
+	// The addresses given out for the client port and the Sentinel port; empty: detected.
+	Announce, AnnounceSentinel string
+
+	User, Password string
+	PasswordFile   *PasswordFile // nil: none
+
+	passwordPath string
+}
+
+// sentinelDrainTime lets clients that poll once a second move before connections close.
+const sentinelDrainTime = 5 * time.Second
+
+func sentinelOptions(p *parser) []*option {
+	const g = "Sentinel"
+	s := &p.Sentinel
+	return []*option{
+		{group: g, name: "sentinel-listen", arg: "host:port", set: p.orPort(addressOrOff(&s.Listen)),
+			usage: "address for Redis Sentinel clients, like :26379; if unset, off. Changes the default of --drain-time to 5s"},
+		{group: g, name: "sentinel-name", arg: "name", def: "mymaster", set: masterName(&s.Name),
+			usage: "master name that Sentinel clients ask for; must be the same on all proxies"},
+		{group: g, name: "announce", arg: "host:port", set: announced(&s.Announce),
+			usage: "address of this proxy's client port, as given to Sentinel clients; if unset, detected"},
+		{group: g, name: "sentinel-announce", arg: "host:port", set: announced(&s.AnnounceSentinel),
+			usage: "address of this proxy's Sentinel port, as given to clients and other proxies; if unset, detected"},
+		{group: g, name: "sentinel-user", arg: "name", def: "default", verbatim: true, set: p.userName("sentinel-user", &s.User),
+			usage: "user name for the Sentinel password"},
+		{group: g, name: "sentinel-password", secret: true, arg: "password", set: text(&s.Password),
+			usage: "password for the Sentinel port; visible in the process list, so prefer the file"},
+		{group: g, name: "sentinel-password-file", arg: "path", set: text(&s.passwordPath),
+			usage: "file with the Sentinel password; reloaded on change and on SIGHUP"},
+		{group: g, name: "sentinel-tls", arg: "true|false", set: yesNo(&s.TLS),
+			usage: "use TLS on the Sentinel port and direct clients to --tls-port; if unset, true with --listen off"},
+	}
+}
+
+// masterName rejects what would split a Sentinel event into other words.
+func masterName(dst *string) func(string) error {
+	return func(s string) error {
+		if len(s) > 256 || strings.ContainsFunc(s, func(r rune) bool { return r == ' ' || r == ',' || !unicode.IsPrint(r) }) {
+			return fmt.Errorf("%q is not one name of at most 256 bytes, without spaces or commas", s)
+		}
+		*dst = s
+		return nil
+	}
+}
+
+// announced takes an address that a client can connect to.
+func announced(dst *string) func(string) error {
+	return func(s string) error {
+		if err := address(dst)(s); err != nil {
+			return err
+		}
+		host, port, _ := net.SplitHostPort(*dst)
+		if !validHost(host) || net.ParseIP(host).IsUnspecified() || port == "0" {
+			return fmt.Errorf("clients cannot connect to %q; give this proxy's host and port, like 10.0.0.5:6380", s)
+		}
+		return nil
+	}
+}
+
+func (p *parser) finishSentinel() {
+	s := &p.Sentinel
+	if s.Listen == "" {
+		p.unused("without --sentinel-listen", "sentinel-name", "announce", "sentinel-announce", "sentinel-user", "sentinel-password", "sentinel-password-file", "sentinel-tls")
+		*s = Sentinel{}
+		return
+	}
+	s.PasswordFile = p.password("sentinel-password", &s.Password, s.passwordPath)
+	if o := p.option("drain-time"); !o.given {
+		p.DrainTime = sentinelDrainTime
+		o.give(p.source("sentinel-listen"), p.DrainTime.String())
+	}
+	if o := p.option("sentinel-tls"); o.text == "" && p.Listen == "" && p.TLSListen != "" {
+		s.TLS = true
+		o.give(p.source("listen"), "true")
+	}
+	p.checkSentinel()
+}
+
+func (p *parser) checkSentinel() {
+	s := &p.Sentinel
+	p.differ("sentinel-listen", s.Listen, "listen", p.Listen)
+	p.differ("sentinel-listen", s.Listen, "tls-port", p.TLSListen)
+	p.differ("metrics-addr", p.MetricsAddr, "sentinel-listen", s.Listen)
+	if s.User != "default" && s.Password == "" && s.passwordPath == "" {
+		p.fault(p.source("sentinel-user"), errors.New("needs a password: --sentinel-password-file or --sentinel-password"))
+	}
+	clients := cmp.Or(p.Listen, p.TLSListen)
+	if s.TLS {
+		if clients = p.TLSListen; clients == "" {
+			p.fault(p.source("sentinel-tls"), errors.New("needs --tls-port"))
+		}
+	}
+	if given := cmp.Or(s.Announce, clients); loopback(given) && !loopback(s.Listen) {
+		p.warn("Sentinel clients are directed to %s, which other hosts cannot reach; check --listen and --announce", given)
+	}
+}

@@ -1,0 +1,84 @@
+package sentinel
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// A probe is SENTINEL HEARTBEAT token. The token and the certificate to expect come
+// from the peer's heartbeat, so no password goes to an address that may have been reused.
+
+// IsProbe reports whether a command is a peer's probe, which needs no other authentication.
+func (m *Monitor) IsProbe(args [][]byte) bool {
+	return len(args) == 3 && bytes.EqualFold(args[0], []byte("sentinel")) && bytes.EqualFold(args[1], []byte("heartbeat")) &&
+		subtle.ConstantTimeCompare(args[2], []byte(m.view.Load().self.Token)) == 1
+}
+
+// probe asks a peer for its state. A failure counts as silence.
+func (m *Monitor) probe(ctx context.Context, p heartbeat) {
+	addr := dial.Addr{Address: p.Sentinel}
+	if p.Certificate != "" {
+		addr.TLS = func() *tls.Config { return m.pinned(p.Certificate) }
+	}
+	conn, err := dial.Open(ctx, &addr) // sets a deadline
+	if err != nil {
+		return
+	}
+	hangUp := func() { _ = conn.Close() }
+	defer hangUp()
+	defer context.AfterFunc(ctx, hangUp)()
+	replies, err := (&dial.Conn{Conn: conn}).Do([]string{"SENTINEL", "HEARTBEAT", p.Token})
+	if err == nil && json.Unmarshal([]byte(replies[0].Text), &p.state) == nil {
+		m.enqueue(p)
+	}
+}
+
+// pinned accepts only the certificate with the given fingerprint.
+func (m *Monitor) pinned(want string) *tls.Config {
+	return &tls.Config{
+		MinVersion:           tls.VersionTLS12,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return m.clientCertificate(), nil },
+		InsecureSkipVerify:   true, // replaced by VerifyConnection
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if fingerprint(s.PeerCertificates[0].Raw) != want {
+				return errors.New("the certificate differs from the one in the peer's heartbeat")
+			}
+			return nil
+		},
+	}
+}
+
+// clientCertificate is empty unless the Sentinel ports require one: a peer rejects a
+// certificate that is valid only for servers, even if certificates are optional.
+func (m *Monitor) clientCertificate() *tls.Certificate {
+	if m.cfg.TLS != nil && m.cfg.TLS().ClientAuth == tls.RequireAndVerifyClientCert {
+		return m.certificate()
+	}
+	return &tls.Certificate{}
+}
+
+// certificate is the Sentinel port's current certificate, or an empty one.
+func (m *Monitor) certificate() *tls.Certificate {
+	if m.cfg.TLS != nil {
+		if own := m.cfg.TLS().Certificates; len(own) > 0 {
+			return &own[0]
+		}
+	}
+	return &tls.Certificate{}
+}
+
+// fingerprint identifies the leaf of a certificate chain.
+func fingerprint(chain ...[]byte) string {
+	if len(chain) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(chain[0]))
+}

@@ -1,0 +1,147 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"sync"
+
+	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/sentinel"
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/proxy/reload"
+	"redlock-proxy/redlock/pubsub"
+)
+
+// SentinelConfig configures the port on which [Run] speaks the Redis Sentinel protocol.
+type SentinelConfig struct {
+	Listen string // empty: off
+	Name   string // the master name; empty: "mymaster"
+	Quorum string // proxies with the same Quorum and Name find each other
+	TLS    bool   // use Config.TLS, and announce Config.TLSListen
+
+	// The addresses given out for the client port and the Sentinel port; empty: detected.
+	Announce, AnnounceSentinel string
+
+	User           string                // empty: "default"
+	Password       string                // empty: none
+	PasswordSource reload.PasswordSource // reloads Password, if set
+}
+
+// Limits of the Sentinel port, whose commands are all short.
+const (
+	maxSentinelCommand = 64 << 10
+	maxSentinelMemory  = 32 << 20
+)
+
+// sentinelPort is a second server without keys. It has its own password, subscriptions
+// and limits, so its clients cannot displace lock clients.
+type sentinelPort struct {
+	server, clients *Server // of this port and of the client ports
+	monitor         *sentinel.Monitor
+}
+
+// startSentinel serves the Sentinel port until stop is called.
+func (s *Server) startSentinel(ln net.Listener, failed chan<- error) (stop func()) {
+	p := newSentinelPort(s)
+	s.sentinel = p
+	if s.cfg.Sentinel.TLS {
+		ln = wire.TLSListener{Listener: ln, Config: s.cfg.TLS}
+	}
+	var running sync.WaitGroup
+	running.Go(func() { p.monitor.Run(p.server.ctx) })
+	running.Go(func() {
+		select {
+		case <-p.monitor.Settled():
+			failed <- p.server.Serve(ln)
+		case <-p.server.ctx.Done():
+		}
+	})
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), lingerTime)
+		defer cancel()
+		_ = p.server.Shutdown(ctx) // a client that is cut off asks another proxy
+		running.Wait()
+	}
+}
+
+func newSentinelPort(clients *Server) *sentinelPort {
+	s := &Server{
+		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine, pipelines: clients.pipelines,
+		hub: newHub(pubsub.Local()), sessions: map[*session]struct{}{}, idle: make(chan struct{}),
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.pipelines.Held = s.holds
+	p := &sentinelPort{server: s, clients: clients}
+	p.monitor = sentinel.New(p.monitorConfig())
+	s.sentinel = p
+	s.admin = admin.New(admin.Config{
+		Version: s.cfg.Version, User: s.cfg.User, MaxClients: s.cfg.MaxClients,
+		Journal: s.journal, Clients: &s.clients, SentinelInfo: p.monitor.Info,
+	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
+	return p
+}
+
+// forSentinel derives the settings of the Sentinel port's server.
+func (c Config) forSentinel() Config {
+	c.User, c.RequirePass = cmp.Or(c.Sentinel.User, "default"), c.Sentinel.Password
+	c.Limits = c.Limits.OrDefault()
+	c.Limits.MaxBulk, c.Limits.MaxCommand = min(c.Limits.MaxBulk, maxSentinelCommand), min(c.Limits.MaxCommand, maxSentinelCommand)
+	c.MaxMemory = min(cmp.Or(c.MaxMemory, maxSentinelMemory), maxSentinelMemory)
+	return c
+}
+
+func (p *sentinelPort) monitorConfig() sentinel.Config {
+	c := &p.clients.cfg
+	m := sentinel.Config{
+		Name: cmp.Or(c.Sentinel.Name, "mymaster"), Quorum: c.Sentinel.Quorum, Addr: c.Sentinel.Announce,
+		Masters: c.Locks.Bus(), Alone: c.EmbeddedMasters > 0, Events: p.server.hub.bus, Logger: c.Logger,
+		Serves: p.clients.serves, Demoted: p.clients.Part,
+	}
+	listening := cmp.Or(c.Listen, c.TLSListen)
+	if c.Sentinel.TLS {
+		m.TLS, listening = c.TLS, c.TLSListen
+	}
+	if m.Addr == "" {
+		m.Addr = sentinel.Announced(listening, func() string { return p.clients.ownHost(listening) })
+	}
+	host, _, _ := net.SplitHostPort(m.Addr)
+	m.SentinelAddr = cmp.Or(c.Sentinel.AnnounceSentinel, sentinel.Announced(c.Sentinel.Listen, func() string { return host }))
+	return m
+}
+
+// ownHost is the host to announce for a client port that listens on every interface.
+func (s *Server) ownHost(listening string) string {
+	if listening == s.cfg.Listen && s.isProtected() {
+		return "127.0.0.1" // any other address would be denied
+	}
+	var masters []string
+	if s.cfg.EmbeddedMasters == 0 {
+		for _, m := range s.cfg.Locks.Report() {
+			masters = append(masters, m.Name)
+		}
+	}
+	return sentinel.OwnHost(s.ctx, masters)
+}
+
+func (s *Server) serves() (service sentinel.Service) {
+	if s.cfg.Locks.Health().Ready {
+		service |= sentinel.Locks
+	}
+	if s.data != nil {
+		if _, up := s.data.State(); up {
+			service |= sentinel.Data
+		}
+	}
+	return service
+}
+
+// isSentinel reports whether s is the server of the Sentinel port.
+func (s *Server) isSentinel() bool { return s.sentinel != nil && s.sentinel.server == s }
+
+// isProtected reports whether protected mode applies. The Sentinel port only gives out
+// addresses, so a password on the client port opens it too.
+func (s *Server) isProtected() bool {
+	return s.cfg.ProtectedMode && s.admin.IsOpen() && (!s.isSentinel() || s.sentinel.clients.isProtected())
+}

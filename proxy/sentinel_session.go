@@ -1,0 +1,49 @@
+package proxy
+
+import (
+	"bytes"
+
+	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/resp/catalog"
+)
+
+// serveSentinel answers a command on the Sentinel port. It reports whether to read on.
+func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
+	if s.whileListening(slot, args) {
+		return true
+	}
+	name := shortName(args[0])
+	switch name {
+	case "auth", "hello", "quit", "reset", "ping", "info", "client", "subscribe", "unsubscribe", "psubscribe", "punsubscribe":
+		return s.serveUtility(slot, args)
+	}
+	switch monitor := s.srv.sentinel.monitor; {
+	case !s.Authed && !monitor.IsProbe(args):
+		slot.Reject(admin.ErrNoAuth)
+	case len(s.listening) > 0 && s.Proto == 2:
+		slot.Reject("ERR " + notWhileListening(name))
+	case name == "sentinel":
+		slot.Answer(monitor.AppendSentinel(slot.Reply, s.Proto, args))
+	case name != "role":
+		slot.Reject("ERR unknown command '" + name + "' on the Sentinel port; SENTINEL MASTERS shows the address for other commands")
+	case len(args) > 1:
+		slot.Reject(catalog.WrongArity(name))
+	default:
+		slot.Answer(monitor.AppendRole(slot.Reply))
+	}
+	return true
+}
+
+// hintClientMode records a Sentinel or Cluster client on the client port. The reply
+// cannot carry the hint: clients detect a standalone server by its exact text.
+func (s *session) hintClientMode(command []byte) {
+	const harmless = " (harmless if the client only probes for the server's mode)"
+	is := func(name string) bool { return len(command) == len(name) && bytes.EqualFold(command, []byte(name)) }
+	switch {
+	case is("sentinel"):
+		s.srv.journal.Hint(s, "sentinel", "this is not a Sentinel port; point Sentinel clients at --sentinel-listen"+harmless)
+	case is("cluster"):
+		s.srv.journal.Hint(s, "cluster", "this is not a cluster; use the client's standalone or Sentinel mode"+harmless)
+	}
+}

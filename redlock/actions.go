@@ -20,6 +20,7 @@ type actions struct {
 	forget     *round            // answered everywhere
 	doubt      *round            // masters may differ in its keys …
 	missed     membership.Bitset // … only because those at these places did not answer
+	handoff    *decision
 	tombstones []remembered
 	dismissed  dismissal
 }
@@ -68,6 +69,9 @@ func (a *actions) run(o *operation) {
 		for k := range a.doubt.table.Keys() {
 			o.q.doubt(a.doubt.table.key(k), a.missed)
 		}
+	}
+	if a.handoff != nil {
+		a.handoff.enqueue()
 	}
 	if a.again != nil || a.more != nil {
 		o.later(a.again, a.more, a.delay)

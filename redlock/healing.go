@@ -490,5 +490,5 @@ func (r *round) differ(do *actions) {
 	} else if missed == 0 {
 		return
 	}
-	do.doubt, do.missed = r, missed
+	do.doubt, do.missed, do.handoff = r, missed, r.missedDecision()
 }

@@ -68,7 +68,8 @@ type Quorum struct {
 	block       atomic.Pointer[operationBlock]
 	outstanding atomic.Int64 // rounds and side calls that are not answered everywhere
 
-	healing healing
+	healing  healing
+	handoffs []handoff // by master
 }
 
 // cacheLinePad keeps what every operation writes off the cache lines of what every
@@ -93,6 +94,7 @@ func New(cfg Config) *Quorum {
 		stood:       cfg.Stood,
 	}
 	q.healing.keys = make(map[string]*doubt)
+	q.handoffs = make([]handoff, len(q.masters))
 	q.voters.Store(allVote(q.masters))
 	if q.rand == nil {
 		q.rand = rand.Int64N

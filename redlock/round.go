@@ -240,6 +240,7 @@ func (r *round) decided(t tally, over bool, do *actions) {
 	}
 	switch decide(r.class, &t) {
 	case wait:
+		r.awaitHandoff(&t, do)
 	case applied:
 		r.succeed(&t, do)
 	case denied:

@@ -99,7 +99,7 @@ func (r *round) sawExpected(i int) bool {
 	return r.counts(i) && r.voteCase(i) == CaseMine || r.aimed && len(r.table.And) == 0 && r.sawToken(i, 0, r.table.Token)
 }
 
-// resend asks the masters again that were in a keeper's way.
+// resend asks the masters again that were in a keeper's way, or awaited a handoff.
 func (r *round) resend() {
 	o, q := r.o, r.o.q
 	var refused membership.Bitset
@@ -111,6 +111,9 @@ func (r *round) resend() {
 	case r.phase != voting || o.cur != r:
 	case o.followed.Load():
 		t := r.count(false)
+		if r.class != classAcquire || decideAcquire(&t) == wait { // see awaitHandoff
+			break
+		}
 		r.close(&do)
 		o.finish(r.heldBySplit(&t), &do)
 		r.forget(&do)
@@ -137,7 +140,8 @@ func (r *round) inTheWay() membership.Bitset {
 	wasAnswered := r.pending == 0
 	for i := range r.votes {
 		a := &r.votes[i]
-		if r.voted[i] && !r.created(i) && (a.Status == Answered || a.Status == Unsent) {
+		done := r.created(i) || r.class == classModify && a.Applied
+		if r.voted[i] && !done && (a.Status == Answered || a.Status == Unsent) {
 			r.voted[i] = false
 			r.pending++
 			b.Set(i)

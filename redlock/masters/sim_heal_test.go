@@ -74,9 +74,9 @@ func TestAReleasedLockIsNotBack(t *testing.T) {
 		scene func(*sim)
 		off   []rules.Off // each has locks come back
 	}{
-		{"two proxies heal it", releasedWhileHealed, []rules.Off{{Released: true, Stood: true}, {Released: true, Justified: true}}},
-		{"another one is refilled", releasedBeforeRestart, []rules.Off{{Released: true}}},
-		{"another one got it late", releasedWhileLate, []rules.Off{{Released: true}}},
+		{"two proxies heal it", releasedWhileHealed, []rules.Off{{Handoff: true, Released: true, Stood: true}, {Handoff: true, Released: true, Justified: true}}},
+		{"another one is refilled", releasedBeforeRestart, []rules.Off{{Handoff: true, Released: true}}},
+		{"another one got it late", releasedWhileLate, []rules.Off{{Handoff: true, Released: true}}},
 	} {
 		for _, off := range append(tt.off, rules.Off{}) {
 			back := 0
@@ -86,6 +86,9 @@ func TestAReleasedLockIsNotBack(t *testing.T) {
 				})
 				if slices.ContainsFunc(s.masters, func(m *simMaster) bool { return len(m.names()) > 0 }) {
 					back++
+				}
+				if back > 0 && off != (rules.Off{}) {
+					break
 				}
 			}
 			if back > 0 != (off != rules.Off{}) {

@@ -12,6 +12,7 @@ type Off struct {
 	Look        bool // look before removing whatever is there
 	Undo        bool // remove what a failed attempt created
 	Heal        bool // look at keys that are in doubt
+	Handoff     bool // update a stalled master as soon as it responds
 	Twice       bool // remove only what was there at the look before
 	Stood       bool // give only what a quorum has held since the look before
 	Justified   bool // take back what was given if no other quorum holds it

@@ -1,0 +1,122 @@
+package redlock
+
+import (
+	"slices"
+	"sync"
+)
+
+// catchUp is the handoff of one key to one master.
+//
+// The lock may have been released through another proxy since the decision. So it is copied
+// only if a witness still holds it, and removed again if a witness lacks it after the copy.
+type catchUp struct {
+	missedKey
+	repair repair
+	place  int
+	next   func() // called once the master has answered
+
+	mu      sync.Mutex
+	own     held // what the master holds
+	witness held // what the first witness to answer holds
+}
+
+func startCatchUp(k missedKey, master int, next func()) {
+	d := k.last
+	if !d.current() {
+		next()
+		return
+	}
+	c := &catchUp{missedKey: k, place: slices.Index(d.voters.Masters, master), next: next}
+	c.repair.Poll, c.repair.d = d.Next(), &doubt{key: []byte(d.key)}
+	c.read(c.answer)
+}
+
+// read passes on what each master holds. A late or non-voting master is not heard.
+func (c *catchUp) read(then func(place int, s held)) {
+	p := c.last.Next()
+	deadline := p.began + p.q.opTimeout
+	p.Ask(c.repair.d.key, nil, deadline, func(place int, a Answer) {
+		if a.Status != Answered || !a.Votes || p.q.clock.Now() > deadline || p.began < p.q.stood() {
+			then(place, held{})
+			return
+		}
+		b := &a.Before
+		then(place, held{heard: true, kind: b.Kind, token: string(b.Value), id: b.ID, end: a.End, until: p.began.Milliseconds() + b.TTL})
+	})
+}
+
+func (c *catchUp) answer(place int, s held) {
+	if place == c.place {
+		defer c.next()
+		if s.end > 0 && slices.Contains(c.released, s.id) {
+			c.repair.remove(place, &s)
+			s = held{heard: true}
+		}
+	}
+	if c.note(place, s) && c.last.grant.kind == Text && c.witness.id == c.last.grant.id {
+		c.restore(min(c.last.grant.until, c.witness.until))
+	}
+}
+
+// note reports true once, when the master and a witness have both been heard.
+func (c *catchUp) note(place int, s held) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case place == c.place:
+		c.own = s
+	case c.last.witnesses.Has(place) && !c.witness.heard:
+		c.witness = s
+	default:
+		return false
+	}
+	return c.own.heard && c.witness.heard
+}
+
+// restore makes the master hold the grant until a Clock time in milliseconds.
+func (c *catchUp) restore(until int64) {
+	r, g := &c.repair, c.last.grant
+	switch ttl := until - r.began.Milliseconds(); {
+	case ttl <= 0:
+	case c.own.id == g.id && c.own.end > 0 && c.own.until < until:
+		r.prolong(c.place, &c.own, until)
+	case c.own.kind == Absent:
+		call := &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}}
+		r.change(c.place, call, &r.q.Stats.Repairs, func() {
+			g.end = call.EndOf(ttl)
+			r.q.clock.AfterFunc(0, func() { c.verify(&g) }) // the repair backlog is locked
+		})
+	}
+}
+
+// verify removes the new copy if a release overtook it. A copy that an extend has counted
+// since has another expiry, and stays.
+func (c *catchUp) verify(copied *held) {
+	q := c.last.q
+	q.Heal(c.repair.d.key)
+	c.read(func(place int, s held) {
+		if s.heard && c.last.witnesses.Has(place) && !s.holds(copied.token, copied.id) && !q.off.Justified {
+			c.repair.remove(c.place, copied)
+		}
+	})
+}
+
+// awaitHandoff schedules another try of an acquire or extend at a recently stalled master
+// that rejected it, while the deciding master is silent. The handoff may not have been complete.
+func (r *round) awaitHandoff(t *tally, do *actions) {
+	if t.applied == 0 || t.answered < t.need || r.resending {
+		return
+	}
+	q := r.o.q
+	acquires := r.id != 0 && r.table.isPlain()
+	extends := r.class == classModify && r.table.ID > anonymous && r.repeatable()
+	if !acquires && !extends {
+		return
+	}
+	for place, master := range r.voters.Masters {
+		if r.counts(place) && !r.votes[place].Applied && int64(q.clock.Now()) < q.handoffs[master].until.Load() {
+			r.resending = true
+			do.resend(r, q.opTimeout/8)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package masters
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+)
+
+// simStall is three op timeouts, like 600 ms with the default timeout.
+const simStall = 3 * simTimeout
+
+// rollingStalls stalls one master after another while clients acquire, extend and release.
+func rollingStalls(gap time.Duration, ttl int64) func(*sim) {
+	return func(s *sim) {
+		for i := range 6 {
+			s.AfterFunc(simTimeout+time.Duration(i)*(simStall+gap), func() { s.masters[i%3].stopped = s.now + simStall })
+		}
+		for i := range 10 {
+			s.cycle(fmt.Sprint("k", i), ttl, 0)
+		}
+	}
+}
+
+// cycle repeats an acquire, four extends and a release, all of which must succeed.
+func (s *sim) cycle(key string, ttl int64, step int) {
+	token := fmt.Sprint(key, "-", step/6)
+	swap := extendSwap(key, token)
+	swap.Mine.TTL = ttl
+	switch step % 6 {
+	case 0:
+		swap = lockSwap(key, token)
+		swap.Absent.TTL = ttl
+	case 5:
+		swap = unlockSwap(key, token)
+	}
+	s.ask(s.between(1, 80), 0, swap, func(out *redlock.Outcome) {
+		if !out.Applied {
+			s.fault("step %d on %s: %+v", step, key, out)
+		} else if s.now < s.cfg.length {
+			s.cycle(key, ttl, step+1)
+		}
+	})
+}
+
+// releaseOvertakesHandoff releases a lock through the second proxy at about the time that
+// the first copies it to m0. The release misses m1.
+func releaseOvertakesHandoff(s *sim) {
+	s.ask(0, 0, lockSwap("k", "a"), func(*redlock.Outcome) {})
+	s.AfterFunc(10*time.Millisecond, func() { s.masters[0].stopped = s.now + simStall })
+	s.ask(20*time.Millisecond, 0, unlockSwap("k", "a"), func(*redlock.Outcome) {})
+	s.ask(30*time.Millisecond, 0, lockSwap("k", "b"), func(*redlock.Outcome) {})
+	s.AfterFunc(simStall+10*time.Millisecond, func() {
+		s.masters[1].stopped = s.now + simStall
+		release := unlockSwap("k", "b")
+		release.ID = s.masters[2].tagOf("k").id
+		s.ask(s.between(0, 3), 1, release, func(*redlock.Outcome) {})
+		s.AfterFunc(simTimeout/2, func() {
+			if token, _, _ := s.masters[0].get("k"); string(token) == "b" {
+				s.fault("the handoff restored a released lock")
+			}
+		})
+	})
+}
+
+func TestHandoff(t *testing.T) {
+	for name, tt := range map[string]struct {
+		scene func(*sim)
+		seeds uint64
+		off   rules.Off
+	}{
+		"stalls with a pause":          {rollingStalls(simTimeout, 30_000), 3, rules.Off{Handoff: true}},
+		"stalls back to back":          {rollingStalls(0, 30_000), 3, rules.Off{Handoff: true}},
+		"copies expire during a stall": {rollingStalls(simTimeout/2, 150), 3, rules.Off{Handoff: true}},
+		"concurrent release":           {releaseOvertakesHandoff, 60, rules.Off{Justified: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			intact := func(c *simConfig) { c.stage(tt.scene); c.unique = false }
+			simulate(t, max(int(tt.seeds), *simSchedules/100), intact)
+			caught := false
+			for seed := range tt.seeds {
+				caught = caught || len(runSeed(seed, func(c *simConfig) { intact(c); c.off = tt.off }).faults) > 0
+			}
+			if !caught {
+				t.Errorf("the scene also passes without %+v", tt.off)
+			}
+		})
+	}
+}

@@ -134,7 +134,7 @@ func (o *operation) follow(leader *operation) bool {
 // dismissal is who waited for an operation, and what it came to.
 type dismissal struct {
 	waiting []*operation
-	outcome Outcome
+	outcome *Outcome // nil if nobody waited, or the leader gave up
 	granted bool
 	shared  bool // there is no outcome, and no error: the leader gave up
 }
@@ -156,7 +156,8 @@ func (o *operation) dismissWith(out *Outcome) dismissal {
 	if len(d.waiting) == 0 {
 		return d
 	}
-	d.outcome, d.granted = *out, out.Applied
+	outcome := *out
+	d.outcome, d.granted = &outcome, out.Applied
 	if out.Applied {
 		d.shared = o.q.clock.Now()-o.cur.started > o.validity // its copies may be gone
 		l := &o.op.Swap.Absent
@@ -172,11 +173,11 @@ func (d *dismissal) run() {
 	if len(d.waiting) == 0 {
 		return
 	}
-	known := d.outcome.Err == nil && !d.shared
+	known := !d.shared && d.outcome.Err == nil
 	rest := d.waiting[:0]
 	for _, o := range d.waiting {
 		if known && (d.granted || o.coalesced.early || o.q.off.Early) {
-			o.answer(&d.outcome)
+			o.answer(d.outcome)
 		} else {
 			rest = append(rest, o)
 		}

@@ -88,11 +88,16 @@ func (r *round) leftSame(i, j int) bool {
 }
 
 // leafOf is the leaf that master i chose for key k.
-func (r *round) leafOf(i, k int) Leaf {
-	if len(r.table.And) > 0 {
-		return *r.table.Part(k).Leaf(r.voteCase(i))
+func (r *round) leafOf(i, k int) *Leaf {
+	switch c := r.voteCase(i); {
+	case c > CaseMine && len(r.table.And) > 0:
+		return &Leaf{}
+	case k == 0:
+		return r.table.Leaf(c)
+	case c == CaseMine:
+		return &r.table.And[k-1].Mine
 	}
-	return *r.table.Leaf(r.voteCase(i))
+	return &r.table.And[k-1].Absent
 }
 
 // left is the string that master i holds at key k after it has applied the table,
@@ -112,7 +117,7 @@ func (r *round) left(i, k int) ([]byte, GrantID) {
 func (r *round) same(i int) int {
 	n := 0
 	for j := range r.votes {
-		if r.counts(j) && r.sawSame(i, j) {
+		if r.counts(j) && (i == j || r.sawSame(i, j)) {
 			n++
 		}
 	}

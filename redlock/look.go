@@ -35,7 +35,7 @@ func (o *operation) table() *Swap {
 func (o *operation) conclude(r *round, out Outcome, do *actions) {
 	switch {
 	case o.op == nil, out.Err != nil:
-	case o.look == nil && !out.Applied:
+	case o.look == nil && (!out.Applied || r.class == classDelete || o.coalesces): // nothing was renewed
 	case o.look == nil:
 		if aim, ok := r.shorten(&out); ok {
 			o.look = &look{shortens: true, seen: out, aim: aim}

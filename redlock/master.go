@@ -115,13 +115,10 @@ func (c *Call) Wanted() bool {
 // Round tells when the round began, or the [Poll], that the call is part of; ok is false
 // if it is of none, but an undo, or heals.
 func (c *Call) Round() (began time.Duration, ok bool) {
-	if c.Step != nil {
-		return c.Begun, true
-	}
-	if c.round == nil {
+	if c.Step == nil && c.round == nil {
 		return 0, false
 	}
-	return c.round.started, true
+	return c.Begun, true
 }
 
 // Bounded reports whether the call changes what it finds: then it must not be

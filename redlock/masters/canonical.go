@@ -125,17 +125,25 @@ func (e *encoder) endRun(t treatment, n int) {
 // decodeCombined reads the answers to combined calls, and gives add each. An
 // error of all of them says that the script changed nothing.
 func decodeCombined(calls []*redlock.Call, r dial.Reply, add func(redlock.Answer)) {
-	all, rest := r.Kind == ':' && r.Int() == int64(len(calls)), r.Text
-	for _, c := range calls {
-		switch {
-		case all:
-			add(appliedAnswer(c, redlock.NoTTL, c.Table.ID))
-		case r.Kind != '*' || r.N != len(calls):
+	switch {
+	case r.Kind == ':' && r.Int() == int64(len(calls)):
+		// The calls' tables have left the CPU cache by now, so acquires do not read them.
+		a := appliedAnswer(calls[0], redlock.NoTTL, 0)
+		for _, c := range calls {
+			if a.Mine {
+				a.Before.Value, a.Before.ID = c.Table.Token, c.Table.ID
+			}
+			add(a)
+		}
+	case r.Kind == '*' && r.N == len(calls):
+		rest := r.Text
+		for _, c := range calls {
+			r, rest = dial.Cut(rest)
+			add(decodeElement(c, r))
+		}
+	default:
+		for range calls {
 			add(refused(r))
-		default:
-			var one dial.Reply
-			one, rest = dial.Cut(rest)
-			add(decodeElement(c, one))
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (v *voteCheck) counts(started time.Duration) (bool, abstain.Reason) {
 // early reports whether a copy ends too early, as its end was named when it was not known
 // yet that our clock had stood still.
 func (v *voteCheck) early(c *redlock.Call) bool {
-	return longestTTL(c.Table) > 0 && v.clock.latest(c.Begun, v.drift).Milliseconds() > c.Wall
+	return v.clock.latest(c.Begun, v.drift).Milliseconds() > c.Wall && longestTTL(c.Table) > 0
 }
 
 // expect changes the record that the end of a batch must show.

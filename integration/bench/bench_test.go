@@ -54,6 +54,21 @@ func TestContestantsAreComparedRoundByRound(t *testing.T) {
 	}
 }
 
+func TestOverviewComparesBothModesWithRedsync(t *testing.T) {
+	of := func(name string, cycles float64) result {
+		return result{Contestant: name, Masters: 3, Callers: 64, Samples: []sample{{Cycles: cycles}}}
+	}
+	results := []result{of(rueidisProxy, 20), of(uniqueProxy, 30), of(redsyncRueidis, 10), of(viaOne[0].name, 50)}
+	got := comparisonTable("", overviewRows([][]result{results})).rows
+	want := [][]string{
+		{"callers: 64", "20", "10", "2.00×", "50", "0.0", "0.0"},
+		{"callers: 64, `--unique-tokens '*'`", "30", "10", "3.00×", "50", "0.0", "0.0"},
+	}
+	if !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // TestRoundsThatOthersDisturbedDoNotCount: of four, the two quiet ones do.
 func TestRoundsThatOthersDisturbedDoNotCount(t *testing.T) {
 	others := []float64{0.7, 0.1, 0.9, 0}

@@ -22,7 +22,8 @@ func comparisonTable(title string, rows []comparison) table {
 		}
 		ours := &row.results[0]
 		of := func(contestant string) *result { return find(row.results, contestant, ours.Masters, ours.Callers) }
-		theirs, one := of(rivals[ours.Contestant]), of(strings.Replace(ours.Contestant, "redlock-proxy", "one Redis", 1))
+		driver, _, _ := strings.Cut(ours.Contestant, "redlock-proxy")
+		theirs, one := of(rivals[ours.Contestant]), of(driver+"one Redis")
 		times := "–"
 		if theirs != nil {
 			times = fmt.Sprintf("%.2f×", ratio(ours, theirs, cyclesOf))

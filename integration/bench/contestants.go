@@ -70,9 +70,15 @@ type contestant struct {
 	raw   bool // a client without callers, see pipeline; open is nil
 }
 
+// withUniqueTokens ends the name of whatever is measured with uniqueTokensFlags.
+const withUniqueTokens = ", `--unique-tokens '*'`"
+
+var uniqueTokensFlags = []string{"--unique-tokens", "*"}
+
 // The names of contestants that are compared with each other.
 const (
 	rueidisProxy   = "rueidis → redlock-proxy"
+	uniqueProxy    = rueidisProxy + withUniqueTokens
 	goRedisProxy   = "go-redis → redlock-proxy"
 	rawProxy       = "raw pipeline → redlock-proxy"
 	redsyncRueidis = "redsync + rueidis → masters"

@@ -87,17 +87,17 @@ func readFlags() (*bench, error) {
 	seconds := flag.Float64("seconds", 1.5, "length of one measurement")
 	flag.IntVar(&b.rounds, "rounds", 3, "measurements of each contestant, of which the median is shown")
 	masters := flag.String("n", "3,5", "numbers of masters")
-	callers := flag.String("callers", "1,64,512", "numbers of concurrent callers on keys of their own")
+	callers := flag.String("callers", "1,64,512", "numbers of concurrent callers on distinct keys")
 	parts := flag.String("part", "", "only these parts of: "+strings.Join(partNames(), ", "))
 	flag.BoolVar(&b.quick, "quick", false, "only the comparison with redsync: many short rounds, two minutes")
-	flag.BoolVar(&b.smoke, "smoke", false, "prove that everything works: every part, but small and short; the times say nothing")
+	flag.BoolVar(&b.smoke, "smoke", false, "run every part briefly as a test; the timings are not meaningful")
 	flag.StringVar(&b.only, "only", "", "only contestants whose name contains this")
 	flag.StringVar(&b.binary, "binary", "", "redlock-proxy program; empty: build it from the parent directory")
 	flag.StringVar(&b.other, "other", "", "another redlock-proxy program, to be measured beside it in the part cycles")
-	flag.StringVar(&b.dir, "dir", "", "directory on a disk for the servers' data; empty: that for temporary files")
+	flag.StringVar(&b.dir, "dir", "", "directory on a disk for the servers' data; default: the temporary directory")
 	flags := flag.String("proxy-flags", "", "further flags of the proxy, separated by spaces")
 	flag.StringVar(&b.plot, "plot", "", "draw the part cycles into this file, as SVG")
-	flag.StringVar(&b.profile, "profile", "", "measure nothing, but write a CPU profile of the proxy to this file: the default.pgo that it is built with")
+	flag.StringVar(&b.profile, "profile", "", "write a CPU profile of the proxy (default.pgo) to this file instead of measuring")
 	flag.StringVar(&b.update, "update", "", "run the manual's selection (a few minutes) and write the results into this page")
 	flag.Parse()
 	if b.quick {
@@ -139,7 +139,7 @@ func numbers(list string) ([]int, error) {
 	for _, s := range strings.Split(list, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(s))
 		if err != nil || n < 1 {
-			return nil, fmt.Errorf("%q is no number above 0", s)
+			return nil, fmt.Errorf("%q is not a positive integer", s)
 		}
 		all = append(all, n)
 	}

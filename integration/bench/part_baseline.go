@@ -67,7 +67,7 @@ func (b *bench) variants() (_ []*variant, err error) {
 	return []*variant{
 		baseline,
 		{name: "current", binary: current},
-		{name: "current, `--unique-tokens '*'`", binary: current, flags: []string{"--unique-tokens", "*"}},
+		{name: "current" + withUniqueTokens, binary: current, flags: uniqueTokensFlags},
 	}, nil
 }
 

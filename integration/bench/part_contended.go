@@ -50,7 +50,7 @@ func (b *bench) runHot() (section, error) {
 		return fmt.Sprintf("%.2f", r.median(func(s sample) float64 { return s.Tries / max(s.Cycles, 1) }))
 	}}
 	s, err := b.contended(hotKeys, hotCallers, slices.Concat(timesAndCPU, []column{tries}))
-	s.notes = append(s.notes, fmt.Sprintf("A caller whose key is taken tries again after %v; p50 and p99 are from its first try to its release.", hotPause))
+	s.notes = append(s.notes, fmt.Sprintf("A denied caller retries after %v; p50 and p99 cover the time from its first attempt to its release.", hotPause))
 	return s, err
 }
 

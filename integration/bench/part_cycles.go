@@ -9,6 +9,7 @@ import (
 // same driver.
 var rivals = map[string]string{
 	rueidisProxy: redsyncRueidis,
+	uniqueProxy:  redsyncRueidis,
 	goRedisProxy: redsyncGoRedis,
 	rawProxy:     redsyncRueidis,
 }
@@ -22,7 +23,7 @@ func (b *bench) runCycles() (s section, err error) {
 	var overview []table
 	for _, c := range viaProxy {
 		if b.other != "" {
-			extra = append(extra, contestant{name: c.name + " by the other program", where: throughOther, open: c.open})
+			extra = append(extra, contestant{name: c.name + " (-other)", where: throughOther, open: c.open})
 		}
 	}
 	all := [][]contestant{viaProxy, extra, viaMaster, viaOne}
@@ -30,29 +31,63 @@ func (b *bench) runCycles() (s section, err error) {
 		all = [][]contestant{viaProxy[:1], viaMaster[:1], viaOne[:1]}
 	}
 	for _, n := range b.masters {
-		f, err := b.startField(n)
+		byCallers, err := b.measureCycles(n, slices.Concat(all...))
 		if err != nil {
 			return s, err
 		}
-		defer f.close()
-		var rows []comparison
-		for _, callers := range b.callers {
-			results, err := b.contest(distinctKeys.name, n, callers, f.entries(distinctKeys, callers, all...))
-			if err != nil {
-				return s, err
-			}
+		for i, results := range byCallers {
 			s.Results = append(s.Results, results...)
-			rows = append(rows, comparison{fmt.Sprintf("callers: %d", callers), results})
-			s.tables = append(s.tables, cyclesTable(results, n, callers))
+			s.tables = append(s.tables, cyclesTable(results, n, b.callers[i]))
 		}
-		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters", n), rows))
-		f.close()
+		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters", n), overviewRows(byCallers)))
 	}
 	if b.quick {
 		s.tables = nil
 	}
 	s.tables = append(overview, s.tables...)
 	return s, nil
+}
+
+// measureCycles returns the results for each number of callers. It adds a proxy without grant
+// IDs, which has masters of its own because all proxies of a quorum must agree on that.
+func (b *bench) measureCycles(masters int, contestants []contestant) (byCallers [][]result, err error) {
+	f, err := b.startField(masters)
+	if err != nil {
+		return nil, err
+	}
+	defer f.close()
+	setup := *b
+	setup.other, setup.flags = "", slices.Concat(b.flags, uniqueTokensFlags)
+	unique, err := setup.startField(masters)
+	if err != nil {
+		return nil, err
+	}
+	defer unique.close()
+	for _, callers := range b.callers {
+		entries := slices.Insert(f.entries(distinctKeys, callers, contestants), 1,
+			unique.entries(distinctKeys, callers, []contestant{{name: uniqueProxy, open: openRueidis}})...)
+		results, err := b.contest(distinctKeys.name, masters, callers, entries)
+		if err != nil {
+			return nil, err
+		}
+		byCallers = append(byCallers, results)
+	}
+	return byCallers, nil
+}
+
+// overviewRows returns the rows for default flags, followed by those without grant IDs.
+func overviewRows(byCallers [][]result) []comparison {
+	var defaults, unique []comparison
+	for _, results := range byCallers {
+		for i, r := range results {
+			if what := fmt.Sprintf("callers: %d", r.Callers); r.Contestant == uniqueProxy {
+				unique = append(unique, comparison{what + withUniqueTokens, results[i:]})
+			} else if i == 0 {
+				defaults = append(defaults, comparison{what, results})
+			}
+		}
+	}
+	return append(defaults, unique...)
 }
 
 func cyclesTable(results []result, masters, callers int) table {

@@ -32,13 +32,13 @@ func (b *bench) runMore() (s section, err error) {
 		callers     int
 		contestants []contestant
 	}{
-		{"take and give back", plain, distinctKeys, callers, all},
+		{"acquire and release", plain, distinctKeys, callers, all},
 		{"extend", plain, extends, callers, all},
-		{"ask for what somebody else holds", plain, denials, callers, all},
-		{"take and give back as Redisson does: the lock is a hash", plain, distinctKeys, callers, hash},
-		{"take and give back, TLS everywhere", func() (*field, error) { return b.startSecure(masters) }, distinctKeys, callers, alike},
-		{fmt.Sprintf("take and give back, one master slower by %v", slower), func() (*field, error) { return b.startSlow(masters, slower) }, distinctKeys, callers, alike},
-		{fmt.Sprintf("take and give back, %d callers, each with a connection", crowd), func() (*field, error) { return crowded.startField(masters) }, distinctKeys, crowd, viaProxy[1:]},
+		{"denied acquire", plain, denials, callers, all},
+		{"acquire and release Redisson's hash lock", plain, distinctKeys, callers, hash},
+		{"acquire and release, TLS everywhere", func() (*field, error) { return b.startSecure(masters) }, distinctKeys, callers, alike},
+		{fmt.Sprintf("acquire and release, one master delayed by %v", slower), func() (*field, error) { return b.startSlow(masters, slower) }, distinctKeys, callers, alike},
+		{fmt.Sprintf("acquire and release, %d callers, each with a connection", crowd), func() (*field, error) { return crowded.startField(masters) }, distinctKeys, crowd, viaProxy[1:]},
 	} {
 		f, err := c.start()
 		if err != nil {

@@ -41,11 +41,11 @@ func (b *bench) runQueue() (s section, err error) {
 	var entries []func(callers int) entry
 	for _, n := range []int{1, len(addrs)} {
 		entries = append(entries,
-			turnEntry(fmt.Sprintf("in line, proxies: %d", n), addrs[:n], openInLine),
+			turnEntry(fmt.Sprintf("queued (FIFO), proxies: %d", n), addrs[:n], openInLine),
 			turnEntry(fmt.Sprintf("polling, proxies: %d", n), addrs[:n], openPollers))
 	}
 	if lacks := missing(); len(lacks) > 0 {
-		s.notes = append(s.notes, "ZooKeeper is left out, for this machine lacks "+lacks[0]+".")
+		s.notes = append(s.notes, "ZooKeeper was skipped; not installed: "+lacks[0]+".")
 	} else if !b.smoke {
 		zoo, err := startZooKeeper(b.dir)
 		if err != nil {
@@ -57,7 +57,7 @@ func (b *bench) runQueue() (s section, err error) {
 	var forFew []func(callers int) entry
 	if !b.smoke {
 		if err := buildRedisson(); err != nil {
-			s.notes = append(s.notes, "Redisson is left out: "+err.Error())
+			s.notes = append(s.notes, "Redisson was skipped: "+err.Error())
 		} else {
 			entries = append(entries, fairLockEntry("one plain Redis", f.one.Addr()))
 			forFew = append(forFew, fairLockEntry("proxies: 1", f.proxy.Addr)) // 1,000 are not done in nine minutes
@@ -76,7 +76,7 @@ func (b *bench) runQueue() (s section, err error) {
 		for _, e := range slices.Concat(entries, forFew) {
 			now = append(now, e(callers))
 		}
-		results, err := longer.contest("one lock that goes round", nodeCount, callers, now)
+		results, err := longer.contest("one contended lock", nodeCount, callers, now)
 		if err != nil {
 			return s, err
 		}
@@ -86,7 +86,7 @@ func (b *bench) runQueue() (s section, err error) {
 			column{"median wait, ms", func(r *result) string { return fmt.Sprintf("%.0f", r.median(p50Of)/1000) }},
 			column{"longest wait, ms", func(r *result) string { return fmt.Sprintf("%.0f", r.median(longestOf)/1000) }}))
 	}
-	s.notes = append(s.notes, fmt.Sprintf("Who gets the lock keeps it for %v, and wants it again at once. Pollers wait %v between two tries. Who has not had it at the end, after %v, has waited until then.",
+	s.notes = append(s.notes, fmt.Sprintf("Each caller holds the lock for %v and then requests it again. Pollers retry after %v. A wait that is unfinished when the run ends, after %v, counts up to that point.",
 		turnHold, pollPause, longer.seconds))
 	return s, nil
 }

@@ -25,7 +25,7 @@ func (b *bench) runStores() (s section, err error) {
 		if os.Getenv("CI") != "" {
 			return s, fmt.Errorf("not installed: %s", strings.Join(lacks, ", "))
 		}
-		s.notes = []string{"Not run: this machine lacks " + strings.Join(lacks, ", ") + "."}
+		s.notes = []string{"Skipped; not installed: " + strings.Join(lacks, ", ") + "."}
 		return s, nil
 	}
 	for _, medium := range []struct{ name, dir string }{{"disk", b.dir}, {"tmpfs", b.memory}} {

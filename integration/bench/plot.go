@@ -34,7 +34,7 @@ func plot(results []result) string {
 	top := math.Ceil(most/10_000) * 10_000
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12" fill="#333">
-<title>Locks taken and given back per second, over the number of callers</title>
+<title>Lock cycles per second by number of callers</title>
 <rect width="100%%" height="100%%" fill="#fff"/>
 `, len(masters)*(panelLeft+panelWidth)+20, panelTop+panelHeight+50)
 	for i, n := range masters {

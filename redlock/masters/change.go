@@ -45,9 +45,10 @@ const fillTimeout = 30 * time.Second
 
 // change carries a change out, and tells what was done.
 func (s *reconciler) change(ctx context.Context, c SetChange) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*fillTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s.reconcile(nil)
+	s.clock.AfterFunc(2*fillTimeout, cancel)
+	s.apply(nil)
 	next, err := s.plan(ctx, c)
 	if err != nil {
 		return nil, err
@@ -128,7 +129,8 @@ func (s *reconciler) mayJoin(ctx context.Context, name string) error {
 	if conn == nil {
 		return fmt.Errorf("%s is down: %s", name, down)
 	}
-	keys, err := conn.client.Do(ctx, conn.client.B().Arbitrary("DBSIZE").Build()).AsInt64()
+	joiner := peer{u, conn}
+	keys, err := joiner.io().size(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot check whether %s is empty: %w", name, err)
 	}
@@ -183,19 +185,17 @@ var errRecords = errors.New("cannot write the membership records; see the log, a
 func (s *reconciler) give(k int, o membership.Order) bool {
 	orders := make([]membership.Order, len(s.ups))
 	orders[k] = o
-	return s.reconcile(orders)
+	return s.apply(orders)
 }
 
 // await waits until a master votes.
 func (s *reconciler) await(ctx context.Context, k int, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for {
+	for deadline := s.clock.Now() + timeout; ; {
 		_, votes, reason := s.ups[k].stands()
 		if votes {
 			return nil
 		}
-		if sleep(ctx, 10*time.Millisecond) != nil {
+		if s.clock.Now() >= deadline || s.tasks.sleep(ctx, 10*time.Millisecond) != nil {
 			return errors.New(reason)
 		}
 	}
@@ -206,11 +206,11 @@ func (s *reconciler) propose(next *membership.Record) error {
 	s.mu.Lock()
 	s.config.Proposal = next
 	s.mu.Unlock()
-	s.reconcile(nil)
+	s.apply(nil)
 	s.mu.Lock()
 	s.config.Proposal = nil
 	s.mu.Unlock()
-	s.reconcile(nil)
+	s.apply(nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.set.SetName() != next.SetName() {

@@ -128,27 +128,6 @@ func (r storeReader) numbers(locks []copied) ([]int64, error) {
 	return numbers, nil
 }
 
-// raiseFence has a master exceed all numbers that its peers have given.
-func (p *peer) raiseFence(ctx context.Context, peers []peer) error {
-	keys := fenceKeys(p.u.config.Name, nil)
-	floor := int64(0)
-	for _, other := range peers {
-		given, err := other.conn.client.Do(ctx, other.conn.client.B().Mget().Key(keys[1], keys[2]).Build()).ToArray()
-		if err != nil {
-			return err
-		}
-		for _, v := range given {
-			if n, err := v.AsInt64(); err == nil {
-				floor = max(floor, n)
-			}
-		}
-	}
-	if floor == 0 {
-		return nil
-	}
-	return p.conn.client.Do(ctx, p.conn.client.B().Set().Key(keys[2]).Value(strconv.FormatInt(floor, 10)).Build()).Error()
-}
-
 // wall is the time in microseconds as the masters have it: that of the one in the middle.
 func (s *reconciler) wall() int64 {
 	now := s.clock.Now()

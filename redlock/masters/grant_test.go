@@ -83,11 +83,14 @@ func TestGrantSurvivesRollingRestart(t *testing.T) {
 
 func TestResyncCopiesOnlyUnanimousFencingTokens(t *testing.T) {
 	for second, want := range map[int64]int64{7: 7, 8: 0, 0: 0} {
-		keys := map[string]found{}
-		merge(keys, "k", found{tag: tag{5, second}, fencedBy: 1})
-		merge(keys, "k", found{tag: tag{5, 7}, fencedBy: 2})
-		dropUncertainFences(keys, 2)
-		if got := keys["k"].tag; got != (tag{5, want}) {
+		var f found
+		f.add(&copied{kind: redlock.Text, tag: tag{5, second}}, 0)
+		f.add(&copied{kind: redlock.Text, tag: tag{5, 7}}, 0)
+		if keys, _ := resolve([]found{f}, 3); keys[0].tag.fence != 0 {
+			t.Errorf("copied %v although a third peer lacks the lock", keys[0].tag)
+		}
+		keys, _ := resolve([]found{f}, 2)
+		if got := keys[0].tag; got != (tag{5, want}) {
 			t.Errorf("peers have 7 and %d: copied %v, want fencing token %d", second, got, want)
 		}
 	}

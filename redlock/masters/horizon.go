@@ -109,7 +109,7 @@ func longestTTL(s *redlock.Swap) int64 {
 }
 
 // horizonOver is for how many milliseconds the last of some copied keys is waited for.
-func horizonOver(keys map[string]found) int64 {
+func horizonOver(keys []found) int64 {
 	longest := int64(0)
 	for _, f := range keys {
 		longest = max(longest, awaited(f.ttl))
@@ -164,7 +164,7 @@ func (p *peer) raiseHorizon(ctx context.Context, longest int64) error {
 	}
 	ttl += sameMargin // that copyScript may give
 	sent := p.u.clock.Now()
-	if err := p.conn.client.Do(ctx, p.conn.client.B().Arbitrary(raiseCommand(p.u.config.Name, ttl)...).Build()).Error(); err != nil {
+	if err := p.io().raiseHorizon(ctx, ttl); err != nil {
 		return err
 	}
 	p.u.raised(p.conn, ttl, sent, p.u.clock.Now())

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -63,7 +64,7 @@ func (s *reconciler) measureHorizon(ctx context.Context) error {
 	if err := sleep(ctx, reachHolds+s.drift(reachHolds)+s.roundsEnd()); err != nil {
 		return err
 	}
-	longest, err := longestLock(ctx, peers)
+	longest, err := s.longestLock(ctx, peers)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (s *reconciler) keepHorizon(ctx context.Context, peers []peer) error {
 	if len(peers) < s.size()/2+1 {
 		return errMoved
 	}
-	longest, err := longestLock(ctx, peers)
+	longest, err := s.longestLock(ctx, peers)
 	for i := 0; i < len(peers) && err == nil; i++ {
 		err = peers[i].raiseHorizon(ctx, longest)
 	}
@@ -93,6 +94,9 @@ func (s *reconciler) keepHorizon(ctx context.Context, peers []peer) error {
 func (s *reconciler) voting() (peers []peer, all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.config.Voters == nil {
+		return nil, false
+	}
 	for _, k := range s.config.Voters.Masters {
 		if k == membership.Nobody {
 			continue
@@ -108,13 +112,22 @@ func (s *reconciler) voting() (peers []peer, all bool) {
 }
 
 // longestLock is for how many milliseconds the last key is waited for.
-func longestLock(ctx context.Context, peers []peer) (longest int64, err error) {
-	err = readPeers(ctx, peers, nil, func(batch []copied) {
-		for _, c := range batch {
-			if c.isLock() {
-				longest = max(longest, awaited(c.remaining())+copyMargin)
+func (s *reconciler) longestLock(ctx context.Context, peers []peer) (int64, error) {
+	longest := make([]int64, len(peers))
+	err := inParallel(ctx, s.tasks, len(peers), func(ctx context.Context, i int) error {
+		note := func(batch []copied) {
+			for _, c := range batch {
+				if c.isLock() {
+					longest[i] = max(longest[i], awaited(c.remaining())+copyMargin)
+				}
 			}
 		}
+		return peers[i].visit(ctx, func(r reader) error {
+			return r.names(KeyFilter{}, func(page []string) error { return r.copies(page, 0, note) })
+		})
 	})
-	return longest, err
+	if err != nil {
+		return 0, err
+	}
+	return slices.Max(longest), vouchAll(peers)
 }

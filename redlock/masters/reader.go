@@ -42,7 +42,6 @@ type copied struct {
 	kind  redlock.Kind
 	value string
 	tag   tag
-	peer  int   // set by readPeers: which of them holds it
 	ttl   int64 // remaining milliseconds, or NoTTL
 	// record is set if it is that of a register, whose kind is WrongType. It was born
 	// about so many microseconds before Clock time 0 of the reader.
@@ -55,6 +54,14 @@ func (c *copied) remaining() int64 {
 		return redlock.Forever // not stored by a proxy
 	}
 	return c.ttl
+}
+
+// size is the length of the value.
+func (c *copied) size() int {
+	if c.record != nil {
+		return len(c.record.Value)
+	}
+	return len(c.value)
 }
 
 // isLock reports whether proxies may have stored it: a string, or the record of a register.
@@ -134,7 +141,12 @@ func (d *database) sources(v *membership.Voters, votes bool) (all []source) {
 // what is read.
 func (u *upstream) read(ctx context.Context, votes bool, read func(reader) error) error {
 	if !votes {
-		return u.visit(ctx, "", read)
+		s, err := u.openScanner(ctx, "")
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		return read(s)
 	}
 	p, err := u.voter(ctx)
 	if err != nil {
@@ -149,24 +161,28 @@ func (u *upstream) read(ctx context.Context, votes bool, read func(reader) error
 // visit is a [source]: the life of the master that a connection leads to. What it says
 // counts if that vouches for it afterwards.
 func (p *peer) visit(ctx context.Context, read func(reader) error) error {
-	return p.u.visit(ctx, p.conn.facts.id.Run, read)
-}
-
-// visit reads over a connection of its own, to the life of the master with this
-// run_id, or to any if that is empty.
-func (u *upstream) visit(ctx context.Context, run string, read func(reader) error) error {
-	conn, err := dial.Open(ctx, &u.addr)
+	s, err := p.io().open(ctx)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	c := scanConn{dial.Conn{Conn: conn}, u.config.Name}
-	if err := c.enter(&u.addr, u.db, run); err != nil {
-		return err
+	defer s.close()
+	return read(s)
+}
+
+// openScanner opens a connection of its own, to the incarnation of the master with this
+// run_id, or to any if that is empty.
+func (u *upstream) openScanner(ctx context.Context, run string) (scanner, error) {
+	conn, err := dial.Open(ctx, &u.addr)
+	if err != nil {
+		return nil, err
 	}
-	return read(&c)
+	c := &scanConn{Conn: dial.Conn{Conn: conn}, quorum: u.config.Name}
+	c.stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if err := c.enter(&u.addr, u.db, run); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // voter is the connection that votes. A little is waited for one that is just being
@@ -196,6 +212,11 @@ func (u *upstream) voter(ctx context.Context) (peer, error) {
 func (p *peer) vouch() error {
 	sent := p.u.clock.Now()
 	end, _ := p.conn.showEnd() // without an end nothing counts
+	return p.vouchBy(sent, end)
+}
+
+// vouchBy is vouch with the end of a batch that has just been received.
+func (p *peer) vouchBy(sent time.Duration, end suffix) error {
 	received := p.u.clock.Now()
 	p.u.mu.Lock()
 	look := p.u.adopt(p.conn.generation, end)
@@ -213,7 +234,14 @@ func (p *peer) vouch() error {
 // scanConn is a [reader] of a real server.
 type scanConn struct {
 	dial.Conn
-	quorum string // its name
+	quorum string      // its name
+	stop   func() bool // detaches it from the context of openScanner
+	asking sync.Mutex
+}
+
+func (c *scanConn) close() {
+	c.stop()
+	_ = c.Close()
 }
 
 // enter logs in to the server; run is its run_id, or empty.
@@ -233,6 +261,8 @@ func (c *scanConn) enter(addr *Addr, db int, run string) error {
 
 // ask sends one command and returns the elements of its reply.
 func (c *scanConn) ask(command []string) ([]dial.Reply, error) {
+	c.asking.Lock()
+	defer c.asking.Unlock()
 	c.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
 	replies, err := c.Do(command)
 	switch {
@@ -276,28 +306,39 @@ func withoutOwn(keys []string) []string {
 }
 
 func (c *scanConn) copies(keys []string, bytes int, take func(batch []copied)) error {
+	return readBatches(c, keys, bytes, take)
+}
+
+// readBatches implements copies for a scanner.
+func readBatches(s scanner, keys []string, bytes int, take func(batch []copied)) error {
 	for len(keys) > 0 {
-		n := batchOf(keys)
-		command := append([]string{"EVAL", withGrants(c.quorum, readScript), strconv.Itoa(n)}, keys[:n]...)
-		answer, err := c.ask(append(command, strconv.Itoa(readBytes), strconv.Itoa(bytes)))
+		batch, err := s.batch(keys, bytes)
 		if err != nil {
 			return err
 		}
-		n = len(answer) / 3
-		if n == 0 || n > len(keys) {
-			return dial.ErrOutOfStep
-		}
-		batch := make([]copied, n)
-		for i := range batch {
-			if batch[i], err = copyOf(keys[i], answer[3*i], answer[3*i+1]); err != nil {
-				return err
-			}
-			batch[i].tag = parseTag(answer[3*i+2].Text)
-		}
+		keys = keys[len(batch):]
 		take(batch)
-		keys = keys[n:]
 	}
 	return nil
+}
+
+func (c *scanConn) batch(keys []string, bytes int) ([]copied, error) {
+	n := batchOf(keys)
+	answer, err := c.ask(slices.Concat([]string{"EVAL", withGrants(c.quorum, readScript), strconv.Itoa(n)}, keys[:n], []string{strconv.Itoa(readBytes), strconv.Itoa(bytes)}))
+	if err != nil {
+		return nil, err
+	}
+	if n = len(answer) / 3; n == 0 || n > len(keys) {
+		return nil, dial.ErrOutOfStep
+	}
+	batch := make([]copied, n)
+	for i := range batch {
+		if batch[i], err = copyOf(keys[i], answer[3*i], answer[3*i+1]); err != nil {
+			return nil, err
+		}
+		batch[i].tag = parseTag(answer[3*i+2].Text)
+	}
+	return batch, nil
 }
 
 // copyOf reads what readScript says of a key.

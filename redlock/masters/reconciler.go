@@ -13,6 +13,7 @@ import (
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -50,18 +51,18 @@ type reconciler struct {
 
 	settles time.Duration // see horizonSettles
 	hears   time.Duration // see isFresh
-	// begin begins a restoration of a master, until its context ends. The
-	// simulation, which must not block, brings its own.
-	begin func(ctx context.Context, master int, r *restoration)
+
+	// The simulation replaces these.
+	tasks scheduler
+	apply func([]membership.Order) bool // reconcile, for a task
+	off   rules.Recovery
 }
 
 func newReconciler(shape membership.Config, clock redlock.Clock, log *slog.Logger) *reconciler {
 	s := &reconciler{config: shape, clock: clock, restoring: make([]*restoration, shape.Size), log: log, wake: make(chan struct{}, 1), failed: make(map[string]string)}
 	s.driftPPM.Store(shape.Drift)
 	s.settles, s.hears, s.revocations = horizonSettles, 150*time.Millisecond, redlock.NewRevocations(shape.Size)
-	s.begin = func(ctx context.Context, master int, r *restoration) {
-		s.ended.Go(func() { s.restore(ctx, master, r) })
-	}
+	s.tasks, s.apply = goroutines{&s.ended}, s.reconcile
 	return s
 }
 

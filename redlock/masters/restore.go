@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -61,7 +60,7 @@ func (s *reconciler) tend(ctx context.Context, views []membership.View, a *membe
 			r = &restoration{generation: views[i].Generation, loss: l, record: views[i].Record, noticed: s.clock.Now(), cancel: cancel}
 			s.restoring[i] = r
 			s.ups[i].restoring.Store(true)
-			s.begin(ctx, i, r)
+			s.tasks.start(func() { s.restore(ctx, i, r) })
 		}
 	}
 }
@@ -124,8 +123,11 @@ func (s *reconciler) finish(r *restoration, way membership.Way, why string) {
 func (s *reconciler) restore(ctx context.Context, i int, r *restoration) {
 	s.leaveHorizon(ctx, i, r)
 	pause, failed := s.roundsEnd(), ""
+	if s.off.Rounds {
+		pause = 0
+	}
 	for try := 0; ; try++ {
-		if sleep(ctx, pause) != nil {
+		if s.tasks.sleep(ctx, pause) != nil {
 			return
 		}
 		done, err := s.tryRestore(ctx, i, r)
@@ -161,8 +163,12 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 	if !ok {
 		return false, nil // a new generation gets a restoration of its own
 	}
-	peers := s.votingPeers(i, r)
-	if len(peers) < membership.EnoughPeers(s.size()) {
+	peers, need := s.votingPeers(i, r), membership.EnoughPeers(s.size())
+	if s.off.Sources {
+		need--
+		peers = peers[:min(need, len(peers))]
+	}
+	if len(peers) < need {
 		return s.outlast(ctx, i, &to, r)
 	}
 	s.ups[i].votesAt.Store(0)
@@ -171,7 +177,7 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 	if err := s.mark(ctx, &to, r); err != nil {
 		return false, err
 	}
-	copied, err := resync(ctx, to, peers, &meter{s: s, r: r, told: start})
+	copied, err := s.resync(ctx, r, to, peers)
 	if err != nil {
 		return false, err
 	}
@@ -180,42 +186,11 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 	return true, nil
 }
 
-// meter tells how a resynchronisation goes on, in the reason why the master does
-// not vote yet, once a second: each change of that is logged.
-type meter struct {
-	s      *reconciler
-	r      *restoration
-	told   time.Duration // Clock time
-	copied int
-}
-
-func (m *meter) tell(format string, args ...any) {
-	if now := m.s.clock.Now(); now-m.told >= time.Second {
-		m.told = now
-		m.s.progress(m.r, membership.Resynchronises, "resync in progress, "+fmt.Sprintf(format, args...))
-	}
-}
-
-// read says how many keys have been read so far.
-func (m *meter) read(n int) { m.tell("%d keys read", n) }
-
-// copy says that n more of all keys were copied.
-func (m *meter) copy(n, all int) {
-	m.s.resyncs.keys.Add(uint64(n))
-	m.copied += n
-	m.tell("%d of %d keys copied", m.copied, all)
-}
-
-// differ says that so many keys hold the master up.
-func (m *meter) differ(n, all int) {
-	m.s.progress(m.r, membership.Resynchronises, fmt.Sprintf("resync in progress, %d of %d keys differ between masters", n, all))
-}
-
-// record is the one of the master, as long as it has no vote.
-func (m *meter) record() string {
-	m.s.mu.Lock()
-	defer m.s.mu.Unlock()
-	return string(m.r.record)
+// recordOf is the membership record by which a master that is being restored has no vote.
+func (s *reconciler) recordOf(r *restoration) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return string(r.record)
 }
 
 // size is the number of masters of the quorum.
@@ -230,8 +205,7 @@ func (s *reconciler) size() int {
 func (s *reconciler) mark(ctx context.Context, to *peer, r *restoration) error {
 	s.marked(r, "")
 	marker := membership.OwnKey(s.config.Name, fmt.Sprintf("restoring:%016x", rand.Uint64()))
-	command := to.conn.client.B().Arbitrary("SET", marker, "", "PX", markerLife).Build()
-	if err := to.conn.client.Do(ctx, command).Error(); err != nil {
+	if err := to.io().setMarker(ctx, marker, markerLife); err != nil {
 		return err
 	}
 	s.marked(r, marker)
@@ -245,9 +219,8 @@ func (s *reconciler) marked(r *restoration, marker string) {
 	s.mu.Unlock()
 }
 
-// markerLife is how long a marker lives, in milliseconds: longer than all locks take to
-// be copied.
-const markerLife = "600000"
+// markerLife is how long a marker lives, in milliseconds, unless it is extended.
+const markerLife = 600_000
 
 // outlast is outwait on a master that is marked. If the marker is gone, another
 // proxy may have admitted the master meanwhile, and it may have lost what was
@@ -256,11 +229,13 @@ func (s *reconciler) outlast(ctx context.Context, i int, to *peer, r *restoratio
 	if r.marker != "" {
 		// It must not be in the way of a first start when the locks are over and this proxy is, too.
 		life := min(max(r.until-s.clock.Now(), 5*time.Second), time.Minute).Milliseconds()
-		command := to.conn.client.B().Arbitrary("PEXPIRE", r.marker, strconv.FormatInt(life, 10)).Build()
-		switch kept, err := to.conn.client.Do(ctx, command).AsInt64(); {
+		switch kept, err := to.io().extendMarker(ctx, r.marker, life); {
 		case err != nil:
 			return false, err
-		case kept == 1:
+		case kept && s.off.Outwait:
+			s.finish(r, membership.Outwaited, "skipped its delayed restart")
+			return true, nil
+		case kept:
 			if !r.settled {
 				s.readHorizons()
 			}
@@ -278,11 +253,11 @@ func (s *reconciler) votingPeers(i int, r *restoration) (peers []peer) {
 	r.sources, r.readAt = known, s.clock.Now()
 	s.mu.Unlock()
 	for j, u := range s.ups {
-		if j == i || !known.Has(j) {
+		if j == i || !known.Has(j) && !s.off.Voting {
 			continue // (a master that is no member has no vote)
 		}
 		u.mu.Lock()
-		if votes, _ := u.check.votes(); votes && u.conn != nil {
+		if votes, _ := u.check.votes(); (votes || s.off.Voting) && u.conn != nil {
 			peers = append(peers, peer{u, u.conn})
 		}
 		u.mu.Unlock()
@@ -325,7 +300,8 @@ func (s *reconciler) outwait(i int, r *restoration) (done bool) {
 func (s *reconciler) readHorizons() {
 	for _, u := range s.ups {
 		if conn, _ := u.connection(); conn != nil {
-			_ = u.readHorizon(conn) // else it is not known from there
+			p := peer{u, conn}
+			_ = p.io().readHorizon() // else it is not known from there
 		}
 	}
 }
@@ -343,7 +319,7 @@ func (s *reconciler) leaveHorizon(ctx context.Context, i int, r *restoration) {
 	to, ok := s.ups[i].peer(r.generation)
 	if ttl := s.horizonKnown(); ok && ttl > 0 {
 		// Without it others know less, and a lost connection begins this again.
-		_ = to.conn.client.Do(ctx, to.conn.client.B().Arbitrary(raiseCommand(s.config.Name, ttl)...).Build()).Error()
+		_ = to.io().raiseHorizon(ctx, ttl)
 	}
 }
 

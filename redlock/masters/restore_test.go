@@ -254,7 +254,7 @@ func TestNothingIsRemovedFromAMasterThatWasAdmittedMeanwhile(t *testing.T) {
 	s := c.databases[0].reconciler
 	to, _ := s.ups[2].peer(s.ups[2].view().Generation)
 	r := &restoration{loss: membership.Loss{Known: 0b011}, record: []byte("from before it was admitted")}
-	if _, err := resync(t.Context(), to, s.votingPeers(2, r), &meter{s: s, r: r, told: s.clock.Now()}); err != errAdmitted {
+	if _, err := s.resync(t.Context(), r, to, s.votingPeers(2, r)); err != errAdmitted {
 		t.Errorf("got %v, want %v", err, errAdmitted)
 	}
 	if got := servers[2].Must("HEXISTS counter accepted"); got != ":1" {
@@ -315,11 +315,11 @@ func TestMasterThatWasEmptiedUnnoticedIsNoSource(t *testing.T) {
 	s := c.databases[0].reconciler
 	to, _ := s.ups[2].peer(s.ups[2].view().Generation)
 	peers := s.votingPeers(2, &restoration{loss: membership.Loss{Known: 0b011}})
-	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); n != 10 || err != nil {
+	if n, err := s.resync(t.Context(), &restoration{}, to, peers); n != 10 || err != nil {
 		t.Fatalf("%d keys: %v", n, err)
 	}
 	servers[0].Must("FLUSHALL")
-	if n, err := resync(t.Context(), to, peers, &meter{s: s, r: &restoration{}, told: s.clock.Now()}); err == nil || !strings.HasPrefix(err.Error(), "membership record missing") {
+	if n, err := s.resync(t.Context(), &restoration{}, to, peers); err == nil || !strings.HasPrefix(err.Error(), "membership record missing") {
 		t.Errorf("%d keys: %v", n, err)
 	}
 }

@@ -1,22 +1,10 @@
 package masters
 
 import (
-	"cmp"
 	"context"
-	_ "embed"
-	"errors"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
-
-	"github.com/redis/rueidis"
-
-	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/membership"
-	"redlock-proxy/redlock/register/acceptor"
 )
 
 // A master that lost its locks gets them back from its peers. Each rule below
@@ -28,8 +16,9 @@ import (
 //  2. All keys are read from at least N−q+1 other masters that vote here, each
 //     over one connection, and still do when they were read: they see every
 //     lock that a majority held.
-//  3. They are merged only then. The same value everywhere it exists counts,
-//     with the largest remaining TTL; otherwise the key is unresolved.
+//  3. A key is copied only after it was read from all of them. The same value
+//     everywhere it exists counts, with the largest remaining TTL; otherwise the
+//     key is unresolved.
 //  4. What the master has is never shortened; another value on it leaves the key
 //     unresolved. Unresolved keys are read again: leftovers of failed attempts go
 //     away. Until none is left it does not vote.
@@ -44,350 +33,231 @@ import (
 // holds is in nobody's count. There a lock that was released, or taken by
 // somebody else, while it was copied is put right: else the next master to
 // restart would get the copy, too, and a majority hold a lock that nobody has.
+//
+// No rule relates two keys, so keys are streamed. All sources are scanned at once, and
+// the scan that finds a name first copies that key. Copying a key twice is harmless.
 
-// found is a key as the peers have it.
-type found struct {
-	value    string
-	tag      tag
-	fencedBy membership.Bitset // peers that show tag.fence
-	record   *acceptor.Record  // of a register; born in microseconds of Clock time
-	ttl      int64             // milliseconds, the largest
-	disputed bool              // different values or grants
+// chunkBytes bounds the values that one scan holds, and the names of its unresolved keys.
+const chunkBytes = 1 << 20
+
+// resyncer is one attempt to resynchronize a master.
+type resyncer struct {
+	s        *reconciler
+	r        *restoration
+	to       peer
+	bare     bool // to had no membership record at the start
+	sources  []peer
+	scanners []scanner // by source
+	seen     *nameSet
+	meter    *meter
 }
 
-const (
-	sameMargin = 2000 // milliseconds that a copy gets more which is there already, see copyScript
-	copyMargin = 2    // milliseconds that a copied TTL may have lost while being read
-)
-
-//go:embed copy.lua
-var copyScript string
-
-//go:embed records.lua
-var recordsScript string
-
-//go:embed drop.lua
-var dropScript string
-
-//go:embed stale.lua
-var staleScript string
-
-// errAdmitted says that another proxy has restored the master meanwhile.
-var errAdmitted = errors.New("the master was admitted during the resync")
-
-// errMoved says that a connection or a vote changed while it was needed.
-var errMoved = errors.New("a connection was lost during the resync")
-
-// peer is a master over the connection of one generation.
-type peer struct {
-	u    *upstream
-	conn *masterConn
-}
-
-// steady reports whether the connection is still the same one.
-func (p *peer) steady() bool {
-	p.u.mu.Lock()
-	defer p.u.mu.Unlock()
-	return p.u.conn == p.conn
-}
-
-// bare reports whether the master has no record.
-func (p *peer) bare() bool {
-	p.u.mu.Lock()
-	defer p.u.mu.Unlock()
-	return p.u.raw == nil
-}
-
-// resync copies all keys of the peers to a master and returns how many.
-func resync(ctx context.Context, to peer, peers []peer, m *meter) (int, error) {
-	bare := to.bare()
-	if !bare { // first: what was deleted there must not be in the way of a lock of that name
-		if err := to.dropStale(ctx, peers, m); err != nil {
-			return 0, err
-		}
+// resync copies all keys of the sources to a master and returns how many.
+func (s *reconciler) resync(ctx context.Context, r *restoration, to peer, sources []peer) (int64, error) {
+	x := &resyncer{s: s, r: r, to: to, bare: to.bare(), sources: sources, seen: newNameSet(), meter: newMeter(s, r, to, sources)}
+	defer x.seen.close()
+	err := withScanners(ctx, sources, func(scanners []scanner) error {
+		x.scanners = scanners
+		return x.run(ctx)
+	})
+	if err == nil && !to.steady() {
+		err = errMoved
 	}
-	keys, err := collect(ctx, peers, nil, m)
-	if err != nil {
-		return 0, err
+	return x.meter.copied, err
+}
+
+func (x *resyncer) run(ctx context.Context) error {
+	if err := x.dropStale(ctx); err != nil { // a deleted value must not block a lock of that name
+		return err
 	}
-	if err := to.raiseFence(ctx, peers); err != nil {
-		return 0, err
+	if err := inParallel(ctx, x.s.tasks, len(x.sources), x.scan); err != nil {
+		return err
 	}
-	given := keys
-	for try := 0; ; try++ {
-		if err := to.raiseHorizon(ctx, horizonOver(keys)); err != nil {
-			return 0, err
-		}
-		left, err := to.copyAll(ctx, keys, word(bare, try), m)
+	if err := x.raiseFence(ctx); err != nil {
+		return err
+	}
+	if err := vouchAll(x.sources); err != nil { // the scan of a flushed source ends early
+		return err
+	}
+	return x.dropStale(ctx) // a source's record may have expired before it was copied
+}
+
+// scan copies the keys that one source lists.
+func (x *resyncer) scan(ctx context.Context, source int) error {
+	var unresolved []string
+	err := x.scanners[source].names(KeyFilter{}, func(page []string) error {
+		left, err := x.copyKeys(ctx, source, x.seen.filter(page), fillEmpty)
 		if err != nil {
-			return 0, err
+			return err
 		}
-		if len(left) == 0 {
-			break
+		if unresolved = append(unresolved, left...); len(unresolved) > readNames || sizeOf(unresolved) > chunkBytes {
+			if err := x.retry(ctx, source, unresolved); err != nil {
+				return err
+			}
+			unresolved = nil
 		}
-		m.differ(len(left), len(given))
-		if err := sleep(ctx, 20*time.Millisecond<<min(try, 3)); err != nil {
-			return 0, err
-		}
-		if keys, err = collect(ctx, peers, left, m); err != nil {
-			return 0, err
-		}
-		maps.Copy(given, keys)
-	}
-	if !bare { // again: a peer's record may have expired before it was copied
-		return len(given), to.dropStale(ctx, peers, m)
-	}
-	return len(given), tidy(ctx, to, peers, given, withGrants(to.u.config.Name, dropScript), "", asString)
-}
-
-// dropStale removes values of registers that a master has and none of its peers.
-func (p *peer) dropStale(ctx context.Context, peers []peer, m *meter) error {
-	own := make(map[string]found)
-	err := p.visit(ctx, func(r reader) error {
-		return r.names(KeyFilter{Type: "hash"}, func(page []string) error {
-			return r.copies(page, 0, func(batch []copied) {
-				for _, c := range batch {
-					if c.isAccepted() {
-						own[c.key] = found{record: c.record}
-					}
-				}
-			})
-		})
+		return x.meter.scanned(ctx)
 	})
 	if err != nil {
 		return err
 	}
-	return tidy(ctx, *p, peers, own, staleScript, m.record(), asBallot)
+	return x.retry(ctx, source, unresolved)
 }
 
-// word is the one for copyScript.
-func word(bare bool, try int) string {
-	switch {
-	case !bare:
-		return ""
-	case try == 0:
-		return "bare"
-	}
-	return "again"
-}
-
-// readPeers gives take what the peers hold at some keys, or at all if names is nil. It
-// counts if every one of them still votes when all have been read.
-func readPeers(ctx context.Context, peers []peer, names []string, take func(batch []copied)) error {
-	var mu sync.Mutex
-	masters := make([]source, len(peers))
-	for i := range peers {
-		masters[i] = peers[i].visit
-	}
-	why := readAll(ctx, masters, len(peers), func(place int, r reader) error {
-		read := func(names []string) error {
-			return r.copies(names, wholeValue, func(batch []copied) {
-				for i := range batch {
-					batch[i].peer = place
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				take(batch)
-			})
-		}
-		if names != nil {
-			return read(names)
-		}
-		return r.names(KeyFilter{}, read)
-	})
-	if err := cmp.Or(why...); err != nil {
-		return err
-	}
-	for i := range peers {
-		if err := peers[i].vouch(); err != nil {
-			return err
+// retry copies unresolved keys again until none is left.
+func (x *resyncer) retry(ctx context.Context, source int, names []string) (err error) {
+	for try := 0; len(names) > 0 && err == nil && !x.s.off.Disputed; try++ {
+		x.meter.differ(names)
+		if err = x.s.tasks.sleep(ctx, 20*time.Millisecond<<min(try, 3)); err == nil {
+			names, err = x.copyKeys(ctx, source, names, overwrite)
 		}
 	}
-	return nil
-}
-
-// collect merges what the peers hold, see readPeers.
-func collect(ctx context.Context, peers []peer, names []string, m *meter) (map[string]found, error) {
-	keys := make(map[string]found)
-	err := readPeers(ctx, peers, names, func(batch []copied) {
-		now := peers[0].u.clock.Now().Microseconds()
-		for _, c := range batch {
-			if c.record != nil {
-				c.record.Born += now
-			}
-			if c.isLock() {
-				merge(keys, c.key, found{value: c.value, tag: c.tag, fencedBy: 1 << c.peer, record: c.record, ttl: c.remaining()})
-			}
-		}
-		m.read(len(keys))
-	})
-	dropUncertainFences(keys, len(peers))
-	return keys, err
-}
-
-// dropUncertainFences keeps a fencing token only if every peer that was read has it. One that
-// a minority proposed may be smaller than an earlier holder's, and must not gain a quorum.
-func dropUncertainFences(keys map[string]found, peers int) {
-	for name, f := range keys {
-		if f.tag.fence != 0 && f.fencedBy != 1<<peers-1 {
-			f.tag.fence = 0
-			keys[name] = f
-		}
-	}
-}
-
-// tidy removes what a master was given, or had, and none of the peers holds any more.
-// Hardly anything is left to ask the second of them for.
-func tidy(ctx context.Context, to peer, peers []peer, held map[string]found, script, word string, args func(*found) []string) error {
-	gone := maps.Clone(held)
-	for i := 0; i < len(peers) && len(gone) > 0; i++ {
-		err := readPeers(ctx, peers[i:i+1], slices.Collect(maps.Keys(gone)), func(batch []copied) {
-			for _, c := range batch {
-				if f := held[c.key]; f.record != nil && c.isAccepted() || f.record == nil && c.kind == redlock.Text && c.value == f.value && c.tag.id.Matches(f.tag.id) {
-					delete(gone, c.key)
-				}
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	_, err := to.each(ctx, script, word, gone, args, nil)
 	return err
 }
 
-// merge adds a key as a peer has it.
-func merge(keys map[string]found, name string, f found) {
-	f.ttl += copyMargin
-	if before, known := keys[name]; known {
-		f = f.merge(before)
+// copyKeys copies keys in chunks and returns the unresolved ones. Each scan reads its own
+// source first, which spreads the load. The mode applies only to a bare master.
+func (x *resyncer) copyKeys(ctx context.Context, first int, names []string, mode copyMode) (unresolved []string, err error) {
+	if !x.bare {
+		mode = keepExisting
 	}
-	keys[name] = f
-}
-
-func (f found) merge(o found) found {
-	ttl, disputed := max(f.ttl, o.ttl), f.disputed || o.disputed
-	switch {
-	case f.record != nil && o.record != nil:
-		both := f.record.Merge(*o.record)
-		f.record = &both
-	case f.record == nil && o.record == nil:
-		disputed = disputed || f.value != o.value || !f.tag.id.Matches(o.tag.id)
-		if f.tag.id = cmp.Or(f.tag.id, o.tag.id); f.tag.fence == o.tag.fence {
-			f.fencedBy |= o.fencedBy
+	for len(names) > 0 {
+		merged, err := x.read(first, names)
+		if err != nil {
+			return nil, err
 		}
-	case f.promisesOnly():
-		f = o // nobody can have gone on from that: a plain lock is in the way
-	case !o.promisesOnly():
-		disputed = true
-	}
-	f.ttl, f.disputed = ttl, disputed
-	return f
-}
-
-// promisesOnly reports whether it is a record without a value.
-func (f *found) promisesOnly() bool {
-	return f.record != nil && f.record.Accepted == acceptor.Ballot{}
-}
-
-// copyAll gives the master what is not disputed. It returns the keys that are,
-// among the peers or with what it has.
-func (p *peer) copyAll(ctx context.Context, keys map[string]found, word string, m *meter) ([]string, error) {
-	m.copied = 0
-	copied := func(n int) { m.copy(n, len(keys)) }
-	disputed, err := p.each(ctx, withGrants(p.u.config.Name, copyScript), word, keys, asString, copied)
-	if err != nil {
-		return nil, err
-	}
-	records, err := p.each(ctx, recordsScript, word, keys, p.asRecord, copied)
-	if err != nil {
-		return nil, err
-	}
-	disputed = append(disputed, records...)
-	for name, f := range keys {
-		if f.disputed {
-			disputed = append(disputed, name)
+		names = names[len(merged):]
+		agreed, disputed := resolve(merged, len(x.sources))
+		conflicts, err := x.store(ctx, first, agreed, mode)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range append(disputed, conflicts...) {
+			unresolved = append(unresolved, strings.Clone(name)) // or it retains its whole page
 		}
 	}
-	if !p.steady() {
-		return nil, errMoved
-	}
-	return disputed, nil
+	return unresolved, nil
 }
 
-// asString is what scripts get for a string, nil for anything else.
-func asString(f *found) []string {
-	if f.record != nil {
-		return nil
-	}
-	return []string{f.value, strconv.FormatInt(min(f.ttl, redlock.MaxTTL), 10), f.tag.String()}
-}
-
-// asBallot is what staleScript gets.
-func asBallot(f *found) []string { return []string{f.record.Accepted.String()} }
-
-// asRecord is what recordsScript gets for a record, nil for anything else.
-func (p *peer) asRecord(f *found) []string {
-	r := f.record
-	if r == nil {
-		return nil
-	}
-	age := p.u.clock.Now().Microseconds() - r.Born
-	return []string{r.Promised.String(), r.Accepted.String(), strconv.FormatInt(age, 10), string(r.Value), strconv.FormatInt(min(f.ttl, redlock.Forever), 10)}
-}
-
-// each runs a script on all keys that are not disputed and for which args has any, in
-// batches, and returns those whose places it answers. batch, if not nil, is told the size
-// of each.
-func (p *peer) each(ctx context.Context, script, word string, keys map[string]found, argsOf func(*found) []string, batch func(n int)) (answered []string, err error) {
-	record := membership.RecordKey(p.u.config.Name)
-	names, args, size := []string{record}, []string{word}, 0
-	run := func() error {
-		places, err := p.conn.client.Do(ctx, p.script(script, names, args)).AsIntSlice()
-		switch {
-		case err != nil && strings.HasPrefix(err.Error(), "ADMITTED"):
-			return errAdmitted
-		case err != nil:
-			return err
-		case batch != nil:
-			batch(len(names) - 1)
-		}
-		for _, i := range places {
-			answered = append(answered, names[i])
-		}
-		names, args, size = names[:1], args[:1], 0
-		return nil
-	}
-	for name, f := range keys {
-		more := argsOf(&f)
-		if f.disputed || more == nil {
-			continue
-		}
-		names, args = append(names, name), append(args, more...)
-		if size += len(name) + sizeOf(more); len(names) > readBatch || size > readBytes {
-			if err := run(); err != nil {
-				return nil, err
+// read merges what all sources hold at a non-empty prefix of names.
+func (x *resyncer) read(first int, names []string) ([]found, error) {
+	merged := make([]found, len(names))
+	for i := range x.sources {
+		source, n := (first+i)%len(x.sources), 0
+		for size := 0; n < len(merged) && size < chunkBytes/len(x.sources); {
+			batch, err := x.scanners[source].batch(names[n:len(merged)], wholeValue)
+			if err != nil {
+				return nil, x.sources[source].blame(err)
+			}
+			received := x.s.clock.Now()
+			for k := range batch {
+				size += batch[k].size()
+				merged[n].add(&batch[k], received)
+				n++
 			}
 		}
+		merged = merged[:n]
 	}
-	if len(names) > 1 {
-		err = run()
-	}
-	return answered, err
+	return merged, vouchAll(x.sources)
 }
 
-func (p *peer) script(text string, keys, args []string) rueidis.Completed {
-	return p.conn.client.B().Arbitrary("EVAL", text, strconv.Itoa(len(keys))).Args(keys...).Args(args...).Build()
+// store writes keys to the master and returns those where it holds something else.
+func (x *resyncer) store(ctx context.Context, first int, keys []found, mode copyMode) (conflicts []string, err error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	if err := x.to.raiseHorizon(ctx, horizonOver(keys)); err != nil {
+		return nil, err
+	}
+	if conflicts, err = x.to.io().store(ctx, mode, keys); err != nil {
+		return nil, err
+	}
+	x.meter.add(len(keys) - len(conflicts))
+	if !x.bare {
+		return conflicts, nil
+	}
+	// A release may have reached the master before the copy did.
+	released, err := x.orphans(first, slices.DeleteFunc(keys, func(f found) bool { return f.record != nil }))
+	if err != nil || len(released) == 0 {
+		return conflicts, err
+	}
+	return conflicts, x.to.io().dropLocks(ctx, released)
 }
 
-// sleep waits, or returns the error of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
+// orphans reduces keys, in place, to those that no source holds.
+func (x *resyncer) orphans(first int, keys []found) ([]found, error) {
+	for i := 0; i < len(x.sources) && len(keys) > 0 && !x.s.off.Orphans; i++ {
+		source := (first + i) % len(x.sources)
+		names, longest := make([]string, len(keys)), 0
+		for k := range keys {
+			names[k], longest = keys[k].key, max(longest, len(keys[k].value))
+		}
+		unread := keys
+		keys = keys[:0]
+		err := x.scanners[source].copies(names, longest+1, func(batch []copied) {
+			for k := range batch {
+				if !unread[k].matches(&batch[k]) {
+					keys = append(keys, unread[k])
+				}
+			}
+			unread = unread[len(batch):]
+		})
+		if err != nil {
+			return nil, x.sources[source].blame(err)
+		}
+	}
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	return keys, vouchAll(x.sources)
+}
+
+// dropStale removes the register values that no source has from a master that kept its data.
+func (x *resyncer) dropStale(ctx context.Context) error {
+	if x.bare {
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return x.to.visit(ctx, func(own reader) error {
+		return own.names(KeyFilter{Type: typeHash}, func(page []string) error {
+			if err := x.dropStaleAmong(ctx, own, page); err != nil {
+				return err
+			}
+			return x.meter.scanned(ctx)
+		})
+	})
+}
+
+func (x *resyncer) dropStaleAmong(ctx context.Context, own reader, names []string) error {
+	var values []found
+	err := own.copies(names, 0, func(batch []copied) {
+		for _, c := range batch {
+			if c.isAccepted() {
+				values = append(values, found{key: c.key, record: c.record})
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	record := x.s.recordOf(x.r)
+	if values, err = x.orphans(0, values); err != nil || len(values) == 0 {
+		return err
+	}
+	return x.to.io().dropValues(ctx, record, values)
+}
+
+// raiseFence makes the master's fencing tokens exceed all that the sources have issued.
+func (x *resyncer) raiseFence(ctx context.Context) error {
+	floor := int64(0)
+	for i := range x.sources {
+		issued, err := x.sources[i].io().fenceFloor(ctx)
+		if err != nil {
+			return x.sources[i].blame(err)
+		}
+		floor = max(floor, issued)
+	}
+	if floor == 0 {
+		return nil
+	}
+	return x.to.io().setFenceFloor(ctx, floor)
 }

@@ -28,16 +28,20 @@ const (
 // scrubber has healed what differs in one database.
 type scrubber struct {
 	*database
-	key, token []byte    // of the lock that the proxy holds which scrubs
-	deepAt     time.Time // when the last pass that read large groups ended
+	key, token []byte        // of the lock that the proxy holds which scrubs
+	leasedAt   time.Duration // Clock time of the last request for it
+	deepAt     time.Duration // Clock time from which a pass reads large groups
 }
 
 // scrub reads the masters until ctx ends. What can not be read now is read later.
 func (d *database) scrub(ctx context.Context, quorum string) {
 	s := scrubber{database: d, key: []byte(membership.OwnKey(quorum, "scrub")), token: []byte(rand.Text())}
-	for sleep(ctx, scrubPause) == nil {
-		if s.leads() {
-			together(ctx, d.sources(d.quorum.Voters(), true), nil, s.pass)
+	for s.reconciler.tasks.sleep(ctx, scrubPause) == nil {
+		if !s.leads() {
+			continue
+		}
+		if peers, all := s.reconciler.voting(); all {
+			_ = withScanners(ctx, peers, func(masters []scanner) error { return s.pass(ctx, masters) })
 		}
 	}
 }
@@ -49,21 +53,23 @@ func (s *scrubber) leads() bool {
 	if !s.quorum.Ready() {
 		return false
 	}
-	out := s.quorum.Run(redlock.Swap{Key: s.key, Token: s.token, HasToken: true, Absent: lease, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: scrubLease}})
-	return out.Applied || out.Err != nil
-}
-
-// together opens all masters and has them read.
-func together(ctx context.Context, masters []source, open []reader, read func(context.Context, []reader) error) error {
-	if len(open) == len(masters) {
-		return read(ctx, open)
-	}
-	return masters[len(open)](ctx, func(r reader) error { return together(ctx, masters, append(open, r), read) })
+	s.leasedAt = s.reconciler.clock.Now()
+	op := redlock.Op{Swap: redlock.Swap{Key: s.key, Token: s.token, HasToken: true, Absent: lease, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: scrubLease}}}
+	s.reconciler.tasks.await(func(done func()) {
+		op.Done = func(op *redlock.Op) {
+			if s.quorum.Claim(op) {
+				s.quorum.Settle(op)
+				done()
+			}
+		}
+		s.quorum.Start(&op, 0)
+	})
+	return op.Outcome.Applied || op.Outcome.Err != nil
 }
 
 // pass looks at each key that any of the masters has.
-func (s *scrubber) pass(ctx context.Context, masters []reader) error {
-	deep := time.Since(s.deepAt) >= scrubDeep
+func (s *scrubber) pass(ctx context.Context, masters []scanner) error {
+	deep := s.reconciler.clock.Now() >= s.deepAt
 	for i, m := range masters {
 		err := m.names(KeyFilter{}, func(page []string) error { return s.page(ctx, masters, page, deep && i == 0) })
 		if err != nil {
@@ -71,19 +77,19 @@ func (s *scrubber) pass(ctx context.Context, masters []reader) error {
 		}
 	}
 	if deep {
-		s.deepAt = time.Now()
+		s.deepAt = s.reconciler.clock.Now() + scrubDeep
 	}
 	return nil
 }
 
 // page heals those of some keys that need it, then pauses.
-func (s *scrubber) page(ctx context.Context, masters []reader, names []string, deep bool) error {
+func (s *scrubber) page(ctx context.Context, masters []scanner, names []string, deep bool) error {
 	keys, groups, err := s.differing(masters, names, deep)
 	if err != nil {
 		return err
 	}
 	if len(keys)+len(groups) > 0 { // is it only an operation that passes?
-		if err := sleep(ctx, s.reconciler.roundsEnd()); err != nil {
+		if err := s.reconciler.tasks.sleep(ctx, s.reconciler.roundsEnd()); err != nil {
 			return err
 		}
 		if keys, groups, err = s.differing(masters, append(keys, groups...), deep); err != nil {
@@ -97,14 +103,17 @@ func (s *scrubber) page(ctx context.Context, masters []reader, names []string, d
 		for _, group := range some {
 			s.register.Heal([]byte(group))
 		}
-		if err := sleep(ctx, time.Duration(len(some))*scrubEach); err != nil {
+		if err := s.reconciler.tasks.sleep(ctx, time.Duration(len(some))*scrubEach); err != nil {
 			return err
 		}
 	}
-	if err := sleep(ctx, time.Duration(len(names)-len(groups))*scrubEach); err != nil || s.leads() {
+	if err := s.reconciler.tasks.sleep(ctx, time.Duration(len(names)-len(groups))*scrubEach); err != nil {
 		return err
 	}
-	return errMoved
+	if s.reconciler.clock.Now()-s.leasedAt >= scrubPause && !s.leads() {
+		return errMoved
+	}
+	return nil
 }
 
 // lingers reports whether a copy is a record that would outlive its keys. A value that was
@@ -121,15 +130,15 @@ func (s *scrubber) lingers(m reader, c copied, deep bool) (lingers bool, err err
 
 // differing returns those of some keys of which masters do not hold the same, and the groups
 // of the register among them apart.
-func (s *scrubber) differing(masters []reader, names []string, deep bool) (keys, groups []string, err error) {
-	began := time.Now()
+func (s *scrubber) differing(masters []scanner, names []string, deep bool) (keys, groups []string, err error) {
+	began := s.reconciler.clock.Now()
 	held := make([][]copied, len(masters))
 	for i, m := range masters {
 		if err := m.copies(names, scrubBytes, func(batch []copied) { held[i] = append(held[i], batch...) }); err != nil {
 			return nil, nil, err
 		}
 	}
-	apart := s.reconciler.config.OpTimeout + time.Since(began).Milliseconds()
+	apart := s.reconciler.config.OpTimeout + (s.reconciler.clock.Now() - began).Milliseconds()
 	for k, name := range names {
 		differ, err := s.lingers(masters[0], held[0][k], deep)
 		if err != nil {

@@ -1,8 +1,10 @@
 package masters
 
 import (
+	"cmp"
 	"slices"
 	"testing"
+	"time"
 
 	"redlock-proxy/redlock/membership"
 )
@@ -33,57 +35,63 @@ func (s *sim) founders() (names []string) {
 	return names
 }
 
-// changeSet begins a change of the set of masters through one proxy, as
-// reconciler.change does, and comes again.
+// changeSet asks a proxy for a change of the set of masters, and comes again. Changes through
+// different proxies may overlap, as if the lock that serializes them had been lost.
 func (s *sim) changeSet() {
 	if s.calm() {
 		return
 	}
 	s.AfterFunc(s.between(300, 900), s.changeSet)
 	p := s.proxies[s.rand.IntN(len(s.proxies))]
-	if p.dead || p.writing > 0 {
+	if p.away() || p.changing || p.reconciler.config.Voters == nil {
 		return
 	}
-	st := p.reconciler
-	_, a := p.decide()
-	spare := slices.IndexFunc(s.masters, func(m *simMaster) bool { return !slices.Contains(a.Voters.Masters, m.index) })
-	leaves, add := membership.Nobody, ""
-	switch {
-	case spare < 0 && len(a.Voters.Masters)%2 == 0:
-		leaves = s.rand.IntN(len(a.Voters.Masters))
-	case spare < 0:
-		return // an odd set needs more than this to lose one
-	case s.chance(0.5):
-		leaves = s.rand.IntN(len(a.Voters.Masters))
-		fallthrough
-	default:
-		add = s.masters[spare].name()
-	}
-	for i, k := range a.Voters.Masters {
-		if !a.Known || k == membership.Nobody || i != leaves && a.Statuses[k].Serial == 0 {
-			return // a change needs all others
-		}
-	}
-	if add != "" {
-		m := s.masters[spare]
-		m.s.note("m%d is emptied to join", spare)
-		m.empty()
-		m.changed = s.now
-	}
-	next, err := a.Set.Changed(add, leaves, a.Voters.Names)
-	if err != nil {
-		s.fault("no change: %v", err)
-		return
-	}
-	s.note("p%d begins a change: m%d joins %q, place %d leaves", p.slot, spare, add, leaves)
-	s.count.changes++
+	c := s.drawChange(p.reconciler.config.Voters)
+	s.note("p%d begins the change %+v", p.slot, c)
 	s.end.lost = true // a release that meets it may miss a copy that nobody counts
-	st.config.Proposal = next
-	p.settle()
-	p.AfterFunc(s.between(5, 100), func() {
-		st.config.Proposal = nil
-		p.settleSoon()
+	p.changing = true
+	p.start(func() {
+		lines, err := p.reconciler.change(simContext, c)
+		s.note("p%d ends the change: %q, %v", p.slot, lines, err)
+		if p.changing, s.end.lost = false, true; err == nil {
+			s.count.changes++
+		}
 	})
+}
+
+// drawChange returns an addition, a removal or a replacement. Some of them must be refused.
+func (s *sim) drawChange(v *membership.Voters) (c SetChange) {
+	spare := slices.IndexFunc(s.masters, func(m *simMaster) bool { return !slices.Contains(v.Masters, m.index) })
+	if spare < 0 || s.chance(0.6) {
+		c.Remove = v.Names[s.rand.IntN(len(v.Names))]
+	}
+	if spare < 0 || c.Remove != "" && s.chance(0.3) {
+		return c
+	}
+	m := s.masters[spare]
+	if c.Add = m.name(); s.chance(0.05) {
+		c.Add, c.Remove = cmp.Or(c.Remove, "unlisted"), c.Add
+		return c
+	}
+	s.note("m%d is emptied to join", spare)
+	m.empty()
+	m.changed = s.now
+	return c
+}
+
+// apply implements reconciler.apply.
+func (p *simProxy) apply(orders []membership.Order) bool {
+	p.awaitWrites()
+	p.rounds, p.failed = 0, false
+	p.write(p.decide(orders...))
+	p.awaitWrites()
+	return !p.failed
+}
+
+func (p *simProxy) awaitWrites() {
+	for p.writing > 0 {
+		_ = p.sleep(simContext, 2*time.Millisecond)
+	}
 }
 
 // TestSimulationOfChanges is TestSimulation while masters join, leave, and take

@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -27,30 +26,6 @@ func (e *simEnd) begin(s *sim) {
 		return // copies of one token may look like a lock, and others may give one another TTL
 	}
 	*e = simEnd{began: true, failed: make(map[string]bool), excused: make(map[string]bool), freed: make(map[string]bool)}
-}
-
-// scrub is what the proxy that scrubs finds out by reading the masters.
-func (s *sim) scrub() {
-	if s.cfg.skip.scrub {
-		return
-	}
-	s.AfterFunc(500*time.Millisecond, s.scrub)
-	names := make(map[string]bool)
-	for _, m := range s.members() {
-		for _, name := range m.names() {
-			names[name] = true
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		holds := make(map[string]bool)
-		for _, m := range s.members() {
-			value, _, _ := m.get(name)
-			holds[string(value)+" "+tag{id: m.tagOf(name).id}.String()] = true
-		}
-		if len(holds) > 1 {
-			s.proxies[0].quorum.Heal([]byte(name))
-		}
-	}
 }
 
 // votes reports whether the master does at every proxy, and has for long enough to be healed.

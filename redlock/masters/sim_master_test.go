@@ -34,9 +34,8 @@ type simMaster struct {
 	before   *simMaster    // the server that had its name, and lives on …
 	moved    time.Duration // … and is reached by it until then
 
-	resyncing int                    // proxies that are filling it
-	executed  map[*redlock.Swap]bool // rounds, by their table, that was applied here; true: with the horizon raised for it
-	changed   time.Duration          // when its data was last lost or copied
+	executed map[*redlock.Swap]bool // rounds, by their table, that was applied here; true: with the horizon raised for it
+	changed  time.Duration          // when its data was last lost or copied
 
 	// What it lost counts as lost until a newer admission than lostSerial.
 	lost       bool

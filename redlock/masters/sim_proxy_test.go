@@ -38,6 +38,7 @@ type simProxy struct {
 		over *bool // it is answered
 	}
 
+	changing bool // the set of masters
 	settling bool
 	again    bool // settle once more when all records are written
 	writing  int  // records that are being written
@@ -55,7 +56,6 @@ func newSimProxy(s *sim, slot int) *simProxy {
 	p.reconciler.ctx = simContext
 	p.reconciler.settles = 500 * time.Millisecond // proxies find their masters again sooner here
 	p.reconciler.hears = 0
-	p.reconciler.begin = p.begin
 	var masters []redlock.Master
 	for _, m := range s.masters {
 		l := newSimLink(p, m)
@@ -64,6 +64,7 @@ func newSimProxy(s *sim, slot int) *simProxy {
 		p.reconciler.ups = append(p.reconciler.ups, l.u)
 		masters = append(masters, l)
 	}
+	p.connectRecovery()
 	revocations := p.reconciler.revocations
 	if s.cfg.skip.revoked {
 		revocations = nil
@@ -165,11 +166,11 @@ func (p *simProxy) settle() {
 	p.write(p.decide())
 }
 
-func (p *simProxy) decide() ([]membership.View, membership.Plan) {
+func (p *simProxy) decide(orders ...membership.Order) ([]membership.View, membership.Plan) {
 	st := p.reconciler
 	before := p.votes()
 	st.mu.Lock()
-	views, a := st.decide(nil)
+	views, a := st.decide(orders)
 	st.mu.Unlock()
 	for _, l := range p.links {
 		if l.u.worker.probing.Swap(false) && l.up() {
@@ -276,7 +277,7 @@ func (m *simMaster) noteAdmission(was membership.Admission, why string, known bo
 	case !known:
 		m.s.forgotten() // by a majority
 		count.waitedAll++
-	case !strings.Contains(why, "resynchronised"): // the text of simRestore.finish
+	case !strings.Contains(why, "resynchronized"):
 		m.s.forgotten()
 		count.waited++
 	default:

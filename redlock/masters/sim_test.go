@@ -16,9 +16,9 @@ import (
 // every time.
 //
 // Real are the rounds, what is known of a connection and its votes, the
-// decision on who may vote, the horizon and the waiting for it. What does I/O
-// in the product is done here over simulated connections: batches, records
-// being written, and the steps of a resynchronisation. An operator's word
+// decision on who may vote, the horizon, resyncs, changes of the set and the scrub.
+// Batches and the writing of records are modelled here, over simulated
+// connections. An operator's word
 // (REDLOCK ADMIT) is not simulated: it is as good as the operator knows.
 
 // sim is one schedule.
@@ -26,6 +26,7 @@ type sim struct {
 	rand         *rand.Rand
 	now          time.Duration
 	events       eventHeap
+	tasks        simTasks
 	seq          int
 	masters      []*simMaster
 	proxies      []*simProxy // by slot; one that died is replaced
@@ -284,6 +285,7 @@ func runSeed(seed uint64, fix func(*simConfig)) *sim {
 	if s.cfg.tokens.shared() && !s.cfg.skip.ids {
 		s.cfg.unique, s.cfg.legacy = false, false // neither supports shared tokens
 	}
+	defer s.tasks.stop()
 	s.start()
 	s.run(s.cfg.length)
 	s.run(s.cfg.length + calmDown)

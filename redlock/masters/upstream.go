@@ -30,6 +30,8 @@ type upstream struct {
 
 	roundTrip roundTrip
 
+	simulated func(peer) masterIO // nil for a real server
+
 	worker *worker
 	done   chan struct{} // closed when the last connection has ended
 	stop   context.CancelFunc

@@ -1,0 +1,11 @@
+package rules
+
+// Recovery has true for the rules of resync and delayed restart that are switched off.
+type Recovery struct {
+	Rounds   bool // wait for the rounds that counted the master's old votes
+	Sources  bool // read enough masters to overlap every majority
+	Voting   bool // read only masters that vote
+	Disputed bool // admit a master only when no key is unresolved
+	Orphans  bool // remove a copy only if no source holds it
+	Outwait  bool // wait for the max-expiry watermark
+}

@@ -21,6 +21,7 @@ type Numbering struct {
 	Key, Token []byte
 	Number     int64 // what it gets if it has none,
 	Anew       bool  // or in any case
+	Draw       bool  // issue Number for the key, whoever holds it, and tag no lock
 }
 
 // Numbered is the answer.
@@ -58,7 +59,17 @@ type fencing struct {
 // the token does not hold the lock, or an error if nothing is known. taken says that the
 // lock has just been taken: then it has no number, even if it looks like one before.
 func (q *Quorum) Fence(key, token []byte, taken bool, done func(number int64, err error)) {
-	f := &fencing{q: q, voters: q.voters.Load(), done: done, ask: Numbering{Key: key, Token: token, Anew: taken}}
+	q.number(Numbering{Key: key, Token: token, Anew: taken}, done)
+}
+
+// Draw gets a new fencing token for a key from a quorum. It exceeds all earlier ones of the
+// key. Draw neither checks nor tags a holder: the caller confirms the holder afterwards.
+func (q *Quorum) Draw(key []byte, done func(int64, error)) {
+	q.number(Numbering{Key: key, Draw: true}, done)
+}
+
+func (q *Quorum) number(ask Numbering, done func(int64, error)) {
+	f := &fencing{q: q, voters: q.voters.Load(), done: done, ask: ask}
 	q.clock.AfterFunc(q.opTimeout, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()

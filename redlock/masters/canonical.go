@@ -165,6 +165,8 @@ func decodeElement(c *redlock.Call, r dial.Reply) redlock.Answer {
 		return refused(r)
 	case r.Int() == -9:
 		return redlock.Answer{Status: redlock.Failed, Reason: redlock.ReasonTooLate}
+	case r.Int() == -3:
+		return redlock.Answer{Status: redlock.Answered, Before: redlock.State{Kind: redlock.WrongType, TTL: redlock.NoTTL}, Applied: true}
 	case r.Int() == -2:
 		return redlock.Answer{Status: redlock.Answered}
 	}

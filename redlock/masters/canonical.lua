@@ -9,8 +9,9 @@
 --
 -- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
--- none or was deleted, -2 if the key is absent, -9 after the deadline, an error,
--- {1, TTL, ID} if it changed a copy with another ID, or {0, -1, ID, value} if it did nothing.
+-- none or was deleted, -2 if the key is absent, -3 if a frozen copy was deleted, -9 after the
+-- deadline, an error, {1, TTL, ID} if it changed a copy with another ID, or
+-- {0, -1, ID, value} if it did nothing.
 local keys, argv = KEYS, ARGV
 local n, time = #keys, call('TIME')
 local now, named = time[1] * 1000 + time[2] / 1000, argv[2] ~= ''
@@ -57,6 +58,8 @@ for run = 3, #argv, 3 do
       out[i] = -9
     elseif not held then
       out[i] = try('GET', key) or -2 -- MGET hides other types
+      local dropped = out[i] ~= -2 and (only or ends == '') and dropFrozen(key, token, target, now, only)
+      out[i] = dropped == true and -3 or dropped or out[i]
     elseif held ~= token or id ~= target and not matches(id, target) or only and call('PEXPIRETIME', key) ~= only then
       out[i] = {0, -1, id, held}
     elseif only or ends == '' then

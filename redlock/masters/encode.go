@@ -20,11 +20,11 @@ var swapSeveral string
 //go:embed leaf.lua
 var swapLeaves string
 
-var swapScript = swapLeaves + swapSeveral + swapOne
+var swapScript = frozenHelpers + swapLeaves + swapSeveral + swapOne
 
 // scripts returns the scripts of a [dialect], in the order of its fields.
 func scripts(quorum string) [4]string {
-	return [...]string{withGrants(quorum, swapScript), withGrants(quorum, canonicalScript), withGrants(quorum, acquireScript), registerScript}
+	return [...]string{withGrants(quorum, swapScript), withGrants(quorum, frozenHelpers+canonicalScript), withGrants(quorum, acquireScript), withGrants(quorum, registerScript)}
 }
 
 // dialect is how a server knows our scripts.
@@ -176,7 +176,7 @@ func share(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) 
 func decode(c *redlock.Call, r dial.Reply) (a redlock.Answer) {
 	switch f := formOf(c); {
 	case c.Step != nil:
-		return decodeStep(r)
+		return decodeStep(c.Step, r)
 	case len(c.Table.And) > 0:
 		return decodeSeveral(c, r)
 	case f == formNative:

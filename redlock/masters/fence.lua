@@ -5,7 +5,7 @@
 -- KEYS[3] the largest fencing token of any lock
 -- KEYS[4] a floor that all new ones must exceed: others may be forgotten
 -- ARGV[1] the fencing token that the lock gets if it has none
--- ARGV[2] 'anew' if it is to get that in any case
+-- ARGV[2] 'anew' if it is to get that in any case; 'draw' to issue it without a lock
 -- ARGV[3] the client's token
 --
 -- Returns 0 if the token does not hold the lock, 1 and its fencing token, or 2 and the
@@ -13,11 +13,25 @@
 --
 -- The fencing token is part of the lock's tag, so it lasts exactly as long as the grant.
 local key = KEYS[1]
+local last, known, token = string.match(call('GET', KEYS[2]) or '', '^(%d+) (%S+) (.*)$')
+
+-- issue records ARGV[1] as the key's last fencing token, or returns what it must exceed.
+local function issue(ends, holder, life)
+  local floor = math.max(tonumber(last or 0), tonumber(call('GET', KEYS[4]) or 0))
+  if tonumber(ARGV[1]) <= floor then return floor end
+  call('SET', KEYS[2], '0' .. ARGV[1] .. ' ' .. tostring(ends) .. ' ' .. holder, 'PX', life)
+  if tonumber(ARGV[1]) > tonumber(call('GET', KEYS[3]) or 0) then call('SET', KEYS[3], ARGV[1]) end
+end
+
+if ARGV[2] == 'draw' then
+  local floor = issue(0, token or '', math.max(call('PTTL', KEYS[2]), 3600000))
+  return {floor and 2 or 1, floor or tonumber(ARGV[1]), '0'}
+end
+
 local held = try('GET', key)
 if type(held) == 'table' and not string.find(held.err, 'WRONGTYPE', 1, true) then return held end
 if held ~= ARGV[3] then return {0, 0, '0'} end
 local id, tag = grantOf(key)
-local last, known, token = string.match(call('GET', KEYS[2]) or '', '^(%d+) (%S+) (.*)$')
 local ends, life = call('PEXPIRETIME', key), math.max(call('PTTL', key), 0) + 3600000
 local number = tag and (id ~= '0' or not token or token == held) and string.match(tag, ' (%d+)')
 
@@ -30,11 +44,9 @@ if inherited then number = last end
 if number and ARGV[2] ~= 'anew' then
   call('PEXPIRE', KEYS[2], life)
 else
-  local floor = math.max(tonumber(last or 0), tonumber(call('GET', KEYS[4]) or 0))
-  if tonumber(ARGV[1]) <= floor then return {2, floor, id} end
+  local floor = issue(ends, held, life)
+  if floor then return {2, floor, id} end
   number = ARGV[1]
-  call('SET', KEYS[2], '0' .. number .. ' ' .. tostring(ends) .. ' ' .. held, 'PX', life)
-  if tonumber(number) > tonumber(call('GET', KEYS[3]) or 0) then call('SET', KEYS[3], number) end
 end
 if tag ~= id .. ' ' .. number then
   call('SET', companion .. key, id .. ' ' .. number)

@@ -1,65 +1,117 @@
 -- Takes one step of a register on the record of a group. The rules are those of
--- ../register/acceptor, which does the same in Go.
+-- ../register/acceptor; store_step.go does the same in Go.
 --
--- KEYS[1]  the key of the group
--- ARGV[1]  r to read, p to prepare, a to accept
--- ARGV[2]  the time after which nothing is to be done
+-- KEYS     the group's name, then tagged keys of the group
+-- ARGV[1]  r to read, p to prepare, a to accept; in upper case if the step freezes
+-- ARGV[2]  the deadline
 -- ARGV[3]  the ballot
--- ARGV[4]  how many milliseconds the record lives then: after a promise at least
--- ARGV[5]  for p: how many microseconds other proxies are refused from then on; for a: how
---          old the value is
+-- ARGV[4]  the record's TTL in milliseconds; a minimum for a promise
+-- ARGV[5]  for p: for how many microseconds other proxies are refused; for a: the value's age
 -- ARGV[6]  for a: the value
--- ARGV[7]  for a: a ballot to be promised with it, if there is one
--- ARGV[8]  for a, if just its own ballot has to be promised: where it is not, the one of
+-- ARGV[7]  for a, unless empty: a ballot to promise with it
+-- ARGV[8]  for a, unless empty: it requires a promise of exactly its ballot; without that,
 --          ARGV[7] is promised instead, and others are refused for so many microseconds
+-- ARGV[9]… for A: the TTL of each tagged key; a minimum, unless it starts with '='
 --
--- Answers nothing if it is too late, else what was there (0 nothing, 1 a record, 2 a
--- string, 3 anything else), and 1 if the step was done, 2 if there was a promise instead.
--- Unless a value was accepted, what there was of a record follows: the ballots promised and
--- accepted, the age of the value in microseconds, and the value.
-local key, step, ballot = KEYS[1], ARGV[1], ARGV[3]
-local time = redis.call('TIME')
+-- A frozen key is a hash with the field `promised`. If it was a string, `copy`, `tag` and
+-- `ends` hold that lock, and the hash does not expire before it. `owned` marks a tagged key
+-- that an accepted value has named.
+--
+-- Returns nothing after the deadline. Otherwise it returns what was there (0 nothing, 1 a
+-- record, 2 a string, 3 anything else), and 1 if the step was done or 2 for a promise
+-- instead. Unless a value was accepted, the former record follows: the ballots promised and
+-- accepted, the value's age in microseconds, and the value. For r and p the copies follow,
+-- each as {key index, token, tag, TTL}, or {key index} for foreign data.
+local key, step, ballot, life = KEYS[1], string.lower(ARGV[1]), ARGV[3], ARGV[4]
+local freezes = step ~= ARGV[1]
+local time = call('TIME')
 local now = time[1] * 1000000 + time[2]
 if now > ARGV[2] * 1000 then return {} end
+local millis = math.floor(now / 1000)
 
-local held, promised = 1, redis.pcall('HGET', key, 'promised')
-if not promised then
-  if redis.call('EXISTS', key) == 1 then return {3, 0} end
-  held, promised = 0, ''
-elseif type(promised) == 'table' then
-  if string.sub(promised.err, 1, 9) ~= 'WRONGTYPE' then return promised end
-  if redis.call('TYPE', key).ok ~= 'string' then return {3, 0} end
-  if step ~= 'a' or ARGV[8] then return {2, 0} end
-  held, promised = 2, ''
+-- inspect takes the reply to HMGET name promised ends …, and returns what is at the key and
+-- the expiry of its copy, if it has one.
+local function inspect(name, fields)
+  if fields[1] then return 1, fields[2] and fields[2] + 0 >= millis and fields[2] end
+  if not fields.err then return call('EXISTS', name) * 3 end
+  if string.sub(fields.err, 1, 9) ~= 'WRONGTYPE' then error(fields) end
+  if call('TYPE', name).ok ~= 'string' then return 3 end
+  local ends = call('PEXPIRETIME', name)
+  return 2, string.format('%.0f', ends < 0 and millis + 2 ^ 52 or ends)
 end
 
--- A server without memory lets a record be changed if something was written before.
-if step == 'a' and (ballot == promised or ballot > promised and not ARGV[8]) then
-  if held == 1 then redis.call('PEXPIRE', key, ARGV[4]) end
-  if held == 2 then redis.call('DEL', key) end
-  local next = (ARGV[7] or '') ~= '' and ARGV[7] or ballot
-  redis.call('HSET', key, 'promised', next, 'accepted', ballot, 'born', now - ARGV[5], 'value', ARGV[6], 'held', 0)
-  if held ~= 1 then redis.call('PEXPIRE', key, ARGV[4]) end
-  return {held, 1}
+-- write sets fields in a key's record and gives it a TTL. It freezes a string.
+local function write(name, held, ends, ttl, exact, ...)
+  if held == 2 then
+    local token, _, tag = call('GET', name), grantOf(name)
+    call('DEL', name, companion .. name)
+    call('HSET', name, 'copy', token, 'tag', tag or '0', 'ends', ends)
+  end
+  local expire = 'PEXPIRE'
+  if ends and ends - millis > ttl + 0 then expire, ttl = 'PEXPIREAT', ends end
+  if held ~= 1 then
+    call('HSET', name, ...)
+    return call(expire, name, ttl)
+  end
+  -- The TTL comes first: a full server allows HSET once the script has written.
+  if exact then call(expire, name, ttl) else call(expire, name, ttl, 'GT') end
+  call('HSET', name, ...)
 end
 
-local accepted, born, value, moment = '', now, '', 0
-if held == 1 then
-  local record = redis.call('HMGET', key, 'accepted', 'born', 'value', 'held')
-  accepted, born, value, moment = record[1] or '', record[2] or now, record[3] or '', tonumber(record[4] or 0)
-end
+local anyBallot = '000000000000000100000000000000000000'
+local record = step == 'a' and try('HMGET', key, 'promised', 'ends') or
+  try('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held')
+local held, ends = inspect(key, record)
+local shown, promised = held == 2 and freezes and 0 or held, record[1] or ''
 local done, hold = 1, ARGV[5]
-if step == 'a' then done, ballot, hold = 2, ARGV[7] or '', ARGV[8] end
-if step ~= 'r' then
+
+if step == 'a' then
+  local next = ARGV[7]
+  hold = ARGV[8] ~= '' and ARGV[8]
+  if held ~= 3 and (ballot == promised or ballot > promised and not hold) then
+    if shown == 2 then
+      call('DEL', key)
+      held, ends = 0, nil
+    end
+    write(key, held, ends, life, true, 'promised', next ~= '' and next or ballot, 'accepted', ballot,
+      'born', now - ARGV[5], 'value', ARGV[6], 'held', '0')
+    for i = 2, freezes and #KEYS or 0 do
+      local cut, ttl = string.match(ARGV[7 + i], '(=?)(.*)')
+      held, ends = inspect(KEYS[i], try('HMGET', KEYS[i], 'promised', 'ends'))
+      if held ~= 3 then write(KEYS[i], held, ends, ttl, cut ~= '', 'promised', anyBallot, 'owned', '1') end
+    end
+    return {shown, 1}
+  end
+  if held == 1 then record = call('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held') end
+  done, ballot = 2, next
+end
+
+if held == 3 then record = {} end
+if shown > 1 then
+  done = 0
+elseif step ~= 'r' then
+  local moment = tonumber(record[6] or 0)
   local again = string.sub(promised, 17) == string.sub(ballot, 17) -- of the same proxy
   local busy = not again and now < moment and moment < now + 10000000 -- else the clock was set back
   if not hold or ballot == '' or ballot < promised or busy then
     done = 0
   else
-    if held == 1 then redis.call('PEXPIRE', key, ARGV[4], 'GT') end
     if moment == 0 or not again then moment = now + hold end
-    redis.call('HSET', key, 'promised', ballot, 'held', moment)
-    if held == 0 then redis.call('PEXPIRE', key, ARGV[4]) end
+    write(key, held, ends, life, false, 'promised', ballot, 'held', moment)
+    held = 1
   end
 end
-return {held, done, promised, accepted, now - born, value}
+
+local out = {shown, done, promised, record[3] or '', now - (record[4] or now), record[5] or ''}
+for i = 1, step == 'a' and 0 or #KEYS do
+  local name = KEYS[i]
+  if i > 1 then held, ends = inspect(name, try('HMGET', name, 'promised', 'ends')) end
+  if held == 3 then
+    out[#out + 1] = {i - 1}
+  elseif ends then
+    local copy = held == 1 and call('HMGET', name, 'copy', 'tag') or {call('GET', name), select(2, grantOf(name))}
+    out[#out + 1] = {i - 1, copy[1], copy[2] or '0', math.max(ends - millis, 0)}
+  end
+  if i > 1 and held ~= 3 and freezes and step == 'p' then write(name, held, ends, life, false, 'promised', anyBallot) end
+end
+return out

@@ -3,6 +3,7 @@ package masters
 import (
 	_ "embed"
 	"strconv"
+	"strings"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -16,31 +17,54 @@ import (
 //go:embed register.lua
 var registerScript string
 
+//go:embed frozen.lua
+var frozenHelpers string
+
 // step encodes a call that has one.
 func (e *encoder) step(c *redlock.Call, d *dialect) {
 	s := c.Step
-	time := s.Age
-	if s.Kind == acceptor.Prepare {
-		time = s.Hold
+	args := e.stepArguments(make([]string, 0, 8), c)
+	e.out = dial.AppendHead(e.out, '*', 4+len(s.Keys)+len(args))
+	e.out = dial.AppendArgs(e.out, "EVALSHA", d.register, strconv.Itoa(1+len(s.Keys)), share(c.Table.Key))
+	for _, k := range s.Keys {
+		e.out = dial.AppendArgs(e.out, share(k.Name))
 	}
-	args := [...]string{
-		"EVALSHA", d.register, "1", share(c.Table.Key), string(s.Kind), e.notAfter(c), s.Ballot.String(), strconv.FormatInt(s.Life, 10),
-		strconv.FormatInt(time.Microseconds(), 10), share(s.Value), s.Next.String(), strconv.FormatInt(s.Hold.Microseconds(), 10),
-	}
-	switch {
-	case s.Kind != acceptor.Accept:
-		e.command(args[:9]...)
-	case s.Ahead:
-		e.command(args[:]...)
-	case s.Next == (acceptor.Ballot{}):
-		e.command(args[:10]...)
-	default:
-		e.command(args[:11]...)
-	}
+	e.out = dial.AppendArgs(e.out, args...)
 }
 
+// stepArguments appends the ARGV of registerScript.
+func (e *encoder) stepArguments(args []string, c *redlock.Call) []string {
+	s := c.Step
+	number := func(n int64) string { return e.digitsOf(n, &spelled{}) }
+	letters := "rpa"
+	i := strings.IndexByte(letters, byte(s.Kind))
+	if s.Freezes {
+		letters = "RPA"
+	}
+	args = append(args, letters[i:i+1], e.notAfter(c), s.Ballot.String(), number(s.Life))
+	if s.Kind != acceptor.Accept {
+		return append(args, number(s.Hold.Microseconds()))
+	}
+	hold := ""
+	if s.Ahead {
+		hold = number(s.Hold.Microseconds())
+	}
+	args = append(args, number(s.Age.Microseconds()), share(s.Value), s.Next.String(), hold)
+	for _, k := range s.Keys {
+		ttl := number(freezeLife(k))
+		if k.Cut {
+			ttl = "=" + ttl
+		}
+		args = append(args, ttl)
+	}
+	return args
+}
+
+// freezeLife is the key's Life as a TTL that a master accepts.
+func freezeLife(k acceptor.Key) int64 { return min(max(k.Life, 1), redlock.MaxTTL) }
+
 // decodeStep reads the answer of registerScript.
-func decodeStep(r dial.Reply) redlock.Answer {
+func decodeStep(s *acceptor.Step, r dial.Reply) redlock.Answer {
 	fields := r.Elements()
 	switch {
 	case r.Kind != '*':
@@ -50,16 +74,32 @@ func decodeStep(r dial.Reply) redlock.Answer {
 	case len(fields) == 1:
 		return refused(r)
 	}
-	a := &acceptor.Answer{Held: acceptor.Held(fields[0].Int())}
-	if len(fields) == 6 {
-		if a = recordOf(fields[2:]); a == nil {
-			a = &acceptor.Answer{Held: acceptor.Foreign}
-			return redlock.Answer{Status: redlock.Answered, Step: a}
+	a := &acceptor.Answer{}
+	if len(fields) >= 6 {
+		if a = recordOf(fields[2:6]); a == nil {
+			return redlock.Answer{Status: redlock.Answered, Step: &acceptor.Answer{Held: acceptor.Foreign}}
 		}
-		a.Held = acceptor.Held(fields[0].Int())
+		for _, field := range fields[6:] {
+			c, ok := decodeCopy(field.Elements())
+			if !ok || c.Key < 0 || c.Key > len(s.Keys) {
+				return refused(r)
+			}
+			a.Copies = append(a.Copies, c)
+		}
 	}
-	a.Done, a.Instead = fields[1].Int() == 1, fields[1].Int() == 2
+	a.Held, a.Done, a.Instead = acceptor.Held(fields[0].Int()), fields[1].Int() == 1, fields[1].Int() == 2
 	return redlock.Answer{Status: redlock.Answered, Applied: a.Done, Step: a}
+}
+
+func decodeCopy(f []dial.Reply) (c acceptor.Copy, ok bool) {
+	switch len(f) {
+	case 1:
+		return acceptor.Copy{Key: int(f[0].Int()), Foreign: true}, true
+	case 4:
+		t := parseTag(f[2].Text)
+		return acceptor.Copy{Key: int(f[0].Int()), Token: []byte(f[1].Text), ID: uint64(t.id), Fence: t.fence, TTL: f[3].Int()}, true
+	}
+	return c, false
 }
 
 // recordOf reads a record as scripts answer it: the ballots promised and accepted, the age
@@ -76,29 +116,6 @@ func recordOf(fields []dial.Reply) *acceptor.Answer {
 	}
 	r := acceptor.Record{Promised: promised, Accepted: accepted, Value: []byte(fields[3].Text)}
 	return &acceptor.Answer{Record: r, Age: time.Duration(age) * time.Microsecond}
-}
-
-// take takes the step of a call at the time now, in milliseconds.
-func (s *store) take(now int64, micros int64, c *redlock.Call) *acceptor.Answer {
-	e, exists := s.find(now, c.Table.Key)
-	held, before := acceptor.Nothing, acceptor.Record{}
-	switch {
-	case exists && e.record != nil:
-		held, before = acceptor.Ours, *e.record
-	case exists && e.kind == redlock.Text:
-		held = acceptor.Text
-	case exists:
-		held = acceptor.Foreign
-	}
-	next, changed, a := c.Step.Take(held, before, micros)
-	if changed {
-		until := now + c.Step.Life
-		if held == acceptor.Ours && (a.Instead || c.Step.Kind == acceptor.Prepare) {
-			until = max(until, e.expiry)
-		}
-		s.put(now, c.Table.Key, entry{kind: redlock.WrongType, record: &next, expiry: until})
-	}
-	return &a
 }
 
 // lifeOf is how long what a call gives a TTL is waited for at most, if masters forget it.

@@ -115,7 +115,7 @@ func TestStepsOfAServerThatRefuses(t *testing.T) {
 			t.Errorf("%c answers %+v", s.Kind, a)
 		}
 	}
-	do(t, c, "ACL", "SETUSER", "default", "-hget")
+	do(t, c, "ACL", "SETUSER", "default", "-hmget")
 	if a := take(acceptor.Step{Kind: acceptor.Read}); a.Status != redlock.Failed || a.Reason == "" {
 		t.Errorf("answers %+v, want the reason", a)
 	}

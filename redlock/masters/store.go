@@ -23,7 +23,9 @@ type entry struct {
 	expiry int64            // absolute milliseconds, 0 for none
 	record *acceptor.Record // of a register, whose kind is WrongType
 	id     redlock.GrantID
-	number int64 // of the lock, for fencing; 0 for none: whoever takes it next has another
+	number int64  // of the lock, for fencing; 0 for none: whoever takes it next has another
+	frozen *entry // the string that was here when the record was made; never modified
+	owned  bool   // an accepted value has named this tagged key
 }
 
 // verdict is what a store says to one table.
@@ -51,6 +53,9 @@ func (s *store) apply(now int64, c *redlock.Call) verdict {
 		if v.end == 0 {
 			v.end = -1
 		}
+	}
+	if v.applied = s.dropFrozen(now, c, e); v.applied {
+		return v
 	}
 	which := table.Case(&v.before)
 	v.mine = which == redlock.CaseMine

@@ -24,7 +24,11 @@ local s = read(KEYS[1])
 if s.err then return s end
 local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, range) and 2 or 3
 local applied = 0
-if case ~= 2 or not only or s.ends == only then
+local dropped = case == 4 and letter(2) == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
+if dropped then
+  if dropped ~= true then return dropped end
+  applied = 1
+elseif case ~= 2 or not only or s.ends == only then
   applied = apply(KEYS[1], s, leaves[case], case == 2, only or range)
 end
 return {case * 2 + applied, s.ttl, s.ends, s.id, case == 3 and s.value or nil}

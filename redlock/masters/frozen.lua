@@ -1,0 +1,13 @@
+-- dropFrozen deletes the copy in a frozen key (see register.lua) if it is the named grant.
+-- The expiry `only` and the TTL range are optional conditions. It returns true or an error
+-- if the copy matched. The key stays frozen.
+local function dropFrozen(key, token, id, now, only, range)
+  local f = try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
+  local ends = tonumber(f[4] or nil)
+  if not (f[1] and f[2] == token and ends and matches(id, string.match(f[3] or '0', '^%d*'))) then return end
+  local ttl = ends - math.floor(now)
+  if ttl < 0 or only and ends ~= only or range and (ttl < range.least or ttl > range.most) then return end
+  local done = try('HDEL', key, 'copy', 'tag', 'ends')
+  return type(done) == 'number' or done
+end
+

@@ -31,7 +31,9 @@ func (u *upstream) Fence(n redlock.Numbering, answer func(redlock.Numbered)) {
 		}
 		_, _, voted := u.present()
 		word, keys := "", fenceKeys(u.config.Name, n.Key)
-		if n.Anew {
+		if n.Draw {
+			word = "draw"
+		} else if n.Anew {
 			word = "anew"
 		}
 		command := dial.AppendCommand(nil, "EVAL", withGrants(u.config.Name, fenceScript), "4", string(n.Key), keys[0], keys[1], keys[2], strconv.FormatInt(n.Number, 10), word, string(n.Token))
@@ -70,6 +72,9 @@ func (e *embedded) Fence(n redlock.Numbering, answer func(redlock.Numbered)) {
 
 // fence is fenceScript.
 func (s *store) fence(now int64, quorum string, n redlock.Numbering) redlock.Numbered {
+	if n.Draw {
+		return s.draw(now, quorum, n)
+	}
 	e, held := s.find(now, n.Key)
 	if !held || e.kind != redlock.Text || string(e.value) != string(n.Token) {
 		return redlock.Numbered{Votes: true}
@@ -83,9 +88,24 @@ func (s *store) fence(now int64, quorum string, n redlock.Numbering) redlock.Num
 	}
 	e.number = n.Number
 	s.put(now, n.Key, e)
-	s.put(now, []byte(keys[0]), entry{kind: redlock.Text, value: fmt.Append(nil, n.Number), expiry: e.expiry + time.Hour.Milliseconds()})
-	s.put(now, []byte(keys[1]), entry{kind: redlock.Text, value: fmt.Append(nil, max(s.numberAt(now, keys[1]), n.Number))})
+	s.issue(now, keys, n.Number, e.expiry+time.Hour.Milliseconds())
 	return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: n.Number, ID: e.id}
+}
+
+// draw is fenceScript for [redlock.Numbering.Draw].
+func (s *store) draw(now int64, quorum string, n redlock.Numbering) redlock.Numbered {
+	keys := fenceKeys(quorum, n.Key)
+	if floor := max(s.numberAt(now, keys[0]), s.numberAt(now, keys[2])); n.Number <= floor {
+		return redlock.Numbered{Votes: true, Mine: true, Number: floor}
+	}
+	s.issue(now, keys, n.Number, max(s.entries[keys[0]].expiry, now+time.Hour.Milliseconds()))
+	return redlock.Numbered{Votes: true, Mine: true, Given: true, Number: n.Number}
+}
+
+// issue records a key's last fencing token.
+func (s *store) issue(now int64, keys [3]string, number, expiry int64) {
+	s.put(now, []byte(keys[0]), entry{kind: redlock.Text, value: fmt.Append(nil, number), expiry: expiry})
+	s.put(now, []byte(keys[1]), entry{kind: redlock.Text, value: fmt.Append(nil, max(s.numberAt(now, keys[1]), number))})
 }
 
 // numberAt is the number that a key holds, 0 for none.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
@@ -31,6 +32,9 @@ type Config struct {
 	Clock     redlock.Clock // ([redlock.SystemClock])
 	// UniqueTokens are patterns of the keys that need no grant IDs, see [redlock.Config].
 	UniqueTokens []string
+	// FirstStage, if set, selects the record format of a new quorum or of embedded masters.
+	// It is for use within this module.
+	FirstStage *stage.Stage
 }
 
 // Addr is how to reach one master.
@@ -183,6 +187,11 @@ func (c *Cluster) open(n int) *database {
 	cfg.Grants = grants.DB{Table: c.grants, Index: n}
 	d.quorum = redlock.New(cfg)
 	d.register = newRegister(d.quorum)
+	if first := c.cfg.firstStage(); d.reconciler == nil {
+		d.register.Stage = func() stage.Stage { return first }
+	} else {
+		d.register.Stage, d.reconciler.prefersUnified = d.reconciler.stage, n == 0 && first != stage.Split
+	}
 	c.start(d)
 	return d
 }

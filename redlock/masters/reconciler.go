@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
@@ -51,6 +52,9 @@ type reconciler struct {
 
 	settles time.Duration // see horizonSettles
 	hears   time.Duration // see isFresh
+
+	stages         stageCache
+	prefersUnified bool // see chooseFormat
 
 	// The simulation replaces these.
 	tasks scheduler
@@ -138,6 +142,7 @@ func (s *reconciler) decide(orders []membership.Order) ([]membership.View, membe
 	if s.root != nil && !s.config.Seen {
 		s.root.introduce(s)
 	}
+	s.chooseFormat(views)
 	a := s.config.Evaluate(views, orders)
 	if n := s.revoke(a.Set); n > 0 {
 		made += n
@@ -341,6 +346,7 @@ func (s *reconciler) introduce(other *reconciler) {
 	if e.Founders, e.Founded = s.config.Voters.Names, s.set.ID; s.set.Databases != 0 {
 		e.Databases.Set(0)
 	}
+	e.Unified = s.set.Stage != stage.Split
 	e.Unused = e.Unused || free && s.listed.Has(other.db)
 }
 

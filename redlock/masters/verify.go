@@ -112,7 +112,7 @@ func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() t
 		{"DBSIZE"},
 		{"CONFIG", "GET", "appendfsync"},
 		{"CONFIG", "GET", "no-appendfsync-on-rewrite"},
-		{"CLIENT", "SETNAME", "redlock-proxy"},
+		{"CLIENT", "SETNAME", clientName},
 		{"TIME"},
 		{"GET", membership.RecordKey(quorum)},
 		{"GET", baselineKey(quorum)},

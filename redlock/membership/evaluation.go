@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+
+	"redlock-proxy/internal/stage"
 )
 
 // evaluation is one run of [Config.Evaluate]: first the masters that this proxy knows
@@ -125,6 +127,9 @@ func (m *evaluation) chooseSet() {
 		if m.Founded == "" || m.Databases != 0 {
 			set.Databases.Set(0)
 		}
+		if m.Unified {
+			set.Stage, set.Original = stage.Unified, true
+		}
 	case set == nil, m.Last.outlives(set):
 		set = m.Last
 	case m.Proposal != nil && m.Proposal.follows(set):
@@ -145,7 +150,9 @@ func (m *evaluation) chooseSet() {
 	m.merged.Phase = max(m.merged.Phase, m.Phase)
 	if m.Last != nil && m.Last.ID == set.ID { // release 9b7504e strips the phase from all records at once
 		m.merged.Phase = max(m.merged.Phase, m.Last.Phase)
+		m.merged.mergeStage(m.Last)
 	}
+	m.merged.Stage = max(m.merged.Stage, m.Stage)
 	m.merged.Decided = set.From != nil && (set.Decided || decided(m.found, &m.merged))
 }
 

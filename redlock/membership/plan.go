@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/internal/memo"
 )
@@ -62,6 +63,9 @@ type Config struct {
 	Proposal  *Record  // a change of the set that is to be begun, see change.go
 	Phase     Phase    // that this proxy has been told to begin
 	Unclaimed bool     // claims are not made: off in a test
+
+	Stage   stage.Stage // that this proxy has been told to begin
+	Unified bool        // a bootstrap writes format 4
 
 	Parsed *memo.Cache[*Record] // for Parse; may be nil
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"redlock-proxy/internal/stage"
 )
 
 // Record is what each master keeps, as one small string key per database,
@@ -20,7 +22,7 @@ import (
 // changes; From and Before link the places to those before the last one.
 type Record struct {
 	Format    int         `json:"format"` // see recordFormat
-	Quorum    string      `json:"quorum"`
+	Quorum    string      `json:"quorum,omitempty"`
 	ID        string      `json:"id"` // of this quorum, since its first start
 	Epoch     uint64      `json:"epoch"`
 	Change    string      `json:"change,omitempty"`  // which change led to this epoch
@@ -40,6 +42,9 @@ type Record struct {
 	Databases Bitset `json:"databases,omitempty"`
 
 	Phase Phase `json:"phase,omitempty"` // in the record of database 0
+
+	Stage    stage.Stage `json:"stage,omitempty"`    // of the upgrade to format 4
+	Original bool        `json:"original,omitempty"` // the database was bootstrapped in format 4
 }
 
 // Admission names the life of a master that may vote. Serial grows with each
@@ -53,7 +58,7 @@ type Admission struct {
 // misunderstand a record. It then does not vote there, and changes nothing. A record
 // without what is new keeps the format from before, so that proxies of both versions
 // serve it side by side.
-const recordFormat = 3 // 2 lists databases, 3 has a phase
+const recordFormat = 4 // 2 lists databases, 3 has a phase, 4 has frozen keys
 
 // OwnKeys is how the keys begin that the proxies keep for themselves on the
 // masters.
@@ -155,6 +160,7 @@ func (r *Record) merge(b *Record) {
 		r.Databases |= b.Databases
 	}
 	r.Phase = max(r.Phase, b.Phase)
+	r.mergeStage(b)
 	for i := range r.Admitted {
 		place := i
 		if !r.SameSet(b) {
@@ -193,8 +199,10 @@ func (r *Record) copyFor(place int) Record {
 	own := *r
 	own.Place = place + 1
 	switch {
-	case own.Phase != 0:
+	case own.Stage != stage.Split:
 		own.Format = recordFormat
+	case own.Phase != 0:
+		own.Format = 3
 	case own.Databases != 0:
 		own.Format = 2
 	default:
@@ -214,7 +222,11 @@ func sameContent(a, b Record) bool {
 
 // at is the text of copyFor.
 func (r *Record) at(place int) []byte {
-	text, err := json.Marshal(r.copyFor(place))
+	stored := storedRecord{Record: r.copyFor(place)}
+	if r.Stage != stage.Split {
+		stored.Name, stored.Quorum = r.Quorum, ""
+	}
+	text, err := json.Marshal(stored)
 	if err != nil {
 		panic(err) // strings and integers only
 	}
@@ -233,8 +245,11 @@ var errNewer = errors.New("its membership record requires a newer proxy version"
 // ParseRecord reads the record found on a master of a quorum. The error tells
 // an operator why it is not ours.
 func ParseRecord(text []byte, quorum string) (*Record, error) {
-	var r Record
+	var r storedRecord
 	err := json.Unmarshal(text, &r)
+	if r.Stage != stage.Split {
+		r.Quorum = r.Name
+	}
 	switch {
 	case r.Format > recordFormat: // whether or not the rest could be read
 		return nil, errNewer
@@ -242,10 +257,10 @@ func ParseRecord(text []byte, quorum string) (*Record, error) {
 		return nil, fmt.Errorf("its key %q is not a valid membership record", RecordKey(quorum))
 	case r.Quorum != quorum:
 		return nil, fmt.Errorf("it belongs to the quorum %q", r.Quorum)
-	case r.Place < 1 || r.Place > len(r.Admitted) || len(r.Admitted) > MaxMasters:
+	case r.Place < 1 || r.Place > len(r.Admitted) || len(r.Admitted) > MaxMasters || r.Stage > stage.Unified:
 		return nil, fmt.Errorf("its key %q is not a valid membership record", RecordKey(quorum))
 	}
-	return &r, nil
+	return &r.Record, nil
 }
 
 // Own is what a record says of the master that keeps it.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/internal/abstain"
 )
 
@@ -121,6 +122,9 @@ func (m *evaluation) usable() (n int) {
 
 // judgeAll looks at each master by itself.
 func (m *evaluation) judgeAll() {
+	if m.merged.Original && !m.known && m.Last == nil { // the masters may hold groups of format 3
+		m.merged.Stage, m.merged.Original = stage.Converting, false
+	}
 	if m.merged.ID == "" && !m.known {
 		m.merged.ID = m.newID()
 	}

@@ -284,7 +284,7 @@ func TestARecordOfTheVersionBeforeIsKept(t *testing.T) {
 func TestARecordOfANewerFormatIsLeftAlone(t *testing.T) {
 	views := healthy()
 	for i := range views {
-		views[i].Record = []byte(`{"format":4,"quorum":7,"admitted":["?"]}`)
+		views[i].Record = []byte(`{"format":5,"quorum":7,"admitted":["?"]}`)
 	}
 	a := threeMasters.Evaluate(views, nil)
 	for i, s := range a.Statuses {

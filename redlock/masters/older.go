@@ -1,0 +1,67 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/membership"
+)
+
+// A proxy that does not know record format 4 gets no votes there, but its commands still
+// overwrite keys. Such proxies are recognized by the name of their connections.
+const (
+	olderClientName = "redlock-proxy"
+	clientName      = "redlock-proxy-f4"
+)
+
+// olderProxies looks for such a proxy on some masters. It describes one that is connected,
+// and one master that could not be checked; either may be empty.
+func olderProxies(ctx context.Context, masters []*upstream) (connected, unchecked string) {
+	found, failed := make([]string, len(masters)), make([]string, len(masters))
+	var all sync.WaitGroup
+	for i, u := range masters {
+		all.Go(func() { found[i], failed[i] = u.olderProxy(ctx) })
+	}
+	all.Wait()
+	return cmp.Or(found...), cmp.Or(failed...)
+}
+
+func (u *upstream) olderProxy(ctx context.Context) (connected, unchecked string) {
+	conn, _ := u.connection()
+	if conn == nil {
+		return "", u.Name() + " is unreachable"
+	}
+	list, err := conn.client.Do(ctx, conn.client.B().Arbitrary("CLIENT", "LIST", "TYPE", "normal").Build()).ToString()
+	if err != nil {
+		return "", fmt.Sprintf("CLIENT LIST failed on %s (%s)", u.Name(), dial.Sentence(err.Error()))
+	}
+	for line := range strings.Lines(list) {
+		if strings.Contains(line, " name="+olderClientName+" ") {
+			_, addr, _ := strings.Cut(line, " addr=")
+			addr, _, _ = strings.Cut(addr, " ")
+			return fmt.Sprintf("an older proxy at %s is connected to %s", addr, u.Name()), ""
+		}
+	}
+	if !strings.Contains(list, " name="+clientName+" ") {
+		return "", u.Name() + " denies CLIENT SETNAME"
+	}
+	return "", ""
+}
+
+// chooseFormat decides the record format in case database 0 is about to be bootstrapped.
+// s.mu is held.
+func (s *reconciler) chooseFormat(views []membership.View) {
+	if !s.prefersUnified || s.config.Seen {
+		return
+	}
+	s.config.Unified = false
+	if !slices.ContainsFunc(views, func(v membership.View) bool { return !v.Open || v.Record != nil }) {
+		connected, unchecked := olderProxies(context.Background(), s.ups)
+		s.config.Unified = connected == "" && unchecked == ""
+	}
+}

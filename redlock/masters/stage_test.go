@@ -1,0 +1,72 @@
+package masters
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/resp/realredis"
+)
+
+// openAt opens a cluster that would bootstrap the servers at a stage.
+func openAt(t *testing.T, first stage.Stage, servers ...*realredis.Server) *Cluster {
+	t.Helper()
+	cfg := Config{FirstStage: &first, OpTimeout: 500 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	for _, s := range servers {
+		cfg.Masters = append(cfg.Masters, Addr{Address: s.Addr})
+	}
+	c, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+// awaitStage fails at once if a database acts as Split although a later stage is wanted.
+func awaitStage(t *testing.T, c *Cluster, db int, want stage.Stage) {
+	t.Helper()
+	r, err := c.Register(db)
+	if err != nil {
+		t.Fatal(err)
+	}
+	realredis.Await(t, fmt.Sprint("stage ", want, " in database ", db), func() bool {
+		got := r.Stage()
+		if got == stage.Split && want > stage.Draining {
+			t.Fatalf("database %d acts as format 3", db)
+		}
+		return got == want
+	})
+}
+
+func TestBootstrapChoosesTheRecordFormat(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		before []string
+		want   stage.Stage
+	}{
+		"no older proxy":        {[]string{"PING"}, stage.Unified},
+		"an older proxy":        {[]string{"CLIENT", "SETNAME", olderClientName}, stage.Split},
+		"CLIENT LIST denied":    {[]string{"ACL", "SETUSER", "default", "-client|list"}, stage.Split},
+		"CLIENT SETNAME denied": {[]string{"ACL", "SETUSER", "default", "-client|setname"}, stage.Split},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			servers := startServers(t, 2)
+			do(t, clientOf(t, servers[1]), tt.before...)
+			awaitStage(t, openAt(t, stage.Unified, servers...), 0, tt.want)
+			awaitStage(t, openAt(t, stage.Split, servers...), 3, tt.want)
+		})
+	}
+}
+
+func TestFormat3IsNotAssumedWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 2)
+	c := openAt(t, stage.Split, servers...)
+	awaitStage(t, c, 0, stage.Split)
+	servers[0].Kill()
+	awaitStage(t, c, 0, stage.Draining)
+}

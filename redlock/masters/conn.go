@@ -51,6 +51,7 @@ type masterConn struct {
 	record     []byte // as last read, which nobody modifies; of the reader alone
 
 	ending []byte // of a batch, see suffix
+	stats  []byte // ending, with the eviction counter
 	brief  int    // how much of that there is without INFO
 
 	once  sync.Once
@@ -82,6 +83,7 @@ func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now 
 	socket.SetDeadline(time.Time{})
 	conn.ending = dial.AppendCommand(dial.AppendCommand(nil, "TIME"), "GET", membership.RecordKey(quorum))
 	conn.brief = len(conn.ending)
+	conn.stats = dial.AppendCommand(conn.ending[:conn.brief:conn.brief], "INFO", "replication", "stats")
 	conn.ending = dial.AppendCommand(conn.ending, "INFO", "replication")
 	conn.reader.Go(conn.readReplies)
 	var taken atomic.Bool
@@ -137,6 +139,9 @@ func (c *masterConn) release() {
 
 // suffix is the end of every batch, all of it or without INFO.
 func (c *masterConn) suffix(whole bool) []byte {
+	if whole && c.facts.evicts.Load() {
+		return c.stats
+	}
 	if whole {
 		return c.ending
 	}
@@ -164,7 +169,7 @@ func (c *masterConn) readEnd(replies string, whole bool) (suffix, error) {
 		end.record = c.record
 	}
 	if whole {
-		end.replication = replicationOf(info.Text)
+		end.replication, end.evicted = replicationOf(info.Text), evictionsOf(info.Text)
 	}
 	return end, nil
 }

@@ -15,20 +15,6 @@ import (
 // count only if the counter has not changed. The counter is also stored on the master, for
 // proxies that connect later.
 
-// The INFO command that ends a batch.
-const (
-	infoReplication = "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n"
-	infoEvictions   = "*3\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n$5\r\nstats\r\n"
-)
-
-// infoCommand is the INFO command that ends a batch on this server.
-func (f *facts) infoCommand() string {
-	if f.evicts.Load() {
-		return infoEvictions
-	}
-	return infoReplication
-}
-
 // mayEvict reports whether the policy allows eviction, or is unknown.
 func mayEvict(info map[string]string) bool { return info["maxmemory_policy"] != "noeviction" }
 

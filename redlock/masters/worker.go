@@ -215,7 +215,7 @@ func (w *worker) transmit(conn *masterConn, f *flight) bool {
 	}
 	w.direct.Store(w.singles >= directAfter)
 	f.conn, f.sent = conn, w.up.clock.Now()
-	f.whole = f.whole || f.sent+w.up.roundTrip.get()-time.Duration(conn.checked.Load()) > checkPeriod
+	f.whole = f.whole || conn.facts.evicts.Load() || f.sent+w.up.roundTrip.get()-time.Duration(conn.checked.Load()) > checkPeriod
 	w.encodePreamble(f)
 	w.encodeCalls(conn)
 	w.enc.out = append(w.enc.out, conn.suffix(f.whole)...)

@@ -91,7 +91,7 @@ func aclCat(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	var list []string
 	switch {
 	case len(args) > 3:
-		return resp.AppendError(dst, "ERR unknown subcommand or wrong number of arguments for '"+cString(args[1], 128)+"'. Try ACL HELP.")
+		return resp.AppendError(dst, wrongSubcommand(args))
 	case len(args) == 2:
 		list = acl.Categories()
 	default:

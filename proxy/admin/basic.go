@@ -10,31 +10,6 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// serverCommands are the small commands that every client library may send.
-func serverCommands() []*Command {
-	return []*Command{
-		{Name: "ping", run: ping},
-		{Name: "echo", run: echo},
-		{Name: "time", run: timeNow},
-		{Name: "role", run: role},
-		{Name: "wait", run: wait},
-		{Name: "info", run: info},
-	}
-}
-
-// probeCommands are what clients ask to find out whether this is a cluster, or has modules.
-// rueidis falls back to a single server only on an error text with "cluster"
-// in it; StackExchange.Redis takes anything but an error for a cluster.
-func probeCommands() []*Command {
-	return []*Command{
-		{Name: "cluster", run: text(errNoCluster)},
-		{Name: "asking", run: text(errNoCluster)},
-		{Name: "readonly", run: ok},
-		{Name: "readwrite", run: ok},
-		withSubs("module", &Command{Name: "list", run: none}),
-	}
-}
-
 const errNoCluster = "ERR This instance has cluster support disabled"
 
 // none answers an empty list.
@@ -114,11 +89,6 @@ func appendLines(dst []byte, lines []string) []byte {
 		dst = resp.AppendStatus(dst, line)
 	}
 	return dst
-}
-
-// appendText appends a text of several lines as Redis does for INFO.
-func appendText(dst []byte, proto int, s string) []byte {
-	return resp.AppendVerbatim(dst, proto, "txt", s)
 }
 
 // is reports whether b is the given lower-case word in any case.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -67,12 +68,7 @@ func nameFault(name []byte) string {
 
 // printable reports whether b consists of visible ASCII characters.
 func printable(b []byte) bool {
-	for _, x := range b {
-		if x < '!' || x > '~' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(x byte) bool { return x < '!' || x > '~' })
 }
 
 func clientSetName(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
@@ -133,7 +129,7 @@ func clientReply(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 }
 
 func clientInfo(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
-	return appendText(dst, c.Proto, string(c.appendInfo(nil, time.Now())))
+	return resp.AppendVerbatim(dst, c.Proto, "txt", string(c.appendInfo(nil, time.Now())))
 }
 
 // clientList answers CLIENT LIST [TYPE type] [ID id ...].
@@ -149,7 +145,7 @@ func clientList(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 			b = other.appendInfo(b, now)
 		}
 	}
-	return appendText(dst, c.Proto, string(b))
+	return resp.AppendVerbatim(dst, c.Proto, "txt", string(b))
 }
 
 func parseClientList(args [][]byte) (want func(*Client) bool, fault string) {
@@ -191,15 +187,13 @@ func (c *Client) subscribes() bool {
 func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	age := now.Sub(c.created)
-	idle := age - time.Duration(c.lastSeen.Load())
 	for _, field := range [...]struct{ key, value string }{
 		{"id", strconv.FormatInt(c.id, 10)},
 		{"addr", c.addr},
 		{"laddr", c.laddr},
 		{"name", c.name},
-		{"age", seconds(age)},
-		{"idle", seconds(idle)},
+		{"age", seconds(now.Sub(c.created))},
+		{"idle", seconds(c.Silence(now))},
 		{"flags", c.flags()},
 		{"db", strconv.Itoa(c.DB)},
 		{"sub", strconv.Itoa(c.channels)},

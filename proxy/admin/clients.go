@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"maps"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -81,13 +83,6 @@ func (t *Clients) add(c *Client) {
 	t.open[c.id] = c
 }
 
-// remove forgets a connection that was closed.
-func (t *Clients) remove(c *Client) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.open, c.id)
-}
-
 // Count returns the number of open connections.
 func (t *Clients) Count() int {
 	t.mu.Lock()
@@ -95,18 +90,21 @@ func (t *Clients) Count() int {
 	return len(t.open)
 }
 
-// countTracking returns the number of connections with CLIENT TRACKING on.
-func (t *Clients) countTracking() (n int) {
+// census returns how many clients are blocked, and how many have CLIENT TRACKING on.
+func (t *Clients) census() (blocked, tracking int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.open {
+		if c.unblock.Load() != nil {
+			blocked++
+		}
 		c.mu.Lock()
 		if c.tracking.on {
-			n++
+			tracking++
 		}
 		c.mu.Unlock()
 	}
-	return n
+	return blocked, tracking
 }
 
 // Find returns an open connection, or nil.
@@ -122,10 +120,7 @@ func (t *Clients) Find(id int64) status.Client {
 // all returns the open connections, the oldest first.
 func (t *Clients) all() []*Client {
 	t.mu.Lock()
-	list := make([]*Client, 0, len(t.open))
-	for _, c := range t.open {
-		list = append(list, c)
-	}
+	list := slices.Collect(maps.Values(t.open))
 	t.mu.Unlock()
 	sort.Slice(list, func(i, j int) bool { return list[i].id < list[j].id })
 	return list
@@ -142,7 +137,11 @@ func (s *Commands) Welcome(c *Client, addr, laddr string) {
 }
 
 // Goodbye forgets the connection.
-func (s *Commands) Goodbye(c *Client) { s.cfg.Clients.remove(c) }
+func (s *Commands) Goodbye(c *Client) {
+	s.cfg.Clients.mu.Lock()
+	defer s.cfg.Clients.mu.Unlock()
+	delete(s.cfg.Clients.open, c.id)
+}
 
 // Silence is how long ago the last command arrived.
 func (c *Client) Silence(now time.Time) time.Duration {

@@ -14,7 +14,7 @@ import (
 // commandCommand is COMMAND, which describes what is served.
 func commandCommand() *Command {
 	cmd := withSubs("command",
-		&Command{Name: "count", run: commandCount},
+		&Command{Name: "count", run: number(int64(len(catalog.All())))},
 		&Command{Name: "info", run: commandInfo},
 		&Command{Name: "docs", run: commandDocs},
 		&Command{Name: "list", run: commandList},
@@ -31,10 +31,6 @@ func commandCommand() *Command {
 		return appendInfos(dst, c.Proto, catalog.All())
 	}
 	return cmd
-}
-
-func commandCount(_ *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-	return resp.AppendInt(dst, int64(len(catalog.All())))
 }
 
 // commandInfo answers COMMAND INFO [name ...]; an unknown name gives a null.
@@ -186,7 +182,7 @@ func commandGetKeys(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 		return resp.AppendError(dst, "ERR Invalid number of arguments specified for command")
 	}
 	if keyspace.SourcesOf(inner) != nil {
-		return appendKeys(dst, keyspace.KeysOf(inner))
+		return appendNames(dst, keyspace.KeysOf(inner))
 	}
 	if strings.Contains(one.Flags, "movablekeys") {
 		return appendScriptKeys(dst, inner)
@@ -202,7 +198,7 @@ func commandGetKeys(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	for i := one.First; i <= last; i += one.Step {
 		keys = append(keys, inner[i])
 	}
-	return appendKeys(dst, keys)
+	return appendNames(dst, keys)
 }
 
 // appendScriptKeys appends the keys of EVAL and its like: args[2] says how
@@ -215,13 +211,5 @@ func appendScriptKeys(dst []byte, args [][]byte) []byte {
 	case n == 0:
 		return resp.AppendError(dst, "ERR The command has no key arguments")
 	}
-	return appendKeys(dst, args[3:3+n])
-}
-
-func appendKeys(dst []byte, keys [][]byte) []byte {
-	dst = resp.AppendArray(dst, len(keys))
-	for _, key := range keys {
-		dst = resp.AppendBulk(dst, key)
-	}
-	return dst
+	return appendNames(dst, args[3:3+n])
 }

@@ -90,11 +90,11 @@ type Commands struct {
 // New returns the commands of a proxy that starts now.
 func New(c Config, users *acl.Users) *Commands {
 	s := &Commands{Users: users, cfg: c, table: commandTable(), refused: refusals(), started: time.Now(), runID: randomID(), replID: randomID()}
-	for _, cmd := range flushCommands() {
+	for _, name := range []string{"flushdb", "flushall"} {
 		if c.Flush == nil {
-			delete(s.table, cmd.Name)
+			delete(s.table, name)
 		} else {
-			delete(s.refused, cmd.Name)
+			delete(s.refused, name)
 		}
 	}
 	return s
@@ -195,12 +195,9 @@ func (s *Commands) FullName(args [][]byte) (name string, known bool) {
 	return name, false
 }
 
-// maxName is longer than the name of any command.
-const maxName = 32
-
 // find looks a name up in a table, whatever its case, without allocating.
 func find(table map[string]*Command, name []byte) *Command {
-	var buf [maxName]byte
+	var buf [descriptor.MaxName]byte
 	return table[string(resp.Fold(buf[:], name))]
 }
 
@@ -231,14 +228,9 @@ func (cmd *Command) ArityError() string {
 // commandTable returns every command that is answered here.
 func commandTable() map[string]*Command {
 	table := map[string]*Command{}
-	for _, group := range [][]*Command{
-		connectionCommands(), serverCommands(), probeCommands(), keyspaceCommands(), flushCommands(), inspectCommands(), slowCommands(), monitorCommands(), transactionCommands(), pubsubCommands(),
-		{clientCommand(), configCommand(), commandCommand(), scriptCommand(), redlockCommand(), aclCommand()},
-	} {
-		for _, cmd := range group {
-			cmd.index, cmd.arity = len(table), descriptor.Of(cmd.Name).Arity
-			table[cmd.Name] = cmd
-		}
+	for _, cmd := range handlers() {
+		cmd.index, cmd.arity = len(table), descriptor.Of(cmd.Name).Arity
+		table[cmd.Name] = cmd
 	}
 	return table
 }

@@ -23,13 +23,10 @@ func configCommand() *Command {
 	)
 }
 
-// setting is one answer of CONFIG GET.
-type setting struct{ name, value string }
-
 // settings are what clients and redis-benchmark ask for, in Redis's names. The
 // password is not among them. A replica-read-only of "yes" is the default of
 // Redis; StackExchange.Redis asks for it.
-func (s *Commands) settings(c *Client) (all []setting) {
+func (s *Commands) settings(c *Client) map[string]string {
 	values := map[string]string{
 		"appendfsync":               "no",
 		"appendonly":                "no",
@@ -49,45 +46,30 @@ func (s *Commands) settings(c *Client) (all []setting) {
 		"slowlog-max-len":           strconv.Itoa(status.SlowlogLength),
 	}
 	maps.Copy(values, s.cfg.Settings)
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		all = append(all, setting{name, values[name]})
-	}
-	return all
+	return values
 }
 
 // configGet answers CONFIG GET pattern [pattern ...]: a map, or a flat array in
 // RESP2. A name without wildcards comes back as it was written.
 func configGet(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
-	var found []setting
-	seen := map[string]bool{}
-	all := s.settings(c)
+	values, found := s.settings(c), []string(nil)
+	names, seen := slices.Sorted(maps.Keys(values)), map[string]bool{}
 	for _, arg := range args[2:] {
-		for _, got := range match(all, string(arg)) {
-			if !seen[got.name] {
-				seen[got.name] = true
-				found = append(found, got)
+		pattern := strings.ToLower(string(arg))
+		wild := strings.ContainsAny(pattern, "*?[")
+		for _, name := range names {
+			hit, _ := path.Match(pattern, name)
+			if !wild {
+				hit, name = pattern == name, string(arg)
+			}
+			if hit && !seen[name] {
+				seen[name], found = true, append(found, name)
 			}
 		}
 	}
 	dst = resp.AppendMap(dst, c.Proto, len(found))
-	for _, got := range found {
-		dst = appendPair(dst, got.name, got.value)
+	for _, name := range found {
+		dst = appendPair(dst, name, values[strings.ToLower(name)])
 	}
 	return dst
-}
-
-// match returns the settings that a glob-like pattern, or a name, stands for.
-func match(all []setting, pattern string) []setting {
-	wild := strings.ContainsAny(pattern, "*?[")
-	folded := strings.ToLower(pattern)
-	var found []setting
-	for _, one := range all {
-		switch hit, _ := path.Match(folded, one.name); {
-		case wild && hit:
-			found = append(found, one)
-		case !wild && folded == one.name:
-			return []setting{{pattern, one.value}}
-		}
-	}
-	return found
 }

@@ -6,17 +6,8 @@ import (
 	"redlock-proxy/resp"
 )
 
-// FLUSHDB and FLUSHALL are how test suites begin. They free the locks of every
-// client, so a proxy serves them only if that is allowed. The records of the quorum
-// stay.
-func flushCommands() []*Command {
-	return []*Command{
-		{Name: "flushdb", later: flush, next: InOrder},
-		{Name: "flushall", later: flush, next: InOrder},
-	}
-}
-
-// flush answers FLUSHDB and FLUSHALL [ASYNC|SYNC].
+// flush answers FLUSHDB and FLUSHALL [ASYNC|SYNC], with which test suites begin. They free
+// the locks of every client, so they must be enabled. The membership records stay.
 func flush(s *Commands, c *Client, args [][]byte) Later {
 	if len(args) > 2 || len(args) == 2 && !is(args[1], "async") && !is(args[1], "sync") {
 		return failed(errSyntax)

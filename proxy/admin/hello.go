@@ -21,17 +21,6 @@ const (
 // defaultUser is the user of a connection that names none.
 const defaultUser = "default"
 
-// connectionCommands change the connection they come in on.
-func connectionCommands() []*Command {
-	return []*Command{
-		{Name: "hello", run: hello},
-		{Name: "auth", run: auth},
-		{Name: "select", run: selectDB},
-		{Name: "reset", run: reset, next: Reset},
-		{Name: "quit", run: quit, next: Close},
-	}
-}
-
 // greeting is a HELLO as it was asked for. Nothing is changed until all of it
 // is known to be right.
 type greeting struct {
@@ -168,11 +157,6 @@ func (s *Commands) freshLogin(c *Client) {
 func reset(s *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	s.freshLogin(c)
 	return resp.AppendStatus(dst, "RESET")
-}
-
-// quit answers QUIT; its action closes the connection.
-func quit(_ *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-	return resp.AppendStatus(dst, "OK")
 }
 
 // selectDB answers SELECT index. Each database is a lock namespace of its own.

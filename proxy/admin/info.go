@@ -6,8 +6,11 @@ import (
 	"os"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"strings"
 	"time"
+
+	"redlock-proxy/resp"
 )
 
 // infoSection is one section of INFO; Redis shows it under its title. Who may not
@@ -55,20 +58,14 @@ func info(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		b.WriteString("# " + section.title + "\r\n")
 		section.write(s, c, &b)
 	}
-	return appendText(dst, c.Proto, b.String())
+	return resp.AppendVerbatim(dst, c.Proto, "txt", b.String())
 }
 
 // asked reports whether the sections that a client lists include one.
 func asked(list [][]byte, section string) bool {
-	if len(list) == 0 {
-		return true
-	}
-	for _, name := range list {
-		if is(name, section) || is(name, "default") || is(name, "all") || is(name, "everything") {
-			return true
-		}
-	}
-	return false
+	return len(list) == 0 || slices.ContainsFunc(list, func(name []byte) bool {
+		return is(name, section) || is(name, "default") || is(name, "all") || is(name, "everything")
+	})
 }
 
 // fields writes name:value lines.
@@ -104,11 +101,12 @@ func infoServer(s *Commands, c *Client, b *strings.Builder) {
 }
 
 func infoClients(s *Commands, _ *Client, b *strings.Builder) {
+	blocked, tracking := s.cfg.Clients.census()
 	fields(b,
 		"connected_clients", s.cfg.Clients.Count(),
 		"maxclients", s.cfg.MaxClients,
-		"blocked_clients", s.cfg.Clients.blocked(),
-		"tracking_clients", s.cfg.Clients.countTracking())
+		"blocked_clients", blocked,
+		"tracking_clients", tracking)
 }
 
 func infoMemory(_ *Commands, _ *Client, b *strings.Builder) {

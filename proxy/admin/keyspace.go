@@ -16,15 +16,6 @@ import (
 // see. Each is a barrier in its connection: a key that was set before is in the list. SCAN
 // chooses its own page size; COUNT is only a hint in Redis too.
 
-func keyspaceCommands() []*Command {
-	return []*Command{
-		{Name: "keys", later: listKeys, next: InOrder},
-		{Name: "scan", later: scanKeys, next: InOrder},
-		{Name: "randomkey", later: randomKey, next: InOrder},
-		{Name: "dbsize", later: countKeys, next: InOrder},
-	}
-}
-
 func listKeys(s *Commands, c *Client, args [][]byte) Later {
 	hidden, db := hiddenFrom(c), c.DB
 	return func(ctx context.Context, dst []byte) []byte {
@@ -105,10 +96,10 @@ func failed(fault string) Later {
 	return func(_ context.Context, dst []byte) []byte { return resp.AppendError(dst, fault) }
 }
 
-func appendNames(dst []byte, keys []string) []byte {
+func appendNames[T string | []byte](dst []byte, keys []T) []byte {
 	dst = resp.AppendArray(dst, len(keys))
 	for _, key := range keys {
-		dst = resp.AppendBulkString(dst, key)
+		dst = resp.AppendBulkString(dst, string(key))
 	}
 	return dst
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -50,17 +51,10 @@ func (f *loginFailures) note(addr string, now time.Time) time.Duration {
 // makeRoom forgets hosts that have been silent for a while, and all if there are
 // too many of the others.
 func (f *loginFailures) makeRoom(now time.Time) {
-	if f.hosts != nil && len(f.hosts) < maxFailures {
-		return
+	if len(f.hosts) >= maxFailures {
+		maps.DeleteFunc(f.hosts, func(_ string, last loginFailure) bool { return now.Sub(last.at) >= failureMemory })
 	}
-	kept := map[string]loginFailure{}
-	for host, last := range f.hosts {
-		if now.Sub(last.at) < failureMemory {
-			kept[host] = last
-		}
+	if f.hosts == nil || len(f.hosts) >= maxFailures {
+		f.hosts = map[string]loginFailure{}
 	}
-	if len(kept) >= maxFailures {
-		clear(kept)
-	}
-	f.hosts = kept
 }

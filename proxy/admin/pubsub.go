@@ -7,28 +7,20 @@ import (
 	"redlock-proxy/resp"
 )
 
-// pubsubCommands are about messages. What changes the connection's
-// subscriptions, or sends, is left to the session.
-func pubsubCommands() []*Command {
-	return []*Command{
-		{Name: "subscribe", next: Converse},
-		{Name: "psubscribe", next: Converse},
-		{Name: "unsubscribe", next: Converse},
-		{Name: "punsubscribe", next: Converse},
-		{Name: "publish", next: Converse},
-		withSubs("pubsub",
-			&Command{Name: "channels", run: pubsubChannels},
-			&Command{Name: "numsub", run: pubsubNumSub},
-			&Command{Name: "numpat", run: pubsubNumPat},
-			// Shard channels belong to clusters. Redisson asks whether there
-			// are any.
-			&Command{Name: "shardchannels", run: pubsubShardChannels},
-			&Command{Name: "shardnumsub", run: pubsubShardNumSub},
-			&Command{Name: "help", run: help(
-				"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
-				"Only subscriptions on this proxy are shown.")},
-		),
-	}
+// pubsubCommand is PUBSUB.
+func pubsubCommand() *Command {
+	return withSubs("pubsub",
+		&Command{Name: "channels", run: pubsubChannels},
+		&Command{Name: "numsub", run: pubsubNumSub},
+		&Command{Name: "numpat", run: pubsubNumPat},
+		// Shard channels belong to clusters. Redisson asks whether there
+		// are any.
+		&Command{Name: "shardchannels", run: pubsubShardChannels},
+		&Command{Name: "shardnumsub", run: pubsubShardNumSub},
+		&Command{Name: "help", run: help(
+			"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
+			"Only subscriptions on this proxy are shown.")},
+	)
 }
 
 // pubsubChannels answers PUBSUB CHANNELS [pattern].
@@ -46,9 +38,9 @@ func pubsubChannels(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	return appendNames(dst, names)
 }
 
-// wrongSubcommand is what Redis says about an argument too many here.
+// wrongSubcommand is what Redis says about an argument too many.
 func wrongSubcommand(args [][]byte) string {
-	return "ERR unknown subcommand or wrong number of arguments for '" + cString(args[1], 128) + "'. Try PUBSUB HELP."
+	return "ERR unknown subcommand or wrong number of arguments for '" + cString(args[1], 128) + "'. Try " + upper(args[0]) + " HELP."
 }
 
 // pubsubNumSub answers PUBSUB NUMSUB [channel ...].

@@ -75,7 +75,7 @@ func redlockStatus(s *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 // RESP3.
 func appendShown(dst []byte, proto int, lines []string) []byte {
 	if proto == 3 {
-		return appendText(dst, 3, strings.Join(lines, "\n")+"\n")
+		return resp.AppendVerbatim(dst, 3, "txt", strings.Join(lines, "\n")+"\n")
 	}
 	return appendLines(dst, lines)
 }
@@ -172,7 +172,7 @@ const (
 // shows is a handler for [COUNT n] lines of what was noted.
 func shows(table func(j *status.Journal, n int) []string, most int) handler {
 	return func(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
-		n, fault := countOption(args, rowsShown, most)
+		n, fault := countOption(args[2:], rowsShown, most)
 		if fault != "" {
 			return resp.AppendError(dst, fault)
 		}
@@ -180,9 +180,13 @@ func shows(table func(j *status.Journal, n int) []string, most int) handler {
 	}
 }
 
-// redlockLocks answers REDLOCK LOCKS.
+// redlockLocks answers REDLOCK LOCKS [pattern] [COUNT n].
 func redlockLocks(s *Commands, c *Client, args [][]byte) Later {
-	filter, n, fault := parseLocks(args)
+	filter, rest := masters.KeyFilter{}, args[2:]
+	if len(rest)%2 == 1 {
+		filter.Pattern, rest = rest[0], rest[1:]
+	}
+	n, fault := countOption(rest, locksShown, masters.SurveyLimit)
 	if fault != "" {
 		return failed(fault)
 	}
@@ -196,25 +200,15 @@ func redlockLocks(s *Commands, c *Client, args [][]byte) Later {
 	}
 }
 
-// parseLocks reads [pattern] [COUNT n].
-func parseLocks(args [][]byte) (f masters.KeyFilter, count int, fault string) {
-	count, rest := locksShown, args[2:]
-	if len(rest)%2 == 1 {
-		f.Pattern, rest = rest[0], rest[1:]
-	}
+// countOption reads [COUNT n].
+func countOption(args [][]byte, without, most int) (n int, fault string) {
 	switch {
-	case len(rest) == 0:
-		return f, count, ""
-	case len(rest) > 2 || !is(rest[0], "count"):
-		return f, 0, errSyntax
+	case len(args) == 0:
+		return without, ""
+	case len(args) != 2 || !is(args[0], "count"):
+		return 0, errSyntax
 	}
-	count, fault = parseCount(rest[1], masters.SurveyLimit)
-	return f, count, fault
-}
-
-// parseCount reads how many lines are wanted.
-func parseCount(arg []byte, most int) (n int, fault string) {
-	n, err := strconv.Atoi(string(arg))
+	n, err := strconv.Atoi(string(args[1]))
 	switch {
 	case err != nil:
 		return 0, errNotInt
@@ -222,15 +216,4 @@ func parseCount(arg []byte, most int) (n int, fault string) {
 		return 0, fmt.Sprintf("ERR value is out of range, value must between 1 and %d", most)
 	}
 	return n, ""
-}
-
-// countOption reads [COUNT n] behind a subcommand.
-func countOption(args [][]byte, without, most int) (n int, fault string) {
-	switch {
-	case len(args) == 2:
-		return without, ""
-	case len(args) != 4 || !is(args[2], "count"):
-		return 0, errSyntax
-	}
-	return parseCount(args[3], most)
 }

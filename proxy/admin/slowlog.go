@@ -11,26 +11,26 @@ import (
 // slowlogShown is how many SLOWLOG GET shows, unless it is told.
 const slowlogShown = 10
 
-// slowCommands are SLOWLOG and LATENCY.
-func slowCommands() []*Command {
-	return []*Command{
-		withSubs("slowlog",
-			&Command{Name: "get", run: slowlogGet},
-			&Command{Name: "len", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-				return resp.AppendInt(dst, int64(len(s.cfg.Journal.Slow(-1))))
-			}},
-			&Command{Name: "reset", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-				s.cfg.Journal.ForgetSlow()
-				return resp.AppendStatus(dst, "OK")
-			}},
-			&Command{Name: "help", run: help("SLOWLOG GET [count] | LEN | RESET", "The lock commands that took more than 10 ms, without their tokens.")}),
-		withSubs("latency",
-			&Command{Name: "latest", run: none},
-			&Command{Name: "history", run: none},
-			&Command{Name: "reset", run: number(0)},
-			&Command{Name: "histogram", run: func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return resp.AppendMap(dst, c.Proto, 0) }},
-			&Command{Name: "help", run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "No latency events are recorded; use the Prometheus metrics.")}),
-	}
+func slowlogCommand() *Command {
+	return withSubs("slowlog",
+		&Command{Name: "get", run: slowlogGet},
+		&Command{Name: "len", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
+			return resp.AppendInt(dst, int64(len(s.cfg.Journal.Slow(-1))))
+		}},
+		&Command{Name: "reset", run: func(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
+			s.cfg.Journal.ForgetSlow()
+			return resp.AppendStatus(dst, "OK")
+		}},
+		&Command{Name: "help", run: help("SLOWLOG GET [count] | LEN | RESET", "The lock commands that took more than 10 ms, without their tokens.")})
+}
+
+func latencyCommand() *Command {
+	return withSubs("latency",
+		&Command{Name: "latest", run: none},
+		&Command{Name: "history", run: none},
+		&Command{Name: "reset", run: number(0)},
+		&Command{Name: "histogram", run: func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return resp.AppendMap(dst, c.Proto, 0) }},
+		&Command{Name: "help", run: help("LATENCY LATEST | HISTORY event | RESET | HISTOGRAM", "No latency events are recorded; use the Prometheus metrics.")})
 }
 
 // slowlogGet answers SLOWLOG GET [count].

@@ -16,25 +16,13 @@ func (c *Client) SetBlocked(unblock func(withError bool) bool) {
 	c.unblock.Store(&unblock)
 }
 
-// blocked returns the number of blocked clients.
-func (t *Clients) blocked() (n int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, c := range t.open {
-		if c.unblock.Load() != nil {
-			n++
-		}
-	}
-	return n
-}
-
 // clientUnblock answers CLIENT UNBLOCK id [TIMEOUT|ERROR].
 func clientUnblock(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	withError := len(args) == 4 && is(args[3], "error")
 	id, ok := keyspace.ParseInt(args[2])
 	switch {
 	case len(args) > 4:
-		return resp.AppendError(dst, "ERR unknown subcommand or wrong number of arguments for '"+string(args[1])+"'. Try CLIENT HELP.")
+		return resp.AppendError(dst, wrongSubcommand(args))
 	case len(args) == 4 && !withError && !is(args[3], "timeout"):
 		return resp.AppendError(dst, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	case !ok:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp"
 )
 
@@ -64,10 +65,7 @@ func refusals() map[string]refusal {
 // NotServed notes a command that is not served, and returns what its client is told.
 // The connection goes on.
 func (s *Commands) NotServed(c *Client, args [][]byte) string {
-	name, text := "", unknownCommand(args)
-	if len(args[0]) <= maxName {
-		name = strings.ToLower(string(args[0]))
-	}
+	name, text := strings.ToLower(string(args[0][:min(len(args[0]), descriptor.MaxName)])), unknownCommand(args)
 	why := s.refused[name].why
 	if why != "" {
 		text = Refusal(upper(args[0]), why)
@@ -105,11 +103,6 @@ func unknownSubcommand(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte
 
 // cString is what C's "%.*s" prints of b.
 func cString(b []byte, most int) string {
-	if len(b) > most {
-		b = b[:most]
-	}
-	if end := bytes.IndexByte(b, 0); end >= 0 {
-		b = b[:end]
-	}
+	b, _, _ = bytes.Cut(b[:min(len(b), most)], []byte{0})
 	return string(b)
 }

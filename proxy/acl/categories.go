@@ -27,16 +27,15 @@ var members = func() map[string][]string {
 // Commands are what rules are about, each by its name in errors, like "get" or
 // "client|id".
 type Commands struct {
-	all        []string
-	byWord     map[string][]string        // those that a rule means by a word
-	inert      map[string]bool            // known to Redis, and served to nobody
-	categories map[string]map[string]bool // of each command
+	all    []string
+	byWord map[string][]string // those that a rule means by a word
+	inert  map[string]bool     // known to Redis, and served to nobody
 }
 
 // NewCommands returns those that are served, the commands for locks besides, and
 // remembers which others Redis has: rules may name them.
 func NewCommands(served, refused []string) *Commands {
-	n := &Commands{byWord: map[string][]string{}, inert: map[string]bool{}, categories: map[string]map[string]bool{}}
+	n := &Commands{byWord: map[string][]string{}, inert: map[string]bool{}}
 	for _, name := range served {
 		n.add(name)
 	}
@@ -46,21 +45,13 @@ func NewCommands(served, refused []string) *Commands {
 		}
 	}
 	for _, name := range refused {
-		n.inert[name] = n.categories[name] == nil
-	}
-	for category, words := range members {
-		for _, word := range words {
-			for _, name := range n.Named(word) {
-				n.categories[name][category] = true
-			}
-		}
+		n.inert[name] = !slices.Contains(n.all, name)
 	}
 	return n
 }
 
 func (n *Commands) add(name string) {
 	n.all = append(n.all, name)
-	n.categories[name] = map[string]bool{}
 	n.byWord[name] = append(n.byWord[name], name)
 	if container, _, ok := strings.Cut(name, "|"); ok {
 		n.byWord[container] = append(n.byWord[container], name)
@@ -78,7 +69,7 @@ func (n *Commands) In(category string) (names []string, ok bool) {
 		return n.all, true
 	}
 	for _, name := range n.all {
-		if n.categories[name][category] {
+		if isIn(name, category) {
 			names = append(names, name)
 		}
 	}
@@ -94,12 +85,15 @@ func Members(category string) []string { return slices.Clone(members[category]) 
 
 // CategoriesOf are those of a command, or of a subcommand and its container.
 func CategoriesOf(name string) (names []string) {
-	container, _, _ := strings.Cut(name, "|")
 	for _, c := range categories {
-		words := members[c]
-		if slices.Contains(words, name) || slices.Contains(words, container) {
+		if isIn(name, c) {
 			names = append(names, c)
 		}
 	}
 	return names
+}
+
+func isIn(name, category string) bool {
+	container, _, _ := strings.Cut(name, "|")
+	return slices.Contains(members[category], name) || slices.Contains(members[category], container)
 }

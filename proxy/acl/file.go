@@ -34,14 +34,14 @@ func parse(path, text string, names *Commands) (map[string]*Rights, error) {
 			continue
 		}
 		r, word, fault := parseUser(words, names)
-		if _, twice := found[nameOf(words)]; fault == "" && twice {
+		if fault == "" && found[words[1]] != nil {
 			word, fault = 2, "duplicate user; define each user on one line"
 		}
 		if fault != "" {
 			faults = append(faults, fmt.Sprintf("%s: line %d, word %d: %s", path, number, word, fault))
 			continue
 		}
-		found[nameOf(words)] = r
+		found[words[1]] = r
 	}
 	if len(faults) > 0 {
 		return nil, faults
@@ -61,13 +61,6 @@ func splitLine(line string, names *Commands) []string {
 		return words
 	}
 	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n", r) })
-}
-
-func nameOf(words []string) string {
-	if len(words) < 2 {
-		return ""
-	}
-	return words[1]
 }
 
 // parseUser reads one line. Otherwise it says which word, from 1, is wrong.

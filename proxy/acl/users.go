@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -113,13 +114,7 @@ func (u *Users) Find(name string) *Account {
 }
 
 // Names are those of all users, sorted.
-func (u *Users) Names() (names []string) {
-	for name := range *u.byName.Load() {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func (u *Users) Names() []string { return slices.Sorted(maps.Keys(*u.byName.Load())) }
 
 // Rights are those that the user has now.
 func (a *Account) Rights() *Rights { return a.rights.Load() }

@@ -23,7 +23,6 @@ const (
 	contendedSets   = 64
 	contendedPlaces = 8
 	contendedPeriod = time.Minute
-	contendedKey    = 100 // bytes of a key that are kept
 )
 
 type contendedSet struct {
@@ -39,8 +38,8 @@ type denied struct {
 	surplus uint64 // of count, what may belong to other keys
 	clients uint64 // a bit for each, by the id of the connection
 	db      int
-	length  int // of the key
-	key     [contendedKey]byte
+	length  int                   // of key
+	key     [maxShownKey + 1]byte // the extra byte shows that it was truncated
 }
 
 // deny counts a denial. It does not allocate.
@@ -61,8 +60,8 @@ func (c *contended) deny(hash uint64, db int, key []byte, now time.Time, client 
 			least = d
 		}
 	}
-	*least = denied{hash: hash, count: least.count + 1, surplus: least.count, clients: 1 << (client % 64), db: db, length: len(key)}
-	copy(least.key[:], key)
+	*least = denied{hash: hash, count: least.count + 1, surplus: least.count, clients: 1 << (client % 64), db: db}
+	least.length = copy(least.key[:], key)
 }
 
 // advance begins a new minute when the present one is over.
@@ -120,7 +119,7 @@ func (s *contendedSet) list(now time.Time) (all []contendedCount) {
 			if !known {
 				at = len(all)
 				index[d.hash] = at
-				all = append(all, contendedCount{db: d.db, key: d.name()})
+				all = append(all, contendedCount{db: d.db, key: string(shown(d.key[:d.length]))})
 			}
 			all[at].count += d.count
 			all[at].surplus += d.surplus
@@ -128,12 +127,4 @@ func (s *contendedSet) list(now time.Time) (all []contendedCount) {
 		}
 	}
 	return all
-}
-
-// name is the key, as far as it was kept.
-func (d *denied) name() string {
-	if d.length > contendedKey {
-		return string(d.key[:]) + "…"
-	}
-	return string(d.key[:d.length])
 }

@@ -39,7 +39,7 @@ func (h *holding) text() string {
 
 // holder is who got a lock through this proxy lately, or what others said.
 func (j *Journal) holder(db int, l *masters.SurveyedLock, others map[string]*holding) *holding {
-	g := j.grants.Get(grants.Lock{Key: j.hash(db, []byte(l.Key)), Token: l.Token})
+	g := j.grants.Get(grants.Lock{Key: grants.HashKey(db, []byte(l.Key)), Token: l.Token})
 	if g.Server != j.server {
 		return others[l.Key]
 	}
@@ -166,7 +166,7 @@ func (o *others) answer(question *note) {
 	var unread sync.WaitGroup
 	ops := make(map[int]*redlock.Op)
 	for place, key := range question.Keys {
-		if j.grants.HasKey(j.hash(question.DB, key)) {
+		if j.grants.HasKey(grants.HashKey(question.DB, key)) {
 			unread.Add(1)
 			ops[place] = &redlock.Op{Swap: redlock.Swap{Key: key}, Done: func(*redlock.Op) { unread.Done() }}
 			q.Start(ops[place], 0)
@@ -176,7 +176,7 @@ func (o *others) answer(question *note) {
 	for place, op := range ops {
 		q.Claim(op) // holds: nothing was granted
 		q.Settle(op)
-		held := masters.SurveyedLock{Key: string(op.Swap.Key), Token: j.marks.mark(op.Outcome.State.Value)}
+		held := masters.SurveyedLock{Key: string(op.Swap.Key), Token: grants.Hash(op.Outcome.State.Value)}
 		if h := j.holder(question.DB, &held, nil); h != nil && op.Outcome.Err == nil {
 			h.Age, h.Proxy = time.Since(h.since), j.cfg.Name
 			answer.Holders[place] = h

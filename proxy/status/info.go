@@ -22,7 +22,7 @@ func (j *Journal) Stats() Fields {
 		"instantaneous_ops_per_sec", j.pace.perSecond(j.processed(), time.Now()),
 		"total_net_input_bytes", j.read.Load(),
 		"total_net_output_bytes", j.written.Load(),
-		"rejected_connections", j.turnedAway(),
+		"rejected_connections", sumOf(j.rejected[:]),
 		"evicted_clients", j.cut[CutMemory].Load(),
 		"expired_keys", j.majority(func(r *health.Master) int64 { return r.Expired }),
 		"evicted_keys", 0,

@@ -145,9 +145,6 @@ type Command struct {
 	Outs   []redlock.Outcome
 }
 
-// hash tells a key of a database from others.
-func (j *Journal) hash(db int, key []byte) uint64 { return grants.HashKey(db, key) }
-
 // Answered notes a lock command whose reply is in the client's socket.
 func (j *Journal) Answered(c *Command, now time.Time) {
 	r := resultOf(c.Kind, c.Outs)
@@ -218,7 +215,7 @@ func (j *Journal) noteGrant(c *Command, key []byte, leaf *redlock.Leaf, before *
 		token = before.Value
 	case redlock.Delete:
 		if fresh {
-			j.grants.MarkDeleted(j.hash(c.DB, key))
+			j.grants.MarkDeleted(grants.HashKey(c.DB, key))
 		}
 		j.logLock(c, key, "lock released")
 		return
@@ -263,7 +260,7 @@ func (j *Journal) noteDenials(c *Command, now time.Time) {
 }
 
 func (j *Journal) noteDenial(c *Command, key []byte, now time.Time) {
-	j.contended.deny(j.hash(c.DB, key), c.DB, key, now, c.Client.ID())
+	j.contended.deny(grants.HashKey(c.DB, key), c.DB, key, now, c.Client.ID())
 }
 
 // noteNoQuorum notes an operation that was answered with an error.

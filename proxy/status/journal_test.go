@@ -26,8 +26,8 @@ func TestLocksTable(t *testing.T) {
 	locks := locktest.Three()
 	j := newJournal(locks)
 	j.cfg.Queue = inLine{"lock:a": 3}
-	mine := j.marks.mark([]byte("secret-token"))
-	j.grants.Put(grants.Lock{Key: j.hash(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) { g.Granted, g.Server = j.grants.Time(j.started), j.server })
+	mine := grants.Hash([]byte("secret-token"))
+	j.grants.Put(grants.Lock{Key: grants.HashKey(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) { g.Granted, g.Server = j.grants.Time(j.started), j.server })
 	locks.OnSurvey = func(db int, f masters.KeyFilter, limit int) (masters.Survey, error) {
 		if want := "lock:*"; db != 0 || string(f.Pattern) != want || limit != 7 {
 			t.Errorf("asked for %q, %d of database %d", f.Pattern, limit, db)
@@ -78,8 +78,8 @@ func TestFailuresAreBoundedAndLikeOnesCounted(t *testing.T) {
 func TestContendedKeysAreFoundAmongMany(t *testing.T) {
 	var c contended
 	now := time.Unix(1000, 0)
-	long, marks := strings.Repeat("long", 100), newMarker()
-	hash := func(key string) uint64 { return marks.mark([]byte(key)) }
+	long := strings.Repeat("long", 100)
+	hash := func(key string) uint64 { return grants.Hash([]byte(key)) }
 	for i := range 20_000 {
 		rare := fmt.Sprint("rare", i)
 		c.deny(hash(rare), 0, []byte(rare), now, 1)
@@ -91,7 +91,7 @@ func TestContendedKeysAreFoundAmongMany(t *testing.T) {
 		}
 	}
 	top := c.top(2, now)
-	if len(top) != 2 || top[0].key != long[:contendedKey]+"…" || top[1].key != "often" {
+	if len(top) != 2 || top[0].key != long[:maxShownKey]+"…" || top[1].key != "often" {
 		t.Fatalf("%+v", top)
 	}
 	for i, real := range []uint64{2000, 1000} {
@@ -112,11 +112,11 @@ func TestContendedKeysAreFoundAmongMany(t *testing.T) {
 
 func TestMasksHideValues(t *testing.T) {
 	m, other := newMarker(), newMarker()
-	a, b := m.mask(m.mark([]byte("a"))), m.mask(m.mark([]byte("b")))
-	if a == b || a != m.mask(m.mark([]byte("a"))) || len(a) != 8 {
+	a, b := m.mask(grants.Hash([]byte("a"))), m.mask(grants.Hash([]byte("b")))
+	if a == b || a != m.mask(grants.Hash([]byte("a"))) || len(a) != 8 {
 		t.Errorf("masks %q and %q", a, b)
 	}
-	if other.mask(m.mark([]byte("a"))) == a {
+	if other.mask(grants.Hash([]byte("a"))) == a {
 		t.Error("the mask does not depend on the key")
 	}
 }
@@ -132,7 +132,7 @@ func TestAgeOfLocksGrantedHere(t *testing.T) {
 	answer(acquireOf("a", "token"), redlock.Outcome{Applied: true, Case: redlock.CaseAbsent}, 10*time.Second)
 	answer(extend, redlock.Outcome{Applied: true, Case: redlock.CaseMine, State: redlock.State{Kind: redlock.Text, Value: extend.Token}}, 20*time.Second)
 	age := func(db int, key, token string) (time.Duration, bool) {
-		h := j.holder(db, &masters.SurveyedLock{Key: key, Token: j.marks.mark([]byte(token))}, nil)
+		h := j.holder(db, &masters.SurveyedLock{Key: key, Token: grants.Hash([]byte(token))}, nil)
 		if h == nil {
 			return 0, false
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/masters"
 )
 
@@ -70,7 +71,7 @@ func (l *lockSnapshot) read(ctx context.Context) {
 	j, began := l.journal, time.Now()
 	var all []databaseLocks
 	for _, db := range j.cfg.Locks.Databases() {
-		survey, err := j.cfg.Locks.Survey(ctx, db, masters.KeyFilter{}, snapshotLocks, j.marks.mark)
+		survey, err := j.cfg.Locks.Survey(ctx, db, masters.KeyFilter{}, snapshotLocks, grants.Hash)
 		all = append(all, databaseLocks{db: db, survey: survey, err: err})
 	}
 	read := time.Now()

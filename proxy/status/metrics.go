@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
@@ -127,12 +128,11 @@ func newMetrics(c *Config) *metrics {
 // countCommands makes the families about what clients ask for.
 func (m *metrics) countCommands(names []string) {
 	operations := m.counters("operations_total", "Lock commands by kind and result.", "kind", "result")
-	histogram := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	histogram := promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "redlock_proxy_operation_duration_seconds",
 		Help:    "Time from reading a lock command to writing its reply.",
 		Buckets: durationBuckets,
 	}, []string{"kind"})
-	m.registry.MustRegister(histogram)
 	for kind := range commands.Kinds {
 		m.durations[kind] = histogram.WithLabelValues(kind.String())
 		for r := range results {
@@ -149,12 +149,11 @@ func (m *metrics) countCommands(names []string) {
 	for what := range overruns {
 		m.overruns[what] = late(what.String())
 	}
-	waits := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	waits := promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "redlock_proxy_queue_wait_seconds",
 		Help:    "Time that acquires spent queued, by result.",
 		Buckets: []float64{.001, .01, .1, .5, 1, 5, 10, 60},
 	}, []string{"result"})
-	m.registry.MustRegister(waits)
 	m.served, m.gaveUp = waits.WithLabelValues("granted"), waits.WithLabelValues("gave_up")
 	m.delivered = m.counters("messages_delivered_total", "Messages delivered to subscribers.")()
 }
@@ -185,15 +184,12 @@ func (m *metrics) countClients() {
 
 // counters makes a family, and returns what makes the counter of each set of labels.
 func (m *metrics) counters(name, help string, labels ...string) func(values ...string) counter {
-	family := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "redlock_proxy_" + name, Help: help}, labels)
-	m.registry.MustRegister(family)
+	family := promauto.With(m.registry).NewCounterVec(prometheus.CounterOpts{Name: "redlock_proxy_" + name, Help: help}, labels)
 	return func(values ...string) counter { return counter{family.WithLabelValues(values...)} }
 }
 
 func (m *metrics) gauge(name, help string, labels prometheus.Labels) prometheus.Gauge {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: "redlock_proxy_" + name, Help: help, ConstLabels: labels})
-	m.registry.MustRegister(g)
-	return g
+	return promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{Name: "redlock_proxy_" + name, Help: help, ConstLabels: labels})
 }
 
 // Handler serves the metrics in the Prometheus text format.
@@ -289,23 +285,16 @@ func resultOf(kind commands.Kind, outs []redlock.Outcome) result {
 
 // processed is the number of commands that were served.
 func (m *metrics) processed() uint64 {
-	var sum uint64
+	sum := sumOf(m.commands)
 	for kind := range m.operations {
-		for r := range m.operations[kind] {
-			sum += m.operations[kind][r].Load()
-		}
-	}
-	for i := range m.commands {
-		sum += m.commands[i].Load()
+		sum += sumOf(m.operations[kind][:])
 	}
 	return sum
 }
 
-// turnedAway is the number of rejected connections.
-func (m *metrics) turnedAway() uint64 {
-	var sum uint64
-	for i := range m.rejected {
-		sum += m.rejected[i].Load()
+func sumOf(counters []counter) (sum uint64) {
+	for _, c := range counters {
+		sum += c.Load()
 	}
 	return sum
 }

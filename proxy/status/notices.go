@@ -1,6 +1,7 @@
 package status
 
 import (
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -59,11 +60,7 @@ func (n *notices) due(what, addr string, now time.Time, pause time.Duration) (mo
 
 // forget makes room for other addresses, and reports whether it could.
 func (n *notices) forget(now time.Time) bool {
-	for key, t := range n.said {
-		if !now.Before(t.until) {
-			delete(n.said, key)
-		}
-	}
+	maps.DeleteFunc(n.said, func(_ notice, t *tally) bool { return !now.Before(t.until) })
 	return len(n.said) < maxNotices
 }
 

@@ -4,44 +4,45 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"embed"
+	_ "embed"
 	"encoding/base64"
 	"encoding/json"
 	"html/template"
 	"net/http"
+	"time"
 )
 
 // statusPage is the page at / of the status server. The server draws all of it,
 // so that it can be read without a script. The script only puts fresh parts into
 // their places, which it gets from /live.
 type statusPage struct {
-	view     viewer
+	journal  *Journal
+	limit    time.Duration // past which a command fails
+	history  *history
+	locks    *lockSnapshot
 	template *template.Template
-	css      template.CSS
-	js       template.JS
 	policy   string // Content-Security-Policy
 	ctx      context.Context
 }
 
-//go:embed statuspage
-var statusPageFiles embed.FS
+var (
+	//go:embed statuspage/page.html
+	pageHTML string
+	//go:embed statuspage/page.css
+	pageCSS template.CSS
+	//go:embed statuspage/page.js
+	pageJS template.JS
+)
 
 // liveParts are the parts that are put in place, by the id of their element, and
 // the templates of these names.
 var liveParts = [...]string{"identity", "summary", "facts", "masters", "traffic", "locks", "failures"}
 
 // newStatusPage returns the page; ctx ends what it does between requests.
-func newStatusPage(ctx context.Context, view viewer) *statusPage {
-	file := func(name string) string {
-		b, err := statusPageFiles.ReadFile("statuspage/" + name)
-		if err != nil {
-			panic(err) // it is part of the program
-		}
-		return string(b)
-	}
-	p := &statusPage{view: view, ctx: ctx, css: template.CSS(file("page.css")), js: template.JS(file("page.js"))}
-	p.template = template.Must(template.New("page").Parse(file("page.html")))
-	p.policy = "default-src 'none'; script-src " + hashSource(string(p.js)) + "; style-src " + hashSource(string(p.css)) +
+func newStatusPage(ctx context.Context, j *Journal, limit time.Duration) *statusPage {
+	p := &statusPage{journal: j, limit: limit, history: newHistory(j.metrics, j.cfg.Locks), locks: &lockSnapshot{journal: j}, ctx: ctx}
+	p.template = template.Must(template.New("page").Parse(pageHTML))
+	p.policy = "default-src 'none'; script-src " + hashSource(string(pageJS)) + "; style-src " + hashSource(string(pageCSS)) +
 		"; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	return p
 }
@@ -59,7 +60,7 @@ func (p *statusPage) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 		view
 		CSS template.CSS
 		JS  template.JS
-	}{p.view.look(p.ctx), p.css, p.js})
+	}{p.look(), pageCSS, pageJS})
 	if err != nil {
 		plain(w, http.StatusInternalServerError, err.Error())
 		return
@@ -70,7 +71,7 @@ func (p *statusPage) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 // live answers with the parts of the page.
 func (p *statusPage) live(w http.ResponseWriter, _ *http.Request) {
-	v := p.view.look(p.ctx)
+	v := p.look()
 	answer := struct {
 		Title string            `json:"title"`
 		Now   string            `json:"now"`

@@ -69,7 +69,7 @@ func TestStatusPageShowsEverythingWithoutAScript(t *testing.T) {
 func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 	locks := locktest.Three()
 	s := statusServer(locks)
-	see, mark := s.journal, s.journal.marks.mark([]byte("t"))
+	see, mark := s.journal, grants.Hash([]byte("t"))
 	locks.OnSurvey = func(int, masters.KeyFilter, int) (masters.Survey, error) {
 		return masters.Survey{Masters: 3, Need: 2, Answered: 3, Voting: true, Locks: []masters.SurveyedLock{
 			{Key: "calm", Token: mark, Values: 1, Copies: 3, TTL: time.Hour},
@@ -80,7 +80,7 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 		}}, nil
 	}
 	see.cfg.Clients = clients{5: somebody{}}
-	hot := see.hash(0, []byte("hot"))
+	hot := grants.HashKey(0, []byte("hot"))
 	see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) { g.Granted, g.Server, g.Client = see.grants.Now(), see.server, 5 })
 	for id := range int64(12) {
 		see.contended.deny(hot, 0, []byte("hot"), time.Now(), 100+id)
@@ -90,7 +90,7 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 	}
 	see.contended.deny(8, 0, []byte("rarely denied"), time.Now(), 1)
 	var got []string
-	for _, l := range s.page.view.look(t.Context()).Locks {
+	for _, l := range s.page.look().Locks {
 		got = append(got, l.Key+": "+l.Holder+"; "+l.Denied)
 	}
 	want := []string{
@@ -111,7 +111,7 @@ func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 		health.Master{Name: "b:1", State: "down", Cause: membership.UnknownName, Reason: "host not found", For: 14 * time.Second},
 		health.Master{Name: "c:1", State: "votes", Votes: true, Cause: membership.RefusesLocks, Refuses: "OOM command not allowed", Reason: "it rejects new locks: OOM"},
 	)
-	v := statusServer(locks).page.view.look(t.Context())
+	v := statusServer(locks).page.look()
 	for i, want := range []masterView{
 		{State: "up, waiting", Tone: "heals"},
 		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Correct --masters, or check DNS."},
@@ -126,15 +126,15 @@ func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 // Green is not shown over commands that fail.
 func TestThePageTellsThatCommandsFail(t *testing.T) {
 	s := statusServer(locktest.New(health.Master{Name: "a:1", State: "votes", Votes: true}))
-	h := s.page.view.history
-	if v := s.page.view.look(t.Context()); v.Title() != "✓ redlock-proxy" || v.Failing != "" {
+	h := s.page.history
+	if v := s.page.look(); v.Title() != "✓ redlock-proxy" || v.Failing != "" {
 		t.Errorf("all is well: %s, %q", v.Title(), v.Failing)
 	}
 	for _, r := range []result{resultApplied, resultApplied, resultApplied, resultNoQuorum} {
 		h.metrics.operation(commands.KindAcquire, r, time.Millisecond)
 	}
 	h.take(h.read(), h.at.Add(time.Second))
-	if v := s.page.view.look(t.Context()); v.Title() != "⚠ redlock-proxy" || v.Failing != "25 % of lock commands failed in the last 10 seconds." {
+	if v := s.page.look(); v.Title() != "⚠ redlock-proxy" || v.Failing != "25 % of lock commands failed in the last 10 seconds." {
 		t.Errorf("a quarter fails: %s, %q", v.Title(), v.Failing)
 	}
 }

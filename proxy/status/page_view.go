@@ -1,21 +1,12 @@
 package status
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"redlock-proxy/redlock/health"
 )
-
-// viewer looks at a proxy for its status page.
-type viewer struct {
-	journal *Journal
-	limit   time.Duration // past which a command fails
-	history *history
-	locks   *lockSnapshot
-}
 
 // view is what the status page shows, in the words that it shows.
 type view struct {
@@ -43,20 +34,16 @@ type fact struct{ Value, Name string }
 // pageRecent is over how many seconds the page judges how commands fare.
 const pageRecent = 10
 
-func newViewer(j *Journal, limit time.Duration) viewer {
-	return viewer{journal: j, limit: limit, history: newHistory(j.metrics, j.cfg.Locks), locks: &lockSnapshot{journal: j}}
-}
-
-// look takes everything in. ctx is for what goes on after it has returned.
-func (v *viewer) look(ctx context.Context) view {
-	now, j, samples := time.Now(), v.journal, v.history.recent()
-	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Plots: plots(samples, v.limit)}
+// look takes everything in.
+func (p *statusPage) look() view {
+	now, j, samples := time.Now(), p.journal, p.history.recent()
+	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Plots: plots(samples, p.limit)}
 	page.Proxy = j.cfg.Name
 	page.Several = len(j.cfg.Locks.Databases()) > 1
 	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))
 	page.showCommands(samples)
 	page.showMasters(j.cfg.Locks, samples)
-	page.showLocks(j, v.locks.get(ctx), now)
+	page.showLocks(j, p.locks.get(p.ctx), now)
 	page.Facts = append(page.Facts, fact{fmt.Sprint(j.cfg.Clients.Count()), "clients"})
 	page.showFailures(&j.failures, now)
 	page.showFailures(&j.overran, now)

@@ -43,7 +43,7 @@ func NewServer(j *Journal, o Options) *Server {
 	mux.HandleFunc("GET /healthz", t.healthz)
 	mux.HandleFunc("GET /readyz", t.readyz)
 	if o.Page {
-		t.page = newStatusPage(t.ctx, newViewer(j, o.OpTimeout))
+		t.page = newStatusPage(t.ctx, j, o.OpTimeout)
 		mux.Handle("GET /{$}", t.guarded(t.page.ServeHTTP))
 		mux.Handle("GET /live", t.guarded(t.page.live))
 	} else {
@@ -100,7 +100,7 @@ func (s *Server) Handler() http.Handler { return s.http.Handler }
 // Serve answers on ln until Shutdown is called; then it returns nil.
 func (s *Server) Serve(ln net.Listener) error {
 	if s.page != nil {
-		go s.page.view.history.run(s.ctx)
+		go s.page.history.run(s.ctx)
 	}
 	if err := s.http.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("status server on %s: %w", ln.Addr(), err)

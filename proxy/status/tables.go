@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
 )
@@ -26,7 +27,7 @@ const (
 // LocksTable reads the locks of a database, the first n whose keys fit.
 func (j *Journal) LocksTable(ctx context.Context, db int, f masters.KeyFilter, n int) ([]string, error) {
 	began := time.Now()
-	seen, err := j.cfg.Locks.Survey(ctx, db, f, n, j.marks.mark)
+	seen, err := j.cfg.Locks.Survey(ctx, db, f, n, grants.Hash)
 	if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,10 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 	r := s.Account.Rights()
 	s.env = r.Env
 	switch {
-	case !r.On():
-		s.logOut()
+	case !r.On(): // the user is gone
+		s.reset()
+		s.LogOut()
+		s.tellGuard()
 		return false
 	case !s.isInner && !r.MayRunIn(s.DB, args[0]):
 		s.deny(slot, acl.DeniedCommand, shortName(args[0]), args)
@@ -82,15 +84,6 @@ func shortName(command []byte) string {
 	return strings.ToLower(string(command[:min(len(command), 32)]))
 }
 
-// logOut is for a user who is gone.
-func (s *session) logOut() {
-	s.resetTransaction()
-	s.stopListening()
-	s.data.Reset()
-	s.LogOut()
-	s.tellGuard()
-}
-
 // queuedFault is why the transaction may not be run: the user's rights have
 // changed since.
 func (s *session) queuedFault(queue [][][]byte) string {
@@ -107,12 +100,6 @@ func (s *session) queuedFault(queue [][][]byte) string {
 		}
 	}
 	return ""
-}
-
-// mayStay reports whether the connection may go on after a change of the users.
-func (s *session) mayStay() bool {
-	a, authed := s.Login()
-	return !authed || a.Rights().On()
 }
 
 // silence makes connections hear nothing more in channels that they may not
@@ -170,7 +157,7 @@ func (s *Server) Reload() error {
 		sess.drain()
 	}
 	for _, sess := range s.list() {
-		if !sess.mayStay() {
+		if a, authed := sess.Login(); authed && !a.Rights().On() {
 			sess.drain()
 		}
 	}

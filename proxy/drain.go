@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"io"
 	"time"
 
 	"redlock-proxy/proxy/internal/wire"
@@ -37,7 +38,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 		return nil
 	}
 	c.Logger.Info("draining: /readyz returns 503; clients are still served",
-		"time", c.DrainTime, "connections", server.connections())
+		"time", c.DrainTime, "connections", server.clients.Count())
 	part, end := time.After(c.DrainTime/2), time.After(c.DrainTime)
 	stop := time.Now().Add(c.DrainTime)
 	report := time.NewTicker(drainReport)
@@ -48,9 +49,9 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 			return err
 		case <-part:
 			server.Part()
-			c.Logger.Info("draining: closing each connection after its next reply", "connections", server.connections())
+			c.Logger.Info("draining: closing each connection after its next reply", "connections", server.clients.Count())
 		case <-report.C:
-			c.Logger.Info("draining", "left", time.Until(stop).Round(time.Second), "connections", server.connections())
+			c.Logger.Info("draining", "left", time.Until(stop).Round(time.Second), "connections", server.clients.Count())
 		case <-end:
 			return nil
 		}
@@ -67,13 +68,6 @@ func (s *Server) Part() {
 			sess.park() // and the reader ends instead
 		}
 	}
-}
-
-// connections is how many clients there are.
-func (s *Server) connections() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.sessions)
 }
 
 // quietTime is how long a connection has to be silent at the end for being
@@ -128,10 +122,5 @@ func (s *session) linger() {
 		return
 	}
 	conn.SetReadDeadline(time.Now().Add(lingerTime))
-	var rest [512]byte
-	for {
-		if _, err := conn.Read(rest[:]); err != nil {
-			return
-		}
-	}
+	_, _ = io.Copy(io.Discard, conn)
 }

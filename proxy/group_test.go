@@ -235,7 +235,7 @@ func TestWhoHasLeftTakesNoElement(t *testing.T) {
 			other.say("RPUSH l a", ":1")
 			time.Sleep(lookAgain)
 			other.say("LLEN l", ":1")
-			if n := s.connections(); n != 1 {
+			if n := len(s.list()); n != 1 {
 				t.Errorf("behind it %.30q: %d connections are open, want 1", behind, n)
 			}
 		})

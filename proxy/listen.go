@@ -64,21 +64,11 @@ func (p *Ports) Close() {
 func explainListen(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return explained{err, "stop the process that uses this port, or choose another port"}
+		return fmt.Errorf("%w (stop the process that uses this port, or choose another port)", err)
 	case errors.Is(err, syscall.EACCES):
-		return explained{err, "ports below 1024 require CAP_NET_BIND_SERVICE; choose a higher port"}
+		return fmt.Errorf("%w (ports below 1024 require CAP_NET_BIND_SERVICE; choose a higher port)", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return explained{err, "use an address of this host, or 0.0.0.0 for all interfaces"}
+		return fmt.Errorf("%w (use an address of this host, or 0.0.0.0 for all interfaces)", err)
 	}
 	return err
 }
-
-// explained is an error with what to do about it.
-type explained struct {
-	error
-	remedy string
-}
-
-func (e explained) Error() string { return e.error.Error() + " (" + e.remedy + ")" }
-
-func (e explained) Unwrap() error { return e.error }

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,9 +18,9 @@ func (s *session) converse(slot *pipeline.Slot, args [][]byte) {
 	case "publish":
 		s.send(slot, string(args[1]), string(args[2]))
 	case "subscribe", "psubscribe":
-		s.subscribe(slot, args[1:], name[0] == 'p')
+		s.subscribe(slot, name, args[1:])
 	default:
-		s.unsubscribe(slot, args[1:], name[0] == 'p')
+		s.unsubscribe(slot, name, args[1:])
 	}
 }
 
@@ -41,14 +40,10 @@ func (s *session) send(slot *pipeline.Slot, channel, payload string) {
 
 // subscribe adds topics. It is acknowledged when a quorum of masters has them,
 // so that no message which is published later is missed.
-func (s *session) subscribe(slot *pipeline.Slot, names [][]byte, pattern bool) {
+func (s *session) subscribe(slot *pipeline.Slot, command string, names [][]byte) {
 	if fault := s.mayListen(names); fault != "" {
 		slot.Reject(fault)
 		return
-	}
-	command := "subscribe"
-	if pattern {
-		command = "psubscribe"
 	}
 	var listeners []*listener
 	slot.OnClaim = func() {
@@ -57,7 +52,7 @@ func (s *session) subscribe(slot *pipeline.Slot, names [][]byte, pattern bool) {
 		}
 	}
 	for _, name := range names {
-		topic := pubsub.Topic{Name: string(name), Pattern: pattern}
+		topic := pubsub.Topic{Name: string(name), Pattern: command == "psubscribe"}
 		l := s.listening[topic]
 		if l == nil {
 			l = s.srv.hub.listen(s, topic)
@@ -102,11 +97,8 @@ func (s *session) mayListen(names [][]byte) (fault string) {
 }
 
 // unsubscribe ends subscriptions: the named ones, or all of the kind.
-func (s *session) unsubscribe(slot *pipeline.Slot, names [][]byte, pattern bool) {
-	command := "unsubscribe"
-	if pattern {
-		command = "punsubscribe"
-	}
+func (s *session) unsubscribe(slot *pipeline.Slot, command string, names [][]byte) {
+	pattern := command == "punsubscribe"
 	list := make([]string, 0, len(names))
 	for _, name := range names {
 		list = append(list, string(name))
@@ -132,7 +124,7 @@ func (s *session) unsubscribe(slot *pipeline.Slot, names [][]byte, pattern bool)
 
 // topics are the names of the connection's channels or patterns, sorted.
 func (s *session) topics(pattern bool) (names []string) {
-	for topic := range maps.Keys(s.listening) {
+	for topic := range s.listening {
 		if topic.Pattern == pattern {
 			names = append(names, topic.Name)
 		}

@@ -74,7 +74,7 @@ func (s *Server) statusServer() *status.Server {
 // shutdown ends the server first: meanwhile /readyz still says that it is going
 // away.
 func shutdown(c Config, server *Server, pages *status.Server) error {
-	c.Logger.Info("shutting down", "timeout", c.ShutdownTimeout, "connections", server.connections())
+	c.Logger.Info("shutting down", "timeout", c.ShutdownTimeout, "connections", server.clients.Count())
 	ctx, cancel := context.WithTimeout(context.Background(), c.ShutdownTimeout)
 	defer cancel()
 	pages.Drain()

@@ -6,7 +6,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -206,9 +208,7 @@ func (s *Server) accept(conn redcon.Conn) bool {
 	}
 	sess := newSession(s, conn.NetConn().(guarded))
 	conn.SetContext(sess)
-	if t := s.cfg.IdleTimeout; t > 0 {
-		conn.NetConn().SetReadDeadline(time.Now().Add(t))
-	}
+	sess.limitIdle()
 	return s.enter(sess)
 }
 
@@ -317,9 +317,5 @@ func (s *Server) close() []*session {
 func (s *Server) list() []*session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := make([]*session, 0, len(s.sessions))
-	for sess := range s.sessions {
-		list = append(list, sess)
-	}
-	return list
+	return slices.Collect(maps.Keys(s.sessions))
 }

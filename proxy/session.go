@@ -51,13 +51,10 @@ type session struct {
 // guarded is a connection that returns commands in batches, as they come in;
 // [resp.Guard] is one.
 type guarded interface {
-	net.Conn
+	pipeline.Conn
 	ReadCommands() ([]redcon.Command, error)
-	AwaitEnd() error // of the connection; see [resp.Guard.AwaitEnd]
 	Authenticated()
 	Unauthenticated()
-	Held() int // bytes that are read and not returned
-	Wake()     // makes ReadCommands or AwaitEnd return resp.ErrWoken
 }
 
 func newSession(srv *Server, conn guarded) *session {
@@ -196,37 +193,36 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	switch next {
 	case admin.Apart:
 		go s.reply(slot, later)
-		return true
 	case admin.InOrder:
 		if slot.AwaitFirst() {
 			s.reply(slot, later)
 		}
-		return true
 	case admin.Transact:
 		s.transact(slot, args)
-		return true
 	case admin.Converse:
 		s.converse(slot, args)
-		return true
 	case admin.Inspect:
 		s.locks.Inspect(s.command(slot, args))
-		return true
 	case admin.Fence:
 		s.locks.Fence(s.command(slot, args))
-		return true
 	case admin.Keep:
 		s.locks.Keep(s.command(slot, args))
-		return true
 	case admin.Monitor:
 		s.monitor(slot)
-		return true
 	case admin.Reset:
-		s.resetTransaction()
-		s.stopListening()
-		s.data.Reset()
+		s.reset()
+		slot.Answer(reply)
+	default:
+		slot.Answer(reply)
 	}
-	slot.Answer(reply)
 	return next != admin.Close
+}
+
+// reset ends the transaction, the subscriptions and the state on the data backend.
+func (s *session) reset() {
+	s.resetTransaction()
+	s.stopListening()
+	s.data.Reset()
 }
 
 // reply completes a request with what the masters say.

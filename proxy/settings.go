@@ -21,14 +21,9 @@ import (
 	"redlock-proxy/resp"
 )
 
-// registers is where groups are.
-type registers interface {
-	Register(db int) (*register.Register, error)
-}
-
 // Locks is where lock operations go; *masters.Cluster implements it.
 type Locks interface {
-	registers
+	Register(db int) (*register.Register, error)
 	status.Locks
 	admin.Masters
 	// Drain waits until the masters have answered what was sent to them, undos
@@ -126,9 +121,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.MaxPushed, 8<<20)
 	setDefault(&c.WriteTimeout, 10*time.Second)
 	setDefault(&c.OpTimeout, 200*time.Millisecond)
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }
 

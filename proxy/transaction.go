@@ -39,36 +39,30 @@ func isTransactional(cmd *admin.Command) bool {
 // transact runs a command about transactions, whose arity was checked.
 func (s *session) transact(slot *pipeline.Slot, args [][]byte) {
 	tx := &s.tx
-	fault := ""
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "watch" && tx.Local():
-		fault = errWatchInMulti
+		slot.Reject(errWatchInMulti)
 	case name == "watch":
 		s.locks.Watch(s.command(slot, args))
-		return
 	case name == "exec" && !tx.Local():
-		fault = errExecAlone
+		slot.Reject(errExecAlone)
 	case name == "exec" && tx.Failed():
-		fault = multi.ErrAborted
+		slot.Reject(multi.ErrAborted)
 		s.resetTransaction()
 	case name == "exec":
 		s.locks.Exec(s.command(slot, args), tx.Queue(), s.queuedFault)
 		s.resetTransaction()
-		return
 	case name == "multi" && tx.Local():
-		fault = errNestedMulti
+		slot.Reject(errNestedMulti)
 	case name == "multi":
 		tx.Begin(slot.Seq())
+		slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 	case name == "discard" && !tx.Local():
-		fault = errDiscardAlone
+		slot.Reject(errDiscardAlone)
 	default: // DISCARD and UNWATCH
 		s.resetTransaction()
+		slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 	}
-	if fault != "" {
-		slot.Reject(fault)
-		return
-	}
-	slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 }
 
 // queue takes a command into the open transaction. It reports false for those

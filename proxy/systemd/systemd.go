@@ -60,15 +60,12 @@ func (m *Manager) Stopping(drain time.Duration) {
 // too, right after it has read the state of the locks: a proxy in which that
 // hangs is of no use.
 func (m *Manager) follow(ctx context.Context, told string) {
-	look := time.NewTicker(statusEvery)
-	defer look.Stop()
-	food, stop := m.watchdog()
-	defer stop()
+	look, food := time.Tick(statusEvery), m.watchdog()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-look:
 			if status := m.status(); status != told {
 				told = status
 				m.tell("STATUS=" + status)
@@ -81,16 +78,15 @@ func (m *Manager) follow(ctx context.Context, told string) {
 }
 
 // watchdog ticks twice in the time that the manager allows; never, without one.
-func (m *Manager) watchdog() (<-chan time.Time, func()) {
+func (m *Manager) watchdog() <-chan time.Time {
 	allowed, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
 		m.logger.Warn("systemd watchdog disabled", "error", err)
 	}
 	if err != nil || allowed <= 0 {
-		return nil, func() {}
+		return nil
 	}
-	ticker := time.NewTicker(max(allowed/2, time.Millisecond))
-	return ticker.C, ticker.Stop
+	return time.Tick(max(allowed/2, time.Millisecond))
 }
 
 // tell sends one message. It reports whether somebody listens.

@@ -171,22 +171,11 @@ func (w *Writer) wrote(n int) {
 
 // rawConn returns the raw connection for direct writes, or nil.
 func rawConn(conn net.Conn) syscall.RawConn {
-	if !canWriteNow {
-		return nil
-	}
-	switch c := conn.(type) {
-	case *net.TCPConn:
-		return rawOf(c)
-	case *net.UnixConn:
-		return rawOf(c)
+	switch conn.(type) {
+	case *net.TCPConn, *net.UnixConn:
+		if raw, err := conn.(syscall.Conn).SyscallConn(); err == nil && canWriteNow {
+			return raw
+		}
 	}
 	return nil
-}
-
-func rawOf(c syscall.Conn) syscall.RawConn {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return nil
-	}
-	return raw
 }

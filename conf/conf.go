@@ -56,6 +56,9 @@ type Config struct {
 	Data     *Master  // the Redis of what is no lock; nil: none
 	LockKeys []string // patterns of the keys that are locks; only with Data
 
+	DataSentinel *DataSentinel // if set, Data.Address is only a label
+	DataTimeout  time.Duration
+
 	OpTimeout     time.Duration
 	ClockDriftPPM int // parts per million
 	DefaultTTL    time.Duration

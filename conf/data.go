@@ -16,7 +16,7 @@ func (p *parser) finishData(mastersTLS *Certificates) {
 		if p.Command == Advise {
 			p.fault("advise", errors.New("needs the address of a Redis server, like redis://localhost:6379"))
 		}
-		p.unused("without --data", "lock-keys", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
+		p.unused("without --data", "lock-keys", "data-timeout", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
 		return
 	}
 	certificates := p.dataCertificates(mastersTLS)
@@ -67,7 +67,11 @@ func (p *parser) parseData(base Master) (Master, error) {
 	if !strings.Contains(p.data, "://") {
 		return parseMaster(p.data, base)
 	}
-	u, err := splitURL(p.data)
+	plain, hosts, sentinel := cutSentinelURL(p.data)
+	u, err := splitURL(plain)
+	if err != nil && sentinel {
+		return Master{}, errSentinelURL
+	}
 	if err != nil {
 		return Master{}, err
 	}
@@ -75,6 +79,16 @@ func (p *parser) parseData(base Master) (Master, error) {
 	if err != nil {
 		return Master{}, errInvalidURL
 	}
+	switch {
+	case sentinel:
+		return p.parseSentinelData(u, query, hosts, base)
+	case query.Has("master_set"), query.Has("master_name"): // rueidis, go-redis
+		return p.parseSentinelData(u, query, u.Host, base)
+	}
+	return p.parseDataURL(u, query, base)
+}
+
+func (p *parser) parseDataURL(u *url.URL, query url.Values, base Master) (Master, error) {
 	if err := p.checkDataDatabase(cmp.Or(query.Get("db"), query.Get("database"), strings.Trim(u.Path, "/"), "0")); err != nil {
 		return Master{}, err
 	}

@@ -85,9 +85,11 @@ func otherData(p *parser) []*option {
 	const g = "Data backend"
 	return []*option{
 		{group: g, name: "data", arg: "address", set: text(&p.data),
-			usage: "Redis for non-lock keys (host:port or your application's REDIS_URL); if unset, unsupported commands are rejected"},
+			usage: "Redis for non-lock keys (host:port, your application's REDIS_URL, or redis+sentinel://host,host/name); if unset, unsupported commands are rejected"},
 		{group: g, name: "lock-keys", arg: "patterns", verbatim: true, set: p.setLockKeys,
 			usage: "with --data, comma-separated glob patterns of the lock keys, like 'lock:*,*:mutex'; must be the same on all proxies"},
+		{group: g, name: "data-timeout", arg: "duration", def: "6s", set: duration(&p.DataTimeout, 2*time.Second, time.Hour),
+			usage: "how long the data backend may be unresponsive before the clients that wait for it are disconnected"},
 		{group: g, name: "data-password", secret: true, arg: "password", set: text(&p.dataPass),
 			usage: "password for the data backend if its URL has none; visible in the process list, so prefer the file"},
 		{group: g, name: "data-password-file", arg: "path", set: text(&p.dataPassFile),

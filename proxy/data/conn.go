@@ -1,12 +1,14 @@
 package data
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
 	"runtime"
 	"strconv"
 	"sync"
+	"time"
 
 	"redlock-proxy/redlock/dial"
 )
@@ -15,6 +17,8 @@ import (
 // Replies arrive on a goroutine of its own.
 type Conn struct {
 	conn      net.Conn
+	redis     *Redis // nil if the connection came from [Over]
+	dialed    time.Time
 	db, proto int
 	shared    bool
 	served    Client // who has got replies of those that are just being handed out
@@ -76,8 +80,9 @@ func (r *Redis) connect(ctx context.Context, db, proto int, c *Conn) (*Conn, err
 	if err := r.begin(); err != nil {
 		return nil, err
 	}
+	c.redis, c.dialed = r, time.Now()
 	conn, err := r.open(ctx)
-	if r.tried(err); err != nil {
+	if r.dialed(err); err != nil {
 		return nil, r.unreachable(err)
 	}
 	return c.over(ctx, conn, db, proto)
@@ -90,7 +95,12 @@ func Over(ctx context.Context, conn net.Conn, db, proto int) (*Conn, error) {
 
 func (c *Conn) over(ctx context.Context, conn net.Conn, db, proto int) (*Conn, error) {
 	c.conn, c.proto = conn, 2
+	untrack := func() {}
+	if c.redis != nil {
+		untrack = c.redis.conns.add(c.dialed, func() { c.retire(retireGrace) })
+	}
 	go func() {
+		defer untrack()
 		defer context.AfterFunc(ctx, c.Close)()
 		c.read()
 		c.end()
@@ -326,6 +336,9 @@ func (c *Conn) deliver(r *incoming, end int) bool {
 			seen = start
 			continue
 		}
+		if r.in[start] == '-' && !r.begun {
+			c.retireIfDemoted(r.in[start:seen])
+		}
 		if r.left == 0 {
 			r.left = c.due()
 		}
@@ -361,10 +374,20 @@ func (c *Conn) long() {
 	c.closed = c.closed || c.shared
 }
 
-// retire closes the connection for more commands, and ends it when those before are answered.
-func (c *Conn) retire() {
+// retireIfDemoted retires a connection whose error reply shows that it leads to a replica,
+// unless a new one would too. The client gets the error; its command is not resent.
+func (c *Conn) retireIfDemoted(reply []byte) {
+	if c.redis != nil && bytes.Contains(reply, []byte("READONLY You can't write")) && !c.redis.isReplica() {
+		c.retire(c.redis.cfg.Timeout)
+	}
+}
+
+// retire closes the connection for more commands, and ends it when those before are answered,
+// or after grace.
+func (c *Conn) retire(grace time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.conn.SetDeadline(time.Now().Add(grace))
 	if c.closed = true; len(c.waiting) == 0 {
 		c.conn.Close()
 	}

@@ -17,6 +17,8 @@
 //     do not wait for the client of that: the reply is held as a whole.
 //   - A connection is never opened anew under its user, who may have a transaction or a
 //     WATCH on it, see [Conn.Lost].
+//   - No command is sent twice. When the server hangs or fails over, its connections are
+//     retired, and commands that remain unanswered end with [Receiver.Cut].
 //   - A command on a lock and on something else is refused, and nothing else is: what the
 //     server thinks of a command it says itself.
 //

@@ -1,13 +1,13 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +21,12 @@ type Config struct {
 	Addr     dial.Addr
 	LockKeys []string // patterns, as those of KEYS
 	Logger   *slog.Logger
+
+	// Sentinel, if set, discovers the server. Addr.Address is then only a label.
+	Sentinel *Sentinel
+	// Timeout is how long the server may be silent before its connections are closed. The
+	// default is 6 seconds.
+	Timeout time.Duration
 }
 
 // Redis is the server that has what is no lock. It is looked at all the time, to know
@@ -34,36 +40,36 @@ type Redis struct {
 	probed     chan struct{} // closed once the first attempt to load the table has ended
 	markProbed func()
 
+	primary    atomic.Pointer[discovery]          // nil without Sentinel
+	discovered chan struct{}                      // closed once primary is set
+	reprobe    atomic.Pointer[context.CancelFunc] // makes the monitor reconnect
+	conns      connSet
+
 	table   atomic.Pointer[table]
 	version atomic.Pointer[string]
 	trying  atomic.Bool // somebody sees whether it is back
 	strays  strays
 	lanes   int64 // how many there are for each database
 
-	mu     sync.Mutex
-	why    string // it does not answer; empty if it does
-	since  time.Time
-	shared map[lane]*Conn
+	mu      sync.Mutex
+	why     string // it does not answer; empty if it does
+	problem string // see [server.problem]
+	since   time.Time
+	shared  map[lane]*Conn
 }
 
 // Open begins to look at the server. It need not be there.
 func Open(cfg Config) *Redis {
 	ctx, cancel := context.WithCancel(context.Background())
-	begun := time.Now()
-	r := &Redis{cfg: cfg, cancel: cancel, since: begun, shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
-	r.probed = make(chan struct{})
+	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
+	r := &Redis{cfg: cfg, cancel: cancel, since: time.Now(), shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
+	r.probed, r.discovered = make(chan struct{}), make(chan struct{})
 	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
-	r.bus = pubsub.Open([]dial.Addr{cfg.Addr}, 0, func() time.Duration { return time.Since(begun) }, cfg.Logger)
-	r.ended.Go(func() {
-		dial.Again(ctx, func() time.Duration {
-			begun := time.Now()
-			if err := r.look(ctx); ctx.Err() == nil {
-				r.tried(err)
-			}
-			r.markProbed()
-			return time.Since(begun)
-		})
-	})
+	r.bus = pubsub.OpenSingle(cfg.Addr.Address, r.openTracked, cfg.Timeout, cfg.Logger)
+	if cfg.Sentinel != nil {
+		r.ended.Go(func() { r.follow(ctx) })
+	}
+	r.ended.Go(func() { (&monitor{Redis: r}).run(ctx) })
 	return r
 }
 
@@ -104,45 +110,27 @@ func (r *Redis) Version() string {
 
 // open connects and logs in.
 func (r *Redis) open(ctx context.Context) (net.Conn, error) {
-	conn, err := dial.Open(ctx, &r.cfg.Addr)
+	address, err := r.resolve(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return r.openAt(ctx, address)
+}
+
+func (r *Redis) openAt(ctx context.Context, address string) (net.Conn, error) {
+	addr := r.cfg.Addr
+	addr.Address = address
+	conn, err := dial.Open(ctx, &addr)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c := dial.Conn{Conn: conn}
-	if err := c.Login(&r.cfg.Addr, 0); err != nil {
+	if err := c.Login(&addr, 0); err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, conn.SetDeadline(time.Time{})
-}
-
-// look learns which commands the server has, and returns when it does not answer any more.
-func (r *Redis) look(ctx context.Context) error {
-	conn, err := r.open(ctx)
-	if err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	defer conn.Close()
-	c := dial.Conn{Conn: conn}
-	conn.SetDeadline(time.Now().Add(dial.Timeout))
-	replies, err := c.Do([]string{"COMMAND"}, []string{"INFO", "server"})
-	if err != nil {
-		return err
-	}
-	r.table.Store(tableOf(replies[0]))
-	if _, v, ok := strings.Cut(replies[1].Text, "redis_version:"); ok {
-		v, _, _ = strings.Cut(v, "\r\n")
-		r.version.Store(&v)
-	}
-	r.retire()
-	r.markProbed()
-	for r.tried(nil); ; dial.Pause(ctx, dial.AnswerTimeout) {
-		conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
-		if _, err := c.Do([]string{"PING"}); err != nil {
-			return err
-		}
-	}
 }
 
 // begin says whether a client may try to connect: while the server is down one at a time
@@ -157,6 +145,37 @@ func (r *Redis) begin() error {
 	return nil
 }
 
+// dialed ends a client's attempt to connect. Only a rejected login marks the server as down,
+// because the monitor cannot see that. Other errors may come from a server since replaced.
+func (r *Redis) dialed(err error) {
+	r.trying.Store(false)
+	if refusal, ok := errors.AsType[*dial.Refusal](err); err == nil || ok && dial.ErrorCode(refusal.Reply) != "BUSY" {
+		r.tried(err)
+	}
+}
+
+// setProblem records why the server is unusable although it responds.
+func (r *Redis) setProblem(problem string) {
+	r.mu.Lock()
+	old := r.problem
+	r.problem = problem
+	r.mu.Unlock()
+	switch problem {
+	case old:
+	case "":
+		r.cfg.Logger.Info("data backend is usable again", "address", r.Address())
+	default:
+		r.cfg.Logger.Warn("data backend is not usable", "address", r.Address(), "reason", problem)
+	}
+}
+
+// isReplica reports whether the monitor is waiting for the address to lead to a primary.
+func (r *Redis) isReplica() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.problem == problemReplica
+}
+
 // tried notes whether the server answers.
 func (r *Redis) tried(err error) {
 	why := ""
@@ -169,31 +188,38 @@ func (r *Redis) tried(err error) {
 		r.since = time.Now()
 	}
 	r.mu.Unlock()
-	r.trying.Store(false)
 	switch {
 	case !news:
 	case err != nil:
-		r.cfg.Logger.Warn("data backend is unreachable; commands on non-lock keys will fail", "address", r.cfg.Addr.Address, "reason", why)
+		r.cfg.Logger.Warn("data backend is unreachable; commands on non-lock keys will fail", "address", r.Address(), "reason", why)
 	default:
-		r.cfg.Logger.Info("data backend is reachable again", "address", r.cfg.Addr.Address)
+		r.cfg.Logger.Info("data backend is reachable again", "address", r.Address())
 	}
 }
 
 // unreachable has the code by which clients know that they may try again.
 func (r *Redis) unreachable(err error) error {
-	return fmt.Errorf("LOADING redlock-proxy: data backend %s cannot be reached: %w", r.cfg.Addr.Address, err)
+	return fmt.Errorf("LOADING redlock-proxy: data backend %s cannot be reached: %w", r.Address(), err)
 }
 
 // State says in a line how the server is, and whether it answers.
 func (r *Redis) State() (line string, up bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.why == "" && r.problem != "" {
+		return "Data backend " + r.Address() + " is not usable: " + r.problem + ".", false
+	}
 	if r.why == "" {
-		return "Data backend " + r.cfg.Addr.Address + " is up.", true
+		return "Data backend " + r.Address() + " is up.", true
 	}
 	return fmt.Sprintf("Data backend %s has been down for %s: %s.",
-		r.cfg.Addr.Address, time.Since(r.since).Round(time.Second), r.why), false
+		r.Address(), time.Since(r.since).Round(time.Second), r.why), false
 }
 
 // Address is that of the server.
-func (r *Redis) Address() string { return r.cfg.Addr.Address }
+func (r *Redis) Address() string {
+	if found := r.primary.Load(); found != nil && found.err == nil {
+		return found.address
+	}
+	return r.cfg.Addr.Address
+}

@@ -35,13 +35,13 @@ func (r *Redis) Shared(ctx context.Context, id int64, db, proto int) (*Conn, err
 	return c, nil
 }
 
-// retire lets nobody new on the connections that there are: when the server is back they may
+// retireShared lets nobody new on the connections that there are: when the server is back they may
 // be dead, which TCP notices after a quarter of an hour.
-func (r *Redis) retire() {
+func (r *Redis) retireShared() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.shared {
-		c.retire()
+		c.retire(r.cfg.Timeout)
 	}
 	clear(r.shared)
 }

@@ -147,6 +147,9 @@ func (r *Redis) eachKey(args [][]byte, visit func(key []byte) bool) {
 	}
 }
 
+// LockKeys returns the patterns of the lock keys. The caller must not modify them.
+func (r *Redis) LockKeys() []string { return r.cfg.LockKeys }
+
 // IsLock reports whether a key or a channel belongs to a lock: by its name, by that in its
 // hash tag, or because a library keeps it beside a lock.
 func (r *Redis) IsLock(key []byte) bool {

@@ -46,6 +46,12 @@ func tableOf(r dial.Reply) *table {
 	for _, e := range r.Elements() {
 		t.add(e.Elements())
 	}
+	t.linkScripts()
+	return &t
+}
+
+// linkScripts records which commands a script can run.
+func (t table) linkScripts() {
 	var runs []*acl.Foreign
 	for _, c := range t {
 		if c.scriptable {
@@ -57,7 +63,6 @@ func tableOf(r dial.Reply) *table {
 			c.runs = runs
 		}
 	}
-	return &t
 }
 
 // add adds a command and its subcommands. Servers before 7.0 tell of neither these nor
@@ -91,6 +96,9 @@ func (t table) add(e []dial.Reply) {
 	if len(e) > 9 {
 		c.keys, c.hidden = nil, flags["no_mandatory_keys"] // of scripts and functions
 		for _, spec := range e[8].Elements() {
+			if strings.Contains(fields(spec)["flags"].Text, "not_key") { // a shard channel
+				continue
+			}
 			p, known := placesOf(fields(spec))
 			c.keys, c.hidden = append(c.keys, p), c.hidden || !known
 		}
@@ -172,8 +180,9 @@ func (p *places) begin(args [][]byte) int {
 
 // find returns the command, or its subcommand that args ask for; nil if the server has
 // none, or has not been asked yet.
-func (r *Redis) find(args [][]byte) *command {
-	t := r.table.Load()
+func (r *Redis) find(args [][]byte) *command { return r.table.Load().find(args) }
+
+func (t *table) find(args [][]byte) *command {
 	if t == nil {
 		return nil
 	}
@@ -197,12 +206,15 @@ func (r *Redis) Describe(args [][]byte) (f acl.Foreign, known bool) {
 	if c == nil {
 		return f, false
 	}
-	f = acl.Foreign{Name: c.name, Categories: c.categories, Write: c.write, Hidden: c.hidden, Runs: c.runs}
+	return acl.Foreign{Name: c.name, Categories: c.categories, Write: c.write, Keys: c.keysIn(args), Hidden: c.hidden, Runs: c.runs}, true
+}
+
+func (c *command) keysIn(args [][]byte) (keys [][]byte) {
 	for i := range c.keys {
 		c.keys[i].each(args, func(key []byte) bool {
-			f.Keys = append(f.Keys, key)
+			keys = append(keys, key)
 			return true
 		})
 	}
-	return f, true
+	return keys
 }

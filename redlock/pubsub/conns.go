@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"context"
+	"net"
 	"sync"
 	"time"
 
@@ -19,10 +20,11 @@ type conns struct {
 }
 
 // connect connects to a master.
-func connect(ctx context.Context, addr *dial.Addr) (*conns, error) {
+func (l *link) connect(ctx context.Context) (*conns, error) {
 	c := &conns{gone: make(chan struct{})}
 	for _, r := range []*dial.Conn{&c.speaker, &c.listener} {
-		if err := enter(ctx, r, addr); err != nil {
+		var err error
+		if r.Conn, err = l.dial(ctx); err != nil {
 			c.lose("closed")
 			return nil, err
 		}
@@ -31,16 +33,18 @@ func connect(ctx context.Context, addr *dial.Addr) (*conns, error) {
 }
 
 // enter connects and logs in.
-func enter(ctx context.Context, r *dial.Conn, addr *dial.Addr) (err error) {
-	if r.Conn, err = dial.Open(ctx, addr); err != nil {
-		return err
+func enter(ctx context.Context, addr *dial.Addr) (net.Conn, error) {
+	conn, err := dial.Open(ctx, addr)
+	if err != nil {
+		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { r.Conn.Close() })
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	if err := r.Login(addr, 0); err != nil {
-		return err
+	if err := (&dial.Conn{Conn: conn}).Login(addr, 0); err != nil {
+		conn.Close()
+		return nil, err
 	}
-	return r.Conn.SetDeadline(time.Time{})
+	return conn, conn.SetDeadline(time.Time{})
 }
 
 // lose closes the connections, for the first reason given.

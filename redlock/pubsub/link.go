@@ -2,10 +2,12 @@ package pubsub
 
 import (
 	"context"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -19,6 +21,11 @@ type link struct {
 	place int
 	addr  *dial.Addr
 	topic chan struct{} // there may be changes
+
+	dial    func(context.Context) (net.Conn, error)
+	redial  func(ctx context.Context, serve func() time.Duration)
+	timeout time.Duration // for a reply
+	onGap   atomic.Pointer[func()]
 
 	// Guarded by bus.mu.
 	up   bool // connected
@@ -48,6 +55,8 @@ func newLink(b *Bus, place int, addr *dial.Addr) *link {
 		outbox: outbox{wake: make(chan struct{}, 1)},
 		bus:    b, place: place, addr: addr,
 		topic: make(chan struct{}, 1), acked: map[Topic]time.Duration{},
+		dial:   func(ctx context.Context) (net.Conn, error) { return enter(ctx, addr) },
+		redial: dial.Again, timeout: dial.AnswerTimeout,
 	}
 }
 
@@ -62,7 +71,7 @@ func (l *link) nudge() {
 // run keeps a connection until the bus is closed.
 func (l *link) run() {
 	ctx, now := l.bus.ctx, l.bus.now
-	dial.Again(ctx, func() time.Duration {
+	l.redial(ctx, func() time.Duration {
 		since := now()
 		if err := l.serve(ctx); err != nil {
 			l.failed(err.Error())
@@ -75,19 +84,21 @@ func (l *link) run() {
 // serve connects, and returns when the connection is gone. The error says why
 // there was none.
 func (l *link) serve(ctx context.Context) error {
-	c, err := connect(ctx, l.addr)
+	c, err := l.connect(ctx)
 	if err != nil {
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() { c.lose("closed") })
 	defer stop()
 	l.opened()
+	l.reportGap()
 	var all sync.WaitGroup
 	all.Go(func() { l.speak(c) })
 	all.Go(func() { l.ask(c) })
 	all.Go(func() { l.listen(c) })
 	all.Wait()
 	l.lost(c.why)
+	l.reportGap()
 	return nil
 }
 
@@ -136,7 +147,7 @@ func (l *link) failed(why string) {
 
 // speak publishes until the connection is gone, and sees whether the master lives.
 func (l *link) speak(c *conns) {
-	ticker := time.NewTicker(dial.AnswerTimeout)
+	ticker := time.NewTicker(l.timeout)
 	defer ticker.Stop()
 	for {
 		select {
@@ -163,7 +174,7 @@ func (l *link) publish(c *conns, list []*publication) {
 		sent = append(sent, p)
 		commands = dial.AppendCommand(commands, p.command, p.channel, p.payload)
 	}
-	c.speaker.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
+	c.speaker.Conn.SetDeadline(time.Now().Add(l.timeout))
 	replies, err := c.speaker.Ask(dial.AppendCommand(commands, "PING"), len(sent)+1)
 	if pong, _ := dial.Cut(dial.Skip(replies, len(sent))); err == nil && pong.Text != "PONG" && !pong.IsError() {
 		err = dial.ErrOutOfStep
@@ -187,7 +198,7 @@ func (l *link) publish(c *conns, list []*publication) {
 // ask asks for topics, and for those that go to be taken off, until the connection
 // is gone. Now and then it asks whether the master lives.
 func (l *link) ask(c *conns) {
-	ticker := time.NewTicker(dial.AnswerTimeout)
+	ticker := time.NewTicker(l.timeout)
 	defer ticker.Stop()
 	for {
 		ping := false
@@ -200,7 +211,7 @@ func (l *link) ask(c *conns) {
 		}
 		commands, err := l.look(ping)
 		if len(commands) > 0 {
-			c.listener.Conn.SetWriteDeadline(time.Now().Add(dial.AnswerTimeout))
+			c.listener.Conn.SetWriteDeadline(time.Now().Add(l.timeout))
 			_, err = c.listener.Conn.Write(commands)
 		}
 		if err != nil {

@@ -1,0 +1,204 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+const (
+	probeInterval = 250 * time.Millisecond
+	// defaultTimeout exceeds the 5 seconds after which a slow script makes Redis reply BUSY.
+	defaultTimeout = 6 * time.Second
+	// retireGrace is how long a connection to a replaced server may still deliver replies.
+	retireGrace = 500 * time.Millisecond
+
+	problemReplica = "it is a replica, so writes fail until its address leads to a primary"
+)
+
+// monitor probes the backend, and retires the connections to a server that has hung or has
+// been replaced. One goroutine owns it.
+type monitor struct {
+	*Redis
+	last     server      // the server that responded last
+	lostAt   time.Time   // when the connection to it ended
+	watchdog *time.Timer // runs while the backend is silent
+}
+
+// server is what a probe has found. Fields that the backend does not disclose are zero.
+type server struct {
+	address, runID   string
+	replica, cluster bool
+	noHello          bool
+	shards           int
+}
+
+func (m *monitor) run(ctx context.Context) {
+	defer m.responded()
+	for ; ctx.Err() == nil; dial.Pause(ctx, probeInterval) {
+		attempt, cancel := context.WithCancel(ctx)
+		m.reprobe.Store(&cancel)
+		if err := m.watch(attempt); err != nil && attempt.Err() == nil {
+			m.failed(err)
+		}
+		cancel()
+	}
+}
+
+// watch probes one server until it fails. It returns nil if the server is a replica: a new
+// connection to the same address may reach its successor.
+func (m *monitor) watch(ctx context.Context) error {
+	conn, err := m.open(ctx)
+	if err != nil {
+		return err
+	}
+	disconnect := func() { _ = conn.Close() }
+	defer context.AfterFunc(ctx, disconnect)()
+	defer disconnect()
+	c := &dial.Conn{Conn: conn}
+	found, err := m.identify(c)
+	if err != nil {
+		return err
+	}
+	m.adopt(found)
+	for err == nil && !m.last.replica {
+		if err = idle(c); err == nil {
+			err = m.last.probe(c)
+		}
+		m.setProblem(m.last.problem())
+	}
+	m.lostAt = time.Now()
+	return err
+}
+
+// identify probes a newly connected server, and loads its version and its commands.
+func (m *monitor) identify(c *dial.Conn) (server, error) {
+	info, err := query(c, dial.Timeout, "INFO", "server")
+	if err != nil {
+		return server{}, err
+	}
+	s := server{address: m.Address(), runID: infoField(info, "run_id"), cluster: infoField(info, "redis_mode") == "cluster"}
+	if version := infoField(info, "redis_version"); version != "" {
+		m.version.Store(&version)
+	}
+	if err := s.probe(c); err != nil || s.replica && m.table.Load() != nil {
+		return s, err
+	}
+	commands, err := query(c, dial.Timeout, "COMMAND")
+	switch {
+	case err != nil:
+	case commands.N > 0:
+		m.table.Store(tableOf(commands))
+	case m.table.Swap(builtinTable()) != builtinTable():
+		m.cfg.Logger.Info("data backend does not allow COMMAND; using the built-in command table", "address", s.address, "reply", commands.Text)
+	}
+	return s, err
+}
+
+// adopt makes found the current server.
+func (m *monitor) adopt(found server) {
+	m.responded()
+	switch {
+	case found.address != m.last.address: // the first server, or discovery has retired the connections
+	case found.replica && m.last.replica:
+	case m.last.replica:
+		m.conns.retireBefore(time.Now())
+	case found.runID == "" || found.runID != m.last.runID:
+		m.conns.retireBefore(m.lostAt)
+	default: // after a mere stall, transactions and blocked clients carry on
+		m.retireShared()
+	}
+	m.last = found
+	m.setProblem(found.problem())
+	m.tried(nil)
+	m.markProbed()
+}
+
+func (m *monitor) failed(err error) {
+	m.tried(err)
+	m.markProbed()
+	if _, refused := errors.AsType[*dial.Refusal](err); refused {
+		m.responded()
+	} else if m.watchdog == nil {
+		m.watchdog = time.AfterFunc(m.cfg.Timeout-dial.AnswerTimeout-retireGrace, func() { m.conns.retireBefore(time.Now()) })
+	}
+}
+
+func (m *monitor) responded() {
+	if m.watchdog != nil {
+		m.watchdog.Stop()
+		m.watchdog = nil
+	}
+}
+
+// probe updates the role and the number of shards.
+func (s *server) probe(c *dial.Conn) error {
+	role, err := s.role(c)
+	if s.replica = role == "replica" || role == "slave"; err != nil || !s.cluster {
+		return err
+	}
+	info, err := query(c, dial.AnswerTimeout, "CLUSTER", "INFO")
+	if shards, err := strconv.Atoi(infoField(info, "cluster_size")); err == nil {
+		s.shards = shards
+	}
+	return err
+}
+
+// role prefers HELLO, which no ACL can forbid. Servers before Redis 6 do not have it.
+func (s *server) role(c *dial.Conn) (string, error) {
+	if !s.noHello {
+		reply, err := query(c, dial.AnswerTimeout, "HELLO", "2")
+		if s.noHello = reply.IsError(); !s.noHello {
+			hello := fields(reply)
+			s.cluster = s.cluster || hello["mode"].Text == "cluster"
+			return hello["role"].Text, err
+		}
+	}
+	info, err := query(c, dial.AnswerTimeout, "INFO", "replication")
+	return infoField(info, "role"), err
+}
+
+// problem says why a responding server cannot serve as the backend, or is empty.
+func (s *server) problem() string {
+	switch {
+	case s.shards > 1:
+		return fmt.Sprintf("a Redis Cluster with %d shards is unsupported, and most keys get MOVED; use a single primary", s.shards)
+	case s.replica:
+		return problemReplica
+	}
+	return ""
+}
+
+// idle waits until the next probe is due, or the connection ends.
+func idle(c *dial.Conn) error {
+	_ = c.SetDeadline(time.Now().Add(probeInterval))
+	if _, err := c.Receive(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+		return errors.New(dial.WhyLost(cmp.Or[error](err, dial.ErrOutOfStep)))
+	}
+	return nil
+}
+
+func query(c *dial.Conn, timeout time.Duration, args ...string) (dial.Reply, error) {
+	_ = c.SetDeadline(time.Now().Add(timeout))
+	replies, err := c.Do(args)
+	if err != nil {
+		return dial.Reply{}, err
+	}
+	return replies[0], nil
+}
+
+func infoField(info dial.Reply, name string) string {
+	for line := range strings.Lines(info.Text) {
+		if value, ok := strings.CutPrefix(line, name+":"); ok {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}

@@ -65,14 +65,11 @@ func (s *session) DeniedOnData(slot *pipeline.Slot, args [][]byte) bool {
 	if r.Unlimited() {
 		return false
 	}
-	d, name := acl.DeniedCommand, shortName(args[0])
 	if err := s.srv.data.AwaitCommands(); err != nil {
-		s.rejectCommand(slot, name, err.Error())
+		s.rejectCommand(slot, shortName(args[0]), err.Error())
 		return true
 	}
-	if c, known := s.srv.data.Describe(args); known {
-		d, name = r.DeniesForeign(&c), c.Name
-	}
+	d, name := s.denialOnData(r, args)
 	if d != acl.Allowed {
 		s.deny(slot, d, name, args)
 	}
@@ -87,10 +84,17 @@ func shortName(command []byte) string {
 // queuedFault is why the transaction may not be run: the user's rights have
 // changed since.
 func (s *session) queuedFault(queue [][][]byte) string {
+	return s.revoked(queue, func(r *acl.Rights, args [][]byte) (acl.Denial, string) {
+		name, _ := s.srv.admin.FullName(args)
+		return r.Denies(name, args), name
+	})
+}
+
+// revoked returns the reply to EXEC if check denies a queued command.
+func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (acl.Denial, string)) string {
 	r := s.Account.Rights()
 	for _, args := range queue {
-		name, _ := s.srv.admin.FullName(args)
-		d := r.Denies(name, args)
+		d, name := check(r, args)
 		if !r.MayRunIn(s.DB, args[0]) {
 			d = acl.DeniedCommand
 		}

@@ -117,7 +117,7 @@ func TestLocksAreKeptApart(t *testing.T) {
 		{"PUBLISH lock:a m", ":0"},
 		{"EVAL \"return redis.call('exists',ARGV[1])\" 0 lock:a", ":1"},
 		{"REDLOCK LOCK elsewhere t 60000", "-ERR redlock-proxy: \"elsewhere\" does not match --lock-keys"}, {"SET elsewhere t NX PX 1", "+OK"}, {"DEL elsewhere", ":"},
-		{"DEL other lock:a", "-ERR redlock-proxy: by --lock-keys \"lock:a\" is a lock and \"other\" is not: they are on different servers, so no command, script or transaction can use both"},
+		{"RENAME other lock:a", "-ERR redlock-proxy: by --lock-keys \"lock:a\" is a lock and \"other\" is not: they are on different servers, so no command, script or transaction can use both"},
 		{"EVAL \"return 1\" 2 lock:a other", "-ERR redlock-proxy: by --lock-keys \"lock:a\""},
 		{"COPY other lock:b", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},
 		{"XREAD COUNT 1 STREAMS other lock:b 0 0", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},

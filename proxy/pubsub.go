@@ -12,16 +12,21 @@ import (
 	"redlock-proxy/resp/catalog"
 )
 
-// converse runs a command about messages, whose arity was checked.
-func (s *session) converse(slot *pipeline.Slot, args [][]byte) {
+// Converse runs a command about messages, whose arity was checked.
+func (s *session) Converse(slot *pipeline.Slot, args [][]byte) {
 	switch name := strings.ToLower(string(args[0])); name {
 	case "publish":
 		s.send(slot, string(args[1]), string(args[2]))
-	case "subscribe", "psubscribe":
+	case "subscribe", "psubscribe", "ssubscribe":
 		s.subscribe(slot, name, args[1:])
 	default:
 		s.unsubscribe(slot, name, args[1:])
 	}
+}
+
+// topicOf returns the topic that a name stands for in a command such as PSUBSCRIBE.
+func topicOf(command, name string) pubsub.Topic {
+	return pubsub.Topic{Name: name, Pattern: command[0] == 'p', Shard: command == "ssubscribe" || command == "sunsubscribe"}
 }
 
 // send publishes a message. The reply is the number of receivers that one
@@ -52,7 +57,7 @@ func (s *session) subscribe(slot *pipeline.Slot, command string, names [][]byte)
 		}
 	}
 	for _, name := range names {
-		topic := pubsub.Topic{Name: string(name), Pattern: command == "psubscribe"}
+		topic := topicOf(command, string(name))
 		l := s.listening[topic]
 		if l == nil {
 			l = s.srv.hub.listen(s, topic)
@@ -98,16 +103,15 @@ func (s *session) mayListen(names [][]byte) (fault string) {
 
 // unsubscribe ends subscriptions: the named ones, or all of the kind.
 func (s *session) unsubscribe(slot *pipeline.Slot, command string, names [][]byte) {
-	pattern := command == "punsubscribe"
 	list := make([]string, 0, len(names))
 	for _, name := range names {
 		list = append(list, string(name))
 	}
 	if len(names) == 0 {
-		list = s.topics(pattern)
+		list = s.topics(command)
 	}
 	for _, name := range list {
-		topic := pubsub.Topic{Name: name, Pattern: pattern}
+		topic := topicOf(command, name)
 		if l := s.listening[topic]; l != nil {
 			l.close()
 			s.listens(topic, nil)
@@ -117,15 +121,15 @@ func (s *session) unsubscribe(slot *pipeline.Slot, command string, names [][]byt
 	if len(list) == 0 {
 		slot.Reply = resp.AppendPush(slot.Reply, slot.Proto, 3)
 		slot.Reply = resp.AppendNull(resp.AppendBulkString(slot.Reply, command), slot.Proto)
-		slot.Reply = resp.AppendInt(slot.Reply, int64(len(s.listening)))
+		slot.Reply = resp.AppendInt(slot.Reply, s.subscriptions(command))
 	}
 	slot.Answer(slot.Reply)
 }
 
 // topics are the names of the connection's channels or patterns, sorted.
-func (s *session) topics(pattern bool) (names []string) {
+func (s *session) topics(command string) (names []string) {
 	for topic := range s.listening {
-		if topic.Pattern == pattern {
+		if topic == topicOf(command, topic.Name) {
 			names = append(names, topic.Name)
 		}
 	}
@@ -147,6 +151,9 @@ func (s *session) listens(topic pubsub.Topic, l *listener) {
 	if topic.Pattern {
 		s.patterns += len(s.listening) - before
 	}
+	if topic.Shard {
+		s.shards += len(s.listening) - before
+	}
 	s.Subscribes(len(s.listening)-s.patterns, s.patterns)
 }
 
@@ -156,7 +163,7 @@ func (s *session) stopListening() {
 		l.close()
 	}
 	s.srv.monitors.remove(s)
-	s.listening, s.patterns = nil, 0
+	s.listening, s.patterns, s.shards = nil, 0, 0
 	s.Subscribes(0, 0)
 }
 
@@ -164,7 +171,15 @@ func (s *session) stopListening() {
 func (s *session) appendAcknowledgement(dst []byte, command, name string) []byte {
 	dst = resp.AppendPush(dst, s.Proto, 3)
 	dst = resp.AppendBulkString(resp.AppendBulkString(dst, command), name)
-	return resp.AppendInt(dst, int64(len(s.listening)))
+	return resp.AppendInt(dst, s.subscriptions(command))
+}
+
+// subscriptions is the count in the reply to a command. Shard channels count separately.
+func (s *session) subscriptions(command string) int64 {
+	if topicOf(command, "").Shard {
+		return int64(s.shards)
+	}
+	return int64(len(s.listening) - s.shards)
 }
 
 // whileListening answers what a connection with subscriptions may not ask in

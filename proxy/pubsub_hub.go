@@ -67,6 +67,8 @@ func (l *listener) AppendMessage(dst []byte, m *pubsub.Message, proto int) []byt
 		return dst
 	case l.topic == nil: // MONITOR
 		return resp.AppendStatus(dst, m.Payload)
+	case m.Topic.Shard:
+		dst = resp.AppendBulkString(resp.AppendPush(dst, proto, 3), "smessage")
 	case m.Topic.Pattern:
 		dst = resp.AppendBulkString(resp.AppendPush(dst, proto, 4), "pmessage")
 		dst = resp.AppendBulkString(dst, m.Topic.Name)
@@ -94,7 +96,9 @@ func (h *hub) listen(s *session, name pubsub.Topic) *listener {
 	t := h.topics[name]
 	if t == nil {
 		t = &topic{Topic: name, listeners: map[*listener]struct{}{}}
-		t.subs = []*pubsub.Subscription{h.bus.Subscribe(name, t.receive)}
+		if !name.Shard { // the masters' shard channels are private to the proxies
+			t.subs = []*pubsub.Subscription{h.bus.Subscribe(name, t.receive)}
+		}
 		if h.data != nil {
 			t.subs = append(t.subs, h.data.Subscribe(name, t.receive))
 		}
@@ -156,9 +160,16 @@ func (t *topic) count() (n int) {
 }
 
 // Subscribers returns how many connections subscribe to a channel by its name.
-func (h *hub) Subscribers(channel string) int {
+func (h *hub) Subscribers(channel string) int { return h.count(pubsub.Topic{Name: channel}) }
+
+// ShardSubscribers is Subscribers for a shard channel.
+func (h *hub) ShardSubscribers(channel string) int {
+	return h.count(pubsub.Topic{Name: channel, Shard: true})
+}
+
+func (h *hub) count(name pubsub.Topic) int {
 	h.mu.Lock()
-	t := h.topics[pubsub.Topic{Name: channel}]
+	t := h.topics[name]
 	h.mu.Unlock()
 	if t == nil {
 		return 0
@@ -181,11 +192,16 @@ func (h *hub) receivers(channel string) int64 {
 }
 
 // Channels returns the channels that fit a pattern, in no order.
-func (h *hub) Channels(fits func(name string) bool) (names []string) {
+func (h *hub) Channels(fits func(name string) bool) []string { return h.channels(false, fits) }
+
+// ShardChannels is Channels for shard channels.
+func (h *hub) ShardChannels(fits func(name string) bool) []string { return h.channels(true, fits) }
+
+func (h *hub) channels(shard bool, fits func(name string) bool) (names []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for name := range h.topics {
-		if !name.Pattern && fits(name.Name) {
+		if !name.Pattern && name.Shard == shard && fits(name.Name) {
 			names = append(names, name.Name)
 		}
 	}

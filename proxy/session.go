@@ -46,6 +46,7 @@ type session struct {
 
 	listening map[pubsub.Topic]*listener
 	patterns  int // of listening
+	shards    int // of listening
 }
 
 // guarded is a connection that returns commands in batches, as they come in;
@@ -200,7 +201,7 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	case admin.Transact:
 		s.transact(slot, args)
 	case admin.Converse:
-		s.converse(slot, args)
+		s.Converse(slot, args)
 	case admin.Inspect:
 		s.locks.Inspect(s.command(slot, args))
 	case admin.Fence:
@@ -322,6 +323,9 @@ func (s *session) Finished() {
 	s.data.Close()
 	s.srv.leave(s)
 }
+
+// RunLocks implements [forward.Owner].
+func (s *session) RunLocks(slot *pipeline.Slot, args [][]byte) { s.locks.Run(s.command(slot, args)) }
 
 // DialLocks implements [forward.Owner].
 func (s *session) DialLocks() net.Conn {

@@ -159,6 +159,9 @@ func reset(s *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendStatus(dst, "RESET")
 }
 
+// Select changes the client's database, without checking the number.
+func (c *Client) Select(db int) { c.set(func(c *Client) { c.DB = db }) }
+
 // selectDB answers SELECT index. Each database is a lock namespace of its own.
 func selectDB(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	n, ok := keyspace.ParseInt(args[1])
@@ -170,6 +173,6 @@ func selectDB(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	case n < 0 || n >= databases:
 		return resp.AppendError(dst, "ERR DB index is out of range")
 	}
-	c.set(func(c *Client) { c.DB = int(n) })
+	c.Select(int(n))
 	return resp.AppendStatus(dst, "OK")
 }

@@ -13,10 +13,8 @@ func pubsubCommand() *Command {
 		&Command{Name: "channels", run: pubsubChannels},
 		&Command{Name: "numsub", run: pubsubNumSub},
 		&Command{Name: "numpat", run: pubsubNumPat},
-		// Shard channels belong to clusters. Redisson asks whether there
-		// are any.
-		&Command{Name: "shardchannels", run: pubsubShardChannels},
-		&Command{Name: "shardnumsub", run: pubsubShardNumSub},
+		&Command{Name: "shardchannels", run: pubsubChannels},
+		&Command{Name: "shardnumsub", run: pubsubNumSub},
 		&Command{Name: "help", run: help(
 			"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
 			"Only subscriptions on this proxy are shown.")},
@@ -33,7 +31,7 @@ func pubsubChannels(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		fits = pubsub.Topic{Name: string(args[2]), Pattern: true}.Matches
 	}
 	r := c.Account.Rights()
-	names := s.cfg.Topics.Channels(func(name string) bool { return fits(name) && r.MayUse(name) })
+	names := s.topicsFor(args[1]).Channels(func(name string) bool { return fits(name) && r.MayUse(name) })
 	slices.Sort(names)
 	return appendNames(dst, names)
 }
@@ -49,7 +47,7 @@ func pubsubNumSub(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	for _, name := range args[2:] {
 		n := 0
 		if c.Account.Rights().MayUse(string(name)) {
-			n = s.cfg.Topics.Subscribers(string(name))
+			n = s.topicsFor(args[1]).Subscribers(string(name))
 		}
 		dst = resp.AppendInt(resp.AppendBulk(dst, name), int64(n))
 	}
@@ -62,19 +60,32 @@ func pubsubNumPat(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendInt(dst, int64(patterns))
 }
 
-// pubsubShardChannels answers PUBSUB SHARDCHANNELS [pattern]: there are none.
-func pubsubShardChannels(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
-	if len(args) > 3 {
-		return resp.AppendError(dst, wrongSubcommand(args))
+// topicsFor returns the channels that a subcommand of PUBSUB asks about.
+func (s *Commands) topicsFor(subcommand []byte) Topics {
+	if is(subcommand, "shardchannels") || is(subcommand, "shardnumsub") {
+		return shardTopics{s.cfg.Topics}
 	}
-	return resp.AppendArray(dst, 0)
+	return s.cfg.Topics
 }
 
-// pubsubShardNumSub answers PUBSUB SHARDNUMSUB [channel ...]: nobody.
-func pubsubShardNumSub(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
-	dst = resp.AppendMap(dst, 2, len(args)-2)
-	for _, name := range args[2:] {
-		dst = resp.AppendInt(resp.AppendBulk(dst, name), 0)
+// shardTopics shows the shard channels of a [Topics], which need not have any.
+type shardTopics struct{ Topics }
+
+type sharded interface {
+	ShardChannels(fits func(name string) bool) []string
+	ShardSubscribers(channel string) int
+}
+
+func (t shardTopics) Channels(fits func(name string) bool) []string {
+	if s, ok := t.Topics.(sharded); ok {
+		return s.ShardChannels(fits)
 	}
-	return dst
+	return nil
+}
+
+func (t shardTopics) Subscribers(channel string) int {
+	if s, ok := t.Topics.(sharded); ok {
+		return s.ShardSubscribers(channel)
+	}
+	return 0
 }

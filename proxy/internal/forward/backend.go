@@ -43,6 +43,11 @@ func (c *Conn) backend() (*data.Conn, error) {
 	})
 }
 
+// controlConn returns a connection for the proxy's own short commands. Any goroutine may call it.
+func (c *Conn) controlConn() (*data.Conn, error) {
+	return c.cfg.Redis.Shared(c.cfg.Context, c.client.ID(), 0, 2)
+}
+
 func (c *Conn) reachable() bool {
 	_, err := c.backend()
 	return err == nil

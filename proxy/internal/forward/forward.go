@@ -10,11 +10,13 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/exec"
@@ -26,12 +28,17 @@ import (
 
 // Config is shared by the connections of a server.
 type Config struct {
-	Context   context.Context // ends when the server shuts down
-	Redis     *data.Redis
-	Moves     *moving.Moves
-	Admin     *admin.Commands
-	OpTimeout time.Duration
-	Receivers func(channel string) int64 // counts this proxy's subscribers
+	Context        context.Context // ends when the server shuts down
+	Redis          *data.Redis
+	Moves          *moving.Moves
+	Admin          *admin.Commands
+	OpTimeout      time.Duration
+	Receivers      func(channel string) int64 // counts this proxy's subscribers
+	ShardReceivers func(channel string) int
+
+	scripts   scriptCache
+	words     [][]byte // see lockWords
+	wordsOnce sync.Once
 }
 
 // Owner is the session of a [Conn].
@@ -39,6 +46,12 @@ type Owner interface {
 	// DeniedOnData rejects a command that the user may not run on the data backend, and
 	// reports whether it did.
 	DeniedOnData(slot *pipeline.Slot, args [][]byte) bool
+	// RevokedOnData returns the reply to EXEC if the user may no longer run a queued command.
+	RevokedOnData(queue [][][]byte) (errText string)
+	// RunLocks runs a command on the masters.
+	RunLocks(slot *pipeline.Slot, args [][]byte)
+	// Converse serves a command that changes the client's subscriptions.
+	Converse(slot *pipeline.Slot, args [][]byte)
 	// DialLocks opens an in-process connection, as the same user, that forwards nothing.
 	DialLocks() net.Conn
 }
@@ -57,6 +70,8 @@ type Conn struct {
 	lastSide data.Side    // of the last command with keys
 	watched  []byte       // a key that is watched on the data backend, or nil
 	txTerm   *moving.Term // of the locks in the transaction
+	txRights *acl.Rights  // the user's at MULTI
+	txDB     *int         // the last database that the remote transaction selects, or nil
 
 	exclusive bool                         // the client has stopped using the shared backend connection
 	dedicated atomic.Pointer[data.Conn]    // replaces the shared connection
@@ -64,15 +79,8 @@ type Conn struct {
 	used      *data.Conn                   // took the last command
 	batch     *pipeline.Slot               // of the last command, if the next may share it
 	inFlight  int                          // commands since the pipeline was last empty
-}
-
-// route says where the current command goes.
-type route struct {
-	side      data.Side
-	errText   string       // why it can go nowhere
-	light     bool         // it is short and cannot block
-	term      *moving.Term // nil unless it uses a lock
-	migrating bool         // its locks may be on either side
+	backendID *backendID
+	blockers  blockers
 }
 
 // Init prepares a zero Conn for use.
@@ -80,31 +88,10 @@ func (c *Conn) Init(cfg *Config, owner Owner, client *admin.Client, pipe *pipeli
 	c.cfg, c.owner, c.client, c.pipe, c.locks, c.tx = cfg, owner, client, pipe, locks, tx
 }
 
-// Route decides where a command goes, before its slot is appended. It waits for earlier
-// commands that went elsewhere, and reports whether the connection is still usable.
-func (c *Conn) Route(cmd redcon.Command) bool {
-	c.side, c.errText = c.cfg.Redis.SideOf(cmd.Args)
-	c.applyPhase(cmd.Args)
-	before := c.lastSide
-	if c.errText == "" && (c.side == data.Locks || c.side == data.Data) {
-		c.lastSide = c.side
-	}
-	forwarded := c.side != data.Own && c.side != data.Locks
-	c.light = forwarded && len(cmd.Raw) < pipeline.MaxWrite && c.cfg.Redis.MayShare(cmd.Args)
-	unshares := !c.exclusive && (forwarded && !c.mayShare() || c.migrating)
-	c.exclusive = c.exclusive || unshares
-	switches := c.lastSide != before && before != data.Own
-	if (unshares || switches || c.changesBackend(cmd.Args) || c.migrating) && !c.pipe.AwaitEmpty() {
-		return false
-	}
-	if c.side == data.Server && !c.reachable() {
-		c.side = data.Own // some clients need these replies even to use locks
-	}
-	return true
+// ToData reports whether the data backend's command table decides who may run the routed command.
+func (c *Conn) ToData() bool {
+	return c.side == data.Data && (c.mode != listBoth || c.listing.backend) || c.side == data.Server || c.mode == shardTopics
 }
-
-// ToData reports whether the routed command is for the data backend alone.
-func (c *Conn) ToData() bool { return c.side == data.Data || c.side == data.Server }
 
 // Term returns the migration term of the routed command, or nil.
 func (c *Conn) Term() *moving.Term { return c.term }
@@ -112,6 +99,8 @@ func (c *Conn) Term() *moving.Term { return c.term }
 // Serve handles the routed command. It reports false if the proxy must execute it.
 func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	switch {
+	case c.mode == splitKeys && c.errText == "":
+		c.serveSplit(slot, cmd)
 	case c.migrating && c.serveUnmigrated(slot, cmd.Args):
 	case c.tx.Remote():
 		return c.queueRemote(slot, cmd)
@@ -122,6 +111,15 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		return false
 	case c.errText != "":
 		slot.Reject(c.errText)
+	case c.mode == listBoth:
+		c.serveListing(slot, cmd.Args)
+	case c.mode == selectData:
+		c.serveSelect(slot, selected(cmd.Args))
+	case c.mode == shardTopics:
+		c.serveShardTopics(slot, cmd.Args)
+	case is(cmd.Args, "multi"):
+		c.txRights, c.txDB = c.client.Account.Rights(), nil
+		return false
 	case is(cmd.Args, "watch"):
 		return c.watch(slot, cmd)
 	case c.side == data.Both:
@@ -129,7 +127,11 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case c.side == data.Own, c.side == data.Locks:
 		return false
 	case is(cmd.Args, "publish") && len(cmd.Args) == 3:
-		c.sendPublish(slot, cmd)
+		c.sendPublish(slot, cmd, c.cfg.Receivers(string(cmd.Args[1])))
+	case is(cmd.Args, "spublish") && len(cmd.Args) == 3:
+		c.sendPublish(slot, cmd, int64(c.cfg.ShardReceivers(string(cmd.Args[1]))))
+	case c.mayBlock(cmd.Args):
+		c.sendBlocking(slot, cmd)
 	default:
 		if c.term == nil {
 			c.cfg.Redis.NoteStray(cmd.Args, func() (bool, bool) { return c.isLockScript(cmd.Args) })
@@ -139,7 +141,9 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	return true
 }
 
-func is(args [][]byte, name string) bool { return strings.EqualFold(string(args[0]), name) }
+func is(args [][]byte, name string) bool {
+	return len(args[0]) == len(name) && strings.EqualFold(string(args[0]), name)
+}
 
 // isLockScript reports whether a script acquires, extends or releases a lock.
 func (c *Conn) isLockScript(args [][]byte) (isLock, known bool) {

@@ -18,13 +18,13 @@ import (
 const (
 	errMovingApart       = "ERR redlock-proxy: locks are moving, and only some of these keys have migrated; retry when REDLOCK MOVE reports completion"
 	errMovingTransaction = "ERR redlock-proxy: locks are moving, and a transaction cannot use a key that has not migrated yet; retry after its release"
+	errMovingUnknown     = "ERR redlock-proxy: locks are moving, and the name of this script's lock cannot be determined; pass it in KEYS"
 	errMovingChanges     = "NOQUORUM the key keeps changing during the migration; nothing was changed, try again"
 	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or migrating; complete REDLOCK MOVE MASTERS before using this command"
 )
 
 // applyPhase adjusts the route of a lock command to the migration phase.
 func (c *Conn) applyPhase(args [][]byte) {
-	c.term, c.migrating = nil, false
 	switch {
 	case c.side != data.Own || c.txTerm == nil:
 	case is(args, "exec"):
@@ -83,7 +83,11 @@ func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
 	if c.term.Place() == membership.ToData {
 		target, source = source, target
 	}
-	locks := c.cfg.Redis.LocksOf(args)
+	locks, known := c.locksOf(args)
+	if !known {
+		c.errText = errMovingUnknown
+		return false
+	}
 	if len(locks) == 0 || commands.Blocks(args[0]) { // a blocking pop acquires no lock
 		return c.routeTo(target, slot, args)
 	}

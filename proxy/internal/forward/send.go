@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
+	"redlock-proxy/resp/catalog"
 )
 
 // send forwards a command, in the previous command's slot if possible. It reports false if
@@ -46,27 +47,23 @@ func (c *Conn) Flush() {
 	}
 }
 
-// sendScript runs a SCRIPT command on both script caches, or only on the proxy's if the
-// data backend is down.
-func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
-	local, _, _ := c.cfg.Admin.Run(c.client, cmd.Args, nil)
-	if !c.reachable() {
-		slot.Answer(append(slot.Reply, local...))
-		return
+// serveShardTopics serves SSUBSCRIBE and SUNSUBSCRIBE, if the data backend has them.
+func (c *Conn) serveShardTopics(slot *pipeline.Slot, args [][]byte) {
+	err := c.cfg.Redis.AwaitCommands()
+	switch _, known := c.cfg.Redis.Describe(args); {
+	case err != nil:
+		slot.Reject(err.Error())
+	case !known:
+		slot.Reject("ERR unknown command '" + string(args[0]) + "': the data backend has no shard channels")
+	case len(args) == 1 && is(args, "ssubscribe"):
+		slot.Reject(catalog.WrongArity("ssubscribe"))
+	default:
+		c.owner.Converse(slot, args)
 	}
-	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
-		if remote[0] == '*' && len(remote) == len(local) { // EXISTS: a script must be in both
-			for i := range remote {
-				remote[i] = min(remote[i], local[i])
-			}
-		}
-		return remote
-	}})
 }
 
 // sendPublish corrects the reply of PUBLISH: the backend counts this proxy as one subscriber.
-func (c *Conn) sendPublish(slot *pipeline.Slot, cmd redcon.Command) {
-	local := c.cfg.Receivers(string(cmd.Args[1]))
+func (c *Conn) sendPublish(slot *pipeline.Slot, cmd redcon.Command, local int64) {
 	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
 		n, err := strconv.ParseInt(strings.Trim(string(remote), ":\r\n"), 10, 64)
 		if err != nil {

@@ -15,6 +15,14 @@ import (
 // A transaction stays local until its first key, or an earlier WATCH, shows where it belongs.
 // If that is the data backend, the queue is replayed there and the rest is passed through.
 
+// maxRetained is how many bytes of a remote transaction are kept to recheck permissions.
+const maxRetained = 1 << 20
+
+const errRightsChanged = "EXECABORT Transaction discarded because of: NOPERM the user's permissions changed after MULTI, and the transaction is too large to check again"
+
+// queueing reports whether the client is between MULTI and EXEC.
+func (c *Conn) queueing() bool { return c.tx.Local() || c.tx.Remote() }
+
 // InTransaction reports whether the data backend holds a transaction or a watch.
 func (c *Conn) InTransaction() bool { return c.tx.Remote() || c.watched != nil }
 
@@ -59,22 +67,62 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 	switch name := strings.ToLower(string(cmd.Args[0])); {
 	case name == "quit", name == "reset":
 		return false
-	case name == "exec" && c.tx.Failed():
-		c.Discard()
-		slot.Reject(multi.ErrAborted)
-	case name == "exec", name == "discard" && len(cmd.Args) == 1:
+	case name == "exec":
+		c.execRemote(slot, cmd)
+	case name == "discard" && len(cmd.Args) == 1:
 		c.send(slot, cmd.Raw, slot)
 		c.endRemote()
+	case c.errText == errNoScript: // Redis reports this at EXEC, so queue a digest that no script has
+		cmd.Raw = encode(slices.Concat(cmd.Args[:1], [][]byte{make([]byte, shaLength)}, cmd.Args[2:]))
+		c.sendQueued(slot, cmd)
 	case c.errText != "":
 		c.fail(slot, c.errText)
+	case c.mode == selectData:
+		c.queueSelect(slot, cmd)
+	case c.side == data.Both:
+		c.learnLoaded(cmd.Args)
+		c.sendQueued(slot, cmd)
 	case c.side == data.Locks:
 		c.fail(slot, data.Mixed(c.cfg.Redis.KeyOf(cmd.Args), c.tx.Key()))
 	case c.side == data.Own && !isNeutral(name) && name != "multi" && name != "discard" && name != "watch" && name != "unwatch":
 		c.fail(slot, admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI"))
 	default:
-		c.send(slot, cmd.Raw, slot)
+		c.sendQueued(slot, cmd)
 	}
 	return true
+}
+
+func (c *Conn) sendQueued(slot *pipeline.Slot, cmd redcon.Command) {
+	if c.tx.Size() <= maxRetained {
+		c.tx.Add(cmd.Args, len(cmd.Raw))
+	}
+	c.send(slot, cmd.Raw, slot)
+}
+
+func (c *Conn) execRemote(slot *pipeline.Slot, cmd redcon.Command) {
+	switch errText := c.execError(); {
+	case errText != "":
+		c.Discard()
+		slot.Reject(errText)
+	case c.txDB != nil:
+		c.execAndSelect(slot, cmd, *c.txDB)
+	default:
+		c.send(slot, cmd.Raw, slot)
+	}
+	c.endRemote()
+}
+
+// execError says why the remote transaction must not run, or is empty.
+func (c *Conn) execError() string {
+	switch rights := c.client.Account.Rights(); {
+	case c.tx.Failed():
+		return multi.ErrAborted
+	case rights == c.txRights || rights.Unlimited():
+		return ""
+	case c.tx.Size() > maxRetained && rights.String() != c.txRights.String():
+		return errRightsChanged
+	}
+	return c.owner.RevokedOnData(c.tx.Queue())
 }
 
 // queueUndecided is Serve within a local transaction, which may still become remote.
@@ -85,7 +133,7 @@ func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case name == "exec", name == "discard", name == "reset":
 		c.unwatch()
 		return false
-	case c.errText != "":
+	case c.errText == errNoScript && (c.tx.Key() != nil || c.locks.Watching()), c.errText != errNoScript && c.errText != "":
 		c.fail(slot, c.errText)
 	case isNeutral(name) || c.side == data.Own || c.side == data.Both:
 		return false
@@ -108,7 +156,9 @@ func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) bool {
 	conn, err := c.backend()
 	if err != nil {
-		c.fail(slot, err.Error())
+		if c.fail(slot, err.Error()); is(cmd.Args, "exec") {
+			c.endRemote()
+		}
 		return true
 	}
 	conn.Tell([]byte("MULTI"))

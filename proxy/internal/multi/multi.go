@@ -29,8 +29,8 @@ func (t *Transaction) Add(args [][]byte, size int) {
 // Pin records a lock key, which ties the transaction to the masters.
 func (t *Transaction) Pin(key []byte) { t.key = key }
 
-// Forward makes the transaction remote because of a non-lock key, and drops the queue.
-func (t *Transaction) Forward(key []byte) { *t = Transaction{remote: true, key: key} }
+// Forward makes the transaction remote because of a non-lock key.
+func (t *Transaction) Forward(key []byte) { t.local, t.remote, t.key = false, true, key }
 
 // Fail makes EXEC abort. Outside a transaction it does nothing.
 func (t *Transaction) Fail() { t.failed, t.queue = t.local || t.remote, nil }

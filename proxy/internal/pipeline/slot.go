@@ -134,7 +134,9 @@ func (s *Slot) Fail(text string) {
 
 // Access marks a command as using keys, unlike connection setup and health checks. If
 // cacheable is set, an invalidation follows the reply. Reader only.
-func (s *Slot) Access(cacheable bool) { s.p.accessed, s.tracked.cacheable = true, cacheable }
+func (s *Slot) Access(cacheable bool) {
+	s.p.accessed, s.tracked.cacheable = true, s.tracked.cacheable || cacheable
+}
 
 // IsFirst reports whether all earlier replies are delivered.
 func (s *Slot) IsFirst() bool {

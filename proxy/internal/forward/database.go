@@ -1,0 +1,88 @@
+package forward
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/keyspace"
+)
+
+const errLockDatabase = "ERR DB index is out of range for lock keys, which need a database from 0 to 15"
+
+// selected returns the database of a well-formed SELECT, and otherwise -1.
+func selected(args [][]byte) int {
+	if len(args) == 2 && is(args, "select") {
+		if n, ok := keyspace.ParseInt(args[1]); ok && n >= 0 && n == int64(int32(n)) {
+			return int(n)
+		}
+	}
+	return -1
+}
+
+// selectsOnBackend reports whether a command is a SELECT that only the data backend can serve.
+func (c *Conn) selectsOnBackend(args [][]byte) bool {
+	if c.queueing() {
+		return is(args, "select") && (c.tx.Remote() || c.tx.Key() == nil && !c.locks.Watching())
+	}
+	return selected(args) >= membership.MaxDatabases
+}
+
+// checkDatabase returns the data backend's error for a database that it does not have.
+func (c *Conn) checkDatabase(db int) error {
+	_, err := c.cfg.Redis.Shared(c.cfg.Context, c.client.ID(), db, c.client.Proto)
+	return err
+}
+
+func (c *Conn) serveSelect(slot *pipeline.Slot, db int) {
+	if err := c.checkDatabase(db); err != nil {
+		slot.Reject(err.Error())
+		return
+	}
+	c.client.Select(db)
+	slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
+}
+
+// queueSelect notes the database in which a remote transaction will end.
+func (c *Conn) queueSelect(slot *pipeline.Slot, cmd redcon.Command) {
+	if db := selected(cmd.Args); db >= 0 {
+		switch err := c.checkDatabase(db); {
+		case err == nil:
+			c.txDB = &db
+		case !strings.Contains(err.Error(), "out of range"): // which EXEC will report
+			c.fail(slot, err.Error())
+			return
+		}
+	}
+	c.sendQueued(slot, cmd)
+}
+
+// execAndSelect sends EXEC, and switches to db if the transaction runs.
+func (c *Conn) execAndSelect(slot *pipeline.Slot, cmd redcon.Command, db int) {
+	result := &execResult{Receiver: slot}
+	if !c.send(slot, cmd.Raw, result) || !c.pipe.AwaitEmpty() || !result.ran {
+		return
+	}
+	c.client.Select(db)
+	if c.used.Use(db, c.client.Proto) != nil { // the connection must not keep the old number
+		closeAll(c.dedicated.Swap(nil))
+	}
+}
+
+// execResult observes the reply to EXEC.
+type execResult struct {
+	data.Receiver
+	begun, ran bool
+}
+
+func (r *execResult) Receive(fragment []byte, last, others bool) {
+	if !r.begun {
+		r.begun, r.ran = true, fragment[0] == '*' && !bytes.HasPrefix(fragment, []byte("*-1"))
+	}
+	r.Receiver.Receive(fragment, last, others)
+}

@@ -1,0 +1,85 @@
+package forward
+
+import (
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/redlock/membership"
+)
+
+// route says where the current command goes. Only [Conn.Route] chooses it.
+type route struct {
+	side        data.Side
+	mode        mode
+	errText     string       // why it can go nowhere
+	light       bool         // it is short and cannot block
+	term        *moving.Term // nil unless it uses a lock
+	migrating   bool         // its locks may be on either side
+	scriptLocks [][]byte     // the locks of a script, if they differ from its KEYS
+	listing     listing      // for listBoth
+}
+
+// mode says how a command is served.
+type mode uint8
+
+const (
+	oneSide     mode = iota
+	splitKeys        // each side serves its keys; side is that of the locks
+	listBoth         // KEYS or SCAN
+	selectData       // SELECT, as the data backend allows
+	shardTopics      // SSUBSCRIBE or SUNSUBSCRIBE
+)
+
+// Route decides where a command goes, before its slot is appended. It waits for earlier
+// commands that went elsewhere, and reports whether the connection is still usable.
+func (c *Conn) Route(cmd redcon.Command) bool {
+	args := cmd.Args
+	c.route = route{}
+	c.side, c.errText = c.cfg.Redis.SideOf(args)
+	switch {
+	case isScriptCall(args) && len(c.cfg.Redis.LockKeys()) > 0:
+		c.refineScript(args)
+	case c.side == data.Locks:
+	case c.side == data.Own && c.selectsOnBackend(args):
+		c.side, c.mode = data.Data, selectData
+	case c.queueing(): // a transaction runs on one side
+	case c.errText != "" && isSplittable(args):
+		c.side, c.mode, c.errText = data.Locks, splitKeys, ""
+	case c.side == data.Own && (is(args, "ssubscribe") || is(args, "sunsubscribe")):
+		c.mode = shardTopics
+	case listsLocks(args):
+		c.mode, c.listing = listBoth, c.planListing(args)
+	}
+	if c.side == data.Locks && c.client.DB >= membership.MaxDatabases && !is(args, "publish") {
+		c.errText = errLockDatabase
+	}
+	if c.applyPhase(args); c.mode == splitKeys && c.side == data.Data {
+		c.mode = oneSide // the data backend has the locks too
+	}
+	if !c.awaitOtherRoutes(cmd) {
+		return false
+	}
+	if c.side == data.Server && !c.reachable() {
+		c.side = data.Own // some clients need these replies even to use locks
+	}
+	return true
+}
+
+// awaitOtherRoutes waits for earlier commands that use another side or backend connection.
+func (c *Conn) awaitOtherRoutes(cmd redcon.Command) bool {
+	before := c.lastSide
+	if (c.errText == "" || c.errText == errNoScript) && (c.side == data.Locks || c.side == data.Data) {
+		c.lastSide = c.side
+	}
+	forwarded := c.side != data.Own && c.side != data.Locks || c.mode == splitKeys
+	c.light = forwarded && len(cmd.Raw) < pipeline.MaxWrite && c.cfg.Redis.MayShare(cmd.Args)
+	unshares := !c.exclusive && (forwarded && !c.mayShare() || c.migrating)
+	c.exclusive = c.exclusive || unshares
+	switches := c.lastSide != before && before != data.Own
+	if unshares || switches || c.changesBackend(cmd.Args) || c.migrating || c.mode != oneSide {
+		return c.pipe.AwaitEmpty()
+	}
+	return true
+}

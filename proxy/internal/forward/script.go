@@ -1,0 +1,173 @@
+package forward
+
+import (
+	"bytes"
+	"slices"
+	"unicode"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/scriptkeys"
+	"redlock-proxy/resp/commands"
+	"redlock-proxy/resp/keyspace"
+)
+
+const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
+
+// maxCompared bounds the comparisons between declared and derived keys, which are quadratic.
+const maxCompared = 64
+
+// keySet holds the keys that a script call uses.
+type keySet struct {
+	locks    [][]byte
+	other    []byte // one of the non-lock keys
+	complete bool
+}
+
+func (k *keySet) add(redis *data.Redis, key []byte) {
+	switch {
+	case redis.IsLock(key):
+		k.locks = append(k.locks, bytes.Clone(key))
+	case bytes.Contains(key, []byte(scriptkeys.Unknown)):
+		k.complete = false
+	case k.other == nil:
+		k.other = bytes.Clone(key)
+	}
+}
+
+// refineScript replaces the route that a script's KEYS suggest with that of the keys it uses.
+func (c *Conn) refineScript(args [][]byte) {
+	n, ok := keyspace.ParseInt(args[2])
+	if !ok || n < 0 || n > int64(len(args)-3) {
+		return
+	}
+	s := c.scriptOf(args)
+	switch {
+	case s != nil && s.trustedKeys && c.errText == "":
+		return
+	case s == nil, s.onlyMarked && (c.errText != "" || slices.ContainsFunc(args[3:], c.resemblesLock)):
+		if c.side == data.Data {
+			c.errText = errNoScript
+		}
+		return
+	}
+	switch used := c.usedKeys(s, args, int(n)); {
+	case used.locks != nil && used.other != nil:
+		c.side, c.errText = data.Data, data.Mixed(bytes.ReplaceAll(used.locks[0], []byte(scriptkeys.Unknown), []byte("*")), used.other)
+	case used.locks != nil && c.side == data.Locks && n > 0: // derived keys migrate with the declared locks
+	case used.locks != nil:
+		c.side, c.errText, c.scriptLocks = data.Locks, "", used.locks
+	case used.other != nil:
+		c.side, c.errText = data.Data, ""
+	}
+}
+
+// scriptOf returns the script that a command calls, or nil.
+func (c *Conn) scriptOf(args [][]byte) *script {
+	if is(args, "eval") || is(args, "eval_ro") {
+		return c.learnScript(args[1], &c.cfg.scripts.evaluated)
+	}
+	s := c.cfg.scripts.bySHA(args[1])
+	if s == nil && c.side == data.Data && c.errText == "" && len(args[1]) == shaLength {
+		return c.findMarked(args[1])
+	}
+	return s
+}
+
+// usedKeys combines static analysis, the evaluator and the n declared keys. The evaluator is
+// much slower, so it runs only if the analysis may have missed a lock.
+func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
+	used := keySet{complete: true}
+	declared, argv := args[3:3+n], args[3+n:]
+	if !s.EachKey(declared, argv, func(key []byte) { used.add(c.cfg.Redis, key) }) {
+		used.complete = false
+	}
+	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.resemblesLock)) {
+		c.evaluate(args, &used)
+	}
+	if used.complete {
+		return used
+	}
+	if n == 0 && c.side == data.Locks {
+		declared = slices.DeleteFunc(slices.Clone(argv), func(arg []byte) bool { return !c.cfg.Redis.IsLock(arg) })
+	}
+	// In 'lock:'..KEYS[1], the declared key is only a part of the lock's name.
+	var derived [][]byte
+	if c.side == data.Data && c.errText == "" {
+		derived = used.locks[:min(len(used.locks), maxCompared)]
+	}
+	for _, key := range declared {
+		if !slices.ContainsFunc(derived, func(lock []byte) bool { return bytes.Contains(lock, key) }) {
+			used.add(c.cfg.Redis, key)
+		}
+	}
+	return used
+}
+
+// evaluate adds the keys that the lock evaluator finds. It changes no key.
+func (c *Conn) evaluate(args [][]byte, used *keySet) {
+	var cmd commands.Command
+	errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB)
+	if cmd.NeedsKeys() {
+		if group, _ := cmd.Group(); c.cfg.Redis.IsLock(group) {
+			used.add(c.cfg.Redis, group)
+		}
+	} else if errText == "" && len(cmd.Swaps) > 0 {
+		used.complete = !cmd.MayLearn
+		used.add(c.cfg.Redis, cmd.Swaps[0].Key)
+		for _, further := range cmd.Swaps[0].And {
+			used.add(c.cfg.Redis, further.Key)
+		}
+	}
+}
+
+// resemblesLock reports whether a short string could be a lock key, or its distinctive part.
+func (c *Conn) resemblesLock(text []byte) bool {
+	if len(text) > 256 {
+		return false
+	}
+	for _, word := range c.cfg.lockWords() {
+		for rest := text; ; {
+			before, after, found := bytes.Cut(rest, word)
+			if !found {
+				break
+			}
+			if len(before) == 0 || !unicode.IsLetter(rune(before[len(before)-1])) { // not "block"
+				return true
+			}
+			rest = after
+		}
+	}
+	return c.cfg.Redis.IsLock(text)
+}
+
+// lockWords returns the longest word in each pattern of --lock-keys, such as "lock" in "*:lock:*".
+func (cfg *Config) lockWords() [][]byte {
+	cfg.wordsOnce.Do(func() {
+		for _, pattern := range cfg.Redis.LockKeys() {
+			if words := bytes.FieldsFunc([]byte(pattern), func(r rune) bool { return !unicode.IsLetter(r) }); len(words) > 0 {
+				cfg.words = append(cfg.words, slices.MaxFunc(words, func(a, b []byte) int { return len(a) - len(b) }))
+			}
+		}
+	})
+	return cfg.words
+}
+
+// locksOf returns the locks that migration must locate for the routed command. It reports
+// false if the name of one is unknown.
+func (c *Conn) locksOf(args [][]byte) (locks []string, known bool) {
+	if c.scriptLocks == nil {
+		return c.cfg.Redis.LocksOf(args), true
+	}
+	isPartial := func(key []byte) bool { return bytes.Contains(key, []byte(scriptkeys.Unknown)) }
+	used := keySet{locks: c.scriptLocks}
+	if slices.ContainsFunc(used.locks, isPartial) {
+		used.locks = slices.DeleteFunc(used.locks, isPartial)
+		c.evaluate(args, &used)
+	}
+	return c.cfg.Redis.LocksOf(append([][]byte{[]byte("exists")}, used.locks...)), len(used.locks) > 0
+}
+
+func isScriptCall(args [][]byte) bool {
+	return len(args) > 2 && len(args[0]) > 3 && args[0][1]|0x20 == 'v' &&
+		(is(args, "evalsha") || is(args, "eval") || is(args, "evalsha_ro") || is(args, "eval_ro"))
+}

@@ -1,0 +1,170 @@
+package forward
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/scriptkeys"
+	"redlock-proxy/resp"
+)
+
+// Routing needs a script's text, and Redis cannot return it. EVALSHA of a script that this
+// proxy has not seen therefore gets NOSCRIPT, even if the data backend has the script.
+//
+// Some applications load a script once and cannot handle that. If a script does not derive key
+// names, SCRIPT LOAD also loads a marker script, which tells other proxies to trust its KEYS.
+
+const (
+	shaLength      = 2 * sha1.Size
+	maxScriptBytes = 8 << 20 // of the texts behind one scriptMap
+	scriptOverhead = 512
+)
+
+// script is what routing knows about a script.
+type script struct {
+	scriptkeys.Script
+	sha         string
+	size        int
+	namesLock   bool // a literal looks like a part of a lock key
+	onlyMarked  bool // the text is unknown
+	trustedKeys bool // see [scriptkeys.Script.OnlyDeclared]
+}
+
+// scriptCache keeps loaded scripts apart, so that EVAL cannot evict them.
+type scriptCache struct{ byText, evaluated, loaded scriptMap }
+
+func (s *scriptCache) bySHA(sha []byte) *script {
+	var buf [shaLength]byte
+	sha = resp.Fold(buf[:], sha)
+	if found := s.loaded.get(sha); found != nil {
+		return found
+	}
+	return s.evaluated.get(sha)
+}
+
+// scriptMap is a bounded map that evicts at random.
+type scriptMap struct {
+	mu      sync.RWMutex
+	scripts map[string]*script
+	size    int
+}
+
+func (m *scriptMap) get(key []byte) *script {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.scripts[string(key)]
+}
+
+func (m *scriptMap) put(key string, s *script) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.scripts == nil {
+		m.scripts = map[string]*script{}
+	}
+	m.remove(key)
+	for victim := range m.scripts {
+		if m.size+s.size <= maxScriptBytes {
+			break
+		}
+		m.remove(victim)
+	}
+	m.scripts[key], m.size = s, m.size+s.size
+}
+
+func (m *scriptMap) remove(key string) {
+	if s := m.scripts[key]; s != nil {
+		m.size -= s.size
+		delete(m.scripts, key)
+	}
+}
+
+// learnScript analyzes a script unless it is cached, and adds it to an index by SHA1.
+func (c *Conn) learnScript(text []byte, index *scriptMap) *script {
+	s := c.cfg.scripts.byText.get(text)
+	if s == nil {
+		s = &script{Script: scriptkeys.Analyze(text, data.KeysOf), sha: shaOf(text), size: len(text) + scriptOverhead}
+		s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return c.resemblesLock([]byte(literal)) })
+		s.trustedKeys, s.Literals = s.OnlyDeclared(), nil
+		c.cfg.scripts.byText.put(string(text), s)
+	}
+	if index.get([]byte(s.sha)) != s {
+		index.put(s.sha, s)
+	}
+	return s
+}
+
+func shaOf(text []byte) string {
+	sum := sha1.Sum(text)
+	return hex.EncodeToString(sum[:])
+}
+
+// marker returns the text of a script's marker. It depends on --lock-keys, as namesLock does.
+func (c *Conn) marker(sha string) []byte {
+	return []byte("-- redlock-proxy: " + sha + " derives no keys; " + shaOf([]byte(strings.Join(c.cfg.Redis.LockKeys(), ","))))
+}
+
+// findMarked returns a script that another proxy has marked, or nil.
+func (c *Conn) findMarked(digest []byte) *script {
+	conn, err := c.controlConn()
+	if err != nil {
+		return nil
+	}
+	sha := strings.ToLower(string(digest))
+	if replies, _ := conn.Ask([]string{"SCRIPT", "EXISTS", shaOf(c.marker(sha))}); replies[0] != "*1\r\n:1\r\n" {
+		return nil
+	}
+	s := &script{sha: sha, size: scriptOverhead, onlyMarked: true}
+	c.cfg.scripts.evaluated.put(sha, s)
+	return s
+}
+
+// sendScript runs a SCRIPT command on both script caches, or only on the proxy's if the
+// data backend is down.
+func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
+	local, _, _ := c.cfg.Admin.Run(c.client, cmd.Args, nil)
+	if local[0] == '*' {
+		c.hideEvicted(local, cmd.Args[2:])
+	}
+	loaded := c.learnLoaded(cmd.Args)
+	conn, err := c.backend()
+	if err != nil {
+		slot.Answer(append(slot.Reply, local...))
+		return
+	}
+	if loaded != nil && !loaded.Derives() && (loaded.trustedKeys || !loaded.namesLock) {
+		conn.Tell(cmd.Args[0], cmd.Args[1], c.marker(loaded.sha))
+	}
+	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
+		if remote[0] == '*' && len(remote) == len(local) { // EXISTS: a script must be in both
+			for i := range remote {
+				remote[i] = min(remote[i], local[i])
+			}
+		}
+		return remote
+	}})
+}
+
+// learnLoaded learns the script of SCRIPT LOAD. It returns nil for other subcommands.
+func (c *Conn) learnLoaded(args [][]byte) *script {
+	if len(args) != 3 || !is(args[1:], "load") {
+		return nil
+	}
+	return c.learnScript(args[2], &c.cfg.scripts.loaded)
+}
+
+// hideEvicted edits a reply to SCRIPT EXISTS, so that clients reload what cannot be routed.
+func (c *Conn) hideEvicted(reply []byte, digests [][]byte) {
+	const missing = ":0\r\n"
+	for i, sha := range digests {
+		if s := c.cfg.scripts.bySHA(sha); s == nil || s.onlyMarked {
+			copy(reply[len(reply)-(len(digests)-i)*len(missing):], missing)
+		}
+	}
+}

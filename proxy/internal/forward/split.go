@@ -1,0 +1,111 @@
+package forward
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/resp"
+)
+
+// A command that treats its keys independently may name both sides. It runs as two commands
+// in consecutive slots. The first slot's reply is withheld and merged into the second's.
+
+func isSplittable(args [][]byte) bool {
+	return is(args, "del") || is(args, "unlink") || is(args, "exists") || is(args, "touch") || is(args, "mget")
+}
+
+func (c *Conn) serveSplit(slot *pipeline.Slot, cmd redcon.Command) {
+	locks, others := cmd.Args[:1:1], cmd.Args[:1:1]
+	var positions []int // of the locks among the keys
+	for i, key := range cmd.Args[1:] {
+		if c.cfg.Redis.IsLock(key) {
+			locks, positions = append(locks, key), append(positions, i)
+		} else {
+			others = append(others, key)
+		}
+	}
+	if is(cmd.Args, "mget") {
+		c.splitMGet(slot, locks, others, positions)
+	} else {
+		c.splitCount(slot, locks, others)
+	}
+	c.pipe.AwaitEmpty() // later commands on either side must follow both parts
+}
+
+// splitCount adds up two integer replies. The data goes first, because the locks may guard it.
+func (c *Conn) splitCount(slot *pipeline.Slot, locks, others [][]byte) {
+	first, slot := c.firstPart(slot, ':', func() { c.sendWhole(slot, others) })
+	if slot == nil {
+		return
+	}
+	slot.OnClaim = func() {
+		if slot.Reply[0] == ':' {
+			slot.Reply = resp.AppendInt(slot.Reply[:0], int64(numberIn(first)+numberIn(slot.Reply)))
+		}
+	}
+	c.serveLockPart(slot, locks)
+}
+
+// splitMGet reads the locks first, so that the data backend's reply can be streamed.
+func (c *Conn) splitMGet(slot *pipeline.Slot, locks, others [][]byte, positions []int) {
+	first, slot := c.firstPart(slot, '*', func() { c.serveLockPart(slot, locks) })
+	if slot != nil {
+		_, values, _ := bytes.Cut(first, []byte("\n"))
+		c.send(slot, encode(others), &splicer{Receiver: slot, extra: values, positions: positions})
+	}
+}
+
+// firstPart runs a command in slot, and returns its reply and a new slot. If the reply is not
+// of the wanted type, the client gets it and the new slot is nil.
+func (c *Conn) firstPart(slot *pipeline.Slot, want byte, run func()) ([]byte, *pipeline.Slot) {
+	var reply []byte
+	slot.OnClaim = func() {
+		if slot.Reply[0] == want {
+			reply, slot.Reply = slot.Reply, nil
+		}
+	}
+	cacheable := c.client.MayCache()
+	if run(); !c.pipe.AwaitEmpty() || reply == nil {
+		return nil, nil
+	}
+	next := c.pipe.Append(len(reply), c.client.Proto)
+	next.Term = c.term
+	next.Access(cacheable)
+	return reply, next
+}
+
+// serveLockPart runs a command on the side where its locks are.
+func (c *Conn) serveLockPart(slot *pipeline.Slot, args [][]byte) {
+	switch {
+	case c.migrating && c.serveUnmigrated(slot, args):
+	case c.errText != "":
+		slot.Reject(c.errText)
+	case c.side == data.Data:
+		c.sendWhole(slot, args)
+	default:
+		c.owner.RunLocks(slot, args)
+	}
+}
+
+// sendWhole forwards a command whose slot gets the reply in one piece.
+func (c *Conn) sendWhole(slot *pipeline.Slot, args [][]byte) {
+	c.send(slot, encode(args), &merger{Receiver: slot, merge: func(reply []byte) []byte { return reply }})
+}
+
+func encode(args [][]byte) []byte {
+	command := resp.AppendArray(nil, len(args))
+	for _, arg := range args {
+		command = resp.AppendBulk(command, arg)
+	}
+	return command
+}
+
+// numberIn returns the number in a line such as ":3\r\n" or "*3\r\n".
+func numberIn(line []byte) int {
+	n, _ := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
+	return n
+}

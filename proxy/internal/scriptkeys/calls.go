@@ -1,0 +1,123 @@
+package scriptkeys
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// arguments evaluates the arguments of a call. If the last may expand to several values,
+// unknown values stand for the rest.
+func (a *analyzer) arguments(exprs []ast.Expr) []value {
+	values := a.list(exprs)
+	if len(exprs) > 0 && values[len(values)-1] == nil {
+		switch exprs[len(exprs)-1].(type) {
+		case *ast.FuncCallExpr, *ast.Comma3Expr:
+			values = append(values, nil, nil, nil)
+		}
+	}
+	return values
+}
+
+func (a *analyzer) call(callee value, args []value) value {
+	if f, ok := callee.(*function); ok {
+		return a.inline(f, args)
+	}
+	switch name, _ := callee.(global); name {
+	case "redis.call", "redis.pcall", "server.call", "server.pcall":
+		a.command(args)
+	case "pcall":
+		a.escape(a.call(at(args, 0), args[min(1, len(args)):]))
+	case "pairs", "ipairs":
+		a.read(args)
+		return iterator{at(args, 0)}
+	case "string.format":
+		return format(args)
+	case "unpack", "type", "table.concat", "table.getn", "cjson.encode":
+		a.read(args)
+	default:
+		a.escape(callee)
+		a.escape(args...)
+	}
+	return nil
+}
+
+// read is escape for the arguments of a function that does not modify them.
+func (a *analyzer) read(args []value) {
+	for _, arg := range args {
+		if name, _ := arg.(global); name != "KEYS" && name != "ARGV" {
+			a.escape(arg)
+		}
+	}
+}
+
+// format evaluates string.format if its only verb is %s.
+func format(args []value) value {
+	layout := single(at(args, 0))
+	pieces := strings.Split(layout.text, "%s")
+	if layout.source != literal || strings.Count(layout.text, "%") != len(pieces)-1 || 2*len(pieces) > maxParts {
+		return nil
+	}
+	result := template{{source: literal, text: pieces[0]}}
+	for i, piece := range pieces[1:] {
+		result = append(templateOf(concat(result, templateOf(at(args, i+1)))), part{source: literal, text: piece})
+	}
+	return result
+}
+
+func (a *analyzer) inline(f *function, args []value) value {
+	if f.running {
+		a.complete = false
+		return nil
+	}
+	outer, names := a.returned, f.code.ParList.Names
+	f.running, a.returned = true, nil
+	defer func() { f.running, a.returned = false, outer }()
+	a.escape(args[min(len(names), len(args)):]...)
+	a.branch(func() {
+		a.scope = f.scope
+		for i := 0; i < len(names) && !a.exhausted(); i++ {
+			a.declare(names[i], at(args, i))
+		}
+		a.statements(f.code.Stmts)
+	})
+	if len(a.returned) == 1 {
+		return a.returned[0]
+	}
+	a.escape(a.returned...)
+	return nil
+}
+
+// command records the keys of a redis.call.
+func (a *analyzer) command(args []value) {
+	if a.dryRun || len(args) == 0 {
+		return
+	}
+	words, templates := make([][]byte, len(args)), map[string]template{}
+	for i, arg := range args {
+		t, word := templateOf(arg), Unknown+strconv.Itoa(i)
+		if p := single(t); p.source == literal {
+			word = p.text
+		}
+		words[i], templates[word] = []byte(word), t
+	}
+	keys, fixed := a.keysOf(words)
+	a.complete = a.complete && fixed
+	for _, key := range keys {
+		a.record(templates[string(key)])
+	}
+}
+
+func (a *analyzer) record(key template) {
+	covers := func(u use) bool {
+		return slices.Equal(u.key, key) && (len(u.guards) == 0 || slices.Equal(u.guards, a.guards))
+	}
+	switch {
+	case len(a.uses) == maxUses, slices.Equal(key, templateOf(nil)):
+		a.complete = false
+	case !slices.ContainsFunc(a.uses, covers):
+		a.uses = append(a.uses, use{key, a.guards})
+	}
+}

@@ -1,0 +1,168 @@
+// Package scriptkeys finds the keys that a Lua script uses, without running it.
+//
+//	script := scriptkeys.Analyze(text, data.KeysOf) // once
+//	complete := script.EachKey(keys, argv, visit)   // for each call
+//
+// The analysis follows concatenation, local variables and local functions. It covers every
+// branch, except those that a comparison of arguments rules out. Whatever else goes into a
+// key's name appears as [Unknown].
+package scriptkeys
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/yuin/gopher-lua/parse"
+)
+
+// Unknown stands for a part of a key that the analysis cannot compute.
+const Unknown = "\x00?\x00"
+
+const (
+	maxText     = 16 << 10 // as in package lua: the parser has no limits of its own
+	maxSteps    = 50_000   // of one analysis
+	maxUses     = 256      // of one script
+	maxParts    = 16       // of one template
+	maxGuards   = 8        // of one use
+	maxExpanded = 32 << 20 // bytes of the keys of one call
+)
+
+// KeysOf returns the keys of a command. fixed is false if they may be incomplete.
+type KeysOf func(args [][]byte) (keys [][]byte, fixed bool)
+
+// Script is the immutable result of an analysis. The zero value knows nothing.
+type Script struct {
+	Literals []string // the string constants
+
+	uses     []use
+	complete bool // uses covers every command that the script can run
+}
+
+// use is a key that the script may use if all guards hold.
+type use struct {
+	key    template
+	guards []guard
+}
+
+// guard compares an argument, on the left, with a literal.
+type guard struct {
+	left, right part
+	equal       bool
+}
+
+// template is a concatenation.
+type template []part
+
+type part struct {
+	source source
+	index  int    // for fromKeys and fromArgv, starting at 1
+	text   string // for literal
+}
+
+type source uint8
+
+const (
+	unknown source = iota
+	literal
+	fromKeys
+	fromArgv
+	anyKey // an element of KEYS
+)
+
+// Analyze analyzes a script. It learns nothing from one that is invalid or too long.
+func Analyze(text []byte, keysOf KeysOf) Script {
+	if len(text) > maxText {
+		return Script{}
+	}
+	if bytes.HasPrefix(text, []byte("#!")) {
+		_, text, _ = bytes.Cut(text, []byte("\n"))
+	}
+	chunk, err := parse.Parse(bytes.NewReader(text), "script")
+	if err != nil {
+		return Script{}
+	}
+	a := analyzer{Script: Script{complete: true}, keysOf: keysOf, modified: map[global]bool{}}
+	a.block(chunk)
+	slices.Sort(a.Literals)
+	a.Literals = slices.Clone(slices.Compact(a.Literals))
+	return a.Script
+}
+
+// Derives reports whether the script is known to use a key that is not an element of KEYS.
+func (s *Script) Derives() bool {
+	return slices.ContainsFunc(s.uses, func(u use) bool {
+		return len(u.key) > 1 || u.key[0].source == literal || u.key[0].source == fromArgv
+	})
+}
+
+// OnlyDeclared reports whether the script is known to use only elements of KEYS.
+func (s *Script) OnlyDeclared() bool { return s.complete && !s.Derives() }
+
+// EachKey visits the keys that one call may use, and reports whether those are all. A key
+// is valid only during its visit, and may contain [Unknown].
+func (s *Script) EachKey(keys, argv [][]byte, visit func(key []byte)) (complete bool) {
+	c, expanded := call{keys: keys, argv: argv}, 0
+	key := make([]byte, 0, 128)
+	for _, u := range s.uses {
+		if slices.ContainsFunc(u.guards, c.violates) {
+			continue
+		}
+		variants := 1
+		if slices.Contains(u.key, part{source: anyKey}) {
+			variants = len(keys)
+		}
+		for c.variant = 1; c.variant <= variants; c.variant++ {
+			var ok bool
+			key, ok = c.expand(key[:0], u.key)
+			if expanded += len(key) + maxParts; expanded > maxExpanded {
+				return false
+			}
+			if ok && len(key) > 0 { // scripts commonly take "" for "no key"
+				visit(key)
+			}
+		}
+	}
+	return s.complete
+}
+
+// call holds the arguments of one call.
+type call struct {
+	keys, argv [][]byte
+	variant    int // the index that anyKey stands for
+}
+
+// expand reports false if an argument is missing, which ends the script with an error.
+func (c *call) expand(dst []byte, t template) ([]byte, bool) {
+	for _, p := range t {
+		switch arg, ok := c.argument(p); {
+		case p.source == literal:
+			dst = append(dst, p.text...)
+		case p.source == unknown:
+			dst = append(dst, Unknown...)
+		case !ok || len(dst) > maxExpanded:
+			return dst, false
+		default:
+			dst = append(dst, arg...)
+		}
+	}
+	return dst, true
+}
+
+func (c *call) argument(p part) ([]byte, bool) {
+	list, index := c.keys, p.index
+	switch p.source {
+	case fromArgv:
+		list = c.argv
+	case anyKey:
+		index = c.variant
+	}
+	if index < 1 || index > len(list) {
+		return nil, false
+	}
+	return list[index-1], true
+}
+
+func (c *call) violates(g guard) bool {
+	arg, ok := c.argument(g.left)
+	return (ok && string(arg) == g.right.text) != g.equal
+}

@@ -1,0 +1,46 @@
+package proxy
+
+import (
+	"strings"
+
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/redlock/pubsub"
+)
+
+// dropDataSubscribers disconnects the clients that may have missed a message from the data
+// backend. As with Redis, the disconnect is their only sign of the gap.
+func (s *Server) dropDataSubscribers() {
+	term := s.moves.Present()
+	locksOnMasters := term == nil || term.Place() == membership.OnMasters
+	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return !locksOnMasters || !s.isLockTopic(t) }) {
+		sess.drain()
+	}
+}
+
+// isLockTopic reports whether PUBLISH sends all of a topic's messages through the masters.
+func (s *Server) isLockTopic(t pubsub.Topic) bool {
+	name := t.Name
+	if t.Pattern {
+		name = strings.ReplaceAll(name, "*", "\x00\x00")
+	}
+	return !t.Shard && s.data.IsLock([]byte(name))
+}
+
+// subscribersOf returns the sessions with an acknowledged subscription to a matching topic.
+func (h *hub) subscribersOf(matches func(pubsub.Topic) bool) (sessions []*session) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for name, t := range h.topics {
+		if !matches(name) {
+			continue
+		}
+		t.mu.Lock()
+		for l := range t.listeners {
+			if l.state.Load() == listenerHears {
+				sessions = append(sessions, l.s)
+			}
+		}
+		t.mu.Unlock()
+	}
+	return sessions
+}

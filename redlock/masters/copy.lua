@@ -12,12 +12,13 @@
 if ARGV[1] ~= '' and redis.call('EXISTS', KEYS[1]) == 1 then return redis.error_reply('ADMITTED') end
 local disputed, time = {}, call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-for i = 2, #KEYS do
-  local key, value, ends, tag = KEYS[i], ARGV[3 * i - 4], now + ARGV[3 * i - 3], ARGV[3 * i - 2]
+
+-- reconcile handles a key that exists already.
+local function reconcile(i, key, value, ends, tag)
   local held, id, present = try('GET', key)
   if held == value then id, present = grantOf(key) end
   local same = id and matches(id, string.match(tag, '^%d+'))
-  if not held or not same and ARGV[1] == 'again' then
+  if not same and ARGV[1] == 'again' then
     store(key, value, string.format('%.0f', ends), tag)
   elseif not same then
     disputed[#disputed + 1] = i - 1
@@ -28,4 +29,18 @@ for i = 2, #KEYS do
     if string.find(tag, ' ') then call('SET', companion .. key, tag, 'PXAT', ends) end
   end
 end
+
+local keys, args, untagged = KEYS, ARGV, {}
+for i = 2, #keys do
+  local key, value, ttl, tag = keys[i], args[3 * i - 4], args[3 * i - 3], args[3 * i - 2]
+  local ends = tag ~= '0' and string.format('%.0f', now + ttl)
+  if not call('SET', key, value, 'NX', ends and 'PXAT' or 'PX', ends or ttl) then
+    reconcile(i, key, value, now + ttl, tag)
+  elseif ends then
+    call('SET', companion .. key, tag, 'PXAT', ends)
+  else
+    untagged[#untagged + 1] = companion .. key
+  end
+end
+if #untagged > 0 then call('DEL', unpack(untagged)) end
 return disputed

@@ -15,23 +15,35 @@ local function record(key)
   return r[1] and {r[1], r[2] or '', string.format('%.0f', now - (r[3] or now)), r[4] or ''}
 end
 
+-- This is grantOf for many keys, in fewer calls: they dominate the time of a resync.
+local keys, companions, type = KEYS, {}, type
+for i = 1, #keys do companions[i] = companion .. keys[i] end
+local tags = call('MGET', unpack(companions))
+
 local out, room, most = {}, tonumber(ARGV[1]), tonumber(ARGV[2])
-for i, key in ipairs(KEYS) do
+local millis = math.floor(now / 1000)
+for i = 1, #keys do
   if room < 0 then break end
-  local value = redis.pcall('GET', key)
-  if type(value) == 'table' then
+  local key, tag, ttl = keys[i], false, nil
+  local value = try('GET', key)
+  if type(value) == 'string' then
+    if #value > most then value = string.sub(value, 1, most) end
+    room = room - #value
+    if tags[i] then
+      local ends = call('PEXPIRETIME', key)
+      tag = ends == call('PEXPIRETIME', companions[i]) and tags[i]
+      ttl = ends >= millis and ends - millis
+    end
+  elseif value then
     if not string.find(value.err, 'WRONGTYPE', 1, true) then return value end
     value = record(key)
-  end
-  if type(value) == 'table' then
-    value[4] = string.sub(value[4], 1, most)
-    room = room - #value[4]
-  elseif value then
-    value = string.sub(value, 1, most)
-    room = room - #value
+    if value then
+      value[4] = string.sub(value[4], 1, most)
+      room = room - #value[4]
+    end
   end
   out[3 * i - 2] = value
-  out[3 * i - 1] = redis.call('PTTL', key)
-  out[3 * i] = type(value) == 'string' and select(2, grantOf(key)) or '0'
+  out[3 * i - 1] = ttl or call('PTTL', key)
+  out[3 * i] = tag
 end
 return out

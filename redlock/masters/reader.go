@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -236,7 +237,12 @@ type scanConn struct {
 	dial.Conn
 	quorum string      // its name
 	stop   func() bool // detaches it from the context of openScanner
+
 	asking sync.Mutex
+	broken error
+
+	paging sync.Mutex
+	cursor string // of nextPage; "0" at the end
 }
 
 func (c *scanConn) close() {
@@ -263,10 +269,14 @@ func (c *scanConn) enter(addr *Addr, db int, run string) error {
 func (c *scanConn) ask(command []string) ([]dial.Reply, error) {
 	c.asking.Lock()
 	defer c.asking.Unlock()
+	if c.broken != nil {
+		return nil, c.broken
+	}
 	c.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
 	replies, err := c.Do(command)
 	switch {
 	case err != nil:
+		c.broken = err // a late reply must not pass for that of the next caller
 		return nil, err
 	case replies[0].IsError():
 		return nil, fmt.Errorf("%s: %s", command[0], replies[0].Text)
@@ -275,30 +285,49 @@ func (c *scanConn) ask(command []string) ([]dial.Reply, error) {
 }
 
 func (c *scanConn) names(f KeyFilter, take func(page []string) error) error {
-	command := []string{"SCAN", "0", "COUNT", strconv.Itoa(readNames)}
+	for cursor := ""; cursor != "0"; {
+		page, err := c.page(f, &cursor)
+		if err != nil {
+			return err
+		}
+		if err := take(page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *scanConn) nextPage() (names []string, more bool, err error) {
+	c.paging.Lock()
+	defer c.paging.Unlock()
+	if c.cursor != "0" {
+		names, err = c.page(KeyFilter{}, &c.cursor)
+	}
+	return names, c.cursor != "0", err
+}
+
+// page runs one SCAN and advances the cursor, which starts empty.
+func (c *scanConn) page(f KeyFilter, cursor *string) ([]string, error) {
+	command := []string{"SCAN", cmp.Or(*cursor, "0"), "COUNT", strconv.Itoa(readNames)}
 	if f.Pattern != nil {
 		command = append(command, "MATCH", string(f.Pattern))
 	}
 	if f.Type != "" {
 		command = append(command, "TYPE", f.Type)
 	}
-	for {
-		answer, err := c.ask(command)
-		if err != nil {
-			return err
-		}
-		if len(answer) != 2 {
-			return dial.ErrOutOfStep
-		}
-		var page []string
-		for _, key := range answer[1].Elements() {
-			page = append(page, key.Text)
-		}
-		if err := take(withoutOwn(page)); err != nil || answer[0].Text == "0" {
-			return err
-		}
-		command[1] = answer[0].Text
+	answer, err := c.ask(command)
+	if err != nil {
+		return nil, err
 	}
+	if len(answer) != 2 {
+		return nil, dial.ErrOutOfStep
+	}
+	page := make([]string, 0, answer[1].N)
+	for _, key := range answer[1].Elements() {
+		page = append(page, key.Text)
+	}
+	*cursor = answer[0].Text
+	return withoutOwn(page), nil
 }
 
 func withoutOwn(keys []string) []string {
@@ -336,9 +365,37 @@ func (c *scanConn) batch(keys []string, bytes int) ([]copied, error) {
 		if batch[i], err = copyOf(keys[i], answer[3*i], answer[3*i+1]); err != nil {
 			return nil, err
 		}
-		batch[i].tag = parseTag(answer[3*i+2].Text)
+		if text := answer[3*i+2].Text; text != "" {
+			batch[i].tag = parseTag(text)
+		}
 	}
 	return batch, nil
+}
+
+func (c *scanConn) changed(locks []found) ([]found, error) {
+	changed, companion := locks[:0], companionKey(c.quorum, "")
+	for batch := range slices.Chunk(locks, readBatch) {
+		command := append(make([]string, 0, 1+2*len(batch)), "MGET")
+		for i := range batch {
+			if command = append(command, batch[i].key); batch[i].tag.id != 0 {
+				command = append(command, companion+batch[i].key)
+			}
+		}
+		values, err := c.ask(command)
+		if err != nil || len(values) != len(command)-1 {
+			return nil, cmp.Or[error](err, dial.ErrOutOfStep)
+		}
+		for _, f := range batch {
+			same := values[0].Kind == '$' && values[0].Text == f.value
+			if values = values[1:]; f.tag.id != 0 {
+				same, values = same && parseTag(values[0].Text).id == f.tag.id, values[1:]
+			}
+			if !same {
+				changed = append(changed, f)
+			}
+		}
+	}
+	return changed, nil
 }
 
 // copyOf reads what readScript says of a key.

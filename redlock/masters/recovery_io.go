@@ -42,11 +42,16 @@ type masterIO interface {
 	dropValues(ctx context.Context, record string, values []found) error
 }
 
-// scanner reads keys without delaying locks. names, copies and batch may be called concurrently.
+// scanner reads keys without delaying locks. Its methods, except numbers, may be called concurrently.
 type scanner interface {
 	reader
+	// nextPage continues a scan of all client keys that its callers share.
+	nextPage() (names []string, more bool, err error)
 	// batch reads a non-empty prefix of keys in one round trip, with at most so many bytes of each value.
 	batch(keys []string, bytes int) ([]copied, error)
+	// changed reduces string locks, in place, to those that the master may no longer hold.
+	// It is several times cheaper than reading them again.
+	changed(locks []found) ([]found, error)
 	close()
 }
 

@@ -35,10 +35,14 @@ import (
 // restart would get the copy, too, and a majority hold a lock that nobody has.
 //
 // No rule relates two keys, so keys are streamed. All sources are scanned at once, and
-// the scan that finds a name first copies that key. Copying a key twice is harmless.
+// the worker that finds a name first copies that key. Copying a key twice is harmless.
 
-// chunkBytes bounds the values that one scan holds, and the names of its unresolved keys.
-const chunkBytes = 1 << 20
+const (
+	// resyncWorkers keep the proxy and all masters busy at the same time.
+	resyncWorkers = 6
+	// chunkBytes bounds the values that a worker holds, and the names of its unresolved keys.
+	chunkBytes = 256 << 10
+)
 
 // resyncer is one attempt to resynchronize a master.
 type resyncer struct {
@@ -70,7 +74,7 @@ func (x *resyncer) run(ctx context.Context) error {
 	if err := x.dropStale(ctx); err != nil { // a deleted value must not block a lock of that name
 		return err
 	}
-	if err := inParallel(ctx, x.s.tasks, len(x.sources), x.scan); err != nil {
+	if err := inParallel(ctx, x.s.tasks, max(len(x.sources), resyncWorkers), x.work); err != nil {
 		return err
 	}
 	if err := x.raiseFence(ctx); err != nil {
@@ -82,10 +86,14 @@ func (x *resyncer) run(ctx context.Context) error {
 	return x.dropStale(ctx) // a source's record may have expired before it was copied
 }
 
-// scan copies the keys that one source lists.
-func (x *resyncer) scan(ctx context.Context, source int) error {
-	var unresolved []string
-	err := x.scanners[source].names(KeyFilter{}, func(page []string) error {
+// work copies pages of the keys that one source lists.
+func (x *resyncer) work(ctx context.Context, worker int) (err error) {
+	source := worker % len(x.sources)
+	var page, unresolved []string
+	for more := true; more; {
+		if page, more, err = x.scanners[source].nextPage(); err != nil {
+			return x.sources[source].blame(err)
+		}
 		left, err := x.copyKeys(ctx, source, x.seen.filter(page), fillEmpty)
 		if err != nil {
 			return err
@@ -96,10 +104,9 @@ func (x *resyncer) scan(ctx context.Context, source int) error {
 			}
 			unresolved = nil
 		}
-		return x.meter.scanned(ctx)
-	})
-	if err != nil {
-		return err
+		if err := x.meter.scanned(ctx); err != nil {
+			return err
+		}
 	}
 	return x.retry(ctx, source, unresolved)
 }
@@ -115,7 +122,7 @@ func (x *resyncer) retry(ctx context.Context, source int, names []string) (err e
 	return err
 }
 
-// copyKeys copies keys in chunks and returns the unresolved ones. Each scan reads its own
+// copyKeys copies keys in chunks and returns the unresolved ones. Each worker reads its own
 // source first, which spreads the load. The mode applies only to a bare master.
 func (x *resyncer) copyKeys(ctx context.Context, first int, names []string, mode copyMode) (unresolved []string, err error) {
 	if !x.bare {
@@ -176,12 +183,19 @@ func (x *resyncer) store(ctx context.Context, first int, keys []found, mode copy
 	if !x.bare {
 		return conflicts, nil
 	}
-	// A release may have reached the master before the copy did.
-	released, err := x.orphans(first, slices.DeleteFunc(keys, func(f found) bool { return f.record != nil }))
-	if err != nil || len(released) == 0 {
-		return conflicts, err
+	return conflicts, x.dropReleased(ctx, first, slices.DeleteFunc(keys, func(f found) bool { return f.record != nil }))
+}
+
+// dropReleased removes the locks whose release reached the master before their copy did.
+func (x *resyncer) dropReleased(ctx context.Context, first int, locks []found) error {
+	locks, err := x.scanners[first].changed(locks)
+	if err != nil {
+		return x.sources[first].blame(err)
 	}
-	return conflicts, x.to.io().dropLocks(ctx, released)
+	if locks, err = x.orphans(first, locks); err != nil || len(locks) == 0 {
+		return err
+	}
+	return x.to.io().dropLocks(ctx, locks)
 }
 
 // orphans reduces keys, in place, to those that no source holds.

@@ -72,7 +72,9 @@ func (c *simIO) doIf(ctx context.Context, record string, command func(m *simMast
 	return cmp.Or(err, refused)
 }
 
-func (c *simIO) open(ctx context.Context) (scanner, error) { return &simScanner{c, ctx}, nil }
+func (c *simIO) open(ctx context.Context) (scanner, error) {
+	return &simScanner{simIO: c, ctx: ctx}, nil
+}
 
 func (c *simIO) vouch() error {
 	sent, end := c.l.proxy.Now(), suffix{}
@@ -205,25 +207,45 @@ const simPage = 2
 // simScanner is the scanner of a simulated master. It shares the link with the rounds.
 type simScanner struct {
 	*simIO
-	ctx context.Context
+	ctx    context.Context
+	cursor simCursor // of nextPage
+}
+
+// simCursor is the position of a SCAN.
+type simCursor struct {
+	last string
+	done bool
 }
 
 func (c *simScanner) names(f KeyFilter, take func(page []string) error) error {
-	for cursor := ""; ; {
-		var rest []string
-		err := c.do(c.ctx, func(m *simMaster) {
-			rest = slices.DeleteFunc(m.names(), func(name string) bool {
-				return name < cursor || f.Type == typeHash && m.recordAt(name) == nil
-			})
-		})
+	for cursor := new(simCursor); !cursor.done; {
+		page, err := c.page(f, cursor)
 		if err != nil {
 			return err
 		}
-		if err := take(rest[:min(len(rest), simPage)]); err != nil || len(rest) <= simPage {
+		if err := take(page); err != nil {
 			return err
 		}
-		cursor = rest[simPage]
 	}
+	return nil
+}
+
+func (c *simScanner) nextPage() ([]string, bool, error) {
+	page, err := c.page(KeyFilter{}, &c.cursor)
+	return page, !c.cursor.done, err
+}
+
+func (c *simScanner) page(f KeyFilter, cursor *simCursor) (page []string, err error) {
+	err = c.do(c.ctx, func(m *simMaster) {
+		rest := slices.DeleteFunc(m.names(), func(name string) bool {
+			return cursor.done || name <= cursor.last || f.Type == typeHash && m.recordAt(name) == nil
+		})
+		page = rest[:min(len(rest), simPage)]
+		if cursor.done = len(page) == len(rest); !cursor.done {
+			cursor.last = page[simPage-1]
+		}
+	})
+	return page, err
 }
 
 func (c *simScanner) batch(keys []string, bytes int) (batch []copied, err error) {
@@ -240,6 +262,19 @@ func (c *simScanner) batch(keys []string, bytes int) (batch []copied, err error)
 
 func (c *simScanner) copies(keys []string, bytes int, take func(batch []copied)) error {
 	return readBatches(c, keys, bytes, take)
+}
+
+func (c *simScanner) changed(locks []found) (changed []found, err error) {
+	if len(locks) == 0 || c.l.s.cfg.skip.lacks {
+		return locks, nil
+	}
+	err = c.do(c.ctx, func(m *simMaster) {
+		changed = slices.DeleteFunc(locks, func(f found) bool {
+			held := c.copyAt(m, f.key, wholeValue)
+			return f.matches(&held)
+		})
+	})
+	return changed, err
 }
 
 func (*simScanner) numbers([]copied) ([]int64, error) { return nil, errors.ErrUnsupported }

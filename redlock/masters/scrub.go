@@ -41,7 +41,23 @@ func (d *database) scrub(ctx context.Context, quorum string) {
 			continue
 		}
 		if peers, all := s.reconciler.voting(); all {
-			_ = withScanners(ctx, peers, func(masters []scanner) error { return s.pass(ctx, masters) })
+			_ = withScanners(ctx, peers, func(masters []scanner) error { return s.passes(ctx, peers, masters) })
+		}
+	}
+}
+
+// passes repeats the pass over the same connections while this proxy leads and the same
+// masters vote.
+func (s *scrubber) passes(ctx context.Context, peers []peer, masters []scanner) error {
+	for {
+		if err := s.pass(ctx, masters); err != nil {
+			return err
+		}
+		if err := s.reconciler.tasks.sleep(ctx, scrubPause); err != nil || !s.leads() {
+			return err
+		}
+		if now, all := s.reconciler.voting(); !all || !slices.Equal(now, peers) {
+			return nil
 		}
 	}
 }

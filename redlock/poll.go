@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/membership"
@@ -31,6 +32,7 @@ func (p *Poll) Size() (masters, need int) { return len(p.voters.Masters), p.vote
 // answer is called once for each place, perhaps before Ask returns.
 func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
 	table := &Swap{Key: group}
+	answer = p.counted(answer)
 	for place, master := range p.voters.Masters {
 		if master == membership.Nobody {
 			answer(place, Answer{Status: Unsent, Reason: membership.ReasonUnknownMember})
@@ -38,6 +40,19 @@ func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answe
 		}
 		p.q.sendSide(&Call{Table: table, Step: s, Begun: p.began, Deadline: deadline, index: int32(master),
 			side: func(a Answer) { answer(place, a) }})
+	}
+}
+
+// counted counts a step at the admission gate until a quorum has answered it.
+func (p *Poll) counted(answer func(int, Answer)) func(int, Answer) {
+	q, began := p.q, p.q.clock.Now()
+	q.gate.Enter(began)
+	var answers atomic.Int32
+	return func(place int, a Answer) {
+		if int(answers.Add(1)) == p.voters.Need() {
+			q.gate.Leave(a.Status == Answered, began, q.RoundTrip(), q.Slack(Forever))
+		}
+		answer(place, a)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
@@ -55,6 +56,7 @@ type Quorum struct {
 	unique      func(key []byte) bool
 	grants      grants.DB
 	pad         padding
+	gate        *admission.Gate
 	off         rules.Off
 	revocations *Revocations
 	roundsEnd   func() time.Duration
@@ -117,6 +119,7 @@ func New(cfg Config) *Quorum {
 	if q.stood == nil {
 		q.stood = func() time.Duration { return 0 }
 	}
+	q.gate = admission.New(q.Now, cfg.OpTimeout/2)
 	q.unanswered.seed = maphash.MakeSeed()
 	q.deadlines.clock = cfg.Clock
 	q.deadlines.period = min(max(cfg.OpTimeout/16, time.Millisecond), 10*time.Millisecond)
@@ -177,7 +180,6 @@ func (q *Quorum) begin(op *Op, deadline time.Duration) *operation {
 	}
 	o := q.newOperation()
 	o.q, o.op, o.began, o.deadline, o.ordered = q, op, now, deadline, op.Ordered
-	o.validity = o.validityOf(&op.Swap)
 	if op.Swap.NeedsLook() && !q.off.Look {
 		o.look = &look{looking: true}
 	}

@@ -55,6 +55,9 @@ type round struct {
 	surplus  bool    // it succeeded without the copies that it creates
 	patience patience
 
+	roundTrip, slack time.Duration // as expected when it began: see distance.go
+	answers          int           // including those to resent calls
+
 	listings listings
 	unwanted atomic.Bool // unsent calls of this round are pointless
 	doomed   atomic.Bool // a release of its grant is already under way, so it leaves no hint
@@ -83,7 +86,7 @@ func (r *round) init(o *operation, swap *Swap, now time.Duration) {
 		// leave time to confirm the undo before an error goes out
 		r.voteBy = max(o.deadline-o.q.opTimeout/10, min(now+time.Millisecond, o.deadline))
 	}
-	o.q.padTable(&r.table)
+	o.q.padTable(&r.table, r.allow())
 	r.stamp()
 	switch {
 	case n <= inlineMasters:
@@ -99,13 +102,13 @@ func (r *round) init(o *operation, swap *Swap, now time.Duration) {
 }
 
 // padTable pads the TTLs of a table in place.
-func (q *Quorum) padTable(s *Swap) {
+func (q *Quorum) padTable(s *Swap, allowance int64) {
 	s.Absent.lasts()
 	for c := CaseAbsent; c <= CaseWrong; c++ {
-		q.padLeaf(s.Leaf(c))
+		q.padLeaf(s.Leaf(c), allowance)
 	}
 	s.TTLAtLeast, s.TTLAtMost = q.atLeast(s.TTLAtLeast), q.pad.atMost(s.TTLAtMost)
-	q.padParts(s)
+	q.padParts(s, allowance)
 }
 
 // atLeast lowers a [Swap.TTLAtLeast] by the time that the read and the swap may be in flight.
@@ -118,9 +121,9 @@ func (l *Leaf) lasts() {
 	}
 }
 
-func (q *Quorum) padLeaf(l *Leaf) {
+func (q *Quorum) padLeaf(l *Leaf, allowance int64) {
 	if l.timed() {
-		l.TTL = q.pad.pad(l.TTL)
+		l.TTL = addSaturated(q.pad.pad(l.TTL), allowance)
 	}
 }
 
@@ -137,6 +140,7 @@ func (r *round) send() {
 	}
 	q.Stats.Rounds.Add(1)
 	q.outstanding.Add(1)
+	q.gate.Enter(r.started)
 	q.deadlines.add(r, r != &r.o.first || r.o.coalesced.resumed || r.o.deadline != r.o.began+q.opTimeout)
 	q.enter(r)
 	passed := (r != &r.o.first || r.o.coalesced.resumed) && r.o.followed.Load() // by what may have been sent since: see [Op.Follow]
@@ -174,6 +178,7 @@ func (r *round) vote(i int, a Answer) {
 	r.votes[i], r.voted[i] = a, true
 	r.dropRevoked()
 	r.pending--
+	r.countAnswer(&a)
 	answered := r.pending == 0
 	var do actions
 	switch r.phase {

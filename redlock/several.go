@@ -139,7 +139,7 @@ func classOfParts(s *Swap) class {
 }
 
 // padParts pads the TTLs of the further keys, in a copy of them.
-func (q *Quorum) padParts(s *Swap) {
+func (q *Quorum) padParts(s *Swap, allowance int64) {
 	if len(s.And) == 0 {
 		return
 	}
@@ -147,8 +147,8 @@ func (q *Quorum) padParts(s *Swap) {
 	for i, p := range s.And {
 		p.TTLAtLeast, p.TTLAtMost = q.atLeast(p.TTLAtLeast), q.pad.atMost(p.TTLAtMost)
 		p.Absent.lasts()
-		q.padLeaf(&p.Absent)
-		q.padLeaf(&p.Mine)
+		q.padLeaf(&p.Absent, allowance)
+		q.padLeaf(&p.Mine, allowance)
 		and[i] = p
 	}
 	s.And = and

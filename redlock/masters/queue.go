@@ -77,10 +77,14 @@ func (q *callQueue) takeBatch(buffer []*redlock.Call, answer int) (batch []*redl
 }
 
 func sizeOfCall(c *redlock.Call) int {
+	n := sizeOfSwap(c.Table)
 	if c.Step != nil {
-		return sizeOfSwap(c.Table) + len(c.Step.Value)
+		n += len(c.Step.Value)
+		for _, k := range c.Step.Keys {
+			n += len(k.Name)
+		}
 	}
-	return sizeOfSwap(c.Table)
+	return n
 }
 
 // sizeOfSwap is how many bytes a swap sends, about.

@@ -125,7 +125,8 @@ func (c *Cluster) Health() health.Summary {
 	if err != nil {
 		return health.Summary{Tone: health.NoLocks, Sentence: "No locks available: " + err.Error() + ".", Step: "Nothing to do."}
 	}
-	return c.withLegacyWarning(c.withEvictionWarning(health.Of(masters, size, need)))
+	h := withDistanceWarning(health.Of(masters, size, need), c.inUse()[0].quorum.RoundTrip(), c.cfg.OpTimeout)
+	return c.withLegacyWarning(c.withEvictionWarning(h))
 }
 
 // judged are the masters, the size of the quorum, and how many masters an operation

@@ -6,6 +6,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/register/acceptor"
 )
 
 // A master skips a call if it has forgotten the script, or if the call was combined with
@@ -53,7 +54,7 @@ func (w *worker) withholdSkipped(f *flight) {
 			continue
 		}
 		w.skipped = slices.DeleteFunc(w.skipped, func(s skippedCall) bool {
-			overtaken := shareKey(s.call.Table, c.Table)
+			overtaken := shareKey(s.call, c)
 			if overtaken {
 				f.calls, f.answers = append(f.calls, s.call), append(f.answers, s.answer)
 			}
@@ -76,14 +77,18 @@ func (w *worker) requeueSkipped() {
 	w.queue.prepend(calls)
 }
 
-// shareKey reports whether two swaps have a key in common.
-func shareKey(a, b *redlock.Swap) bool {
-	for k := range a.Keys() {
-		for j := range b.Keys() {
-			if bytes.Equal(a.Part(k).Key, b.Part(j).Key) {
-				return true
-			}
+// shareKey reports whether two calls have a key in common.
+func shareKey(a, b *redlock.Call) bool {
+	return hasKey(a, func(x []byte) bool {
+		return hasKey(b, func(y []byte) bool { return bytes.Equal(x, y) })
+	})
+}
+
+func hasKey(c *redlock.Call, match func([]byte) bool) bool {
+	for k := range c.Table.Keys() {
+		if match(c.Table.Part(k).Key) {
+			return true
 		}
 	}
-	return false
+	return c.Step != nil && slices.ContainsFunc(c.Step.Keys, func(k acceptor.Key) bool { return match(k.Name) })
 }

@@ -24,6 +24,9 @@ type roundTrip struct {
 
 func (r *roundTrip) get() time.Duration { return time.Duration(r.estimate.Load()) }
 
+// rising reports whether the latest samples are higher and await confirmation.
+func (r *roundTrip) rising() bool { return r.current > r.previous*5/4+2*time.Millisecond }
+
 // observe adds the sample of one batch. A large batch raises the estimate only by as
 // much as its size cannot explain.
 func (r *roundTrip) observe(sent, received time.Duration, calls int) {

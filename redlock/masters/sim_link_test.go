@@ -180,7 +180,7 @@ func (l *simLink) send(g *simMessage) {
 	s := l.s
 	g.link, g.generation, g.life, g.at, g.sent = l, l.generation, l.life, s.now, l.proxy.Now()
 	l.waiting = append(l.waiting, g)
-	l.arrival = max(s.now+l.delay(), l.blocked, l.arrival)
+	l.arrival = max(s.now+l.distance()+l.delay(), l.blocked, l.arrival)
 	s.AfterFunc(l.arrival-s.now, g.arrive)
 }
 
@@ -322,7 +322,7 @@ func (g *simMessage) finish() {
 // reply sends the answer back.
 func (g *simMessage) reply() {
 	l := g.link
-	l.back = max(l.s.now+l.delay(), l.blocked, l.back)
+	l.back = max(l.s.now+l.distance()+l.delay(), l.blocked, l.back)
 	l.s.AfterFunc(l.back-l.s.now, g.answered)
 }
 

@@ -56,6 +56,7 @@ type simRound struct {
 
 // simConfig is drawn from the seed, except for what a test fixes.
 type simConfig struct {
+	distance                  time.Duration // one way, of the third proxy
 	masters, proxies, clients int
 	tokens                    tokenKind
 	length                    time.Duration // then everything is well again

@@ -28,7 +28,8 @@ type upstream struct {
 	revocations *redlock.Revocations
 	horizonAt   time.Duration // when the horizon was last read; of the supervisor alone
 
-	roundTrip roundTrip
+	roundTrip    roundTrip
+	unresponsive atomic.Bool // it does not vote, or its replies are overdue
 
 	simulated func(peer) masterIO // nil for a real server
 
@@ -306,6 +307,7 @@ func (u *upstream) look(conn *masterConn) {
 	}
 	u.mu.Lock()
 	idle := now - u.lastAt
+	rising := u.roundTrip.rising()
 	elsewhere := u.taken && now-conn.facts.received > redialPeriod
 	u.mu.Unlock()
 	if elsewhere {
@@ -313,13 +315,14 @@ func (u *upstream) look(conn *masterConn) {
 		return
 	}
 	if waits > watchPeriod+u.roundTrip.get() {
+		u.unresponsive.Store(true)
 		return
 	}
 	if now-u.horizonAt > horizonPeriod {
 		u.horizonAt = now
 		go u.inspect(conn)
 	}
-	if !busy && idle > idleProbe {
+	if !busy && (idle > idleProbe || rising) {
 		u.worker.probe()
 	}
 }
@@ -382,7 +385,8 @@ func (u *upstream) judge(conn *masterConn, calls []*redlock.Call, voted bool, an
 	}
 	_, before := u.check.votes()
 	votes, reason := u.check.judge(conn.generation, sent, received, end)
-	_, after := u.check.votes()
+	voting, after := u.check.votes()
+	u.unresponsive.Store(!voting)
 	if votes && !voted {
 		votes, reason = false, abstain.Membership.Because(reasonAdmitted)
 	}

@@ -95,7 +95,11 @@ func (u *upstream) stand(v *membership.View, s *membership.Status, in *membershi
 	}
 	u.check.expect(v.Generation, v.Record)
 	u.check.late = u.check.late || s.Lost && v.Generation == u.check.generation
+	serial := u.check.serial
 	u.check.admit(v.Generation, s.Serial, s.ReasonKind.Because(s.Reason), u.clock.Now())
+	if s.Serial != serial {
+		u.unresponsive.Store(s.Serial == 0)
+	}
 }
 
 // voteEnded reports whether the master's own record says that it is about to

@@ -16,6 +16,16 @@ func (d *Director) networkFaults() []fault {
 			t.pause(200*time.Millisecond, 2*time.Second)
 			r.Delay(0)
 		}),
+		{name: "all masters distant", run: func(t *turn, on *target) error {
+			for _, r := range on.proxy.Networks {
+				r.Delay(time.Duration(2+t.rand.IntN(35)) * time.Millisecond)
+				defer r.Delay(0)
+			}
+			t.pause(time.Second, 2*time.Second)
+			on.proxy.Networks[on.master.Place].Cut() // with several batches in flight
+			t.pause(200*time.Millisecond, time.Second)
+			return nil
+		}},
 		network("network late by seconds", func(t *turn, r *harness.Relay) {
 			r.Delay(time.Duration(300+t.rand.IntN(800)) * time.Millisecond)
 			t.pause(200*time.Millisecond, 2*time.Second)

@@ -126,7 +126,9 @@ func (p *Pipeline) claim() {
 			return
 		}
 		if s.job != nil && !s.job.Claim() {
-			p.putBack(p.batch[i+1:])
+			// Later replies have waited as long. Retry the late ones together: one at a
+			// time, they would run out of time.
+			p.putBack(slices.DeleteFunc(p.batch[i+1:], func(s *Slot) bool { return s.job != nil && !s.job.Claim() }))
 			p.batch = p.batch[:i]
 			return
 		}

@@ -1,0 +1,85 @@
+package redlock
+
+import (
+	"slices"
+	"time"
+
+	"redlock-proxy/internal/admission"
+	"redlock-proxy/redlock/membership"
+)
+
+// A round to distant masters gets an allowance: its grant may arrive that much later, and
+// its copies live that much longer. The round trip has used the allowance up by the time
+// the client gets its reply. Whoever reads a TTL therefore subtracts only the fixed padding
+// of ttl.go, and need not know how far the granting proxy is from the masters.
+//
+// Safety does not depend on the measurement, only on adding the same amount to both.
+
+// distant is a [Master] that measures its round trip.
+type distant interface {
+	// RoundTrip returns the network delay, and whether a vote can be expected after it.
+	RoundTrip() (d time.Duration, responsive bool)
+}
+
+// RoundTrip returns the measured network delay to the nearest quorum of responsive masters
+// and back, or 0 if there is none.
+func (q *Quorum) RoundTrip() time.Duration {
+	nearest, _ := q.roundTrips(q.voters.Load())
+	return nearest
+}
+
+// roundTrips returns the round trip to the nearest quorum and to the farthest master.
+func (q *Quorum) roundTrips(v *membership.Voters) (quorum, farthest time.Duration) {
+	all := make([]time.Duration, 0, spareMasters)
+	for place := range v.Masters {
+		if m, ok := q.at(v, place).(distant); ok {
+			if d, responsive := m.RoundTrip(); responsive {
+				all = append(all, d)
+			}
+		}
+	}
+	if len(all) < v.Need() {
+		return 0, 0
+	}
+	slices.Sort(all)
+	return all[v.Need()-1], all[len(all)-1]
+}
+
+// Allowance returns the milliseconds to add both to a TTL that is stored now and to its
+// [Quorum.Slack]. It is 0 for nearby masters.
+func (q *Quorum) Allowance(ttl int64) int64 { return q.allowance(q.Slack(ttl), q.RoundTrip()) }
+
+// allowance leaves three quarters of the slack for delays other than the round trip.
+// The sum stays within the op timeout, which is how long a resync waits for old rounds.
+func (q *Quorum) allowance(slack, roundTrip time.Duration) int64 {
+	if q.off.Slack {
+		return 0
+	}
+	return max(min(roundTrip-slack/4, q.opTimeout-slack), 0).Milliseconds()
+}
+
+// allow sets the validity of a new round and returns the allowance that it includes. After
+// a round that came too late it expects a longer trip, as far as distance can explain it:
+// the link may jitter, or a near master may have stalled.
+func (r *round) allow() int64 {
+	o, q := r.o, r.o.q
+	expected, farthest := q.roundTrips(r.voters)
+	r.roundTrip = expected
+	if o.cur != nil && r.started-o.cur.started > o.validity {
+		expected = max(expected, min(r.started-o.cur.started, 2*farthest))
+	}
+	slack := o.validityOf(&o.op.Swap)
+	allowance := q.allowance(slack, expected)
+	r.slack, o.validity = min(slack, q.Slack(Forever)), slack+time.Duration(allowance)*time.Millisecond
+	return allowance
+}
+
+// Admission returns the gate at which clients of this module wait during a burst.
+func (q *Quorum) Admission() *admission.Gate { return q.gate }
+
+// countAnswer takes the round out of the gate's count once a quorum has answered.
+func (r *round) countAnswer(a *Answer) {
+	if r.answers++; r.answers == r.voters.Need() {
+		r.o.q.gate.Leave(a.Status == Answered, r.started, r.roundTrip, r.slack)
+	}
+}

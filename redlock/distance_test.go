@@ -1,0 +1,72 @@
+package redlock
+
+import (
+	"testing"
+	"time"
+)
+
+// distantMaster has a round trip in milliseconds; a negative one means that it is silent.
+type distantMaster struct {
+	Master
+	roundTrip time.Duration
+}
+
+func (m distantMaster) RoundTrip() (time.Duration, bool) {
+	return m.roundTrip * time.Millisecond, m.roundTrip >= 0
+}
+
+func startAtDistance(t *testing.T, ttl int64, roundTrips [3]time.Duration) (*handDriven, *Op) {
+	h := newHandDriven(t, 3)
+	for i, d := range roundTrips {
+		h.q.masters[i] = distantMaster{h.masters[i], d}
+	}
+	return h, h.start(Swap{Key: []byte("k"), Absent: Leaf{Effect: Set, Value: []byte("t"), TTL: ttl}})
+}
+
+func TestValidityAndPaddingFollowTheRoundTrip(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		roundTrips [3]time.Duration
+		ttl, valid int64
+	}{
+		{"nearby", [3]time.Duration{2, 2, 2}, 100, 10},
+		{"another zone, long TTL", [3]time.Duration{12, 12, 12}, 1000, 50},
+		{"another zone, short TTL", [3]time.Duration{12, 12, 12}, 100, 19},
+		{"another region", [3]time.Duration{70, 70, 70}, 1000, 107},
+		{"a distant minority", [3]time.Duration{1, 70, 1}, 1000, 50},
+		{"the distant master is needed", [3]time.Duration{1, 70, -1}, 1000, 107},
+		{"beyond the timeout", [3]time.Duration{900, 900, 900}, 1000, 200},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h, op := startAtDistance(t, tt.ttl, tt.roundTrips)
+			if got, want := h.masters[0].calls[0].Table.Absent.TTL, tt.ttl+tt.valid+3; got != want {
+				t.Errorf("stored TTL %d, want %d", got, want)
+			}
+			h.created(0)
+			h.created(1)
+			if h.pass(time.Duration(tt.valid) * time.Millisecond); !h.q.Claim(op) {
+				t.Fatal("a grant within its padding was refused")
+			}
+			if h.pass(time.Millisecond); h.q.Claim(op) {
+				t.Error("a grant beyond its padding was handed out")
+			}
+		})
+	}
+}
+
+func TestRetryAllowsForTheDelayThatDistanceExplains(t *testing.T) {
+	for farthest, want := range map[time.Duration]int64{1: 1053, 70: 1110} {
+		h, op := startAtDistance(t, 1000, [3]time.Duration{1, 1, farthest})
+		h.created(0)
+		h.pass(70 * time.Millisecond)
+		h.created(2)
+		if h.q.Claim(op) {
+			t.Fatal("a late grant was handed out")
+		}
+		h.pass(0)
+		calls := h.masters[2].calls
+		if got := calls[len(calls)-1].Table.Absent.TTL; got != want {
+			t.Errorf("farthest master at %d ms: the retry stores %d, want %d", farthest, got, want)
+		}
+	}
+}

@@ -31,7 +31,7 @@ func withFences(c *simConfig) {
 
 func TestSimulationOfFencingCatches(t *testing.T) {
 	catches(t, map[string]func(*simConfig){
-		"numbers that masters do not compare": func(c *simConfig) { withFences(c); c.skip.fence = true },
+		"numbers that masters do not compare": func(c *simConfig) { withFences(c); restartInThePast(c); c.skip.fence = true },
 		"numbers of a token":                  func(c *simConfig) { withFences(c); c.skip.fenceTokens, c.tokens = true, constantToken },
 		"numbers that a master has forgotten": func(c *simConfig) { withFences(c); restartInThePast(c); c.skip.fenceFloor = true },
 	})

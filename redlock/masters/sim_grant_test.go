@@ -27,8 +27,8 @@ func TestSimulationOfSharedTokens(t *testing.T) {
 func TestSimulationOfSharedTokensCatches(t *testing.T) {
 	constant := sharing(constantToken)
 	catches(t, map[string]func(*simConfig){
-		"no grant IDs":                 func(c *simConfig) { constant(c); c.skip.ids = true },
-		"release without a target":     func(c *simConfig) { constant(c); c.off.Target = true },
+		"no grant IDs":                 func(c *simConfig) { c.stage(slowRelease); c.tokens, c.skip.ids = constantToken, true },
+		"release without a target":     func(c *simConfig) { c.stage(slowRelease); c.tokens, c.off.Target = constantToken, true },
 		"target chosen from one reply": func(c *simConfig) { constant(c); c.off.Candidate = true },
 	})
 }

@@ -19,6 +19,11 @@ func (s *sim) measureHorizon() {
 	if p.away() || p.votes() != 1<<len(p.links)-1 {
 		return
 	}
+	p.measureHorizon()
+}
+
+func (p *simProxy) measureHorizon() {
+	s := p.s
 	s.serial++
 	id := fmt.Sprint(s.serial)
 	p.askAll(func(l *simLink) { l.master.set(simMeasuredKey, []byte(id), simMeasuredLife) }, func() {

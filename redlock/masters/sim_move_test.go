@@ -17,6 +17,12 @@ func (s *sim) move() {
 	if m.replica || s.majorityLost() || slices.ContainsFunc(s.masters, (*simMaster).split) {
 		return
 	}
+	m.moveAddress(func(*simLink) bool { return s.chance(0.6) })
+}
+
+// moveAddress points the address to an empty server. Stale links still reach the old one.
+func (m *simMaster) moveAddress(stale func(*simLink) bool) {
+	s := m.s
 	s.count.moved++
 	m.lose(func() {
 		links, old := m.links, *m
@@ -24,7 +30,7 @@ func (s *sim) move() {
 		m.moved = s.now + s.between(100, 1500)
 		m.links, old.links = nil, nil
 		for _, l := range links {
-			if s.chance(0.6) {
+			if stale(l) {
 				l.reach(&old)
 			} else {
 				l.reach(m)

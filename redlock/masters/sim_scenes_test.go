@@ -13,7 +13,7 @@ import (
 
 // stage replaces the random faults and clients of a schedule with a scene.
 func (c *simConfig) stage(scene func(*sim)) {
-	*c = simConfig{masters: 3, proxies: 2, length: time.Second, calm: true, unique: c.unique, verbose: c.verbose, scene: scene}
+	*c = simConfig{masters: 3, proxies: 2, length: time.Second, calm: true, unique: c.unique, several: c.several, verbose: c.verbose, scene: scene}
 }
 
 // acquireAfterRelease has an acquire reach one master long after the lock's release.

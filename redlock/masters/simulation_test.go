@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"redlock-proxy/redlock/internal/rules"
 )
 
 var (
@@ -17,10 +15,6 @@ var (
 	simFirst     = flag.Uint64("sim.first", 1, "number of the first schedule")
 	simParallel  = flag.Int("sim.parallel", 1, "schedules that run at once")
 )
-
-// fullSimulation is how many schedules make a full run. A hundred show that
-// nothing is broken outright.
-const fullSimulation = 5_000
 
 // TestSimulation runs random schedules of delays, losses, stalls, restarts and
 // late deliveries: never two holders, never unknown reported as known.
@@ -71,6 +65,11 @@ func TestSimulationOfLooseLocks(t *testing.T) {
 	}
 }
 
+// TestSimulationOfVotersEmptied empties masters just after they have voted for an acquire.
+func TestSimulationOfVotersEmptied(t *testing.T) {
+	simulate(t, *simSchedules/50, func(c *simConfig) { c.aimed, c.proxies, c.clients, c.tokens = true, 3, 6, uniqueTokens })
+}
+
 // simulate runs n schedules, or the one that was asked for, and adds up what
 // happened.
 func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
@@ -114,87 +113,47 @@ func report(t *testing.T, seed uint64, s *sim) {
 // them. The models are also where the rules of changes of the set are switched off.
 func TestSimulationCatches(t *testing.T) {
 	catches(t, map[string]func(*simConfig){
-		"blind undo by value":                 func(c *simConfig) { c.off.CarefulUndo, c.tokens, c.masters = true, renewingTokens, 3 },
-		"no generation and no identity check": func(c *simConfig) { c.skip.votes = true },
-		"undo by value, whosever copy it is":  func(c *simConfig) { c.off.Window, c.tokens, c.masters, c.sluggish = true, renewingTokens, 3, true },
-		"removal without a look":              func(c *simConfig) { c.off.Look, c.tokens = true, uniqueTokens },
+		"blind undo by value":                 func(c *simConfig) { c.stage(renewalFails); c.off.CarefulUndo = true },
+		"no generation and no identity check": func(c *simConfig) { c.stage(lockSurvives(oneFlush)); c.skip.votes = true },
+		"undo by value, whosever copy it is":  func(c *simConfig) { c.stage(retryAdoptsCopy); c.off.Window = true },
+		"removal without a look":              func(c *simConfig) { c.stage(slowDel); c.off.Look = true },
 		"late extends that take time away":    func(c *simConfig) { c.stage(extendsOutOfOrder); c.skip.longer = true },
-		"late commands by value":              func(c *simConfig) { c.skip.deadline, c.hasty = true, true },
-		"too few peers read":                  func(c *simConfig) { c.skip.peers = true },
-		"emptied again while it is filled":    func(c *simConfig) { c.skip.mark, c.flushes = true, true },
-		"removed while a peer holds it":       func(c *simConfig) { c.skip.lacks = true },
-		"denied by a round sent before":       func(c *simConfig) { c.off.Early = true },
-		"votes in rounds from before":         func(c *simConfig) { c.skip.since = true },
+		"late commands by value":              func(c *simConfig) { c.stage(releaseAfterDeadline); c.skip.deadline = true },
+		"too few peers read":                  func(c *simConfig) { c.stage(lockSurvives(flushBesideEitherHolder)); c.skip.peers = true },
+		"emptied again while it is filled":    func(c *simConfig) { c.stage(lockSurvives(flushDuringResync)); c.skip.mark = true },
+		"removed while a peer holds it":       func(c *simConfig) { c.stage(lockSurvives(oneFlush)); c.skip.lacks = true },
+		"denied by a round sent before":       func(c *simConfig) { c.stage(acquireBehindStaleDenial); c.off.Early = true },
+		"votes in rounds from before":         func(c *simConfig) { c.stage(acquireDuringAdmission); c.skip.since = true },
 		"no slack":                            func(c *simConfig) { c.off.Slack = true },
 		"votes of different states added":     func(c *simConfig) { c.off.States, c.lock, c.tokens = true, byTransaction, uniqueTokens },
 		"overwritten before it was known":     func(c *simConfig) { c.off.States, c.lock, c.tokens = true, byGetSet, uniqueTokens },
 		"unknown merged as absent":            func(c *simConfig) { c.off.Unknown = true },
 
-		"peers read while rounds go on": func(c *simConfig) {
-			c.skip.rounds, c.aimed, c.proxies, c.clients, c.tokens = true, true, 3, 6, uniqueTokens
-		},
+		"peers read while rounds go on": func(c *simConfig) { c.stage(voterEmptied); c.skip.rounds = true },
 
-		"old server not excluded first":     func(c *simConfig) { c.skip.claims, c.moves = true, true },
-		"votes beside one of an old server": func(c *simConfig) { c.skip.deposed, c.moves, c.masters = true, true, 3 },
-		"votes kept of an old server":       func(c *simConfig) { c.skip.revoked, c.moves, c.masters = true, true, 3 },
+		"old server not excluded first":     func(c *simConfig) { c.stage(acquireOnOldServer); c.skip.claims = true },
+		"votes beside one of an old server": func(c *simConfig) { c.stage(acquireOnOldServer); c.skip.deposed = true },
+		"votes kept of an old server":       func(c *simConfig) { c.stage(acquireOnOldServer); c.skip.revoked = true },
 
-		"horizon not waited for":                func(c *simConfig) { c.skip.outwait, c.calamities = true, true },
-		"horizon not raised":                    func(c *simConfig) { c.skip.horizon, c.calamities = true, true },
-		"horizon measured without what is new":  func(c *simConfig) { c.skip.collect, c.calamities, c.far = true, true, true },
-		"horizon measured at once":              func(c *simConfig) { c.skip.holds, c.calamities, c.far = true, true, true },
-		"master trusted that loses last writes": func(c *simConfig) { c.skip.durable, c.calamities = true, true },
-		"step of a clock ignored":               func(c *simConfig) { c.skip.clock, c.steps = true, true },
+		"horizon not waited for":                func(c *simConfig) { c.stage(lockSurvives(twoFlushes)); c.skip.outwait = true },
+		"horizon not raised":                    func(c *simConfig) { c.stage(lockSurvives(twoFlushes)); c.skip.horizon = true },
+		"horizon measured without what is new":  func(c *simConfig) { c.stage(acquiresDuringMeasurement); c.skip.collect = true },
+		"horizon measured at once":              func(c *simConfig) { c.stage(acquiresDuringMeasurement); c.skip.holds = true },
+		"master trusted that loses last writes": func(c *simConfig) { c.stage(lockSurvives(lossyRestartAndOutage)); c.skip.durable = true },
+		"step of a clock ignored":               func(c *simConfig) { c.stage(lockSurvives(stepPastExpiry)); c.skip.clock = true },
 		"FLUSHALL not looked for":               func(c *simConfig) { c.skip.record, c.flushes = true, true },
-		"promotion not looked for":              func(c *simConfig) { c.skip.replication = true },
-		"peers read that do not vote":           func(c *simConfig) { c.skip.peerVotes = true },
+		"promotion not looked for":              func(c *simConfig) { c.stage(lockSurvives(silentPromotion)); c.skip.replication = true },
+		"eviction ignored":                      func(c *simConfig) { c.stage(lockSurvives(oneEviction)); c.skip.evictions = true },
+		"peers read that do not vote":           func(c *simConfig) { c.stage(lockSurvives(twoFlushes)); c.skip.peerVotes = true },
 		"reading of a peer not confirmed":       func(c *simConfig) { c.stage(sourceEmptiedDuringResync); c.skip.confirm = true },
-		"admitted with a disputed key":          func(c *simConfig) { c.skip.disputed = true },
-		"TTLs of copies not raised":             func(c *simConfig) { c.skip.raise = true },
-		"copies of failed acquires not removed": func(c *simConfig) { c.off.Undo = true },
-		"what masters missed not given back":    func(c *simConfig) { c.off.Heal = true },
-		"copies removed at the first look":      func(c *simConfig) { c.off.Twice = true },
+		"admitted with a disputed key":          func(c *simConfig) { c.stage(lockSurvives(flushBesideOrphan)); c.skip.disputed = true },
+		"TTLs of copies not raised":             func(c *simConfig) { c.stage(lockSurvives(restartWithoutExtend)); c.skip.raise = true },
+		"copies of failed acquires not removed": func(c *simConfig) { c.stage(minorityAcquire); c.off.Undo = true },
+		"what masters missed not given back":    func(c *simConfig) { c.stage(acquireWhileDisconnected); c.off.Heal = true },
+		"copies removed at the first look":      func(c *simConfig) { c.stage(repairDuringAcquire); c.off.Twice = true },
 		"copies after the deadline not looked at": func(c *simConfig) {
 			c.stage(acquireAfterRelease)
 			c.off.Late, c.skip.scrub = true, true
 		},
 	})
-}
-
-// noticed is where the search begins for what takes thousands of schedules to notice:
-// a little before the one that did last. It goes on from there as long as from 1.
-var noticed = map[string]uint64{
-	"emptied again while it is filled":  18_950,
-	"peers read that do not vote":       5_850,
-	"votes beside one of an old server": 2_900,
-	"votes kept of an old server":       6_300,
-	"TTLs of copies not raised":         800,
-	"peers read while rounds go on":     35_950,
-	"late commands by value":            15_050,
-	"promotion not looked for":          5_450,
-	"votes in polls from before":        3_100,
-}
-
-// catches runs without grant IDs unless clients share tokens: IDs hide the loss of the rules
-// that protect copies without one.
-func catches(t *testing.T, tests map[string]func(*simConfig)) {
-	if *simSchedules < fullSimulation {
-		t.Skipf("takes minutes: run with -sim.schedules=%d, as integration/run.sh does", fullSimulation)
-	}
-	percent := debug.SetGCPercent(400)
-	t.Cleanup(func() { debug.SetGCPercent(percent) })
-	for name, off := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			broken := func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }
-			intact := func(c *simConfig) { broken(c); c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub} }
-			for seed := max(noticed[name], 1); seed <= noticed[name]+20_000; seed++ {
-				if s := runSeed(seed, broken); len(s.faults) > 0 {
-					report(t, seed, runSeed(seed, intact)) // the missing rule must be the cause
-					t.Logf("found with seed %d: %s", seed, s.faults[0])
-					return
-				}
-			}
-			t.Error("20000 schedules found nothing")
-		})
-	}
 }

@@ -1,0 +1,124 @@
+package masters
+
+import (
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+)
+
+// catchSeeds is how many schedules may pass without a rule. A configuration should fail on
+// at least a fifth of all seeds, so that no change to the random stream can hide the rule.
+const catchSeeds = 64
+
+// catches checks that each configuration violates a guarantee, and only because of the rules
+// that it disables. It runs without grant IDs unless clients share tokens: IDs hide the loss
+// of the rules that protect copies without one. -sim.first selects other seeds.
+func catches(t *testing.T, tests map[string]func(*simConfig)) {
+	for name, off := range tests {
+		t.Run(name, func(t *testing.T) {
+			broken := func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }
+			intact := func(c *simConfig) { broken(c); c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub} }
+			if *simSeed != 0 {
+				simulate(t, 1, intact)
+				return
+			}
+			for seed := *simFirst; seed < *simFirst+catchSeeds; seed++ {
+				if s := runSeed(seed, broken); len(s.faults) > 0 {
+					report(t, seed, runSeed(seed, intact))
+					t.Logf("found with seed %d: %s", seed, s.faults[0])
+					return
+				}
+			}
+			t.Errorf("%d schedules found nothing", catchSeeds)
+		})
+	}
+}
+
+// The functions below are the vocabulary of scenes. Times are milliseconds from now.
+
+// never is a delay that outlasts a schedule.
+const never = 3_600_000
+
+func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func (s *sim) at(ms int, f func()) { s.AfterFunc(millis(ms), f) }
+
+// once calls f as soon as a condition holds.
+func (s *sim) once(condition func() bool, f func()) {
+	if condition() {
+		f()
+	} else if s.now < s.cfg.length {
+		s.AfterFunc(100*time.Microsecond, func() { s.once(condition, f) })
+	}
+}
+
+// block holds up the traffic between a proxy and a master.
+func (s *sim) block(proxy, master, ms int) {
+	s.proxies[proxy].links[master].blocked = s.now + millis(ms)
+}
+
+// onLock makes a swap act on the scene's lock, which has two keys if the configuration says so.
+func (s *sim) onLock(swap redlock.Swap) redlock.Swap {
+	swap.Key = simKey
+	return newSimClient(s, 0).over(swap)
+}
+
+func (s *sim) acquire(token string) redlock.Swap { return s.onLock(lockSwap("", token)) }
+func (s *sim) release(token string) redlock.Swap { return s.onLock(unlockSwap("", token)) }
+
+func (s *sim) acquireOrRenew(token string) redlock.Swap {
+	swap := extendSwap("", token)
+	swap.Absent = lockSwap("", token).Absent
+	return s.onLock(swap)
+}
+
+// try sends a swap through a proxy, and calls then if it was applied.
+func (s *sim) try(ms, proxy int, swap redlock.Swap, then ...func()) {
+	s.ask(millis(ms), proxy, swap, func(out *redlock.Outcome) {
+		for i := 0; i < len(then) && out.Applied; i++ {
+			then[i]()
+		}
+	})
+}
+
+// rival tries to take the scene's lock, which is held.
+func (s *sim) rival(ms, proxy int) {
+	s.try(ms, proxy, s.acquire("rival"), func() { s.fault("a held lock was granted again") })
+}
+
+// wantQuorum checks that the scene's lock still has a quorum.
+func (s *sim) wantQuorum(ms int, token string) {
+	s.at(ms, func() {
+		n := 0
+		for _, m := range s.masters {
+			if m.holds(token) {
+				n++
+			}
+		}
+		if n <= len(s.masters)/2 {
+			s.fault("a held lock is left on %d masters", n)
+		}
+	})
+}
+
+func (m *simMaster) holds(token string) bool {
+	value, _, _ := m.get(string(simKey))
+	return string(value) == token
+}
+
+// miss removes the client keys, as if the master had missed their writes.
+func (m *simMaster) miss() {
+	for _, name := range m.names() {
+		m.del(name)
+	}
+}
+
+// vanish takes the master down for the rest of the schedule.
+func (m *simMaster) vanish() {
+	m.stopped = millis(never)
+	for _, l := range m.links {
+		l.fail()
+	}
+}

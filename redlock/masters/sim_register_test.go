@@ -242,17 +242,17 @@ func withRegisters(c *simConfig) { c.registers, c.clients = true, 1 }
 // acceptor has it.
 func TestSimulationOfRegistersCatches(t *testing.T) {
 	tests := map[string]func(*simConfig){
-		"no generation and no identity check": func(c *simConfig) { c.skip.votes = true },
+		"no generation and no identity check": func(c *simConfig) { c.stage(counterSurvives(twoFlushes)); c.skip.votes = true },
 		"records not copied":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.records = true },
 		"too few peers read":                  func(c *simConfig) { c.stage(acceptorEmptied(0, 1)); c.skip.peers = true },
 		"records read while rounds go on":     func(c *simConfig) { c.stage(acceptorEmptied(10, 45)); c.skip.rounds = true },
-		"votes in polls from before":          func(c *simConfig) { c.skip.since = true },
+		"votes in polls from before":          func(c *simConfig) { c.stage(pollAcrossResync); c.skip.since = true },
 		"what comes after its deadline":       func(c *simConfig) { c.stage(acceptAfterDeadline); c.skip.deadline = true },
 		"answered with what is not chosen":    func(c *simConfig) { c.off.Chosen = true },
 		"run again though it has happened":    func(c *simConfig) { c.off.Found = true },
 		"TTLs not begun anew":                 func(c *simConfig) { c.off.Begun = true },
-		"horizon not waited for":              func(c *simConfig) { c.skip.outwait, c.calamities = true, true },
-		"horizon not raised":                  func(c *simConfig) { c.skip.horizon, c.calamities = true, true },
+		"horizon not waited for":              func(c *simConfig) { c.stage(counterSurvives(twoFlushes)); c.skip.outwait = true },
+		"horizon not raised":                  func(c *simConfig) { c.stage(counterSurvives(twoFlushes)); c.skip.horizon = true },
 	}
 	for name, off := range tests {
 		tests[name] = func(c *simConfig) { withRegisters(c); off(c) }

@@ -173,8 +173,13 @@ func TestPrometheusScrapesTheProxy(t *testing.T) {
 		t.Fatalf("/metrics: %d, %v", code, err)
 	}
 	promtool(t, scrape, "check", "metrics")
+	withTLSAndData, _ := startTLSProxy(t, newPKI(t), "--data", startRedis(t).Addr(), "--lock-keys", "lock:*")
+	_, optional, err := withTLSAndData.Get("/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
 	shown := map[string]bool{}
-	for _, name := range metricNames(scrape) {
+	for _, name := range metricNames(scrape + optional) {
 		shown[name] = true
 	}
 	asked := map[string]bool{}

@@ -77,8 +77,8 @@ func TestChartIsThePlainManifests(t *testing.T) {
 	runIn(t, ".", "helm", "lint", "--strict", "helm")
 }
 
-// An upgrade changes only the proxies' disruption budget: names, selectors, volume
-// claims and the masters' pod template stay the same.
+// An upgrade changes only the proxies' disruption budget and readiness probe: names,
+// selectors, volume claims and the masters' pod template stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	released := releasedChart(t)
 	// With --reuse-values, Helm renders the new templates with the old defaults.
@@ -92,6 +92,7 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 		"env: {REDLOCK_MASTERS: 'a:1,b:1,c:1', REDLOCK_MAXCLIENTS: 1000000, REDLOCK_STATUS_PAGE: false, REDLOCK_DRAIN_TIME: 9s}",
 	} {
 		want := render(t, released, values)
+		proxyPod(t, want).Containers[0].ReadinessProbe.HTTPGet.Path += "?any"
 		budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
 		budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
 		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)

@@ -147,6 +147,32 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.master }} votes, but its repair backlog is {{ $value | humanizeDuration }} old. Locks may be lost if another master fails; do not restart any."
           runbook: "docs/monitoring.md#alerts RedlockHealingDoesNotEnd"
 
+      - alert: RedlockDataBackendDown
+        expr: redlock_proxy_data_up == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its data backend. Run REDLOCK STATUS for the cause."
+          runbook: "docs/monitoring.md#alerts RedlockDataBackendDown"
+
+      - alert: RedlockUnprotectedLocks
+        expr: increase(redlock_proxy_unprotected_locks_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. Run REDLOCK STATUS for patterns to add to --lock-keys."
+          runbook: "docs/monitoring.md#alerts RedlockUnprotectedLocks"
+
+      - alert: RedlockCertificateExpiresSoon
+        expr: redlock_proxy_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate that {{ $labels.instance }} presents to {{ $labels.to }} expires within 14 days, or has expired. Renew it."
+          runbook: "docs/monitoring.md#alerts RedlockCertificateExpiresSoon"
+
       - alert: RedlockClientsTurnedAway
         expr: sum by (job, instance, reason) (increase(redlock_proxy_connections_rejected_total{reason!="shutdown"}[5m])) > 0
         labels:

@@ -450,9 +450,73 @@ tests:
             exp_annotations:
               summary: '2 versions of redlock-proxy have been running for an hour. Finish the upgrade or roll it back.'
               runbook: 'docs/monitoring.md#alerts RedlockVersionsDiffer'
+  - name: 'RedlockDataBackendDown: the backend fails'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_data_up{job="redlock",instance="a"}'
+        values: '1x5 0x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockDataBackendDown
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RedlockDataBackendDown
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'critical'
+            exp_annotations:
+              summary: 'a cannot use its data backend. Run REDLOCK STATUS for the cause.'
+              runbook: 'docs/monitoring.md#alerts RedlockDataBackendDown'
+  - name: 'RedlockUnprotectedLocks: a lock outside --lock-keys'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_unprotected_locks_total{job="redlock",instance="a"}'
+        values: '0x5 1x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockUnprotectedLocks
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RedlockUnprotectedLocks
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'a forwards locks to the data backend, where a failover can lose them. Run REDLOCK STATUS for patterns to add to --lock-keys.'
+              runbook: 'docs/monitoring.md#alerts RedlockUnprotectedLocks'
+  - name: 'RedlockCertificateExpiresSoon: 14 days are left'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_certificate_expiry_timestamp_seconds{job="redlock",instance="a",to="clients"}'
+        values: '1209900x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockCertificateExpiresSoon
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RedlockCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              to: 'clients'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'The certificate that a presents to clients expires within 14 days, or has expired. Renew it.'
+              runbook: 'docs/monitoring.md#alerts RedlockCertificateExpiresSoon'
   - name: 'a proxy that is well'
     interval: 1m
     input_series:
+      - series: 'redlock_proxy_data_up{job="redlock",instance="a"}'
+        values: '1x60'
+      - series: 'redlock_proxy_unprotected_locks_total{job="redlock",instance="a"}'
+        values: '3x60'
+      - series: 'redlock_proxy_certificate_expiry_timestamp_seconds{job="redlock",instance="a",to="clients"}'
+        values: '7776000x60'
       - series: 'redlock_proxy_master_votes{job="redlock",instance="a",master="m1:6379"}'
         values: '1x60'
       - series: 'redlock_proxy_master_state{job="redlock",instance="a",master="m1:6379",state="no member"}'
@@ -591,4 +655,13 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockEmbeddedMasters
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockDataBackendDown
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockUnprotectedLocks
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockCertificateExpiresSoon
         exp_alerts: []

@@ -74,6 +74,9 @@ func TestNotReadyWithoutAQuorum(t *testing.T) {
 	if status != http.StatusServiceUnavailable || body != want {
 		t.Errorf("/readyz = %d %q, want 503 %q", status, body, want)
 	}
+	if status, _ := get(t, s, "/readyz?any"); status != http.StatusServiceUnavailable {
+		t.Errorf("/readyz?any = %d without a quorum or a data backend, want 503", status)
+	}
 	if status, _ := get(t, s, "/healthz"); status != 200 {
 		t.Errorf("/healthz = %d without a quorum: the process is alive", status)
 	}

@@ -126,13 +126,16 @@ func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) {
 // readyz is for probes, which have no password: without it the sentence, which
 // names masters, is left out. Where no new locks can be had, but those that are held
 // can be extended, a client is still served best by this proxy.
+//
+// /readyz?any is also ready while only the data backend serves. It is a query, not a
+// path, so that the same probe works after a rollback to a version without it.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	if s.draining.Load() {
 		plain(w, http.StatusServiceUnavailable, "shutting down")
 		return
 	}
 	health, status := s.journal.Headline(), http.StatusOK
-	if !health.Ready {
+	if !health.Ready && (!r.URL.Query().Has("any") || !s.journal.dataIsUp()) {
 		status = http.StatusServiceUnavailable
 	}
 	body := health.Tone.String()
@@ -143,6 +146,13 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	plain(w, status, body)
+}
+
+func (j *Journal) dataIsUp() (up bool) {
+	if j.cfg.Data != nil {
+		_, up = j.cfg.Data.State()
+	}
+	return up
 }
 
 func index(w http.ResponseWriter, _ *http.Request) {

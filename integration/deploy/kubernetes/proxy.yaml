@@ -63,10 +63,10 @@ spec:
             httpGet: {path: /healthz, port: status}
             periodSeconds: 1
             failureThreshold: 30
-          # Serving needs a quorum of masters. Living does not: a restart brings
-          # no master back.
+          # Ready while the lock quorum or, with --data, the data backend serves.
+          # Liveness needs neither: a restart brings no master back.
           readinessProbe:
-            httpGet: {path: /readyz, port: status}
+            httpGet: {path: "/readyz?any", port: status}
             periodSeconds: 2
             failureThreshold: 2
           livenessProbe:

@@ -54,7 +54,7 @@ spec:
             periodSeconds: 1
             failureThreshold: 30
           readinessProbe:
-            httpGet: {path: /readyz, port: status}
+            httpGet: {path: "/readyz?any", port: status}
             periodSeconds: 2
             failureThreshold: 2
           livenessProbe:

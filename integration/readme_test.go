@@ -30,6 +30,8 @@ var notRun = map[string]string{
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
 	"systemctl":                         "needs the unit installed; TestSystemdUnit in integration/deploy",
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
+	"redlock-proxy --sentinel-listen":   "needs fixed ports; sentinel_test.go chooses its own",
+	"sentinel = Sentinel":               "Python: clients/python/failover.py",
 	"user ops on":                       "no command: a file that TestUsersOfTheReadme reads",
 	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",

@@ -20,7 +20,7 @@ func writeTestFile(t *testing.T, path, content string) string {
 
 // startRealSentinel starts a Redis Sentinel that monitors a master as "locks".
 func startRealSentinel(t *testing.T, master string) (addr string) {
-	addr = unusedAddr(t)
+	addr = freeAddr(t)
 	config := "bind " + strings.Replace(addr, ":", "\nport ", 1) + "\nsentinel monitor locks " + strings.Replace(master, ":", " ", 1) + " 1\n"
 	process, err := harness.Start("redis-server", []string{writeTestFile(t, filepath.Join(t.TempDir(), "sentinel.conf"), config), "--sentinel"})
 	if err != nil {

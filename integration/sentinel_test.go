@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -20,18 +19,9 @@ type sentinelProxy struct {
 	sentinel string
 }
 
-func unusedAddr(t *testing.T) string {
-	t.Helper()
-	port, err := harness.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return harness.LocalAddr(port)
-}
-
 func startSentinelProxy(t *testing.T, masters []string, flags ...string) sentinelProxy {
 	t.Helper()
-	addr := unusedAddr(t)
+	addr := freeAddr(t)
 	return sentinelProxy{startUnreadyProxy(t, masters, append([]string{"--sentinel-listen", addr}, flags...)...), addr}
 }
 
@@ -133,10 +123,10 @@ func TestSentinelProxyCutOffFromMasters(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(relay.Close)
-	start := secureSentinelStarter(t)
-	cutOff, oldAddr, oldSentinel := start(relay.Addr())
+	ca := newPKI(t)
+	cutOff, oldAddr, oldSentinel := startSecureSentinel(t, ca, relay.Addr())
 	awaitReplyWith(t, oldSentinel, `"config-epoch" "1"`, "SENTINEL", "masters")
-	_, newAddr, newSentinel := start(master.Addr())
+	_, newAddr, newSentinel := startSecureSentinel(t, ca, master.Addr())
 	expect(t, newSentinel, addrReply(oldAddr), "SENTINEL", "get-master-addr-by-name", "mymaster")
 	awaitReplyWith(t, oldSentinel, "+OK 2", "SENTINEL", "ckquorum", "mymaster")
 	client := dial(t, cutOff.Addr)
@@ -153,29 +143,14 @@ func TestSentinelProxyCutOffFromMasters(t *testing.T) {
 	})
 }
 
-// secureSentinelStarter returns a function that starts a proxy and logs in to its Sentinel port.
-func secureSentinelStarter(t *testing.T) func(master string) (p sentinelProxy, tlsAddr string, sentinel *harness.Conn) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+// startSecureSentinel starts a proxy with TLS and logs in to its Sentinel port.
+func startSecureSentinel(t *testing.T, ca *pki, master string) (p sentinelProxy, tlsAddr string, sentinel *harness.Conn) {
+	tlsAddr = freeAddr(t)
+	p = startSentinelProxy(t, []string{master}, ca.flags(tlsAddr, "--sentinel-tls", "--sentinel-password=secret")...)
+	if err := p.WaitReady(soon); err != nil {
+		t.Fatal(err)
 	}
-	ca, err := harness.NewAuthority(t.TempDir(), "ca")
-	check(err)
-	return func(master string) (sentinelProxy, string, *harness.Conn) {
-		addr := unusedAddr(t)
-		pair, err := ca.Issue(strings.ReplaceAll(addr, ":", "-"), time.Now().Add(time.Hour))
-		check(err)
-		config, err := ca.Client(pair)
-		check(err)
-		p := startSentinelProxy(t, []string{master}, "--sentinel-tls=true", "--sentinel-password=secret",
-			"--tls-port", addr, "--tls-cert-file", pair.Cert, "--tls-key-file", pair.Key, "--tls-ca-cert-file", ca.File)
-		check(p.WaitReady(soon))
-		c, err := harness.DialTLS(p.sentinel, config)
-		check(err)
-		t.Cleanup(func() { _ = c.Close() })
-		expect(t, c, "+OK", "AUTH", "secret")
-		return p, addr, c
-	}
+	sentinel = dialTLS(t, p.sentinel, ca.config(t, ca.client))
+	expect(t, sentinel, "+OK", "AUTH", "secret")
+	return p, tlsAddr, sentinel
 }

@@ -1,0 +1,89 @@
+package integration
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// startHAProxy runs the shipped configuration, with only its addresses changed.
+func startHAProxy(t *testing.T, proxies [3]*harness.Proxy) (*harness.Process, string) {
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		missing(t, "haproxy")
+	}
+	addr, config := freeAddr(t), read(t, "deploy/haproxy.cfg")
+	substitute := func(from, to string) {
+		if !strings.Contains(config, from) {
+			t.Fatalf("haproxy.cfg lacks %q", from)
+		}
+		config = strings.ReplaceAll(config, from, to)
+	}
+	substitute("127.0.0.1:6379", addr)
+	for i, p := range proxies {
+		_, port, _ := net.SplitHostPort(p.Metrics)
+		substitute(fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
+	}
+	process, err := harness.Start("haproxy", []string{"-db", "-f", writeTestFile(t, filepath.Join(t.TempDir(), "haproxy.cfg"), config)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(process.Kill)
+	if err := harness.Eventually(soon, func() error { _, err := harness.Do(addr, "PING"); return err }); err != nil {
+		t.Fatalf("%v\n%s", err, process.Log())
+	}
+	return process, addr
+}
+
+func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
+	t.Helper()
+	eventually(t, soon, func() error {
+		if code, body, err := p.Get(path); code != want {
+			return fmt.Errorf("%s: got %d %q, %v; want %d", path, code, body, err, want)
+		}
+		return nil
+	})
+}
+
+func TestHAProxyConfiguration(t *testing.T) {
+	m, backend := startMasters(t, 3), startRedis(t)
+	var proxies [3]*harness.Proxy
+	for i := range proxies {
+		proxies[i] = startProxy(t, m, "--op-timeout", "2s", "--drain-time", "5s", "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
+	}
+	haproxy, addr := startHAProxy(t, proxies)
+	expect(t, dial(t, addr), "+OK", acquire("held", "mine", lockTTL)...)
+
+	callers := startRollers(t, addr)
+	proxies[0].Signal(syscall.SIGTERM)
+	awaitHTTPStatus(t, proxies[0], "/readyz?any", http.StatusServiceUnavailable)
+	if code, err := proxies[0].Wait(soon); code != 0 || err != nil {
+		t.Errorf("drain: exit code %d, %v", code, err)
+	}
+	callers.finish(t)
+
+	proxies[1].Kill()
+	for range 4 { // before the health check notices
+		expect(t, dial(t, addr), "$-1", acquire("held", "rival", lockTTL)...)
+	}
+	expect(t, dial(t, addr), ":1", release("held", "mine")...)
+
+	m[0].Kill()
+	m[1].Kill()
+	eventually(t, soon, func() error {
+		if log := haproxy.Log(); !strings.Contains(log, "'locks' has no server available") {
+			return fmt.Errorf("HAProxy has not noticed the lost quorum:\n%s", log)
+		}
+		return nil
+	})
+	awaitHTTPStatus(t, proxies[2], "/readyz?any", http.StatusOK)
+	expect(t, dial(t, addr), "+OK", "SET", "cached", "value")
+	backend.Kill()
+	awaitHTTPStatus(t, proxies[2], "/readyz?any", http.StatusServiceUnavailable)
+}

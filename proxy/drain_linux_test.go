@@ -1,0 +1,42 @@
+package proxy
+
+import (
+	"net"
+	"syscall"
+	"testing"
+
+	"redlock-proxy/proxy/internal/wire"
+)
+
+// A pool checks a connection with a non-blocking read before it sends the next command.
+func TestPartingSendsLastReplyWithFIN(t *testing.T) {
+	q := newFakeQuorum()
+	s, addr := serve(t, Config{}, q)
+	c := dial(t, addr)
+	c.get(q, "k")
+	raw, err := wire.Socket(s.list()[0].conn).(*net.TCPConn).SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	corked := func() bool {
+		var on int
+		var optErr error
+		err := raw.Control(func(fd uintptr) { on, optErr = syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK) })
+		if err != nil || optErr != nil {
+			t.Fatal(err, optErr)
+		}
+		return on != 0
+	}
+	s.Part()
+	c.send("PING")
+	c.want("+PONG")
+	eventually(t, "a connection that stays open is uncorked", func() bool { return !corked() })
+	c.send("GET k")
+	last := q.take(1)[0]
+	if !corked() {
+		t.Error("the last reply would be sent ahead of the FIN")
+	}
+	done(last)
+	c.wantBulk("k")
+	c.wantEnd()
+}

@@ -261,21 +261,25 @@ const hasRestarted = "it restarted"
 // for either: its address leads different proxies to different servers.
 func (m *evaluation) deposed(i int) bool {
 	v, a := &m.views[i], m.merged.Admitted[i]
-	switch {
-	case a.Identity == v.ID.String() || a.Identity == claimFor(v.ID):
-		return false
-	case a.isClaim():
-		return a.Identity != v.Claimed && !v.stands(a)
-	case !a.isLife():
+	if a.Identity == v.ID.String() || a.Identity == claimFor(v.ID) {
 		return false
 	}
 	r := m.found[m.masters[i]]
-	return r != nil && r.ID == m.merged.ID && r.Own().Identity == v.ID.String() && a.Serial > r.Own().Serial
+	wasAdmitted := r != nil && r.ID == m.merged.ID && r.Own().Identity == v.ID.String()
+	if !a.isClaim() {
+		return a.isLife() && wasAdmitted && a.Serial > r.Own().Serial
+	}
+	patience := takeoverAfter
+	if wasAdmitted || v.Claimed == claimFor(v.ID) { // this server was displaced while it was running
+		patience = claimPatience
+	}
+	return a.Identity != v.Claimed && (v.Claim != a || v.ClaimAge <= patience)
 }
 
-// stands reports whether a claim has stood for so long that nobody works on it
-// any more.
-func (v *View) stands(claim Admission) bool { return v.Claim == claim && v.ClaimAge > claimPatience }
+// takeoverAfter is how long a claim is left alone that may be for a previous incarnation.
+// A proxy takes over this early only once per incarnation, so two servers that share an
+// address cannot keep interrupting each other's resync.
+const takeoverAfter = 3 * time.Second
 
 // claimPatience is how long another server's claim is left alone. Locks that can
 // not be read may take longer to end, but then nothing is lost by claiming for
@@ -367,12 +371,19 @@ func (m *evaluation) count() {
 				n++
 			}
 		}
-		if own := m.records[i]; own == nil || own.Admitted[i] != want || n < m.quorum() {
+		if own := m.records[i]; own == nil || own.Admitted[i] != want || n < m.quorum() && !m.hasEmptyPartner(i) {
 			s.Reason, s.Cause = fmt.Sprintf("healthy, waiting for other masters: %d of the %d needed confirm its admission", n, m.quorum()), Waits
 			continue
 		}
 		s.Serial = want.Serial
 	}
+}
+
+// hasEmptyPartner reports whether master i is one of two, and the other has no record that
+// could confirm its admission. Master i is in every quorum, so it holds every lock. Its vote
+// alone grants nothing, but makes it a source for the other's resync.
+func (m *evaluation) hasEmptyPartner(i int) bool {
+	return len(m.views) == 2 && m.statuses[1-i].Lost && m.views[1-i].Record == nil
 }
 
 const ReasonUndecided = "the set of masters is being changed, and a majority of those from before does not have the change yet"

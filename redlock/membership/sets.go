@@ -238,6 +238,8 @@ func (r *Record) Changed(add string, leaves int, names []string) (*Record, error
 	switch n := len(next.Admitted); {
 	case n == 0:
 		return nil, errors.New("cannot remove the last master")
+	case next.stay() == 0:
+		return nil, errors.New("cannot replace the only master: add the new one, then remove the old one")
 	case n > MaxMasters:
 		return nil, fmt.Errorf("a quorum has at most %d masters", MaxMasters)
 	}

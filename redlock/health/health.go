@@ -90,7 +90,7 @@ func (a *assembly) take(r *Master) {
 	default:
 		a.guilty = append(a.guilty, r)
 	}
-	if r.Votes || membership.Waits <= r.Cause && r.Cause <= membership.Uncertain {
+	if r.Votes || r.Cause == membership.Stalled || membership.Waits <= r.Cause && r.Cause <= membership.Uncertain {
 		a.up++
 	}
 }
@@ -265,6 +265,7 @@ var remedies = [...]string{
 	membership.OtherQuorum:    "list the masters of one quorum only in --masters",
 	membership.NewerProxy:     "upgrade this proxy",
 	membership.Displaced:      "make its address resolve to the same server for every proxy",
+	membership.Stalled:        "fix the error shown or logged, or delete the keys that differ; recovery keeps retrying",
 	membership.Leaving:        "repeat REDLOCK MASTERS REMOVE, or run REDLOCK ADMIT to keep it",
 }
 

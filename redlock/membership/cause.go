@@ -43,6 +43,8 @@ const (
 	// It votes, but not on everything; the reason has Redis's own words.
 	RefusesLocks  // it stores nothing new: its memory is full
 	RefusesWrites // it changes nothing: no extend and no release either
+
+	Stalled // it has no vote, and its recovery makes no progress
 )
 
 // Way is how a master that may have lost locks came to vote again.

@@ -119,7 +119,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 	for i, cmd := range cmds {
 		size += len(cmd.Raw)
 		s.pipeline.Serving(len(cmd.Raw))
-		if !s.pipeline.AwaitRoom() {
+		if !s.pipeline.AwaitRoom() || !s.locks.AwaitAdmission() {
 			return false
 		}
 		if more = s.serve(cmd); !more {

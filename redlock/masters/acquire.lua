@@ -30,7 +30,7 @@ for run = 2, #argv, 2 do
       local held = try('SET', key, all[j - 2], 'NX', 'GET', 'PXAT', ends)
       if held then
         out = out or {}
-        out[i] = type(held) == 'string' and {0, -1, (grantOf(key)), held} or held
+        out[i] = held
       else
         call('SET', all[j - 1], all[j], 'PXAT', ends)
       end
@@ -39,5 +39,10 @@ for run = 2, #argv, 2 do
   first = last + 1
 end
 if not out then return n end
-for i = 1, n do out[i] = out[i] or -1 end
+
+-- #include helpers
+for i = 1, n do
+  local held = out[i]
+  out[i] = type(held) == 'string' and {0, -1, (grantOf(keys[i])), held} or held or -1
+end
 return out

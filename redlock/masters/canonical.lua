@@ -16,12 +16,14 @@ local keys, argv = KEYS, ARGV
 local n, time = #keys, call('TIME')
 local now, named = time[1] * 1000 + time[2] / 1000, argv[2] ~= ''
 
--- A lock without an ID has a companion only if fencing tokens are in use.
-if named or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 then
+-- A lock without an ID has a companion only if fencing tokens are in use. For one key it is
+-- cheaper to read the companion than to ask.
+if named or n == 1 or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 then
   for i = 1, n do keys[n + i] = companion .. keys[i] end
 end
 local values = try('MGET', unpack(keys))
 if values.err then return values end
+if n == 1 and not values[2] then values[2] = nil end
 
 -- Fast path: every call is a timely release that finds exactly what it expects.
 local releases = true
@@ -30,6 +32,8 @@ if releases and cmsgpack.pack(values) == argv[1] then
   local done = try('DEL', unpack(keys))
   return type(done) == 'number' and n or done
 end
+
+-- #include helpers
 
 -- extend never reduces a TTL: see ../shorten.go.
 local function extend(key, ends, tagged)

@@ -24,7 +24,7 @@ var swapScript = frozenHelpers + swapLeaves + swapSeveral + swapOne
 
 // scripts returns the scripts of a [dialect], in the order of its fields.
 func scripts(quorum string) [4]string {
-	return [...]string{withGrants(quorum, swapScript), withGrants(quorum, frozenHelpers+canonicalScript), withGrants(quorum, acquireScript), withGrants(quorum, registerScript)}
+	return [...]string{withGrants(quorum, swapScript), withGrants(quorum, canonicalScript, frozenHelpers), withGrants(quorum, acquireScript), withGrants(quorum, registerScript)}
 }
 
 // dialect is how a server knows our scripts.

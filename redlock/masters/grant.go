@@ -18,10 +18,18 @@ var grantHelpers string
 // companionKey is where a master stores the [tag] of a lock.
 func companionKey(quorum, key string) string { return membership.OwnKey(quorum, "g:"+key) }
 
-// withGrants completes a script that uses the helpers in grant.lua.
-func withGrants(quorum, script string) string {
+// helpersMarker is a line of a script after which it needs its helpers. Lua allocates every
+// function on every run, so a fast path returns before that line.
+const helpersMarker = "-- #include helpers\n"
+
+// withGrants completes a script that uses the helpers in grant.lua, and possibly more.
+func withGrants(quorum, script string, more ...string) string {
+	if !strings.Contains(script, helpersMarker) {
+		script = helpersMarker + script
+	}
 	return "local own, companion = " + luaString(membership.OwnKey(quorum, "")) + ", " + luaString(companionKey(quorum, "")) + "\n" +
-		grantHelpers + script
+		"local call, try = redis.call, redis.pcall\n" +
+		strings.Replace(script, helpersMarker, grantHelpers+strings.Join(more, ""), 1)
 }
 
 // luaString returns a Lua literal for arbitrary bytes.

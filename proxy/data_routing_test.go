@@ -71,9 +71,10 @@ func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 }
 
 func TestScanPagesThroughBothSides(t *testing.T) {
+	t.Parallel()
 	const each = 3000
 	master, backend := realredis.Run(t), realredis.Run(t)
-	_, addr := serveBackend(t, backend.Addr, patience, func(c *Config) {
+	s, addr := serveBackend(t, backend.Addr, patience, func(c *Config) {
 		locks, err := masters.Open(masters.Config{Masters: []masters.Addr{{Address: master.Addr}}, OpTimeout: opTimeout, Logger: c.Logger})
 		if err != nil {
 			t.Fatal(err)
@@ -101,6 +102,8 @@ func TestScanPagesThroughBothSides(t *testing.T) {
 	}
 	master.Kill()
 	dial(t, addr).exchange("KEYS cache:1", "*1 $7 cache:1", "KEYS *", "-NOQUORUM")
+	eventually(t, "the migration phase is stale", func() bool { return s.moves.IsOver(s.moves.Present()) })
+	dial(t, addr).exchange("KEYS cache:1", "*1 $7 cache:1", "DEL cache:1 lock:1", "-NOQUORUM")
 }
 
 func TestScriptsLoadedThroughAnotherProxy(t *testing.T) {
@@ -121,7 +124,9 @@ func TestBothSidesDuringMigration(t *testing.T) {
 	c := dial(t, addr)
 	begin(membership.OnData)
 	c.exchange(evalOf(prefixedAcquire, "1 a t"), "+OK", "SET a 1", "+OK", "EXISTS a lock:a", ":2")
+	c.exchange(evalOf(prefixedAcquire, "1 lock:x t"), "+OK")
 	begin(membership.ToMasters)
+	c.exchange(evalOf(prefixedAcquire, "1 lock:x u"), "$-1", "DEL lock:lock:x", ":1")
 	c.exchange(evalOf(prefixedAcquire, "1 a u"), "$-1", evalOf(prefixedAcquire, "1 b u"), "+OK", "KEYS lock:*", "*2",
 		"MGET a lock:a", "*2 $1 1 $1 t", "EXISTS a lock:b", ":2", "DEL a lock:a", ":2")
 	begin(4 + membership.ToData)

@@ -147,7 +147,7 @@ func (l *link) failed(why string) {
 
 // speak publishes until the connection is gone, and sees whether the master lives.
 func (l *link) speak(c *conns) {
-	ticker := time.NewTicker(l.timeout)
+	ticker := time.NewTicker(dial.AnswerTimeout)
 	defer ticker.Stop()
 	for {
 		select {

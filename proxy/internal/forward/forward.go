@@ -36,9 +36,9 @@ type Config struct {
 	Receivers      func(channel string) int64 // counts this proxy's subscribers
 	ShardReceivers func(channel string) int
 
-	scripts   scriptCache
-	words     [][]byte // see lockWords
-	wordsOnce sync.Once
+	scripts       scriptCache
+	fragments     []string // see lockFragments
+	fragmentsOnce sync.Once
 }
 
 // Owner is the session of a [Conn].

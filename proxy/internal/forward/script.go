@@ -3,10 +3,12 @@ package forward
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"unicode"
 
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/scriptkeys"
+	"redlock-proxy/redlock/glob"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
@@ -34,6 +36,10 @@ func (k *keySet) add(redis *data.Redis, key []byte) {
 	}
 }
 
+func (k *keySet) hasLock(key []byte) bool {
+	return slices.ContainsFunc(k.locks, func(lock []byte) bool { return bytes.Equal(lock, key) })
+}
+
 // refineScript replaces the route that a script's KEYS suggest with that of the keys it uses.
 func (c *Conn) refineScript(args [][]byte) {
 	n, ok := keyspace.ParseInt(args[2])
@@ -53,7 +59,7 @@ func (c *Conn) refineScript(args [][]byte) {
 	switch used := c.usedKeys(s, args, int(n)); {
 	case used.locks != nil && used.other != nil:
 		c.side, c.errText = data.Data, data.Mixed(bytes.ReplaceAll(used.locks[0], []byte(scriptkeys.Unknown), []byte("*")), used.other)
-	case used.locks != nil && c.side == data.Locks && n > 0: // derived keys migrate with the declared locks
+	case used.locks != nil && c.side == data.Locks && slices.ContainsFunc(args[3:3+min(n, maxCompared)], used.hasLock): // derived keys migrate with the declared locks
 	case used.locks != nil:
 		c.side, c.errText, c.scriptLocks = data.Locks, "", used.locks
 	case used.other != nil:
@@ -82,7 +88,7 @@ func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
 		used.complete = false
 	}
 	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.resemblesLock)) {
-		c.evaluate(args, &used)
+		c.evaluate(s, args, &used)
 	}
 	if used.complete {
 		return used
@@ -104,7 +110,11 @@ func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
 }
 
 // evaluate adds the keys that the lock evaluator finds. It changes no key.
-func (c *Conn) evaluate(args [][]byte, used *keySet) {
+func (c *Conn) evaluate(s *script, args [][]byte, used *keySet) {
+	if s == nil || s.text == nil {
+		return
+	}
+	args = append([][]byte{[]byte("eval"), s.text}, args[2:]...) // the evaluator's cache may lack it
 	var cmd commands.Command
 	errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB)
 	if cmd.NeedsKeys() {
@@ -125,31 +135,23 @@ func (c *Conn) resemblesLock(text []byte) bool {
 	if len(text) > 256 {
 		return false
 	}
-	for _, word := range c.cfg.lockWords() {
-		for rest := text; ; {
-			before, after, found := bytes.Cut(rest, word)
-			if !found {
-				break
-			}
-			if len(before) == 0 || !unicode.IsLetter(rune(before[len(before)-1])) { // not "block"
-				return true
-			}
-			rest = after
-		}
-	}
-	return c.cfg.Redis.IsLock(text)
+	return c.cfg.Redis.IsLock(text) || slices.ContainsFunc(c.cfg.lockFragments(), func(pattern string) bool { return glob.Match(pattern, text) })
 }
 
-// lockWords returns the longest word in each pattern of --lock-keys, such as "lock" in "*:lock:*".
-func (cfg *Config) lockWords() [][]byte {
-	cfg.wordsOnce.Do(func() {
+// lockFragments cuts each pattern of --lock-keys around its words. For "*:lock:*" it returns
+// "lock", "*:lock" and "lock:*".
+func (cfg *Config) lockFragments() []string {
+	cfg.fragmentsOnce.Do(func() {
 		for _, pattern := range cfg.Redis.LockKeys() {
-			if words := bytes.FieldsFunc([]byte(pattern), func(r rune) bool { return !unicode.IsLetter(r) }); len(words) > 0 {
-				cfg.words = append(cfg.words, slices.MaxFunc(words, func(a, b []byte) int { return len(a) - len(b) }))
+			for word := range strings.FieldsFuncSeq(pattern, func(r rune) bool { return !unicode.IsLetter(r) }) {
+				before, after, _ := strings.Cut(pattern, word)
+				cfg.fragments = append(cfg.fragments, word, before+word, word+after)
 			}
 		}
+		slices.Sort(cfg.fragments)
+		cfg.fragments = slices.Compact(cfg.fragments)
 	})
-	return cfg.words
+	return cfg.fragments
 }
 
 // locksOf returns the locks that migration must locate for the routed command. It reports
@@ -162,7 +164,7 @@ func (c *Conn) locksOf(args [][]byte) (locks []string, known bool) {
 	used := keySet{locks: c.scriptLocks}
 	if slices.ContainsFunc(used.locks, isPartial) {
 		used.locks = slices.DeleteFunc(used.locks, isPartial)
-		c.evaluate(args, &used)
+		c.evaluate(c.scriptOf(args), args, &used)
 	}
 	return c.cfg.Redis.LocksOf(append([][]byte{[]byte("exists")}, used.locks...)), len(used.locks) > 0
 }

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"bytes"
 	"crypto/sha1"
 	"encoding/hex"
 	"slices"
@@ -23,7 +24,7 @@ import (
 
 const (
 	shaLength      = 2 * sha1.Size
-	maxScriptBytes = 8 << 20 // of the texts behind one scriptMap
+	maxScriptBytes = 16 << 20 // of one scriptMap
 	scriptOverhead = 512
 )
 
@@ -31,6 +32,7 @@ const (
 type script struct {
 	scriptkeys.Script
 	sha         string
+	text        []byte // nil if it is unknown or too long to evaluate
 	size        int
 	namesLock   bool // a literal looks like a part of a lock key
 	onlyMarked  bool // the text is unknown
@@ -89,14 +91,24 @@ func (m *scriptMap) remove(key string) {
 func (c *Conn) learnScript(text []byte, index *scriptMap) *script {
 	s := c.cfg.scripts.byText.get(text)
 	if s == nil {
-		s = &script{Script: scriptkeys.Analyze(text, data.KeysOf), sha: shaOf(text), size: len(text) + scriptOverhead}
-		s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return c.resemblesLock([]byte(literal)) })
-		s.trustedKeys, s.Literals = s.OnlyDeclared(), nil
-		c.cfg.scripts.byText.put(string(text), s)
+		s = c.analyze(text)
 	}
 	if index.get([]byte(s.sha)) != s {
 		index.put(s.sha, s)
 	}
+	return s
+}
+
+func (c *Conn) analyze(text []byte) *script {
+	s := &script{sha: shaOf(text), size: scriptOverhead}
+	if len(text) > scriptkeys.MaxText {
+		return s
+	}
+	s.Script, s.text = scriptkeys.Analyze(text, data.KeysOf), bytes.Clone(text)
+	s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return c.resemblesLock([]byte(literal)) })
+	s.trustedKeys, s.Literals = s.OnlyDeclared(), nil
+	s.size += 2*len(text) + s.Size()
+	c.cfg.scripts.byText.put(string(text), s)
 	return s
 }
 

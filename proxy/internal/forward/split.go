@@ -20,6 +20,7 @@ func isSplittable(args [][]byte) bool {
 
 func (c *Conn) serveSplit(slot *pipeline.Slot, cmd redcon.Command) {
 	locks, others := cmd.Args[:1:1], cmd.Args[:1:1]
+	slot.Term = nil     // only the reply about locks depends on it
 	var positions []int // of the locks among the keys
 	for i, key := range cmd.Args[1:] {
 		if c.cfg.Redis.IsLock(key) {
@@ -73,13 +74,13 @@ func (c *Conn) firstPart(slot *pipeline.Slot, want byte, run func()) ([]byte, *p
 		return nil, nil
 	}
 	next := c.pipe.Append(len(reply), c.client.Proto)
-	next.Term = c.term
 	next.Access(cacheable)
 	return reply, next
 }
 
 // serveLockPart runs a command on the side where its locks are.
 func (c *Conn) serveLockPart(slot *pipeline.Slot, args [][]byte) {
+	slot.Term = c.term
 	switch {
 	case c.migrating && c.serveUnmigrated(slot, args):
 	case c.errText != "":

@@ -56,7 +56,7 @@ func (a *analyzer) read(args []value) {
 // format evaluates string.format if its only verb is %s.
 func format(args []value) value {
 	layout := single(at(args, 0))
-	pieces := strings.Split(layout.text, "%s")
+	pieces := strings.SplitN(layout.text, "%s", maxParts)
 	if layout.source != literal || strings.Count(layout.text, "%") != len(pieces)-1 || 2*len(pieces) > maxParts {
 		return nil
 	}
@@ -78,8 +78,8 @@ func (a *analyzer) inline(f *function, args []value) value {
 	a.escape(args[min(len(names), len(args)):]...)
 	a.branch(func() {
 		a.scope = f.scope
-		for i := 0; i < len(names) && !a.exhausted(); i++ {
-			a.declare(names[i], at(args, i))
+		for i, name := range names {
+			a.declare(name, at(args, i))
 		}
 		a.statements(f.code.Stmts)
 	})

@@ -18,8 +18,10 @@ import (
 // Unknown stands for a part of a key that the analysis cannot compute.
 const Unknown = "\x00?\x00"
 
+// MaxText is the longest script that is analyzed, as in package lua: the parser has no limits.
+const MaxText = 16 << 10
+
 const (
-	maxText     = 16 << 10 // as in package lua: the parser has no limits of its own
 	maxSteps    = 50_000   // of one analysis
 	maxUses     = 256      // of one script
 	maxParts    = 16       // of one template
@@ -71,7 +73,7 @@ const (
 
 // Analyze analyzes a script. It learns nothing from one that is invalid or too long.
 func Analyze(text []byte, keysOf KeysOf) Script {
-	if len(text) > maxText {
+	if len(text) > MaxText {
 		return Script{}
 	}
 	if bytes.HasPrefix(text, []byte("#!")) {
@@ -86,6 +88,15 @@ func Analyze(text []byte, keysOf KeysOf) Script {
 	slices.Sort(a.Literals)
 	a.Literals = slices.Clone(slices.Compact(a.Literals))
 	return a.Script
+}
+
+// Size estimates the bytes that the result occupies, without its literals.
+func (s *Script) Size() (size int) {
+	const partSize = 48
+	for _, u := range s.uses {
+		size += partSize * (1 + len(u.key) + 2*len(u.guards))
+	}
+	return size
 }
 
 // Derives reports whether the script is known to use a key that is not an element of KEYS.

@@ -24,13 +24,17 @@ type variable struct {
 	outer *variable
 }
 
-func (a *analyzer) declare(name string, v value) { a.scope = &variable{name, v, a.scope} }
+func (a *analyzer) declare(name string, v value) {
+	a.steps++
+	a.scope = &variable{name, v, a.scope}
+}
 
 func (a *analyzer) lookup(name string) *variable {
-	v := a.scope
-	for v != nil && v.name != name {
+	v, depth := a.scope, 0
+	for ; v != nil && v.name != name; depth++ {
 		v = v.outer
 	}
+	a.steps += depth / 64
 	return v
 }
 

@@ -5,7 +5,7 @@
 // a [Gate] instead, before their commands' TTLs and timeouts begin.
 //
 // The gate limits the undecided rounds. The limit rises while clients wait and rounds are
-// quick, and falls when rounds use up half of their slack. It does not apply while the
+// quick, and falls when rounds use up a third of their slack. It does not apply while the
 // masters are silent, so an outage still fails every command promptly.
 package admission
 
@@ -18,6 +18,9 @@ const (
 	minLimit     = 64
 	initialLimit = 256
 	maxLimit     = 8192
+	// minPace raises the minimum by one round for so much round trip, so that a distant link
+	// that jitters is not throttled.
+	minPace = 200 * time.Microsecond
 )
 
 // Gate counts undecided rounds. It is safe for concurrent use.
@@ -56,10 +59,13 @@ func (g *Gate) Leave(answered bool, began, roundTrip, slack time.Duration) {
 	if answered && rounds > 0 {
 		now := g.now()
 		g.progress.Store(int64(now))
+		least := minLimit + int64(roundTrip/minPace)
 		switch queued := now - began - roundTrip; {
-		case queued > slack/2 && limit > minLimit:
+		case limit < least:
+			g.limit.CompareAndSwap(limit, least)
+		case queued > slack/3 && limit > least:
 			g.limit.CompareAndSwap(limit, limit-1)
-		case queued < slack/4 && limit < maxLimit && (waiting || g.waitedAt.Load() > int64(began)):
+		case queued < slack/8 && limit < maxLimit && (waiting || g.waitedAt.Load() > int64(began)):
 			g.limit.CompareAndSwap(limit, limit+1)
 		}
 	}

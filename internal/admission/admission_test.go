@@ -65,7 +65,8 @@ func TestLimitFollowsQueueingDelay(t *testing.T) {
 	}{
 		{"quick without demand", 0, 0, 0, initialLimit},
 		{"quick with demand", 0, 0, 1, initialLimit + 200},
-		{"distant but quick", 2 * slack, 2 * slack, 1, initialLimit + 200},
+		{"distant but quick", slack / 2, slack / 2, 1, initialLimit + 200},
+		{"distant with jitter", 3 * slack, 2 * slack, 1, minLimit + 400},
 		{"queueing", slack, 0, 1, minLimit},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -141,7 +141,7 @@ func TestRepliesOutOfStepAreNoAnswers(t *testing.T) {
 				theirs.Read(make([]byte, 100))
 				io.WriteString(theirs, said)
 			}()
-			conn := &masterConn{Conn: dial.Conn{Conn: ours}, gone: make(chan struct{})}
+			conn := &masterConn{facts: &facts{}, Conn: dial.Conn{Conn: ours}, gone: make(chan struct{})}
 			go conn.readReplies()
 			_, end, err := conn.exchange([]byte("GET x\r\n"), 1, whole)
 			if end.ok != (before == "") || (err == nil) != (before == "") {

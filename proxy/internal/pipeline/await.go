@@ -9,14 +9,15 @@ import (
 // Only the reader calls the methods in this file. Those that return a bool report whether
 // the connection is still usable.
 
-// AwaitRoom waits until the pipeline is within its limits.
+// AwaitRoom waits until the pipeline is within its limits. It also waits for late grants
+// that are being retried, because a new grant would become late behind them.
 func (p *Pipeline) AwaitRoom() bool {
 	for p.tail-p.seenHead >= uint64(p.cfg.MaxCommands) || p.seenHeld+p.uncommitted >= int64(p.cfg.MaxBytes) {
 		if !p.awaitHead(p.seenHead + 1) {
 			return false
 		}
 	}
-	return true
+	return p.AwaitBefore(p.retrying.Load())
 }
 
 // AwaitBefore waits until the replies before slot seq are delivered.

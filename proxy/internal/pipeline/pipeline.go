@@ -62,6 +62,7 @@ type Pipeline struct {
 	owner         Owner
 	draining      atomic.Bool
 	invalidations invalidations
+	retrying      atomic.Uint64 // some slot before this one has failed its claim
 
 	// Owned by the reader.
 	tail        uint64

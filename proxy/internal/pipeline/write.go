@@ -126,6 +126,7 @@ func (p *Pipeline) claim() {
 			return
 		}
 		if s.job != nil && !s.job.Claim() {
+			p.retrying.Store(p.batch[len(p.batch)-1].seq + 1)
 			// Later replies have waited as long. Retry the late ones together: one at a
 			// time, they would run out of time.
 			p.putBack(slices.DeleteFunc(p.batch[i+1:], func(s *Slot) bool { return s.job != nil && !s.job.Claim() }))

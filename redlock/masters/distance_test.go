@@ -1,0 +1,48 @@
+package masters
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock/health"
+	"redlock-proxy/resp/realredis"
+)
+
+func TestHealthNamesATimeoutThatFitsTheDistance(t *testing.T) {
+	for _, tt := range []struct {
+		roundTrip time.Duration
+		tone      health.Tone
+		step      string
+	}{
+		{70, health.Works, ""},
+		{110, health.Act, "Set --op-timeout to 500ms on every proxy."},
+		{250, health.NoLocks, "Set --op-timeout to 1s on every proxy."},
+	} {
+		h := withDistanceWarning(health.Summary{}, tt.roundTrip*time.Millisecond, 200*time.Millisecond)
+		if h.Tone != tt.tone || h.Step != tt.step {
+			t.Errorf("%d ms: got %+v, want tone %d and %q", tt.roundTrip, h, tt.tone, tt.step)
+		}
+	}
+}
+
+func TestHealthReportsMastersThatAreTooFar(t *testing.T) {
+	t.Parallel()
+	c := openClusterWith(t, 20*time.Millisecond, startDistant(t, 30*time.Millisecond).front)
+	realredis.Await(t, "the distance is reported", func() bool {
+		h := c.Health()
+		return h.Tone == health.NoLocks && strings.Contains(h.Sentence, "too long for --op-timeout 20ms")
+	})
+}
+
+func TestScrubReusesItsConnection(t *testing.T) {
+	t.Parallel()
+	s := realredis.Run(t)
+	awaitVoters(t, openCluster(t, s), "1", "")
+	client, reused := clientOf(t, s), regexp.MustCompile(`name=redlock-proxy-scan age=[1-9]\d* idle=0 `)
+	realredis.Await(t, "an old connection is used again", func() bool {
+		list, _ := do(t, client, "CLIENT", "LIST").ToString()
+		return reused.MatchString(list)
+	})
+}

@@ -24,7 +24,7 @@ type bench struct {
 	quick   bool
 	smoke   bool
 	flags   []string // of the proxy
-	plot    string   // where to draw the part cycles
+	plot    string   // where to draw the first chart
 	profile string   // where to write a profile to, instead of measuring
 	update  string   // the manual page that receives the results
 
@@ -68,10 +68,14 @@ func run() error {
 		}
 		s.title = p.title
 		report.Sections = append(report.Sections, s)
-		if b.plot != "" && p.name == "cycles" {
-			if err := os.WriteFile(b.plot, []byte(plot(s.Results)), 0o644); err != nil {
+		if p.name == "cycles" {
+			s.plot = plot(s.Results)
+		}
+		if b.plot != "" && s.plot != "" {
+			if err := os.WriteFile(b.plot, []byte(s.plot), 0o644); err != nil {
 				return err
 			}
+			b.plot = ""
 		}
 	}
 	report.Took = time.Since(start).Round(time.Second).String()
@@ -96,10 +100,14 @@ func readFlags() (*bench, error) {
 	flag.StringVar(&b.other, "other", "", "another redlock-proxy program, to be measured beside it in the part cycles")
 	flag.StringVar(&b.dir, "dir", "", "directory on a disk for the servers' data; default: the temporary directory")
 	flags := flag.String("proxy-flags", "", "further flags of the proxy, separated by spaces")
-	flag.StringVar(&b.plot, "plot", "", "draw the part cycles into this file, as SVG")
+	flag.StringVar(&b.plot, "plot", "", "draw the part cycles, or else delay, into this file, as SVG")
 	flag.StringVar(&b.profile, "profile", "", "write a CPU profile of the proxy (default.pgo) to this file instead of measuring")
 	flag.StringVar(&b.update, "update", "", "run the manual's selection (a few minutes) and write the results into this page")
+	delayPage := flag.String("update-delay", "", "run only the part delay (a minute), and write the results into this page and the plot beside it")
 	flag.Parse()
+	if *delayPage != "" {
+		*seconds, *parts = 0.3, "delay"
+	}
 	if b.quick {
 		*seconds, b.rounds, *parts = 0.3, 15, "cycles"
 	}
@@ -123,6 +131,9 @@ func readFlags() (*bench, error) {
 	}
 	if b.update != "" {
 		b.parts = manualParts(b.parts)
+	}
+	if *delayPage != "" {
+		b.update, b.plot = *delayPage, strings.TrimSuffix(*delayPage, ".md")+".svg"
 	}
 	if b.masters, err = numbers(*masters); err != nil {
 		return nil, fmt.Errorf("-n: %w", err)

@@ -63,13 +63,7 @@ func (b *bench) startSlow(n int, delay time.Duration) (*field, error) {
 		if len(f.masters) < n {
 			return r.Addr(), nil
 		}
-		relay, err := harness.StartRelay(r.Addr())
-		if err != nil {
-			return "", err
-		}
-		relay.Delay(delay / 2) // each way
-		f.relays = append(f.relays, relay)
-		return relay.Addr(), nil
+		return f.relay(r, delay)
 	}, n)
 }
 

@@ -19,6 +19,7 @@ func allParts() []part {
 	return []part{
 		{"cycles", "Distinct keys", (*bench).runCycles},
 		{"baseline", "Against the last release", (*bench).runBaseline},
+		{"delay", "Distant masters", (*bench).runDelay},
 		{"more", "Other operations and conditions", (*bench).runMore},
 		{"redisson", "Redisson's lock", (*bench).runRedisson},
 		{"stores", "Against etcd and ZooKeeper", (*bench).runStores},

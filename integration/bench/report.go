@@ -22,6 +22,7 @@ type section struct {
 	title   string
 	tables  []table
 	notes   []string
+	plot    string // SVG, if the part has a chart
 }
 
 // table is a Markdown table; the first column is text, the others are numbers.

@@ -148,8 +148,10 @@ type chunk struct {
 func (r *Relay) carry(p *pipe, direction int, to, from net.Conn) {
 	wire := make(chan chunk, 1024)
 	go func() {
+		var timer alarm
+		defer timer.close()
 		for c := range wire {
-			time.Sleep(time.Until(c.due))
+			timer.sleepUntil(c.due)
 			if _, err := to.Write(c.data); err != nil {
 				from.Close()
 			}

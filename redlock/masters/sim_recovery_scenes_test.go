@@ -1,0 +1,90 @@
+package masters
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+)
+
+// A master silently loses a lock and a large register value, and gains an orphan.
+func TestSimulatedScrubRepairsSilentDamage(t *testing.T) {
+	large := func([]byte, time.Duration) register.Result {
+		return register.Result{Write: true, Value: bytes.Repeat([]byte("x"), 2*scrubBytes), Life: redlock.Forever, TTL: redlock.Forever}
+	}
+	s := runSeed(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			s.ask(0, 0, lockSwap("k", "a"), func(*redlock.Outcome) {})
+			register.New(s.proxies[0].quorum).Do(&register.Op{Group: []byte("group"), Run: large, Done: func(register.Result, error) {}})
+			s.AfterFunc(900*time.Millisecond, func() {
+				s.masters[1].del("k")
+				s.masters[1].del("group")
+				s.masters[1].set("orphan", []byte("b"), lastTTL)
+			})
+		})
+	})
+	report(t, 1, s)
+	m := s.masters[1]
+	_, _, lock := m.get("k")
+	orphan, _, _ := m.get("orphan")
+	if r := m.recordAt("group"); !lock || string(orphan) == "b" || r == nil || len(r.Value) < 2*scrubBytes {
+		t.Errorf("the master holds %q, want k and group with its value", m.names())
+	}
+}
+
+// Only m2, m3 and m4 hold a lock when m4 is to be removed.
+func TestSimulatedRemovalFromFiveMasters(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		fault func(s *sim)
+		want  string // in the result
+	}{
+		{"healthy", func(*sim) {}, "m4 has left"},
+		{"the leaver is down", func(s *sim) { s.masters[4].goDown() }, "cannot revoke the vote"},
+		{"the leaver hangs", func(s *sim) { s.masters[4].stopped = time.Hour }, errRecords.Error()},
+		{"another master is down", func(s *sim) { s.masters[0].goDown() }, "needs all other masters"},
+		{"a source fails", func(s *sim) { s.AfterFunc(20*time.Millisecond, s.masters[3].goDown) }, "cannot resync m0"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			result, copies := removeFifthMaster(t, tt.fault)
+			if !strings.Contains(result, tt.want) || copies < 3 {
+				t.Errorf("got %s and %d copies on the members, want %q and at least 3", result, copies, tt.want)
+			}
+		})
+	}
+}
+
+func removeFifthMaster(t *testing.T, fault func(*sim)) (result string, copies int) {
+	s := runSeed(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			for _, m := range s.masters[2:] {
+				m.raiseHorizon(lastTTL)
+				m.set("k", []byte("a"), lastTTL)
+			}
+			fault(s)
+			s.proxies[0].start(func() {
+				result = fmt.Sprint(s.proxies[0].reconciler.change(simContext, SetChange{Remove: "m4"}))
+			})
+		})
+		c.masters, c.length, c.skip.scrub = 5, fillTimeout, true
+	})
+	report(t, 1, s)
+	for _, m := range s.members() {
+		if _, _, held := m.get("k"); held {
+			copies++
+		}
+	}
+	return result, copies
+}
+
+// goDown makes the master unreachable for the rest of the schedule.
+func (m *simMaster) goDown() {
+	m.stopped = time.Hour
+	for _, l := range m.links {
+		l.fail()
+	}
+}

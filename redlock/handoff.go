@@ -54,6 +54,9 @@ type handoff struct {
 
 // missedDecision returns the result of a fully answered round if a stalled master lacks it.
 func (r *round) missedDecision() *decision {
+	if r.appliedBy(func(int) bool { return true }) == len(r.votes) {
+		return nil // the usual case, which need not read the clock
+	}
 	q := r.o.q
 	now := q.clock.Now()
 	late := now > r.o.deadline

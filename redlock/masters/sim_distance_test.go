@@ -20,10 +20,11 @@ func (l *simLink) RoundTrip() (time.Duration, bool) {
 }
 
 // distant puts the last proxy beyond the fixed slack, with many calls in flight.
-func distant(c *simConfig) { c.proxies, c.distance = 3, simTimeout/5 }
+func distant(c *simConfig) { c.proxies, c.distance = 3, simTimeout/3 }
 
 func TestSimulationOfDistantProxies(t *testing.T) {
 	n := *simSchedules / 20
+	simulate(t, n, func(c *simConfig) { distant(c); c.calm, c.clients, c.tokens = true, 3, uniqueTokens })
 	c := simulate(t, n, func(c *simConfig) { withRegisters(c); distant(c) })
 	if *simSeed == 0 && !t.Failed() && c.grants < n {
 		t.Errorf("only %d grants in %d schedules", c.grants, n)

@@ -16,8 +16,8 @@ for i = 1, n do
 end
 
 -- One MSETNX and two PEXPIREAT for each lock are cheaper than two SET.
-local created = n > 2 and redis.acl_check_cmd('MSETNX', keys[1], '') and redis.acl_check_cmd('PEXPIREAT', keys[1], '0') and
-  try('MSETNX', unpack(all)) == 1
+local created = n > 2 and redis.acl_check_cmd('MSETNX', keys[1], '') and
+  redis.acl_check_cmd('PEXPIREAT', keys[1], '0') and try('MSETNX', unpack(all)) == 1
 
 local first, out = 1, nil
 for run = 2, #argv, 2 do

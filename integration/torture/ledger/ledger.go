@@ -111,7 +111,7 @@ func (l *Ledger) compare(k *key, h *Hold) {
 			continue
 		}
 		from, to := max(o.From, h.From), min(o.end(), h.end())
-		if k.lateRelease(o, from) || k.lateRelease(h, from) {
+		if from == to || k.lateRelease(o, from) || k.lateRelease(h, from) {
 			continue
 		}
 		l.violate(h.Key, fmt.Sprintf("two holders for %v: %v and %v", to-from, o, h))
@@ -198,7 +198,7 @@ const forEver = time.Duration(1<<63 - 1)
 
 // erase ends the lock where it meets a deletion.
 func (h *Hold) erase(s span) {
-	if h.From <= s.to && s.from < h.until {
+	if h.sent <= s.to && s.from < h.until {
 		h.until = max(s.from, h.From)
 	}
 }

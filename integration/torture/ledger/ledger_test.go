@@ -101,3 +101,13 @@ func TestADeletionEndsWhateverItMeets(t *testing.T) {
 	l.Grant("d", "k", "4", time.Hour, l.Now(), l.Now())
 	violated(t, l, "two holders")
 }
+
+func TestADeleteCanRemoveALockWhoseReplyIsInFlight(t *testing.T) {
+	l := still()
+	sent := l.Now()
+	l.Erasing("k")(0)
+	after := l.Now() + ms
+	l.Grant("near", "k", "2", time.Hour, after, after)
+	l.Grant("far", "k", "1", time.Hour, sent, after+ms).Denied(after+2*ms, after+3*ms, "EXISTS answered :0")
+	violated(t, l, "")
+}

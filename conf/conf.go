@@ -59,14 +59,15 @@ type Config struct {
 	DataSentinel *DataSentinel // if set, Data.Address is only a label
 	DataTimeout  time.Duration
 
-	OpTimeout     time.Duration
-	ClockDriftPPM int // parts per million
-	DefaultTTL    time.Duration
-	MaxTTL        time.Duration // 0: none
-	AllowFlush    bool          // clients may free everybody's locks
-	WaitKeys      string        // pattern of the first rule in Waits
-	WaitTime      time.Duration // duration of that rule; 0: there is none
-	Waits         []WaitRule    // the first matching rule applies
+	OpTimeout       time.Duration
+	ClockDriftPPM   int           // parts per million
+	MaxRecoveryWait time.Duration // 0: no limit
+	DefaultTTL      time.Duration
+	MaxTTL          time.Duration // 0: none
+	AllowFlush      bool          // clients may free everybody's locks
+	WaitKeys        string        // pattern of the first rule in Waits
+	WaitTime        time.Duration // duration of that rule; 0: there is none
+	Waits           []WaitRule    // the first matching rule applies
 
 	// UniqueTokens are patterns of the keys whose clients send a fresh token for
 	// every lock. The proxy stores no grant ID for them.

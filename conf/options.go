@@ -108,6 +108,8 @@ func locks(p *parser) []*option {
 			usage: "time limit for a lock operation, after which it fails with NOQUORUM"},
 		{group: g, name: "clock-drift", arg: "ppm", def: "500ppm", set: ppm(&p.ClockDriftPPM),
 			usage: "maximum clock rate difference between machines, in parts per million"},
+		{group: g, name: "max-recovery-wait", arg: "duration", def: "0s", set: orNever(&p.MaxRecoveryWait, time.Second),
+			usage: "longest outage after a majority of masters may have lost writes; a lost lock can then get a second holder; 0: wait until all have expired"},
 		{group: g, name: "default-ttl", arg: "duration", def: "0s", set: orNever(&p.DefaultTTL, time.Millisecond),
 			usage: "TTL for locks acquired without one; 0: --max-ttl if set, otherwise no expiry"},
 		{group: g, name: "max-ttl", arg: "duration", def: "0s", set: orNever(&p.MaxTTL, time.Millisecond),

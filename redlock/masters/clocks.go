@@ -1,11 +1,11 @@
 package masters
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
 )
 
 // Keys end by the time of day, so a master whose clock was set forward has
@@ -16,8 +16,7 @@ import (
 // all have gained the same nothing else follows: either time has passed, or it is
 // the clock of the one machine that all run on.
 //
-// What a clock did while there was no proxy is not looked for. A master that was set
-// forward then has lost locks that the others have: the scrub gives them back.
+// Steps from before a proxy connected are found in offsets_watch.go.
 
 // movement is how a master's clock has moved against ours since it was known to be
 // right.
@@ -27,11 +26,15 @@ type movement struct {
 	steady      time.Duration // when a TIME was read last that fitted
 	since, last time.Duration // when the movement was noticed, at first and last
 	least, most time.Duration // by how much, as the last batch shows
+	peak        time.Duration // the most that it had gained before it moved again
 
 	known  time.Duration // since when the clock is known without a break
 	readAt time.Duration // when the last batch was sent that showed a TIME
 	asked  bool          // the reconciler waits for the next one
 	back   bool          // it was set back, and no record tells that yet
+
+	admitted membership.Admission // the last one in force
+	step     clockStep            // see onlyStep
 }
 
 // watchClock compares TIME, read between sent and received, with what is known.
@@ -47,7 +50,9 @@ func (v *voteCheck) watchClock(sent, received time.Duration, end suffix) {
 	lo, hi := wall-received, wall+time.Microsecond-sent
 	if !v.clock.observe(lo, hi, received, v.drift) {
 		if !m.open {
-			m.open, m.was, m.steady, m.since = true, was, m.readAt, received
+			m.open, m.was, m.steady, m.since, m.peak = true, was, m.readAt, received, 0
+		} else {
+			m.peak = max(m.peak, was.hi-m.was.lo)
 		}
 		m.last = received
 	}
@@ -218,9 +223,10 @@ func (u *upstream) explainClock(d stood, agreed bool) {
 	if u.conn != nil {
 		u.conn.horizon.forget() // it ends with the clock
 	}
+	most := max(m.peak, u.check.clock.hi-m.was.lo) - d.least
 	switch set := u.check.explain(d); {
 	case set > 0:
-		u.forget(fmt.Sprintf("clock stepped by %v", set.Round(time.Millisecond/10)), m.last, 0)
+		u.steppedForward(set, most)
 	case set < 0:
 		m.back = agreed
 	}

@@ -32,6 +32,9 @@ type Config struct {
 	Clock     redlock.Clock // ([redlock.SystemClock])
 	// UniqueTokens are patterns of the keys that need no grant IDs, see [redlock.Config].
 	UniqueTokens []string
+	// MaxRecoveryWait limits the delayed restart of masters that may have lost writes (no limit).
+	// Once it has passed, a lost lock can get a second holder.
+	MaxRecoveryWait time.Duration
 	// FirstStage, if set, selects the record format of a new quorum or of embedded masters.
 	// It is for use within this module.
 	FirstStage *stage.Stage
@@ -214,6 +217,7 @@ func (c *Cluster) connect(d *database, n int) {
 	shape := membership.Config{Name: c.cfg.Name, Size: len(c.cfg.Masters), OpTimeout: c.cfg.OpTimeout.Milliseconds(), Drift: int64(c.cfg.DriftPPM)}
 	shape.Parsed = new(memo.Cache[*membership.Record])
 	s := newReconciler(shape, c.cfg.Clock, c.cfg.Logger)
+	s.maxWait = c.cfg.MaxRecoveryWait
 	if n > 0 {
 		s.root, s.db = c.databases[0].reconciler, n
 	}

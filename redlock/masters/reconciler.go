@@ -53,6 +53,10 @@ type reconciler struct {
 	settles time.Duration // see horizonSettles
 	hears   time.Duration // see isFresh
 
+	maxWait     time.Duration // see Config.MaxRecoveryWait
+	bootstrapAt time.Duration // Clock time, see limitBootstrapWait; guarded by mu
+	offsets     offsetsWatch
+
 	stages         stageCache
 	prefersUnified bool // see chooseFormat
 
@@ -66,6 +70,7 @@ func newReconciler(shape membership.Config, clock redlock.Clock, log *slog.Logge
 	s := &reconciler{config: shape, clock: clock, restoring: make([]*restoration, shape.Size), log: log, wake: make(chan struct{}, 1), failed: make(map[string]string)}
 	s.driftPPM.Store(shape.Drift)
 	s.settles, s.hears, s.revocations = horizonSettles, 150*time.Millisecond, redlock.NewRevocations(shape.Size)
+	s.offsets.wall = systemWall
 	s.tasks, s.apply = goroutines{&s.ended}, s.reconcile
 	return s
 }
@@ -136,6 +141,7 @@ func (s *reconciler) decide(orders []membership.Order) ([]membership.View, membe
 	for i, u := range s.ups {
 		views[i] = u.view()
 	}
+	s.checkOffsets(views)
 	s.config.Fresh = s.isFresh()
 	s.early = s.config.Fresh || slices.ContainsFunc(views, membership.View.Untried)
 	s.tell(views)
@@ -178,6 +184,8 @@ func (s *reconciler) decide(orders []membership.Order) ([]membership.View, membe
 	s.revocations.Decided(made, s.clock.Now())
 	if s.ctx != nil {
 		s.tend(s.ctx, views, &a)
+		s.storeOffsets(views, &a)
+		s.limitBootstrapWait(views, &a)
 	}
 	return views, a
 }

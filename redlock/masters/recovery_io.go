@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -40,6 +41,12 @@ type masterIO interface {
 	// dropValues deletes these register values. It returns errAdmitted if the membership
 	// record is not the given one.
 	dropValues(ctx context.Context, record string, values []found) error
+	// replace is store, but overwrites conflicts. It checks the record as dropValues does.
+	replace(ctx context.Context, record string, keys []found) error
+
+	// shift runs one page of shift.lua. It returns 0 until the pass is complete.
+	shift(ctx context.Context, need shift) (added time.Duration, err error)
+	storeOffsets(ctx context.Context, text string) error
 }
 
 // scanner reads keys without delaying locks. Its methods, except numbers, may be called concurrently.

@@ -125,7 +125,7 @@ func (c *Cluster) Health() health.Summary {
 	if err != nil {
 		return health.Summary{Tone: health.NoLocks, Sentence: "No locks available: " + err.Error() + ".", Step: "Nothing to do."}
 	}
-	h := withDistanceWarning(health.Of(masters, size, need), c.inUse()[0].quorum.RoundTrip(), c.cfg.OpTimeout)
+	h := withDistanceWarning(c.withRightsWarning(health.Of(masters, size, need)), c.inUse()[0].quorum.RoundTrip(), c.cfg.OpTimeout)
 	return c.withLegacyWarning(c.withEvictionWarning(h))
 }
 

@@ -31,8 +31,9 @@ type restoration struct {
 	// that is not known yet. Once horizonSettles has passed it stays: what is
 	// granted later does not count on the master, as long as the marker is there.
 	until   time.Duration
-	untilAt string // the same for people
+	untilAt string // the announced end of the wait
 	settled bool
+	shifted compensation
 }
 
 // good reports whether a master is still the one that is being restored. If its
@@ -169,7 +170,7 @@ func (s *reconciler) tryRestore(ctx context.Context, i int, r *restoration) (don
 		peers = peers[:min(need, len(peers))]
 	}
 	if len(peers) < need {
-		return s.outlast(ctx, i, &to, r)
+		return s.outlast(ctx, &to, r)
 	}
 	s.ups[i].votesAt.Store(0)
 	s.progress(r, membership.Resynchronises, "resync in progress")
@@ -215,7 +216,7 @@ func (s *reconciler) mark(ctx context.Context, to *peer, r *restoration) error {
 // marked notes the marker. Whatever was waited for before does not count.
 func (s *reconciler) marked(r *restoration, marker string) {
 	s.mu.Lock()
-	r.marker, r.noticed, r.until = marker, s.clock.Now(), 0
+	r.marker, r.noticed, r.until, r.shifted = marker, s.clock.Now(), 0, compensation{}
 	s.mu.Unlock()
 }
 
@@ -225,7 +226,7 @@ const markerLife = 600_000
 // outlast is outwait on a master that is marked. If the marker is gone, another
 // proxy may have admitted the master meanwhile, and it may have lost what was
 // granted since: then the waiting begins anew.
-func (s *reconciler) outlast(ctx context.Context, i int, to *peer, r *restoration) (bool, error) {
+func (s *reconciler) outlast(ctx context.Context, to *peer, r *restoration) (bool, error) {
 	if r.marker != "" {
 		// It must not be in the way of a first start when the locks are over and this proxy is, too.
 		life := min(max(r.until-s.clock.Now(), 5*time.Second), time.Minute).Milliseconds()
@@ -239,7 +240,7 @@ func (s *reconciler) outlast(ctx context.Context, i int, to *peer, r *restoratio
 			if !r.settled {
 				s.readHorizons()
 			}
-			return s.outwait(i, r), nil
+			return s.outwait(ctx, to, r)
 		}
 	}
 	return false, s.mark(ctx, to, r)
@@ -270,30 +271,6 @@ func (u *upstream) peer(generation uint64) (peer, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return peer{u, u.conn}, u.conn != nil && u.conn.generation == generation
-}
-
-// outwait looks whether every lock that may have been forgotten must have
-// ended. Without any horizon nothing is known, and an operator has to decide.
-func (s *reconciler) outwait(i int, r *restoration) (done bool) {
-	now := s.clock.Now()
-	if r.until == 0 || !r.settled {
-		r.settled = now >= r.noticed+s.settles
-		if until := s.horizonSince(r.noticed); until > r.until {
-			r.until = until
-			r.untilAt = time.Now().Add(until - now + time.Second).UTC().Format("2006-01-02T15:04:05Z")
-		}
-	}
-	s.ups[i].votesAt.Store(int64(r.until))
-	switch {
-	case r.until == 0:
-		s.progress(r, membership.Uncertain, "the expiry of the locks it may have lost is unknown")
-		return false
-	case now >= r.until && r.settled:
-		s.finish(r, membership.Outwaited, fmt.Sprintf("completed its delayed restart after %v: every lock it may have lost has expired", (now-r.noticed).Round(time.Millisecond)))
-		return true
-	}
-	s.progress(r, membership.Outwaits, "delayed restart until "+r.untilAt+" at the latest, when any lost locks have expired")
-	return false
 }
 
 // readHorizons asks all masters how far locks reach.

@@ -20,6 +20,7 @@ type simMaster struct {
 	index    int
 	store    *store
 	history  []simWrite
+	pass     simPass
 	id       membership.Identity
 	durable  bool          // persists every write before it answers
 	replica  bool          // it follows another server at present

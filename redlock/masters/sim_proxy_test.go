@@ -56,6 +56,7 @@ func newSimProxy(s *sim, slot int) *simProxy {
 	p.reconciler.ctx = simContext
 	p.reconciler.settles = 500 * time.Millisecond // proxies find their masters again sooner here
 	p.reconciler.hears = 0
+	p.reconciler.offsets.wall = func() time.Duration { return 1_700_000_000*time.Second + p.Now() }
 	var masters []redlock.Master
 	for _, m := range s.masters {
 		l := newSimLink(p, m)
@@ -277,6 +278,7 @@ func (m *simMaster) noteAdmission(was membership.Admission, why string, known bo
 	case !known:
 		m.s.forgotten() // by a majority
 		count.waitedAll++
+	case strings.Contains(why, "clock step"): // nothing is forgotten
 	case !strings.Contains(why, "resynchronized"):
 		m.s.forgotten()
 		count.waited++

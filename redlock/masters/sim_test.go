@@ -90,6 +90,8 @@ type simConfig struct {
 
 // skips are rules outside of the rounds that a test can switch off.
 type skips struct {
+	clocks clockSkips
+
 	ids         bool // let clients share tokens without grant IDs
 	scrub       bool // nobody reads the masters for what nobody has in doubt
 	records     bool // give a master that gets its locks back no records of registers

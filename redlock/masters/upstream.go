@@ -223,6 +223,7 @@ func (u *upstream) opened(conn *masterConn) {
 // inspect reads what no batch shows.
 func (u *upstream) inspect(conn *masterConn) {
 	u.tryWrites(conn)
+	u.checkRights(conn)
 	if u.readHorizon(conn) == nil {
 		u.countKeys(conn)
 		u.storeBaseline(conn)

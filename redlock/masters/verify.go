@@ -25,6 +25,8 @@ type facts struct {
 	received time.Duration
 	evicts   atomic.Bool // every batch must read the eviction counter
 	baseline baseline    // as stored on the server
+	offsets  string      // the value of offsetsKey
+	denied   string      // see checkRights; guarded by upstream.mu
 	warning  string      // what an operator should change
 	unread   []string    // what could not be read, and was taken as the unsafe case
 }
@@ -116,6 +118,7 @@ func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() t
 		{"TIME"},
 		{"GET", membership.RecordKey(quorum)},
 		{"GET", baselineKey(quorum)},
+		{"GET", offsetsKey(quorum)},
 	}...)
 	if old.clientID != "" && old.run == f.id.Run {
 		replies, err := r.Do([]string{"CLIENT", "KILL", "ID", old.clientID})
@@ -142,7 +145,7 @@ func (f *facts) readRest(r *dial.Conn, quorum string, old previous, now func() t
 	}
 	fsync, rewrite := f.known("CONFIG", replies[1]), f.known("CONFIG", replies[2])
 	f.durable = fsync == "appendfsync always" && rewrite == "no-appendfsync-on-rewrite no"
-	f.baseline = parseBaseline(replies[6].Text)
+	f.baseline, f.offsets = parseBaseline(replies[6].Text), replies[7].Text
 	return f.readEnd(replies[4], replies[5])
 }
 

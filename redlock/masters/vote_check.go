@@ -95,6 +95,9 @@ func (v *voteCheck) admit(generation, serial uint64, reason abstain.Reason, now 
 	if v.stepped != "" && serial > v.lastSeen {
 		v.stepped = "" // the clock is known as it was seen since
 	}
+	if serial > 0 && serial != v.serial {
+		v.movement.admitted = membership.Admission{Serial: serial, Identity: v.id.String()}
+	}
 	v.serial, v.refusal = serial, reason
 	v.lastSeen = max(v.lastSeen, serial)
 }

@@ -1,0 +1,100 @@
+package masters
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock/health"
+	"redlock-proxy/resp/realredis"
+)
+
+// openImpatient opens a cluster with the shortest --max-recovery-wait.
+func openImpatient(t *testing.T, servers []*realredis.Server) *Cluster {
+	t.Helper()
+	cfg := Config{OpTimeout: time.Second, MaxRecoveryWait: time.Second, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	for _, s := range servers {
+		cfg.Masters = append(cfg.Masters, Addr{Address: s.Addr})
+	}
+	c, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+// One master restarts from an old snapshot and one empty; only the third has the latest writes.
+func TestMaxRecoveryWaitKeepsWhatSurvived(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 3)
+	c := openImpatient(t, servers)
+	awaitVoters(t, c, "123", "")
+	change(t, c, "counter", "1")
+	c.Drain(t.Context())
+	servers[0].Must("SET lock old PX 9000000")
+	servers[0].Must("SAVE")
+	change(t, c, "counter", "2")
+	c.Drain(t.Context())
+	servers[0].Kill()
+	servers[1].Kill()
+	servers[2].Must("SET lock new PX 3600000")
+	servers[0].Start()
+	servers[1].Start()
+	realredis.Await(t, "the wait", func() bool { return strings.Contains(c.Health().Sentence, "when --max-recovery-wait runs out") })
+	awaitVoters(t, c, "123", "")
+	servers[2].Kill()
+	if got := change(t, c, "counter", "3"); got != "2" {
+		t.Errorf("the counter is %q, want 2", got)
+	}
+	if out := decideOn(t, c, extendSwap("lock", "new")); !out.Applied {
+		t.Errorf("the holder lost its lock: %+v", out)
+	}
+}
+
+func TestMaxRecoveryWaitAppliesToBootstrap(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 3)
+	for _, s := range servers {
+		do(t, clientOf(t, s), raiseCommand("redlock", foreverHolds)...)
+	}
+	c := openImpatient(t, servers)
+	awaitVoters(t, c, "", "shows that locks may still be held")
+	awaitVoters(t, c, "123", "")
+}
+
+func TestRecoveryWaitIsKnownBeforehand(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	servers := startServers(t, 1)
+	durable := startServers(t, 1, "--appendonly", "yes", "--appendfsync", "always")
+	for _, tt := range []struct {
+		name        string
+		c           *Cluster
+		least, most time.Duration
+	}{
+		{"default", openCluster(t, servers...), day, day + day/4},
+		{"limited", openImpatient(t, servers), horizonSettles, horizonSettles},
+		{"durable", openCluster(t, durable...), 0, 0},
+	} {
+		awaitVoters(t, tt.c, "1", "")
+		holdFor(t, tt.c, tt.name, day.Milliseconds())
+		if wait, advice := tt.c.RecoveryWait(); wait < tt.least || wait > tt.most || strings.Contains(advice, "appendfsync always") != (wait > 0) {
+			t.Errorf("%s: got %v, %q; want %v to %v", tt.name, wait, advice, tt.least, tt.most)
+		}
+	}
+}
+
+func TestMissingPermissionsAreReportedAtStart(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 1)
+	servers[0].Must("ACL SETUSER default -scan resetchannels")
+	c := openCluster(t, servers...)
+	realredis.Await(t, "a warning", func() bool {
+		h := c.Health()
+		return h.Tone == health.Act && strings.Contains(h.Sentence, "denies SCAN, pub/sub channels") && !strings.Contains(h.Step, "Nothing to do")
+	})
+	servers[0].Must("ACL SETUSER default +scan allchannels")
+	realredis.Await(t, "the end of the warning", func() bool { return c.Health().Tone == health.Works })
+}

@@ -7,7 +7,7 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 # Each entry is a program or file, then the package that provides it.
 debian_quick=(redis-server:redis-server redis-cli:redis-tools git:git)
 debian_full=(
-	gcc:gcc /usr/include/stdio.h:libc6-dev spin:spin ip:iproute2 iptables:iptables
+	gcc:gcc tcc:tcc /usr/include/stdio.h:libc6-dev spin:spin ip:iproute2 iptables:iptables
 	dockerd:docker.io docker-compose:docker-compose busybox:busybox-static systemd-analyze:systemd
 	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java

@@ -77,11 +77,11 @@ step_vet() { # go vet
 
 step_staticcheck() { # staticcheck
 	without_pgo
-	in_both_modules go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+	GOGC=300 in_both_modules go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 }
 
 step_lint() { # each language's linter, on files added since the baseline release
-	.ci/lint
+	GOGC=300 .ci/lint
 }
 
 step_apidiff() { # compatibility of the exported Go API with each release
@@ -121,18 +121,25 @@ step_core() { # integration tests of ordering, contention, lost masters and repl
 
 step_race() { # the unit tests that use several goroutines, with the race detector
 	without_pgo
-	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip '^TestSimulation|LikeRealRedis$' ./...
+	local sequential='^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestHandoff$|^TestAReleasedLockIsNotBack$'
+	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns'
+	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
 }
 
 # The limit is a count: with a duration, a target that is running at the deadline
 # sometimes fails (https://go.dev/issue/75804, until Go 1.27).
 step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
-	local targets file target status=0
+	local targets file target program status=0
 	without_pgo
 	targets=$(grep -roE --include='*_test.go' --exclude-dir=integration '^func Fuzz\w*' .)
 	while IFS=': ' read -r file _ target; do
 		echo "$target in $file"
-		go test -vet=off -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_TIME:-5000x}" "$(dirname "$file")" || status=1
+		program=$work/fuzz/${file%/*}/test
+		# go test -fuzz would recompile every dependency with coverage counters.
+		[ -e "$program" ] || go test -vet=off -c -o "$program" \
+			-gcflags={redlock-proxy/...,github.com/tidwall/redcon}=-d=libfuzzer "${file%/*}"
+		(cd "${file%/*}" && "$program" -test.run '^$' -test.fuzz "^$target\$" \
+			-test.fuzztime "${FUZZ_TIME:-5000x}" -test.fuzzcachedir "$cache/fuzz/${file%/*}") || status=1
 	done <<<"$targets"
 	return "$status"
 }

@@ -142,10 +142,18 @@ func (e *engine) importGolang(t *testing.T, name string) {
 		cp -L "$(command -v busybox)" "$1/bin/busybox"
 		for name in sh mkdir ln; do ln -s busybox "$1/bin/$name"; done
 		cp -L /etc/ssl/certs/ca-certificates.crt "$1/etc/ssl/certs/"
+		# Seed the build cache with the compiled packages and their index entries.
+		compiled=$(CGO_ENABLED=0 go -C ../.. list -trimpath -pgo=auto -deps -export -f '{{.Export}}' .)
+		mkdir "$1/cache"
+		(
+			cd "$(go env GOCACHE)"
+			echo "$compiled" | grep -oE '../[0-9a-f]{64}-d$' | xargs cp --parents -t "$1/cache"
+			echo "$compiled" | grep -oE '[0-9a-f]{64}' | grep -rlFf - --include '*-a' . | xargs cp --parents -t "$1/cache"
+		)
 		goroot=$(go env GOROOT)
 		tar -c -C "$1" . -C "$(dirname "$goroot")" --transform "s,^$(basename "$goroot"),usr/local/go," \
 			--exclude testdata --exclude '*_test.go' "$(basename "$goroot")" |
-			docker --host "$2" import --change "ENV PATH=/usr/local/go/bin:/bin GOTOOLCHAIN=local" \
+			docker --host "$2" import --change "ENV PATH=/usr/local/go/bin:/bin GOTOOLCHAIN=local GOCACHE=/cache" \
 				--change "ENV GOPROXY=$(go env GOPROXY)" --change "ENV GOSUMDB=$(go env GOSUMDB)" - "$3"`
 	cmd := exec.Command("sh", "-euc", script, "sh", t.TempDir(), e.socket(), name)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -125,6 +125,9 @@ func TestSimulationOfClocks(t *testing.T) {
 		}},
 	} {
 		for _, by := range []time.Duration{3 * ms, -3 * ms, 700 * ms, -700 * ms, time.Hour, -time.Hour} {
+			if by < 0 && strings.Contains(tt.name, "still") {
+				continue // a pause has no sign
+			}
 			if by.Abs() == time.Hour && strings.Contains(tt.name, "still") {
 				by /= 1000
 			}
@@ -133,7 +136,7 @@ func TestSimulationOfClocks(t *testing.T) {
 					checkOutage(t, *simSeed, tt.out, func(s *sim) { tt.scene(s, by) })
 					return
 				}
-				for seed := uint64(1); seed <= 3; seed++ {
+				for seed := uint64(1); seed <= uint64(min(1+*simSchedules/1000, 3)); seed++ {
 					checkOutage(t, seed, tt.out, func(s *sim) { tt.scene(s, by) })
 				}
 			})

@@ -18,6 +18,12 @@ done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# Most small searches take less time than gcc needs to compile them.
+quick_cc="gcc -O0"
+if command -v tcc >/dev/null; then
+	quick_cc=tcc
+fi
+
 # how MODEL sets the options of its search. Breadth-first: the violations it
 # finds are the shortest. The choices of sets.pml are atomic sequences, whose
 # inner steps that would store.
@@ -28,14 +34,14 @@ how() {
 	fi
 }
 
-# build MODEL FLAGS GCCFLAGS compiles a verifier in a directory of its own and
+# build MODEL FLAGS COMPILER compiles a verifier in a directory of its own and
 # prints it.
 build() {
 	local dir
 	how "$1"
 	dir=$(mktemp -d "$work/XXXXXX") && cp "$here/$1.pml" "$dir" && cd "$dir" &&
 		spin $2 -a "$1.pml" >build.out 2>&1 &&
-		gcc -w -DSAFETY -DNOREDUCE $search $3 -o pan pan.c >>build.out 2>&1 || {
+		$3 -w -DSAFETY -DNOREDUCE $search -o pan pan.c >>build.out 2>&1 || {
 		echo "$1 $2: does not build" >&2
 		cat build.out >&2
 		return 1
@@ -48,9 +54,12 @@ states() { sed -n 's/^ *\([0-9.e+]*\) states, stored.*/\1/p' "$1"; }
 # holds MODEL FLAGS LEAST WHAT...: no violation in a complete search of at least
 # LEAST states that came to each WHAT.
 holds() {
-	local model=$1 flags=$2 least=$3 dir n what
+	local model=$1 flags=$2 least=$3 cc="gcc -O1" dir n what
 	shift 3
-	dir=$(build "$model" "$flags" "${gcc:--O1 -DCOLLAPSE -DMEMLIM=1500}") || return 1
+	if [ "$least" -lt 500000 ] && [ "$model" != sets ] || [ "$least" -lt 30000 ]; then
+		cc=$quick_cc
+	fi
+	dir=$(build "$model" "$flags" "${gcc:-$cc -DMEMLIM=1500}") || return 1
 	how "$model"
 	cd "$dir"
 	$prefix ./pan -E $bounds -w"${hash:-22}" >out 2>&1
@@ -78,7 +87,7 @@ holds() {
 # violated MODEL FLAGS RULE: without the rule there is a violation.
 violated() {
 	local model=$1 flags=$2 rule=$3 dir
-	dir=$(build "$model" "$flags -D$rule" "-O0 -DCOLLAPSE -DMEMLIM=1500") || return 1
+	dir=$(build "$model" "$flags -D$rule" "$quick_cc -DMEMLIM=1500") || return 1
 	how "$model"
 	cd "$dir"
 	./pan -E $bounds -w20 >out 2>&1
@@ -193,11 +202,11 @@ start() {
 prefix=
 case ${1:-} in
 -large)
-	prefix="nice -n 19" gcc="-O3 -DCOLLAPSE -DMEMLIM=12000" hash=27 report=1 jobs=1
+	prefix="nice -n 19" gcc="gcc -O3 -DCOLLAPSE -DMEMLIM=12000" hash=27 report=1 jobs=1
 	each < <(large)
 	;;
 -trail)
-	dir=$(build "$2" "$3" "-O1 -DCOLLAPSE -DMEMLIM=4000") && cd "$dir" && ./pan -E -w22 >out 2>&1
+	dir=$(build "$2" "$3" "gcc -O1 -DCOLLAPSE -DMEMLIM=4000") && cd "$dir" && ./pan -E -w22 >out 2>&1
 	./pan -r 2>/dev/null | sed -n 's/.*ACT //p'
 	exit
 	;;

@@ -138,6 +138,15 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.master }} has been resyncing for five minutes with no estimated end. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockResyncDoesNotEnd"
 
+      - alert: RedlockLongRecoveryWait
+        expr: redlock_proxy_recovery_wait_seconds > 900
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: if a majority of the masters restarted now, locking would stop for {{ $value | humanizeDuration }}. Set appendonly yes and appendfsync always, or --max-recovery-wait."
+          runbook: "docs/monitoring.md#alerts RedlockLongRecoveryWait"
+
       - alert: RedlockHealingDoesNotEnd
         expr: redlock_proxy_master_owed_seconds > 60 and on (job, instance, master) redlock_proxy_master_votes == 1
         for: 2m

@@ -316,6 +316,27 @@ tests:
             exp_annotations:
               summary: 'a: m1:6379 has been resyncing for five minutes with no estimated end. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockResyncDoesNotEnd'
+  - name: 'RedlockLongRecoveryWait: an hour, and a minute'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_recovery_wait_seconds{job="redlock",instance="a"}'
+        values: '3600x22'
+      - series: 'redlock_proxy_recovery_wait_seconds{job="redlock",instance="b"}'
+        values: '60x22'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RedlockLongRecoveryWait
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: RedlockLongRecoveryWait
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'a: if a majority of the masters restarted now, locking would stop for 1h 0m 0s. Set appendonly yes and appendfsync always, or --max-recovery-wait.'
+              runbook: 'docs/monitoring.md#alerts RedlockLongRecoveryWait'
   - name: 'RedlockHealingDoesNotEnd: one that is back, another one that is away'
     interval: 1m
     input_series:
@@ -634,6 +655,9 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockResyncDoesNotEnd
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockLongRecoveryWait
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockHealingDoesNotEnd

@@ -15,6 +15,7 @@ type view struct {
 	QuorumName   string
 	QuorumSize   string
 	Health       health.Summary
+	Outlook      string
 	Failing      string // how many commands fail though locks can be had; empty: next to none
 	Data         string // about the Redis for what is no lock; empty: there is none
 	Facts        []fact
@@ -37,7 +38,7 @@ const pageRecent = 10
 // look takes everything in.
 func (p *statusPage) look() view {
 	now, j, samples := time.Now(), p.journal, p.history.recent()
-	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Plots: plots(samples, p.limit)}
+	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Outlook: j.outlook(), Plots: plots(samples, p.limit)}
 	page.Proxy = j.cfg.Name
 	page.Several = len(j.cfg.Locks.Databases()) > 1
 	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))

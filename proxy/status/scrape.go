@@ -109,6 +109,8 @@ func (ch shower) quorum(locks Locks) {
 	ch.gauge("quorum_size", "Masters needed for a quorum.", float64(need), nil)
 	ch.gauge("quorum_ready", "1 if held locks can be extended and released, 0 if not.", oneIf(h.Ready), nil)
 	ch.gauge("locks_available", "1 if new locks can be acquired, 0 if not.", oneIf(h.Tone != health.NoLocks), nil)
+	wait, _ := recoveryWait(locks)
+	ch.gauge("recovery_wait_seconds", "How long locking would stop if a majority of the masters restarted now; 0 with appendfsync always.", wait.Seconds(), nil)
 	bus := locks.Bus().Stats()
 	for _, t := range engineTotals(locks, bus) {
 		ch.counter(t.metric, t.help, t.value, t.labels)

@@ -96,6 +96,9 @@ func (j *Journal) MastersTable() []string {
 		}
 	})...)
 	lines = append(append(lines, j.dataLines()...), j.misuseLine()...)
+	if outlook := j.outlook(); outlook != "" {
+		lines = append(lines, "", outlook)
+	}
 	return append(lines, j.lockEventsLines()...)
 }
 

@@ -45,6 +45,9 @@ func TestAMasterThatTalksNonsenseLosesItsConnectionOnly(t *testing.T) {
 					c := openCluster(t, &realredis.Server{Addr: r.Addr()})
 					awaitVoters(t, c, "1", "")
 					old, _ := c.databases[0].reconciler.ups[0].connection()
+					realredis.Await(t, "an idle connection", func() bool { // the offsets are stored after admission
+						return do(t, old.client, "GET", offsetsKey("redlock")).Error() == nil
+					})
 					r.Twist.Store(&twist)
 					if who == "worker" {
 						startMany(t, c, 100*time.Millisecond, lockSwap("k", "t"))

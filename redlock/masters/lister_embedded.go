@@ -97,11 +97,19 @@ func (r storeReader) copyAt(name string, bytes int) copied {
 	if !ok {
 		return copied{key: name}
 	}
-	c := copied{key: name, kind: e.kind, value: string(e.value[:min(len(e.value), bytes)]), ttl: e.remaining(r.now)}
+	return r.copyOf(name, &e, bytes)
+}
+
+func (r storeReader) copyOf(name string, e *entry, bytes int) copied {
+	c := copied{key: name, kind: e.kind, value: string(e.value[:min(len(e.value), bytes)]), tag: tag{e.id, e.number}, ttl: e.remaining(r.now), owned: e.owned}
 	if e.record != nil {
 		record := *e.record
 		record.Born -= r.now * 1000
 		c.record = &record
+		if l := e.lock(r.now); l != nil {
+			frozen := r.copyOf(name, l, bytes)
+			c.frozen = &frozen
+		}
 	}
 	return c
 }

@@ -1,5 +1,6 @@
 -- Answers value, remaining TTL and tag of each key. The value of a register's record is a list:
--- the ballots promised and accepted, its age in microseconds, and the value proper. It is
+-- the ballots promised and accepted, its age in microseconds, the value proper, 1 if the key
+-- is owned, and the token, tag and TTL of a frozen copy, if any (see register.lua). It is
 -- false for what is not there, or anything else.
 --
 -- KEYS the keys
@@ -11,8 +12,12 @@ local now = time[1] * 1000000 + time[2]
 -- record is what a key holds that is no string, if it is a record.
 local function record(key)
   if redis.call('TYPE', key).ok ~= 'hash' then return false end
-  local r = redis.call('HMGET', key, 'promised', 'accepted', 'born', 'value')
-  return r[1] and {r[1], r[2] or '', string.format('%.0f', now - (r[3] or now)), r[4] or ''}
+  local r = redis.call('HMGET', key, 'promised', 'accepted', 'born', 'value', 'owned', 'copy', 'tag', 'ends')
+  if not r[1] then return false end
+  local fields = {r[1], r[2] or '', string.format('%.0f', now - (r[3] or now)), r[4] or '', r[5] and 1 or 0}
+  local ttl = (r[8] or 0) - math.floor(now / 1000)
+  if ttl >= 0 then fields[6], fields[7], fields[8] = string.sub(r[6], 1, ARGV[2]), r[7], ttl end
+  return fields
 end
 
 -- This is grantOf for many keys, in fewer calls: they dominate the time of a resync.
@@ -39,7 +44,7 @@ for i = 1, #keys do
     value = record(key)
     if value then
       value[4] = string.sub(value[4], 1, most)
-      room = room - #value[4]
+      room = room - #value[4] - #(value[6] or '')
     end
   end
   out[3 * i - 2] = value

@@ -47,6 +47,16 @@ type copied struct {
 	// record is set if it is that of a register, whose kind is WrongType. It was born
 	// about so many microseconds before Clock time 0 of the reader.
 	record *acceptor.Record
+	frozen *copied // the string lock in that record, if any
+	owned  bool    // an accepted value has named this tagged key
+}
+
+// lock returns the string lock at the key, frozen or not, or nil.
+func (c *copied) lock() *copied {
+	if c.kind == redlock.Text {
+		return c
+	}
+	return c.frozen
 }
 
 // remaining is the time that the key has left, in milliseconds.
@@ -59,6 +69,9 @@ func (c *copied) remaining() int64 {
 
 // size is the length of the value.
 func (c *copied) size() int {
+	if c.frozen != nil {
+		return len(c.record.Value) + len(c.frozen.value)
+	}
 	if c.record != nil {
 		return len(c.record.Value)
 	}
@@ -403,18 +416,26 @@ func copyOf(key string, value, ttl dial.Reply) (copied, error) {
 	c := copied{key: key, kind: redlock.Text, value: value.Text, ttl: ttl.Int()}
 	switch {
 	case value.Kind == '*' && ttl.Kind == ':':
-		if a := recordOf(value.Elements()); a != nil {
-			a.Record.Born = -a.Age.Microseconds()
-			c.kind, c.value, c.record = redlock.WrongType, "", &a.Record
-			return c, nil
-		}
-		return c, dial.ErrOutOfStep
+		return copyOfRecord(key, value.Elements(), c.ttl)
 	case ttl.Kind != ':' || value.Kind != '$' && value.Kind != 0:
 		return c, dial.ErrOutOfStep
 	case c.ttl < redlock.NoTTL:
 		return copied{key: key}, nil // absent, or it expired in this moment
 	case value.Kind == 0:
 		c.kind = redlock.WrongType
+	}
+	return c, nil
+}
+
+func copyOfRecord(key string, fields []dial.Reply, ttl int64) (copied, error) {
+	a := recordOf(fields[:min(len(fields), 4)])
+	if a == nil || len(fields) != 5 && len(fields) != 8 {
+		return copied{}, dial.ErrOutOfStep
+	}
+	a.Born = -a.Age.Microseconds()
+	c := copied{key: key, kind: redlock.WrongType, ttl: ttl, record: &a.Record, owned: fields[4].Int() == 1}
+	if len(fields) == 8 {
+		c.frozen = &copied{key: key, kind: redlock.Text, value: fields[5].Text, tag: parseTag(fields[6].Text), ttl: fields[7].Int()}
 	}
 	return c, nil
 }

@@ -61,6 +61,7 @@ type reconciler struct {
 	prefersUnified bool // see chooseFormat
 
 	// The simulation replaces these.
+	tidy  func(key []byte) // resolves the copies at a frozen key; may be nil
 	tasks scheduler
 	apply func([]membership.Order) bool // reconcile, for a task
 	off   rules.Recovery

@@ -132,12 +132,12 @@ func (s serverIO) store(ctx context.Context, mode copyMode, keys []found) ([]str
 	if err != nil {
 		return nil, err
 	}
-	records, err := s.each(ctx, recordsScript, string(mode), keys, s.appendRecord)
+	records, err := s.each(ctx, withGrants(s.u.config.Name, recordsScript), string(mode), keys, s.appendRecord)
 	return append(locks, records...), err
 }
 
 func (s serverIO) dropLocks(ctx context.Context, locks []found) error {
-	_, err := s.each(ctx, withGrants(s.u.config.Name, dropScript), "", locks, appendLock)
+	_, err := s.each(ctx, withGrants(s.u.config.Name, frozenHelpers+dropScript), "", locks, appendLock)
 	return err
 }
 
@@ -163,7 +163,14 @@ func (s serverIO) appendRecord(args []string, f *found) []string {
 		return args
 	}
 	age := s.u.clock.Now().Microseconds() - r.Born
-	return append(args, r.Promised.String(), r.Accepted.String(), strconv.FormatInt(age, 10), string(r.Value), strconv.FormatInt(min(f.ttl, redlock.Forever), 10))
+	args = append(args, r.Promised.String(), r.Accepted.String(), strconv.FormatInt(age, 10), string(r.Value), strconv.FormatInt(min(f.ttl, redlock.Forever), 10))
+	freeze := ""
+	if f.owned {
+		freeze = "owned"
+	} else if f.freezes {
+		freeze = "frozen"
+	}
+	return append(args, freeze, f.value, strconv.FormatInt(min(f.lockTTL, redlock.MaxTTL), 10), f.tag.String())
 }
 
 // each runs a script in batches on the keys for which appendArgs appends anything.

@@ -2,7 +2,6 @@ package masters
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 )
@@ -36,6 +35,7 @@ import (
 //
 // No rule relates two keys, so keys are streamed. All sources are scanned at once, and
 // the worker that finds a name first copies that key. Copying a key twice is harmless.
+// resync_frozen.go adds the rules of record format 4.
 
 const (
 	// resyncWorkers keep the proxy and all masters busy at the same time.
@@ -54,6 +54,7 @@ type resyncer struct {
 	scanners []scanner // by source
 	seen     *nameSet
 	meter    *meter
+	unchosen groupSet // see copyLateFreezes
 }
 
 // resync copies all keys of the sources to a master and returns how many.
@@ -75,6 +76,9 @@ func (x *resyncer) run(ctx context.Context) error {
 		return err
 	}
 	if err := inParallel(ctx, x.s.tasks, max(len(x.sources), resyncWorkers), x.work); err != nil {
+		return err
+	}
+	if err := x.copyLateFreezes(ctx); err != nil {
 		return err
 	}
 	if err := x.raiseFence(ctx); err != nil {
@@ -134,6 +138,7 @@ func (x *resyncer) copyKeys(ctx context.Context, first int, names []string, mode
 			return nil, err
 		}
 		names = names[len(merged):]
+		x.noteFreezes(merged)
 		agreed, disputed := resolve(merged, len(x.sources))
 		conflicts, err := x.store(ctx, first, agreed, mode)
 		if err != nil {
@@ -176,14 +181,14 @@ func (x *resyncer) store(ctx context.Context, first int, keys []found, mode copy
 	if err := x.to.raiseHorizon(ctx, horizonOver(keys)); err != nil {
 		return nil, err
 	}
-	if conflicts, err = x.to.io().store(ctx, mode, keys); err != nil {
+	if conflicts, err = x.write(ctx, mode, keys); err != nil {
 		return nil, err
 	}
 	x.meter.add(len(keys) - len(conflicts))
 	if !x.bare {
 		return conflicts, nil
 	}
-	return conflicts, x.dropReleased(ctx, first, slices.DeleteFunc(keys, func(f found) bool { return f.record != nil }))
+	return conflicts, x.dropReleased(ctx, first, locksAmong(keys))
 }
 
 // dropReleased removes the locks whose release reached the master before their copy did.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
@@ -13,15 +12,22 @@ const (
 	copyMargin = 2    // milliseconds that a TTL may have lost while it was read
 )
 
-// found is a key as the sources of a resync hold it.
+// found is a key as the sources of a resync hold it: a string lock, a record, or a record
+// with a frozen lock.
 type found struct {
-	key      string
+	key string
+	ttl int64 // the largest, in milliseconds
+
 	value    string
 	tag      tag
-	record   *acceptor.Record // of a register; Born is in microseconds of Clock time
-	ttl      int64            // the largest, in milliseconds
-	copies   int              // sources that hold the key
-	disputed bool             // they hold different values or grants
+	lockTTL  int64
+	copies   int  // sources that hold a lock
+	disputed bool // they hold different values or grants
+
+	record    *acceptor.Record // of a register; Born is in microseconds of Clock time
+	acceptors int              // sources that hold its value
+	owned     bool
+	freezes   bool // the record freezes a string that is in its way
 }
 
 // add merges one source's copy, which was received at a Clock time.
@@ -29,35 +35,56 @@ func (f *found) add(c *copied, received time.Duration) {
 	if !c.isLock() {
 		return
 	}
+	f.key, f.ttl, f.owned = c.key, max(f.ttl, c.remaining()+copyMargin), f.owned || c.owned
 	if c.record != nil {
 		c.record.Born += received.Microseconds()
+		f.addRecord(c.record)
 	}
+	if l := c.lock(); l != nil {
+		f.addLock(l)
+	}
+}
+
+func (f *found) addRecord(r *acceptor.Record) {
 	switch {
-	case f.record != nil && c.record != nil:
-		*f.record = c.record.Merge(*f.record)
-	case f.copies == 0, f.record != nil && f.record.Accepted == acceptor.Ballot{}:
-		// A string lock prevails over a mere promise, which cannot have had a quorum.
-		f.key, f.value, f.tag, f.record, f.copies = c.key, c.value, c.tag, c.record, 0
-	case f.record == nil && c.record == nil:
-		f.disputed = f.disputed || !f.matches(c)
-		f.tag.id = cmp.Or(f.tag.id, c.tag.id)
-	case f.record != nil || c.isAccepted():
-		f.disputed = true
+	case f.record == nil:
+		f.record, f.acceptors = r, 1
+	case f.record.Accepted.Less(r.Accepted):
+		f.acceptors = 1
+	case f.record.Accepted == r.Accepted:
+		f.acceptors++
 	}
-	if f.tag.fence != c.tag.fence {
+	*f.record = r.Merge(*f.record)
+}
+
+func (f *found) addLock(l *copied) {
+	if f.copies++; f.copies == 1 {
+		f.value, f.tag = l.value, l.tag
+	}
+	f.disputed = f.disputed || !f.isGrant(l)
+	f.tag.id, f.lockTTL = cmp.Or(f.tag.id, l.tag.id), max(f.lockTTL, l.remaining()+copyMargin)
+	if f.tag.fence != l.tag.fence {
 		f.tag.fence = 0
 	}
-	f.ttl = max(f.ttl, c.remaining()+copyMargin)
-	f.copies++
 }
+
+func (f *found) isGrant(l *copied) bool {
+	return l != nil && l.value == f.value && l.tag.id.Matches(f.tag.id)
+}
+
+func (f *found) isAccepted() bool { return f.record != nil && f.record.Accepted != acceptor.Ballot{} }
 
 // matches reports whether a copy is the same grant or, for a register, has any value.
 func (f *found) matches(c *copied) bool {
 	if f.record != nil {
 		return c.isAccepted()
 	}
-	return c.kind == redlock.Text && c.value == f.value && c.tag.id.Matches(f.tag.id)
+	return f.isGrant(c.lock())
 }
+
+// inDispute reports whether the key cannot be copied yet. A lock beside a register value may
+// be an orphan, which would override that value if it gained a quorum.
+func (f *found) inDispute() bool { return f.disputed || f.copies > 0 && (f.owned || f.isAccepted()) }
 
 // resolve splits merged keys, in place, into those to copy and those in dispute.
 //
@@ -69,11 +96,26 @@ func resolve(merged []found, sources int) (agreed []found, disputed []string) {
 		if f.copies < sources {
 			f.tag.fence = 0
 		}
-		if f.disputed {
+		switch {
+		case f.inDispute():
 			disputed = append(disputed, f.key)
-		} else if f.copies > 0 {
+		case f.copies > 0 && !f.freezes: // in format 3 a string lock prevails over a promise
+			f.record, f.ttl = nil, f.lockTTL
+			agreed = append(agreed, f)
+		case f.copies > 0 || f.record != nil:
 			agreed = append(agreed, f)
 		}
 	}
 	return agreed, disputed
+}
+
+// locksAmong reduces keys, in place, to their string locks, frozen or not.
+func locksAmong(keys []found) []found {
+	locks := keys[:0]
+	for _, f := range keys {
+		if f.record = nil; f.copies > 0 {
+			locks = append(locks, f)
+		}
+	}
+	return locks
 }

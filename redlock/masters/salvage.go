@@ -103,7 +103,7 @@ func (x *salvager) compare(ctx context.Context, names []string) error {
 
 // lacks reports whether another master's copy has anything that this master's does not.
 func (x *salvager) lacks(own, other *copied) bool {
-	return other.isLock() && (!sameValue(own, other) || own.accepted() != other.accepted() || other.remaining() > own.remaining()+x.s.config.OpTimeout)
+	return other.isLock() && (!sameValue(own, other) || own.accepted() != other.accepted() || other.owned && !own.owned || other.remaining() > own.remaining()+x.s.config.OpTimeout)
 }
 
 func (x *salvager) fingerprint(c *copied) uint64 {
@@ -138,7 +138,7 @@ func (x *salvager) replace(ctx context.Context, rows [][]copied) error {
 	merged := make([]found, len(rows))
 	for k, row := range rows {
 		for i := range row {
-			if c := &row[i]; !c.isAccepted() && (c.record != nil || !x.grants[x.fingerprint(c)]) {
+			if c := &row[i]; !c.isAccepted() && !c.owned && (c.record != nil || !x.grants[x.fingerprint(c)]) {
 				*c = copied{}
 			}
 		}
@@ -168,10 +168,19 @@ func (x *salvager) readRows(names []string) ([][]copied, error) {
 		}
 		rows = rows[:len(batch)]
 		for k := range rows {
-			rows[k] = append(rows[k], batch[k])
+			rows[k] = append(rows[k], thaw(batch[k]))
 		}
 	}
 	return rows, nil
+}
+
+// thaw reduces a frozen key to its lock, or to its record if the register has taken it over.
+func thaw(c copied) copied {
+	if c.frozen != nil && !c.owned && !c.isAccepted() {
+		return *c.frozen
+	}
+	c.frozen = nil
+	return c
 }
 
 // sameValue reports whether two copies are of one grant, or are both records of a register.

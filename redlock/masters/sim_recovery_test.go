@@ -173,7 +173,7 @@ func (c *simIO) dropLocks(ctx context.Context, locks []found) error {
 		for _, f := range locks {
 			if held := c.copyAt(m, f.key, wholeValue); f.matches(&held) {
 				m.s.note("m%d p%d drops %s: %q", m.index, c.l.proxy.slot, f.key, f.value)
-				m.del(f.key)
+				m.dropCopy(f.key)
 				m.s.count.dropped++
 			}
 		}
@@ -196,7 +196,9 @@ func (c *simIO) copyAt(m *simMaster, key string, bytes int) copied {
 	}
 	if r := m.recordAt(key); r != nil {
 		r.Value, r.Held = r.Value[:min(len(r.Value), bytes)], 0
-		return copied{key: key, kind: redlock.WrongType, record: r, ttl: ttl}
+		held := storeReader{m.store, m.wall()}.copyAt(key, bytes)
+		held.record = r
+		return held
 	}
 	return copied{key: key, kind: redlock.Text, value: string(value[:min(len(value), bytes)]), ttl: ttl, tag: c.l.proxy.readTag(m, key)}
 }

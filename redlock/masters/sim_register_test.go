@@ -16,6 +16,9 @@ import (
 func (m *simMaster) take(g *simMessage) {
 	c := g.call
 	m.keep(c.Table.Key)
+	for _, k := range c.Step.Keys {
+		m.keep(k.Name)
+	}
 	a := m.store.take(m.wall(), m.micros(), c)
 	if g.link.s.cfg.verbose {
 		m.s.note("m%d p%d executes %s: %+v", m.index, g.link.proxy.slot, describe(c), a)
@@ -35,25 +38,23 @@ func (m *simMaster) recordAt(key string) *acceptor.Record {
 }
 
 // giveRecord is recordsScript for one key.
-func (m *simMaster) giveRecord(name string, f *found, again bool) bool {
-	e, held := m.store.find(m.wall(), []byte(name))
-	if held && e.record == nil && !again {
-		return false
+func (m *simMaster) giveRecord(name string, f *found, bare bool) bool {
+	e, _ := m.store.find(m.wall(), []byte(name))
+	next, ok := e.given(m.wall(), m.micros(), f, bare)
+	if ok && !m.s.cfg.skip.records {
+		m.keep([]byte(name))
+		m.store.put(m.wall(), []byte(name), next)
 	}
-	if m.s.cfg.skip.records {
-		return true
+	return ok
+}
+
+// dropCopy deletes a string lock, frozen or not.
+func (m *simMaster) dropCopy(name string) {
+	e := m.store.entries[name]
+	if m.del(name); e.record != nil {
+		e.frozen = nil
+		m.store.put(m.wall(), []byte(name), e)
 	}
-	r := *f.record
-	r.Born += m.micros()
-	until := m.wall() + f.ttl
-	if held && e.record != nil {
-		own := *e.record
-		own.Born = m.micros()
-		r, until = r.Merge(own), max(until, e.expiry)
-	}
-	m.keep([]byte(name))
-	m.store.put(m.wall(), []byte(name), entry{kind: redlock.WrongType, record: &r, expiry: until})
-	return true
 }
 
 // forgetValue is staleScript for one key.
@@ -63,7 +64,8 @@ func (m *simMaster) forgetValue(name string, accepted acceptor.Ballot) {
 		return
 	}
 	m.keep([]byte(name))
-	m.store.put(m.wall(), []byte(name), entry{kind: redlock.WrongType, record: &acceptor.Record{Promised: r.Promised, Held: r.Held}, expiry: m.wall() + 60_000})
+	e := m.store.entries[name]
+	m.store.put(m.wall(), []byte(name), e.withRecord(m.wall(), &acceptor.Record{Promised: r.Promised, Held: r.Held}, 60_000, true))
 	m.s.count.dropped++
 }
 

@@ -9,6 +9,8 @@ for i = 2, #KEYS do
   if redis.pcall('HGET', KEYS[i], 'accepted') == ARGV[i] then
     redis.call('HDEL', KEYS[i], 'accepted', 'born', 'value')
     redis.call('PEXPIRE', KEYS[i], 60000)
+    local ends = redis.call('HGET', KEYS[i], 'ends') -- of a frozen copy, which stays
+    if ends then redis.call('PEXPIREAT', KEYS[i], ends, 'GT') end
   end
 end
 return {}

@@ -225,7 +225,7 @@ func TestClockThatWasSetMakesNoValueOld(t *testing.T) {
 	c := clientOf(t, realredis.Run(t))
 	ballot, now := acceptor.Ballot{Time: 1}.String(), time.Now().UnixMicro()
 	do(t, c, "HSET", "group", "promised", ballot, "accepted", ballot, "born", fmt.Sprint(now-time.Hour.Microseconds()), "value", "v")
-	do(t, c, "EVAL", recordsScript, "2", "record", "group", "bare", ballot, ballot, "1000", "v", "5000")
+	do(t, c, "EVAL", withGrants(oddQuorum, recordsScript), "2", "record", "group", "bare", ballot, ballot, "1000", "v", "5000", "", "", "0", "0")
 	if born, err := do(t, c, "HGET", "group", "born").AsInt64(); born < now-time.Minute.Microseconds() {
 		t.Errorf("the value was born %v ago, %v", time.Duration(now-born)*time.Microsecond, err)
 	}

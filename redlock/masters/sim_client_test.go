@@ -344,7 +344,7 @@ func (c *simClient) send(what string, swap redlock.Swap, then func(out *redlock.
 			return
 		}
 	}
-	if !s.cfg.hasty && c.rests() && c.usesTokensAgain() && c.last != nil && p != c.last && !c.last.away() && s.now < c.sent+simLate && c.last.silent(c.sent) {
+	if c.rests() && c.usesTokensAgain() && c.last != nil && p != c.last && !c.last.away() && s.now < c.sent+simLate && c.last.silent(c.sent) {
 		p = c.last // nor for longer if a master did not answer there
 	}
 	c.mixed = c.mixed || c.rests() && c.last != nil && p != c.last && s.now < c.sent+simLate && s.cfg.tokens == retriedTokens

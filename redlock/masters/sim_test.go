@@ -76,7 +76,6 @@ type simConfig struct {
 	several    bool // clients lock two keys at once
 	keep       bool // who holds a lock at the end keeps it
 	lock       lockKind
-	hasty      bool // clients use a token again after two op timeouts, whether or not masters have answered
 	calm       bool // no faults: everything answers within a millisecond
 	verbose    bool
 	scene      func(*sim) // what happens once everybody is there

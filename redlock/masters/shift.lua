@@ -53,7 +53,8 @@ end
 
 -- Every key has gained `added`. The current pass raises that to `target`, and another pass
 -- follows if a proxy has seen a larger step.
-local loss, added, target, wanted, cursor = unpack(call('HMGET', KEYS[2], 'loss', 'added', 'target', 'wanted', 'cursor'))
+local loss, added, target, wanted, cursor =
+  unpack(call('HMGET', KEYS[2], 'loss', 'added', 'target', 'wanted', 'cursor'))
 if loss ~= ARGV[2] then added, target, wanted, cursor = 0, 0, 0, '0' end
 added, target, wanted = tonumber(added), tonumber(target), tonumber(wanted)
 if tonumber(ARGV[3]) > wanted then wanted = ARGV[3] + ARGV[4] end

@@ -224,7 +224,7 @@ func (c *Cluster) connect(d *database, n int) {
 	for _, addr := range c.cfg.Masters {
 		u := &upstream{
 			addr: addr, db: n, number: len(s.ups), config: shape,
-			clock: c.cfg.Clock, log: c.cfg.Logger, changed: s.changed, revocations: s.revocations,
+			clock: c.cfg.Clock, log: c.cfg.Logger, changed: s.changed, revocations: s.revocations, gate: &s.gate,
 			done:  make(chan struct{}),
 			check: newVoteCheck(c.cfg.DriftPPM), unread: make(map[string]bool), count: make(tallyOfFailures),
 		}

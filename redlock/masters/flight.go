@@ -35,7 +35,7 @@ type flight struct {
 	reloads bool  // it loads the scripts
 	raise   int64 // TTL that it gives the watermark, 0 for none
 	voted   bool  // the master voted when it was encoded
-	alone   int64 // upstream.alone then
+	alone   int64 // gate.alone then
 }
 
 // newFlight takes a place in the window. w.mu is held.
@@ -100,7 +100,7 @@ func (c *masterConn) deliverUnchecked(end suffix, received time.Duration) {
 // deliver decides which answers are votes, delivers all, and recycles the flight.
 func (f *flight) deliver(end suffix, received time.Duration) {
 	w, u := f.w, f.w.up
-	u.judge(f.conn, f.calls, f.voted && (f.alone == 0 || f.alone == u.alone.Load()), f.answers, f.sent, received, end)
+	u.judge(f.conn, f.calls, f.voted && u.gate.counts(f.alone), f.answers, f.sent, received, end)
 	for i, c := range f.calls {
 		c.Deliver(f.answers[i])
 	}

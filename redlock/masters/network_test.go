@@ -42,7 +42,7 @@ func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
 	t.Parallel()
 	u := &upstream{
 		addr: Addr{Address: realredis.Run(t).Addr}, config: membership.Config{Name: "redlock"},
-		clock: redlock.SystemClock(), log: slog.New(slog.DiscardHandler), revocations: redlock.NewRevocations(1),
+		clock: redlock.SystemClock(), log: slog.New(slog.DiscardHandler), revocations: redlock.NewRevocations(1), gate: new(gate),
 		check: newVoteCheck(500), done: make(chan struct{}), unread: make(map[string]bool), count: make(tallyOfFailures),
 	}
 	var once sync.Once

@@ -114,7 +114,7 @@ func TestSkippedCallsAreResentUnlessALaterBatchOvertookThem(t *testing.T) {
 	call := func(key string) *redlock.Call { return &redlock.Call{Table: &redlock.Swap{Key: []byte(key)}} }
 	a1, b1, a2, b2, queued := call("a"), call("b"), call("a"), call("b"), call("b")
 	skipped, done := redlock.Answer{Status: redlock.Failed, Reason: reasonNoScript}, redlock.Answer{Status: redlock.Answered}
-	w := newWorker(&upstream{clock: redlock.SystemClock()})
+	w := newWorker(&upstream{gate: new(gate), clock: redlock.SystemClock()})
 	first, second := w.newFlight(0), w.newFlight(0)
 	first.calls, first.answers = []*redlock.Call{a1, b1}, []redlock.Answer{skipped, skipped}
 	second.calls, second.answers = []*redlock.Call{a2, b2}, []redlock.Answer{done, skipped}

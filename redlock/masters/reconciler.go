@@ -25,6 +25,7 @@ type reconciler struct {
 	ups    []*upstream
 	log    *slog.Logger
 	wake   chan struct{}
+	gate   gate
 
 	clock    redlock.Clock
 	driftPPM atomic.Int64 // the largest of the proxies
@@ -174,13 +175,13 @@ func (s *reconciler) decide(orders []membership.Order) ([]membership.View, membe
 	votes := a.Votes()
 	alone := !s.early && votes < membership.EnoughPeers(len(a.Voters.Masters))
 	if !alone { // before any other one votes
-		s.standAlone(0, votes)
+		s.gate.endAlone()
 	}
 	for i, u := range s.ups {
 		u.stand(&views[i], &a.Statuses[i], a.Voters, a.Set.Admitted)
 	}
 	if alone {
-		s.standAlone(s.clock.Now(), votes)
+		s.standAlone(votes)
 	}
 	s.revocations.Decided(made, s.clock.Now())
 	if s.ctx != nil {
@@ -191,14 +192,12 @@ func (s *reconciler) decide(orders []membership.Order) ([]membership.View, membe
 	return views, a
 }
 
-// standAlone notes since when too few masters vote, 0 if enough do, or may in a moment. Who
+// standAlone notes that too few masters vote. Who
 // joins those that vote has no vote in what was asked of them before.
-func (s *reconciler) standAlone(since time.Duration, votes int) {
-	for _, u := range s.ups {
-		if since == 0 || u.alone.Load() == 0 {
-			u.alone.Store(int64(since))
-		}
-		if since > 0 && votes > 0 {
+func (s *reconciler) standAlone(votes int) {
+	s.gate.startAlone(s.clock.Now())
+	if votes > 0 {
+		for _, u := range s.ups {
 			u.mu.Lock()
 			u.check.late = true
 			u.mu.Unlock()
@@ -288,6 +287,9 @@ func (s *reconciler) write(views []membership.View, a membership.Plan) bool {
 	ok := true
 	for i, err := range failed {
 		ok = ok && err == nil
+		if a.Statuses[i].Write != nil {
+			s.ups[i].stall.note(err)
+		}
 		if err == nil {
 			s.admitted[a.Statuses[i].Way].Add(1)
 		}
@@ -322,9 +324,8 @@ func (s *reconciler) firstLook() {
 	if s.early && !s.config.Seen {
 		return
 	}
-	for _, u := range s.ups {
-		if founded := s.config.Seen; u.founded.Swap(founded) != founded || !u.ready.Load() {
-			u.ready.Store(true)
+	if s.gate.open(s.config.Seen) {
+		for _, u := range s.ups {
 			u.nudge()
 		}
 	}

@@ -2,10 +2,14 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp/realredis"
 )
 
 func TestQuorumOfOneGrowsWithoutDelayedRestart(t *testing.T) {
@@ -53,6 +57,43 @@ func TestAnotherProxyTakesOverAnAbandonedResync(t *testing.T) {
 	servers[2].Start()
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	wantHeld(t, servers[2], 5)
+}
+
+func TestStatusReportsAStalledResync(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 3)
+	c := openCluster(t, servers...)
+	awaitVoters(t, c, "123", "")
+	servers[0].Must("ACL SETUSER default -scan")
+	servers[2].Must("FLUSHALL")
+	watch := &c.databases[0].reconciler.ups[2].stall
+	var h health.Summary
+	realredis.Await(t, "a stalled resync and its error", func() bool {
+		watch.mu.Lock()
+		watch.since -= stallTimeout
+		watch.mu.Unlock()
+		h = c.Health()
+		return strings.Contains(h.Sentence, "recovery has stalled: SCAN: NOPERM")
+	})
+	if h.Tone != health.Act || strings.Contains(h.Step, "Nothing to do") || !strings.Contains(h.Sentence, servers[0].Addr) {
+		t.Errorf("got %+v, want a call to act that names %s", h, servers[0].Addr)
+	}
+	servers[0].Must("ACL SETUSER default +scan")
+	awaitVoters(t, c, "123", "")
+}
+
+func TestOnlyNewGroundCountsAsProgress(t *testing.T) {
+	var w stallWatch
+	var got []bool
+	for i, pages := range []int64{1, 2, 3, 1, 3, 4} { // the second attempt starts at index 3
+		now, r := time.Duration(i)*stallTimeout, health.Master{Cause: membership.Resynchronises}
+		w.advance(now, pages)
+		w.check(&r, now, stallTimeout)
+		got = append(got, r.Cause == membership.Stalled)
+	}
+	if want := []bool{false, false, false, false, true, false}; !slices.Equal(got, want) {
+		t.Errorf("stalled: got %v, want %v", got, want)
+	}
 }
 
 // Each source lacks a third of the keys, and they fill many pages.

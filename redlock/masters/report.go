@@ -112,6 +112,7 @@ func (u *upstream) report() health.Master {
 	default:
 		r.State, r.Cause, r.Reason = "down", u.cause, u.down
 	}
+	u.stall.check(&r, u.clock.Now(), stallTimeout+time.Duration(u.config.OpTimeout)*time.Millisecond)
 	if now := u.clock.Now(); r.Cause != u.shown {
 		u.shown, u.shownAt = r.Cause, now
 	}

@@ -138,6 +138,8 @@ func (s *reconciler) restore(ctx context.Context, i int, r *restoration) {
 		case errors.Is(err, errAdmitted): // the reconciler will see it
 		case err != nil:
 			s.resyncs.failures.Add(1)
+			s.progress(r, membership.Resynchronises, "resync in progress") // a delayed restart that fails has no end
+			s.ups[i].stall.note(err)
 			if err.Error() != failed {
 				failed = err.Error()
 				s.log.Info("resync failed; retrying", "master", s.ups[i].Name(), "error", err)

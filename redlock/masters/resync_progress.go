@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/membership"
@@ -15,6 +16,7 @@ type meter struct {
 	r     *restoration
 	to    peer
 	total int64 // an estimate of the keys to copy
+	pages atomic.Int64
 
 	mu         sync.Mutex
 	copied     int64
@@ -53,6 +55,7 @@ func (m *meter) add(keys int) int64 {
 
 // scanned is called for each page of names. It returns an error if the resync must stop.
 func (m *meter) scanned(ctx context.Context) error {
+	m.to.u.stall.advance(m.s.clock.Now(), m.pages.Add(1))
 	if m.due(&m.shownAt, time.Second) {
 		copied := m.add(0)
 		m.s.progress(m.r, membership.Resynchronises, fmt.Sprintf("resync in progress, %d of about %d keys copied", copied, max(copied, m.total)))

@@ -46,7 +46,7 @@ type simMessage struct {
 	call   *redlock.Call
 	raise  int64 // TTL that the horizon gets first
 	voted  bool  // the master did, when this was sent
-	alone  int64 // upstream.alone then
+	alone  int64 // gate.alone then
 	limit  int64 // on the master's clock, 0 for none
 	answer redlock.Answer
 	end    suffix
@@ -56,7 +56,7 @@ func newSimLink(p *simProxy, m *simMaster) *simLink {
 	l := &simLink{s: p.s, proxy: p, master: m, index: len(p.links)}
 	l.u = &upstream{
 		addr: Addr{Address: m.name()}, number: l.index, config: p.reconciler.config, clock: p, log: p.reconciler.log,
-		changed: p.settleSoon, revocations: p.reconciler.revocations, check: newVoteCheck(simDrift), unread: make(map[string]bool), count: make(tallyOfFailures),
+		changed: p.settleSoon, revocations: p.reconciler.revocations, gate: &p.reconciler.gate, check: newVoteCheck(simDrift), unread: make(map[string]bool), count: make(tallyOfFailures),
 	}
 	l.u.worker = newWorker(l.u) // it does not run
 	return l
@@ -159,7 +159,7 @@ func (l *simLink) transmit(c *redlock.Call) {
 	if c.Bounded() && !l.s.cfg.skip.deadline {
 		g.limit = e.latest(c.Deadline).Milliseconds()
 	}
-	g.alone = l.u.alone.Load()
+	g.alone = l.u.gate.alone()
 	if g.voted && !isHopeless(c, g.alone) && !l.s.cfg.skip.horizon {
 		g.raise = horizonFor(l.u.conn.horizon.get(l.proxy.Now()), l.proxy.Now(), lifeOf(c))
 	}
@@ -371,7 +371,7 @@ func (l *simLink) judge(g *simMessage) {
 	if l.s.cfg.skip.deposed {
 		defer func() { u.revocations.Decided(u.revocations.Count(), 0) }()
 	}
-	u.judge(u.conn, []*redlock.Call{call}, g.voted && (g.alone == 0 || g.alone == u.alone.Load()) || l.s.cfg.skip.since, answers, g.sent, now, g.end)
+	u.judge(u.conn, []*redlock.Call{call}, g.voted && u.gate.counts(g.alone) || l.s.cfg.skip.since, answers, g.sent, now, g.end)
 	g.answer = answers[0]
 	if l.s.cfg.skip.votes {
 		g.answer.Votes = g.answer.Status == redlock.Answered

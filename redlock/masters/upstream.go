@@ -26,6 +26,7 @@ type upstream struct {
 	// changed is called, without locks, when admissions must be looked at again.
 	changed     func()
 	revocations *redlock.Revocations
+	gate        *gate
 	horizonAt   time.Duration // when the horizon was last read; of the supervisor alone
 
 	roundTrip    roundTrip
@@ -39,9 +40,6 @@ type upstream struct {
 	ended  sync.WaitGroup
 
 	refusing atomic.Bool  // no connection, and known why
-	ready    atomic.Bool  // the reconciler has looked at it and the others; until then calls wait
-	founded  atomic.Bool  // there is a quorum; before the first start nothing is sent that could be in its way
-	alone    atomic.Int64 // Clock time since when too few masters vote for anything to be granted, or 0
 	memory   horizon      // the furthest horizon seen there since it was measured
 	longest  horizon      // the longest TTL of a horizon ever seen there
 	raisedAt atomic.Int64 // Clock time at which this proxy has raised it last
@@ -50,6 +48,7 @@ type upstream struct {
 	// is not known.
 	restoring atomic.Bool
 	votesAt   atomic.Int64
+	stall     stallWatch
 
 	mu     sync.Mutex
 	check  *voteCheck

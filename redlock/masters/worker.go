@@ -71,10 +71,10 @@ func (w *worker) run() {
 func (w *worker) drain() time.Duration {
 	for w.hasWork() {
 		conn, down := w.up.connection()
-		if conn == nil && down == "" || conn != nil && !w.up.ready.Load() {
+		if conn == nil && down == "" || conn != nil && !w.up.gate.ready() {
 			break // not tried or not admitted yet
 		}
-		if conn != nil && !w.up.founded.Load() {
+		if conn != nil && !w.up.gate.founded() {
 			down = w.up.Down()
 		}
 		if down != "" {
@@ -169,7 +169,7 @@ func (w *worker) sendDirect(c *redlock.Call) bool {
 	defer w.sending.Unlock()
 	u := w.up
 	conn, _ := u.connection()
-	if conn == nil || !u.ready.Load() || !u.founded.Load() || !conn.writing.TryLock() {
+	if conn == nil || !u.gate.founded() || !conn.writing.TryLock() {
 		return false
 	}
 	defer conn.writing.Unlock()
@@ -230,7 +230,7 @@ func (w *worker) encodePreamble(f *flight) {
 	w.enc.begin()
 	w.enc.offset, w.enc.ppm, f.voted = u.present()
 	w.enc.patience = time.Duration(u.config.OpTimeout) * time.Millisecond
-	f.wall, f.alone, f.ahead = w.enc.latest(f.sent).Milliseconds()+1, u.alone.Load(), 0
+	f.wall, f.alone, f.ahead = w.enc.latest(f.sent).Milliseconds()+1, u.gate.alone(), 0
 	if f.reloads = f.conn.reload.Swap(false); f.reloads {
 		for _, script := range scripts(u.config.Name) {
 			w.enc.command("SCRIPT", "LOAD", script)

@@ -59,7 +59,7 @@ func TestWorkersKeepTheOrderOfAKey(t *testing.T) {
 }
 
 func TestQueuesAreBounded(t *testing.T) {
-	u := &upstream{clock: redlock.SystemClock(), check: newVoteCheck(0), count: make(tallyOfFailures), conn: &masterConn{}}
+	u := &upstream{gate: new(gate), clock: redlock.SystemClock(), check: newVoteCheck(0), count: make(tallyOfFailures), conn: &masterConn{}}
 	u.worker = newWorker(u) // not running
 	u.check.admit(u.check.opened(life1, 0, 0, ends(0)), 1, abstain.Reason{}, 0)
 	call := &redlock.Call{Table: &redlock.Swap{Key: []byte("k")}}
@@ -242,7 +242,7 @@ func TestAScriptThatMastersForgotIsLoadedAgainAtOnce(t *testing.T) {
 // after it began, which clients are told to wait before they use its token again.
 func TestALateReleaseIsVoidHoweverLittleIsKnownOfTheClock(t *testing.T) {
 	const opTimeout, offset = 50 * time.Millisecond, time.Hour
-	u := &upstream{clock: redlock.SystemClock(), check: newVoteCheck(0), config: membership.Config{OpTimeout: opTimeout.Milliseconds()}, count: make(tallyOfFailures)}
+	u := &upstream{gate: new(gate), clock: redlock.SystemClock(), check: newVoteCheck(0), config: membership.Config{OpTimeout: opTimeout.Milliseconds()}, count: make(tallyOfFailures)}
 	u.check.admit(u.check.opened(life1, 0, 800*time.Millisecond, ends(offset+400*time.Millisecond)), 1, abstain.Reason{}, 0)
 	e := encoder{}
 	e.offset, e.ppm, _ = u.present()

@@ -12,10 +12,11 @@ debian_full=(
 	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
 	chromium:chromium prometheus:prometheus luacheck:lua-check yamllint:yamllint haproxy:haproxy
+	checkstyle:checkstyle
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
-	helm:kubernetes-helm=4.2.0
+	helm:kubernetes-helm=4.2.0 biome:biome=2.4.10
 )
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0

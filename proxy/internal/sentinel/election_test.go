@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // node is a proxy in a simulated group.
@@ -59,9 +60,9 @@ func TestElection(t *testing.T) {
 			g.join("z")
 			g.keeps(t, c)
 		},
-		"a stalled leader is replaced for good": func(t *testing.T, g group, _, b, c *node) {
+		"a stalled leader is replaced within two seconds, for good": func(t *testing.T, g group, _, b, c *node) {
 			c.stalled = true
-			g.run(downAfter)
+			g.run(int(2 * time.Second / interval))
 			g.keeps(t, b)
 			c.stalled = false
 			g.run(1)

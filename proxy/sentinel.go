@@ -68,11 +68,11 @@ func (s *Server) startSentinel(ln net.Listener, failed chan<- error) (stop func(
 
 func newSentinelPort(clients *Server) *sentinelPort {
 	s := &Server{
-		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine, pipelines: clients.pipelines,
+		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine,
 		hub: newHub(pubsub.Local()), sessions: map[*session]struct{}{}, idle: make(chan struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.pipelines.Held = s.holds
+	s.pipelines = s.pipelineConfig()
 	p := &sentinelPort{server: s, clients: clients}
 	p.monitor = sentinel.New(p.monitorConfig())
 	s.sentinel = p

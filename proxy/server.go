@@ -117,10 +117,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Quorum: open, Bus: bus, Queue: waiters, Moves: s.moves, Journal: s.journal,
 		OpTimeout: s.cfg.OpTimeout, WaitFor: s.cfg.waitFor, OnDefaultTTL: s.noteDefaultTTL,
 	})
-	s.pipelines = pipeline.Config{
-		MaxCommands: s.cfg.MaxInFlight, MaxBytes: s.cfg.MaxInFlightSize, MaxPushed: s.cfg.MaxPushed, WriteTimeout: s.cfg.WriteTimeout,
-		Moves: s.moves, Journal: s.journal, Logger: s.cfg.Logger, Held: s.holds,
-	}
+	s.pipelines = s.pipelineConfig()
 	s.env = commands.Env{
 		Wall:       time.Now,
 		DefaultTTL: cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),
@@ -149,6 +146,13 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
 	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, OpTimeout: s.cfg.OpTimeout, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
 	return s
+}
+
+func (s *Server) pipelineConfig() pipeline.Config {
+	return pipeline.Config{
+		MaxCommands: s.cfg.MaxInFlight, MaxBytes: s.cfg.MaxInFlightSize, MaxPushed: s.cfg.MaxPushed, WriteTimeout: s.cfg.WriteTimeout,
+		Moves: s.moves, Journal: s.journal, Logger: s.cfg.Logger, Held: s.holds,
+	}
 }
 
 // Serve serves the clients that connect to ln until Shutdown is called, which

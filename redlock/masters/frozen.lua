@@ -1,7 +1,7 @@
 -- dropFrozen deletes the copy in a frozen key (see register.lua) if it is the named grant.
 -- The expiry `only` and the TTL range are optional conditions. It returns true or an error
 -- if the copy matched. The key stays frozen.
-local function dropFrozen(key, token, id, now, only, range)
+local function dropFrozen(key, token, id, now, only, range) -- luacheck: ignore 211
   local f = try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
   local ends = tonumber(f[4] or nil)
   if not (f[1] and f[2] == token and ends and matches(id, string.match(f[3] or '0', '^%d*'))) then return end

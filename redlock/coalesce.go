@@ -164,6 +164,9 @@ func (o *operation) dismissWith(out *Outcome) dismissal {
 		d.outcome.Case, d.outcome.Applied = CaseOther, false
 		d.outcome.State = State{Kind: Text, Value: l.Value, TTL: l.TTL}
 	}
+	if out.Handover != nil {
+		d.outcome.Handover = new(Handover) // the others have done nothing yet
+	}
 	d.outcome.State.Value = bytes.Clone(d.outcome.State.Value)
 	return d
 }
@@ -176,7 +179,7 @@ func (d *dismissal) run() {
 	known := !d.shared && d.outcome.Err == nil
 	rest := d.waiting[:0]
 	for _, o := range d.waiting {
-		if known && (d.granted || o.coalesced.early || o.q.off.Early) {
+		if known && (d.granted || d.outcome.Handover != nil || o.coalesced.early || o.q.off.Early) {
 			o.answer(d.outcome)
 		} else {
 			rest = append(rest, o)

@@ -20,6 +20,9 @@ func (r *round) count(over bool) tally {
 				t.answered, t.absent = t.answered+1, t.absent+1
 			}
 			continue
+		case r.isFrozen(i):
+			t.unknown, t.frozen = t.unknown+1, t.frozen+1
+			continue
 		}
 		t.answered++
 		if a.Applied {
@@ -126,7 +129,7 @@ func (r *round) same(i int) int {
 
 // counts reports whether vote i counts.
 func (r *round) counts(i int) bool {
-	return r.voted[i] && r.votes[i].Status == Answered && r.votes[i].Votes
+	return r.voted[i] && r.votes[i].Status == Answered && r.votes[i].Votes && !r.isFrozen(i)
 }
 
 // sawNothing reports whether vote i saw no key at all.

@@ -36,6 +36,7 @@ type tally struct {
 	answered int // votes
 	applied  int // most votes whose masters applied a writing leaf with the same result
 	unknown  int // masters that will not vote any more
+	frozen   int // of those, masters on which a key is frozen
 	pending  int // masters that may still vote
 
 	appliedVote int // index of one of the applied votes

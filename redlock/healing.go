@@ -272,7 +272,7 @@ func (r *repair) compare() (ill, missed membership.Bitset) {
 			missed.Set(place)
 		}
 		if s.heard && s.kind != Absent && (s.kind != Text || s.end < 0) {
-			return 0, 0 // no proxy has made that
+			return 0, r.removeFrozen() // the key is in the register, or no proxy has made that
 		}
 		if s.heard && r.removeDead(place, s) {
 			ill.Set(place)
@@ -285,6 +285,23 @@ func (r *repair) compare() (ill, missed membership.Bitset) {
 		}
 	}
 	return ill, missed
+}
+
+// removeFrozen removes the copies of failed attempts at a key that may be frozen, where a read
+// does not show them. It returns the places that have one and did not answer.
+func (r *repair) removeFrozen() (missed membership.Bitset) {
+	r.d.tombstones = slices.DeleteFunc(r.d.tombstones, func(x tombstone) bool {
+		switch place := slices.Index(r.voters.Masters, x.master); {
+		case place < 0:
+		case r.saw[place].heard && x.noted <= r.began:
+			r.remove(place, &held{token: x.token, id: x.id, end: x.end})
+		default:
+			missed.Set(place)
+			return false
+		}
+		return true
+	})
+	return missed
 }
 
 // heal brings a master to hold what was chosen, and reports whether it did already.

@@ -21,7 +21,7 @@ type look struct {
 
 // table is the swap of the operation's next round.
 func (o *operation) table() *Swap {
-	s := &o.op.Swap
+	s := o.swap()
 	if o.look == nil {
 		return s
 	}
@@ -43,7 +43,7 @@ func (o *operation) conclude(r *round, out Outcome, do *actions) {
 			do.retry(r, 0)
 			return
 		}
-	case o.look.looking && o.op.Swap.Leaf(out.Case).Effect == Delete:
+	case o.look.looking && o.swap().Leaf(out.Case).Effect == Delete:
 		o.look.looking = false
 		o.look.seen = out
 		o.look.aim = aimAt(o.op.Swap.Key, &out)

@@ -25,6 +25,9 @@ type Op struct {
 	// Ordered says that an earlier operation of the same connection on the same
 	// key is unanswered: this one must be sent behind it.
 	Ordered bool
+	// Unified says that the key is shared with the register, as under record format 4.
+	// The outcome may then be a [Handover].
+	Unified bool
 	// Done is called by any goroutine, possibly before Start returns. It must not
 	// block.
 	Done func(*Op)
@@ -53,4 +56,6 @@ type Outcome struct {
 	Applied bool
 	// Elapsed is the time from Start to the decision.
 	Elapsed time.Duration
+	// Handover is not nil if the register must decide. Case is CaseWrong then.
+	Handover *Handover
 }

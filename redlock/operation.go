@@ -19,9 +19,11 @@ type operation struct {
 	deadline  time.Duration
 	validity  time.Duration // how long after the first send a grant may be claimed
 	followed  atomic.Bool
-	coalesces bool // may wait for others, and be waited for, see coalesce.go
-	ordered   bool // must not wait for others
-	aimed     bool // may need a second round for its target, see target.go
+	coalesces bool  // may wait for others, and be waited for, see coalesce.go
+	ordered   bool  // must not wait for others
+	aimed     bool  // may need a second round for its target, see target.go
+	unified   bool  // see [Op.Unified]
+	native    *Swap // what remains of a swap that replaces, see handover.go
 	coalesced coalesced
 
 	mu         sync.Mutex
@@ -33,6 +35,7 @@ type operation struct {
 
 	id        GrantID            // of the last attempt
 	targets   map[string]GrantID // by key, once a round has read them
+	revoked   []Grant            // see [Handover.Revoked]
 	partial   bool               // that round already changed copies without an ID
 	replaces  bool               // see replaceRivals
 	contended bool               // a split vote showed somebody else's copy
@@ -77,6 +80,9 @@ func (o *operation) finish(out Outcome, do *actions) {
 		do.dismissed = o.dismiss()
 		do.dismissed.shared = true
 		return
+	}
+	if o.native != nil {
+		o.unrestrict(&out)
 	}
 	do.dismissed = o.dismissWith(&out)
 	if out.Err != nil {

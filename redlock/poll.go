@@ -31,7 +31,10 @@ func (p *Poll) Size() (masters, need int) { return len(p.voters.Masters), p.vote
 // asks only what is there.
 // answer is called once for each place, perhaps before Ask returns.
 func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
-	table := &Swap{Key: group}
+	p.send(&Swap{Key: group}, s, deadline, answer)
+}
+
+func (p *Poll) send(table *Swap, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
 	answer = p.counted(answer)
 	for place, master := range p.voters.Masters {
 		if master == membership.Nobody {
@@ -75,6 +78,17 @@ func (p *Poll) Up() (up membership.Bitset) {
 		}
 	}
 	return up
+}
+
+// Unavailable returns the error for a command that was not sent because too few masters vote.
+func (p *Poll) Unavailable() error {
+	e := &NoQuorumError{Masters: len(p.voters.Masters), Need: p.voters.Need()}
+	for place := range p.voters.Masters {
+		if p.q.down(p.voters, place) != "" {
+			e.Missing = append(e.Missing, p.Missing(place, nil))
+		}
+	}
+	return e
 }
 
 // Missing says in words why there is no vote from a place, as of a [NoQuorumError].

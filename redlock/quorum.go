@@ -180,7 +180,10 @@ func (q *Quorum) begin(op *Op, deadline time.Duration) *operation {
 	}
 	o := q.newOperation()
 	o.q, o.op, o.began, o.deadline, o.ordered = q, op, now, deadline, op.Ordered
-	if op.Swap.NeedsLook() && !q.off.Look {
+	if o.unified = op.Unified; o.unified && op.Swap.Replaces() {
+		o.native = op.Swap.restricted()
+	}
+	if o.swap().NeedsLook() && !q.off.Look {
 		o.look = &look{looking: true}
 	}
 	o.first.init(o, o.table(), now)

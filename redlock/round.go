@@ -240,7 +240,7 @@ func (r *round) decided(t tally, over bool, do *actions) {
 		r.close(do) // superseded
 		return
 	}
-	if o.retarget(r, &t, over, do) {
+	if o.yields(r, &t, do) || o.retarget(r, &t, over, do) {
 		return
 	}
 	switch decide(r.class, &t) {
@@ -255,7 +255,9 @@ func (r *round) decided(t tally, over bool, do *actions) {
 		r.close(do)
 		o.conclude(r, r.denial(&t), do)
 	case split:
-		if !o.replaceRivals(r, &t, do) {
+		if o.native != nil && o.op != nil {
+			o.handOver(r, &t, do)
+		} else if !o.replaceRivals(r, &t, do) {
 			o.split(r, &t, over, do)
 		}
 	case unknown:
@@ -283,6 +285,9 @@ func (r *round) close(do *actions) {
 	if r.class != classAcquire {
 		r.phase = closed
 		return
+	}
+	if r.o.unified && r.phase != failed {
+		r.noteRevoked()
 	}
 	r.phase = failed
 	r.unwanted.Store(!r.table.Other.writes()) // what is done to somebody else's key is for all masters

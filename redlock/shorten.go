@@ -29,9 +29,9 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 	const unsure = 5 // milliseconds: as little is known of the clocks of masters
 	var keys []Part
 	for k := range r.table.Keys() {
-		found, given, asked := &out.State, r.table.Leaf(out.Case), r.o.op.Swap.Leaf(out.Case)
+		found, given, asked := &out.State, r.table.Leaf(out.Case), r.o.swap().Leaf(out.Case)
 		if len(r.table.And) > 0 {
-			given, asked = r.table.Part(k).Leaf(out.Case), r.o.op.Swap.Part(k).Leaf(out.Case)
+			given, asked = r.table.Part(k).Leaf(out.Case), r.o.swap().Part(k).Leaf(out.Case)
 		}
 		if k > 0 {
 			found = &out.Parts[k-1]

@@ -22,6 +22,7 @@ func (rd *round) prepared() *round {
 	next := &round{
 		t: rd.t, poll: rd.next, need: rd.need, began: rd.began, replies: slices.Clone(rd.replies),
 		step: acceptor.Step{Kind: acceptor.Prepare, Ballot: rd.step.Next},
+		keys: rd.keys, frozenAt: rd.frozenAt, waited: true,
 	}
 	shown := acceptor.Answer{Held: acceptor.Ours, Done: true, Record: acceptor.Record{Promised: rd.step.Next, Accepted: rd.step.Ballot, Value: rd.step.Value}}
 	for i := range next.replies {
@@ -41,7 +42,9 @@ func (rd *round) prepared() *round {
 // keepPromise notes what a quorum has promised with the value it has accepted.
 func (r *Register) keepPromise(rd *round) {
 	ahead := rd.prepared()
-	ahead.ahead = true
+	if ahead.ahead = true; r.Clock.Now() > rd.frozenAt+freezeTrust {
+		ahead.keys = nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ahead[string(rd.t.group)] = ahead
@@ -65,7 +68,7 @@ func (r *Register) takeAhead(t *turn) {
 	}
 	rd := r.ahead[string(t.group)]
 	delete(r.ahead, string(t.group))
-	if rd != nil && r.lasts(rd) && !t.ops[0].isAlone() {
+	if rd != nil && r.lasts(rd) && !t.ops[0].isAlone() && rd.covers(t) {
 		rd.t, t.round = t, rd
 		t.until.Store(int64(rd.began + r.OpTimeout))
 	}

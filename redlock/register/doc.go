@@ -25,6 +25,8 @@
 //   - What masters missed they get back (debts.go).
 //   - A record outlives everything that an older one on a slow master could bring back.
 //     Once every master has the same value, the record expires with its keys (life.go).
+//   - Under record format 4 a turn freezes its keys, so that Redlock cannot grant them
+//     (freeze.go), and shows its operations the string locks that it found there (view.go).
 //   - Op.Run is never called on the goroutine that delivers a master's answers (run.go).
 //
 // It has no network, no disk and no clock of its own: see [redlock.Quorum].

@@ -90,7 +90,7 @@ func (rd *round) shorten() {
 	switch {
 	case !r.lingers(st) || !rd.poll.Counts(rd.count().places):
 	case rd.next == nil:
-		h, age := header{st.life, st.changes}, max(r.Clock.Now()-st.birth, 0)
+		h, age := header{horizon: st.life, changes: st.changes}, max(r.Clock.Now()-st.birth, 0)
 		locks := left(h.horizon, age)
 		s := &acceptor.Step{Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: h.store(st.value), Age: age, Locks: locks, Life: r.lifeOf(locks)}
 		rd.poll.Ask(rd.t.group, s, r.Clock.Now()+r.OpTimeout, func(int, redlock.Answer) {})

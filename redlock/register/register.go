@@ -27,8 +27,12 @@ type Op struct {
 	// gets the Task of this operation and of those that follow it with a RunBatch, which
 	// must be equivalent. It returns the results of one or more leading tasks. Only the
 	// last result that writes needs a Value and a Life.
-	RunBatch func(tasks []any, value []byte, age time.Duration) []Result
+	RunBatch func(tasks []any, value []byte, age time.Duration, view *View) []Result
 	Task     any
+	// Keys are keys of the group that the [View] should cover from the start.
+	Keys [][]byte
+	// Alone gives the operation a turn of its own, which begins with a Prepare.
+	Alone bool
 	// Done is called once, by any goroutine, and must not block. err is [ErrString],
 	// [ErrForeign], or a [*redlock.NoQuorumError]: then nothing is known.
 	Done func(r Result, err error)
@@ -39,7 +43,7 @@ type Op struct {
 }
 
 // isAlone reports whether an operation shares its turn with no other.
-func (op *Op) isAlone() bool { return op.heals || op.late != nil }
+func (op *Op) isAlone() bool { return op.Alone || op.heals || op.late != nil }
 
 // Result is what an operation does and answers.
 type Result struct {
@@ -50,6 +54,14 @@ type Result struct {
 	// gets any. 0 says that it is not known: then a reply that is late may be an error.
 	TTL   int64
 	Reply any
+
+	// Needs are keys that the view lacks. If there are any, all operations run again.
+	Needs [][]byte
+	// Freezes are the tagged keys that a write keeps frozen.
+	Freezes []acceptor.Key
+	// Supersedes keeps the record until every master has this write, because an unfinished
+	// write of any lifetime must never be completed after it.
+	Supersedes bool
 
 	// Until is set for Done: the Clock time until which the reply has to be handed to the
 	// client. Later, its keys may not live for all of their TTL: see [Register.Renew].
@@ -107,6 +119,9 @@ func New(q *redlock.Quorum) *Register {
 	return &Register{Config: q.Config(), quorum: q, proxy: uint64(q.Config().Rand(math.MaxInt64)), groups: make(map[string]*queue), ahead: make(map[string]*round), debts: newDebts(),
 		Stage: func() stage.Stage { return stage.Split }}
 }
+
+// Quorum returns the quorum whose masters keep the values.
+func (r *Register) Quorum() *redlock.Quorum { return r.quorum }
 
 // queue is the operations that wait for the turn of their group.
 type queue struct{ waiting []*Op }
@@ -167,7 +182,10 @@ func together(waiting []*Op) int {
 
 // newTurn lists a turn, so that it ends in time. r.mu is locked.
 func (r *Register) newTurn(ops []*Op) *turn {
-	t := &turn{r: r, group: ops[0].Group, ops: ops, began: r.Clock.Now()}
+	t := &turn{r: r, group: ops[0].Group, ops: ops, began: r.Clock.Now(), freezes: r.Stage() >= stage.Converting}
+	for _, op := range ops {
+		t.name(op.Keys)
+	}
 	r.takeAhead(t)
 	if late := ops[0].late; late != nil {
 		t.tried = []*attempt{late}

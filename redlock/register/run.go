@@ -13,7 +13,7 @@ func (t *turn) runDetached(rd *round, st *state) func() {
 	t.running = true
 	first := t.first()
 	run := func() {
-		a, next := t.run(st, first)
+		a, next := t.run(st, first, rd.seen)
 		t.mu.Lock()
 		t.running = false
 		then := t.ran(rd, st, a, next)
@@ -24,7 +24,7 @@ func (t *turn) runDetached(rd *round, st *state) func() {
 }
 
 // run applies the operations from first on. next is nil if none of them writes.
-func (t *turn) run(st *state, first int) (a *attempt, next *state) {
+func (t *turn) run(st *state, first int, view *View) (a *attempt, next *state) {
 	now := t.r.Clock.Now()
 	// TTLs are whole milliseconds. The remainder stays in the age of the next value, or a
 	// value that changes constantly would never expire.
@@ -32,10 +32,17 @@ func (t *turn) run(st *state, first int) (a *attempt, next *state) {
 	if t.heals() {
 		st.life = t.r.counted(t.r.valueLife(st.value, 0))
 	}
-	results, last := runOps(t.ops[first:], st.value, age)
+	if view.Chosen = st.chosen; len(st.changes) > 0 {
+		view.Version = st.changes[0]
+	}
+	results, last := runOps(t.ops[first:], st.value, age, view)
+	horizon := left(st.horizon, now-st.birth)
 	a = &attempt{first: first, results: results, ttl: redlock.Forever, began: now}
 	for i := range results {
 		r := &results[i]
+		if a.needs = append(a.needs, r.Needs...); r.Supersedes {
+			horizon = redlock.Forever
+		}
 		if t.limit(r, now); r.Write && !redlock.IsForever(r.TTL) {
 			a.ttl = min(a.ttl, r.TTL)
 		}
@@ -44,17 +51,17 @@ func (t *turn) run(st *state, first int) (a *attempt, next *state) {
 		return a, nil
 	}
 	next = &state{value: last.Value, birth: min(st.birth+age, now), life: t.r.counted(last.Life)}
-	next.header = header{max(next.life, left(st.horizon, now-st.birth)), st.changes}
+	next.header = header{max(next.life, horizon), st.changes, t.r.nextFreezes(st, age, results)}
 	return a, next
 }
 
 // runOps returns the result of each operation, and the last result that writes.
-func runOps(ops []*Op, value []byte, age time.Duration) (results []Result, last Result) {
+func runOps(ops []*Op, value []byte, age time.Duration, view *View) (results []Result, last Result) {
 	results = make([]Result, 0, len(ops))
 	for len(results) < len(ops) {
 		done := len(results)
 		if op := ops[done]; op.RunBatch != nil {
-			results = append(results, op.RunBatch(leadingTasks(ops[done:]), value, age)...)
+			results = append(results, op.RunBatch(leadingTasks(ops[done:]), value, age, view)...)
 		} else {
 			results = append(results, op.Run(value, age))
 		}

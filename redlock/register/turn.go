@@ -22,7 +22,10 @@ type turn struct {
 	until atomic.Int64 // Clock time at which the present poll is over
 	over  atomic.Bool
 
+	freezes bool // it follows the rules of record format 4
+
 	mu    sync.Mutex
+	keys  keySet
 	told  int    // how many operations have their answer
 	round *round // that decides; nil while the next one is awaited
 	last  *round // that was sent
@@ -41,6 +44,7 @@ type attempt struct {
 	ttl     int64           // the shortest that a key got
 	began   time.Duration   // since when TTLs count
 	value   *state          // what it has made
+	needs   [][]byte        // see [Result.Needs]
 }
 
 // state is the present value, as masters have shown it.
@@ -92,7 +96,10 @@ func (t *turn) start(s acceptor.Step) {
 	}
 	// For so long masters that came back wait for what others may still count on.
 	t.until.Store(int64(t.r.Clock.Now() + t.r.OpTimeout))
-	send := t.ask(newRound(t, t.r.quorum.NewPoll(), s))
+	s.Keys, s.Freezes = t.keys.steps(), t.freezes
+	rd := newRound(t, t.r.quorum.NewPoll(), s)
+	rd.keys, rd.frozenAt = t.keys, rd.began
+	send := t.ask(rd)
 	t.mu.Unlock()
 	send()
 }
@@ -168,6 +175,9 @@ func (t *turn) again() func() {
 
 // learned goes on from what a quorum has shown.
 func (t *turn) learned(rd *round) func() {
+	if rd.seen = rd.view(); t.awaitsCopies(rd) {
+		return nil
+	}
 	t.round = nil
 	if !rd.ahead {
 		t.r.took.Store(int64(t.r.Clock.Now() - rd.began))
@@ -197,6 +207,8 @@ func (t *turn) learned(rd *round) func() {
 // ran continues after the operations have made next of st, or nil if they did not write.
 func (t *turn) ran(rd *round, st *state, a *attempt, next *state) func() {
 	switch {
+	case len(a.needs) > 0:
+		return t.widen(rd, a.needs)
 	case next == nil && rd.ahead:
 		return t.prepare // it may have changed since
 	case next == nil && st.chosen && len(t.tried) == 0 && (!t.heals() || st.ballot == acceptor.Ballot{}):
@@ -211,6 +223,9 @@ func (t *turn) ran(rd *round, st *state, a *attempt, next *state) func() {
 	next.header = next.after(a.ballot)
 	next.stored = next.store(next.value)
 	send := t.propose(rd, a, next)
+	if rd.seen.undecided() || len(rd.seen.Foreign) > 0 {
+		return send // the next turn must see that again
+	}
 	if len(next.value) > 0 || !t.r.lingers(next) { // else the same ballot is needed to shorten that
 		t.round.reserve()
 	}
@@ -303,7 +318,11 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 	locks := left(st.horizon, age)
 	next := newRound(t, rd.poll, acceptor.Step{
 		Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: st.stored, Age: age, Locks: locks, Life: t.r.lifeOf(locks), Ahead: rd.ahead,
+		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0,
 	})
+	if t.freezes {
+		next.keys, next.frozenAt = rd.keys, rd.frozenAt
+	}
 	next.promised, next.attempt, next.value, next.ahead = rd.count().places, a, st, rd.ahead
 	next.deadline = min(t.ops[max(a.first, t.told)].due, time.Duration(t.until.Load()))
 	return t.ask(next)

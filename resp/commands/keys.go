@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
@@ -113,26 +112,37 @@ const (
 // Group returns what all keys of the command are kept under; it is empty if it has none.
 // If they have nothing in common, errText is to be answered.
 func (c *Command) Group() (group []byte, errText string) {
-	keys := c.plan.typed // by which a script that was given no keys is known
-	for _, args := range c.commands() {
-		if named := keysOf(args); len(named) > 0 && !c.derivesKeys(named) {
-			keys = append(keys[:len(keys):len(keys)], named...)
-		}
-	}
-	for i := range c.watched {
-		keys = append(keys[:len(keys):len(keys)], c.watched[i].Key)
-	}
+	keys, errText := c.Touches()
 	for i, key := range keys {
 		switch {
-		case c.env.reserves(key):
-			return nil, c.env.reservedText()
 		case i == 0:
 			group = keyspace.Group(key)
 		case !bytes.Equal(keyspace.Group(key), group):
 			return nil, keyspace.OtherGroup(key, group)
 		}
 	}
-	return group, ""
+	return group, errText
+}
+
+// Touches returns the keys that the command is expected to use, some perhaps twice, or the
+// error for a reserved one.
+func (c *Command) Touches() (keys [][]byte, errText string) {
+	keys = slices.Clip(c.plan.typed) // by which a script that was given no keys is known
+	for _, args := range c.commands() {
+		if named := keysOf(args); len(named) > 0 && !c.derivesKeys(named) {
+			keys = append(keys, named...)
+		}
+	}
+	for i := range c.watched {
+		keys = append(keys, c.watched[i].Key)
+	}
+	if len(keys) == 0 && len(c.Swaps) > 0 {
+		keys = append(keys, c.Swaps[0].Key)
+	}
+	if slices.ContainsFunc(keys, c.env.reserves) {
+		return nil, c.env.reservedText()
+	}
+	return keys, ""
 }
 
 // derivesKeys reports whether a script works on a group that none of its KEYS is in.
@@ -219,6 +229,8 @@ func (c *Command) RunOn(keys *keyspace.Keys, proto int) (r Ran) {
 
 // RunOnAll runs a script whose keys are in several groups. It may look at them and give
 // them TTLs; ok is false if it does more.
+//
+// Deprecated: Use [Command.RunOn] with a [keyspace.Scope].
 func (c *Command) RunOnAll(groups []*keyspace.Keys, proto int) (reply []byte, ok bool) {
 	m := c.env.Scripts.machines.Get().(*machine)
 	defer func() {
@@ -226,7 +238,6 @@ func (c *Command) RunOnAll(groups []*keyspace.Keys, proto int) (reply []byte, ok
 		c.env.Scripts.machines.Put(m)
 	}()
 	m.begin(groups[0], c)
-	m.Allow(len(groups) * stepsPerGroup)
 	m.others = make(map[string]*keyspace.Keys, len(groups))
 	for _, keys := range groups[1:] {
 		m.others[string(keys.Group())] = keys
@@ -276,10 +287,12 @@ const bytesAllowStep = 8
 
 // begin prepares a run of c on keys.
 func (m *machine) begin(keys *keyspace.Keys, c *Command) {
-	m.env, m.now, m.heard = c.env, time.Time{}, nil
+	m.env, m.now, m.heard = c.env, keys.Now(), nil
 	m.keys, m.keysDB, m.Seed = keys, c.DB, c.plan.randomSeed()
 	m.Start()
-	m.Allow(keys.Size() / bytesAllowStep)
+	if m.Allow(keys.Size() / bytesAllowStep); c.isAlone() {
+		m.Allow(min(len(keysOf(c.args)), maxScriptGroups) * stepsPerGroup)
+	}
 	m.model.start(redlock.State{}, true)
 	m.published, m.otherGroup = nil, ""
 	if m.model.db = c.DB; c.isScript {

@@ -382,8 +382,14 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 		return resp.AppendError(dst, tooManyRounds), false
 	}
 	p.expect(state, leaf, m.model.key.asked)
+	p.Swap.Shows = mayShowValue(&v)
 	*again = p.Swap
 	return dst, true
+}
+
+// mayShowValue reports whether the reply of a run can contain a value that it read.
+func mayShowValue(v *lua.Value) bool {
+	return v.Kind == lua.KindString || v.Kind == lua.KindTable && len(v.Table.Items()) > 0
 }
 
 // expect makes the present swap one that applies leaf to exactly a state, and

@@ -223,7 +223,9 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 	leaves, bad := p.effects(m)
 	if bad == nil && anyWrites(leaves) {
 		if bad = p.allStrings(m, states); bad == nil {
-			return p.commit(m, dst, states, leaves, again)
+			dst, more := p.commit(m, dst, states, leaves, again)
+			again.Shows = mayShowValue(&v)
+			return dst, more
 		}
 	}
 	if bad != nil {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"time"
@@ -32,8 +33,10 @@ type Watched struct {
 func (w *Watched) matches(keys *keyspace.Keys) bool {
 	ttl, left := keys.Lifetime(w.Key)
 	if w.State.Kind == redlock.Text {
-		return keys.Print(w.Key) == keyspace.PrintOf(w.State.Value) &&
-			(ttl == 0) == (w.State.TTL == redlock.NoTTL) && (w.State.Longest == 0 || left <= w.ttlAtMost())
+		const inFlight = 500 // milliseconds by which the TTL may be shorter than expected
+		l, isString := keys.Lock(w.Key)
+		return isString && bytes.Equal(l.Token, w.State.Value) && w.State.ID.Matches(l.ID) && (ttl == 0) == (w.State.TTL == redlock.NoTTL) &&
+			(ttl == 0 || w.State.Longest == 0 || w.ttlAtLeast()-inFlight <= left && left <= w.ttlAtMost())
 	}
 	// A group that is written often ages a little more slowly than the clock.
 	extended := ttl != 0 && left > w.LeftAtMost-w.Age.Milliseconds()*9/10

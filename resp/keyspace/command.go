@@ -103,7 +103,8 @@ const maxSize = 1 << 20
 // perElement is what an element takes besides its bytes.
 const perElement = 64
 
-func (k *Keys) do(args [][]byte, now time.Time) Reply {
+// Do runs one command. now is the time that absolute expiries are compared with.
+func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	c := commandOf(args[0])
 	switch {
 	case c.run == nil:
@@ -112,13 +113,13 @@ func (k *Keys) do(args [][]byte, now time.Time) Reply {
 		return fault(catalog.WrongArity(strings.ToLower(string(args[0]))))
 	}
 	for _, key := range KeysOf(args) {
-		if string(Group(key)) != string(k.group) {
+		if k.use(key); !k.Has(key) {
 			return fault(OtherGroup(key, k.group))
 		}
 	}
 	if c.does&adds != 0 {
 		k.added += sizeOf(args)
-		if k.size += sizeOf(args); k.size > maxSize {
+		if k.size += sizeOf(args); k.isFull() {
 			return k.outOfMemory()
 		}
 	}
@@ -131,7 +132,11 @@ func (k *Keys) do(args [][]byte, now time.Time) Reply {
 
 func (k *Keys) outOfMemory() Reply {
 	k.tainted = k.tainted || k.estimated
-	return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than 1 MiB")
+	limit := "1 MiB"
+	if k.scope != nil && k.scope.Locks {
+		limit = "64 MiB"
+	}
+	return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than " + limit)
 }
 
 // Cost estimates the work of a command, in units of about one step of a script.

@@ -19,6 +19,12 @@ const version = 1
 // endless is the bit beside the type of a key that has no end.
 const endless = 0x80
 
+// Further bits beside the type, which only record format 4 sets.
+const (
+	granted   = 0x40 // a grant ID and a fencing token follow the expiry
+	plainLock = 0x20 // see [Lock.Plain]
+)
+
 var errEncoding = errors.New("keyspace: invalid group encoding")
 
 // Encode appends the keys to dst, and nothing if there is none. The TTLs in it begin now.
@@ -28,17 +34,27 @@ func (k *Keys) Encode(dst []byte) []byte {
 	}
 	dst = append(dst, version)
 	for _, name := range k.sortedNames() {
-		e := k.byName[name]
-		dst = appendBytes(dst, []byte(name))
-		if e.ttl == 0 {
-			dst = append(dst, byte(e.kind)|endless)
-		} else {
-			dst = binary.AppendUvarint(append(dst, byte(e.kind)), uint64(e.ttl))
-			dst = binary.AppendVarint(dst, e.left)
-		}
-		dst = e.encode(dst)
+		dst = k.byName[name].dump(appendBytes(dst, []byte(name)))
 	}
 	return dst
+}
+
+// dump appends the type, expiry, grant and content of a key.
+func (e *entry) dump(dst []byte) []byte {
+	flags := len(dst)
+	if dst = append(dst, byte(e.kind)); e.ttl == 0 {
+		dst[flags] |= endless
+	} else {
+		dst = binary.AppendVarint(binary.AppendUvarint(dst, uint64(e.ttl)), e.left)
+	}
+	if e.grant.plain {
+		dst[flags] |= plainLock
+	}
+	if e.grant.id != 0 {
+		dst[flags] |= granted
+		dst = binary.AppendVarint(binary.AppendUvarint(dst, uint64(e.grant.id)), e.grant.fence)
+	}
+	return e.encode(dst)
 }
 
 // sortedNames avoids sorting if the group still has the keys that were decoded.
@@ -53,16 +69,18 @@ func (k *Keys) sortedNames() []string {
 // Print tells whether a key is still what it was, but for its TTL: it is another one, very
 // likely, for whatever else the key holds, and 0 if there is none.
 func (k *Keys) Print(name []byte) uint64 {
+	k.use(name)
 	e := k.byName[string(name)]
 	if e == nil {
 		return 0
 	}
-	return xxh3.Hash(e.encode([]byte{byte(e.kind)}))
+	return xxh3.Hash(e.encode([]byte{byte(e.kind)})) ^ uint64(e.grant.id)
 }
 
 // Content is what a key holds: the bytes of a string, or all elements in one piece; nil if
 // there is no such key.
 func (k *Keys) Content(name []byte) (content []byte, isString bool) {
+	k.use(name)
 	switch e := k.byName[string(name)]; {
 	case e == nil:
 		return nil, false
@@ -116,16 +134,19 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	}
 	var entries []*entry
 	for len(d.rest) > 0 && !d.bad {
+		size := len(d.rest)
 		name := d.bytes()
 		e := d.entry()
-		if e.ttl != 0 {
-			e.left -= age.Milliseconds()
-			if e.left+k.grace(e.ttl) <= 0 {
-				continue
-			}
+		if e.grant.plain {
+			k.locks += size - len(d.rest)
+		}
+		if !k.survives(e, age) {
+			continue
 		}
 		k.decoded, entries = append(k.decoded, string(name)), append(entries, e)
-		k.size += perElement * (1 + e.length())
+		if !e.grant.plain {
+			k.size += perElement * (1 + e.length())
+		}
 	}
 	k.byName = make(map[string]*entry, len(entries))
 	for i, name := range k.decoded {
@@ -134,8 +155,17 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	if d.bad || len(k.byName) < len(entries) {
 		return nil, errEncoding
 	}
-	k.size += len(value)
+	k.size += len(value) - k.locks
 	return k, nil
+}
+
+// survives ages a key, and reports whether its TTL or its grace is still running.
+func (k *Keys) survives(e *entry, age time.Duration) bool {
+	if e.ttl == 0 {
+		return true
+	}
+	e.left -= age.Milliseconds()
+	return e.left+k.grace(e.ttl) > 0
 }
 
 // decoder reads values from what is left of an encoding. Once it is bad all it reads is
@@ -202,12 +232,15 @@ func (d *decoder) score() float64 {
 
 func (d *decoder) entry() *entry {
 	b := d.byte()
-	e := &entry{kind: kind(b &^ endless)}
+	e := &entry{kind: kind(b &^ (endless | granted | plainLock))}
 	if b&endless == 0 {
 		e.ttl, e.left = int64(d.uint()), d.int()
 		if e.ttl <= 0 || e.ttl > redlock.Forever || e.left > e.ttl || e.left < -redlock.Forever {
 			d.fail()
 		}
+	}
+	if b&granted != 0 {
+		e.grant = grant{redlock.GrantID(d.uint()), d.int(), b&plainLock != 0}
 	}
 	if e.kind == kindString {
 		e.text = d.bytes()

@@ -38,6 +38,7 @@ func rename(k *Keys, args [][]byte) Reply {
 	}
 	k.remove(args[1])
 	k.byName[string(args[2])] = e
+	k.touch(args[2])
 	return status("OK")
 }
 

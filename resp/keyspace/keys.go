@@ -14,12 +14,12 @@ type Keys struct {
 	grace   func(ttl int64) int64
 	now     time.Time // of the command that runs
 	changed bool
-	onWrite func(name []byte)
+	scope   *Scope // nil for the keys of one group
 	pushed  [][]byte
-	size    int // about what all takes in memory
+	size    int // about what all takes in memory, except plain locks
+	locks   int // what those take
 
-	decoded []string   // the names in the order of the encoding
-	log     []recorded // nil unless recording, see Record
+	decoded []string // the names in the order of the encoding
 
 	// See Next.
 	written   [][]byte // keys that this operation's write commands named
@@ -54,6 +54,8 @@ type entry struct {
 
 	ttl  int64 // milliseconds, as it was set; 0: it has no end
 	left int64 // what is left of it, less than 0 while there is only its grace
+
+	grant grant // of a string, under record format 4
 }
 
 // New returns a group without keys. grace tells for how much longer than its TTL a
@@ -78,8 +80,8 @@ func NewString(group, text []byte, left int64) *Keys {
 	return k
 }
 
-// Has reports whether a key belongs to the group.
-func (k *Keys) Has(key []byte) bool { return bytes.Equal(Group(key), k.group) }
+// Has reports whether a key belongs to the group, or the keys have a [Scope].
+func (k *Keys) Has(key []byte) bool { return k.scope != nil || bytes.Equal(Group(key), k.group) }
 
 // Changed reports whether a command has changed anything.
 func (k *Keys) Changed() bool { return k.changed }

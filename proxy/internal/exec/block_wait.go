@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
@@ -118,8 +119,9 @@ type popped struct {
 // pop returns the reply with an element of the key, or nil if there is none to take.
 func (p *popper) pop(key []byte) (reply []byte, yielded bool) {
 	result := make(chan popped, 1)
-	p.change(p.db, keyspace.Group(key), func(keys *keyspace.Keys) any { return p.popFrom(keys, key) }, func(reply any, err error) {
-		r, _ := reply.(popped)
+	t := &keystore.Task{Keys: [][]byte{key}, Run: func(keys *keyspace.Keys) any { return p.popFrom(keys, key) }}
+	p.do(p.db, t, func(stored keystore.Result, err error) {
+		r, _ := stored.Reply.(popped)
 		r.err = err
 		result <- r
 	})
@@ -130,7 +132,7 @@ func (p *popper) pop(key []byte) (reply []byte, yielded bool) {
 	case isLock:
 		return resp.AppendError(nil, keyspace.WrongType), false
 	case r.err != nil:
-		return resp.AppendError(nil, "NOQUORUM "+r.err.Error()), false
+		return resp.AppendError(nil, errorText(r.err)), false
 	}
 	p.engine.blocked.pushed(p.db, r.pushed)
 	return p.format(key, r.reply), r.yielded

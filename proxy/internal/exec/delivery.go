@@ -11,8 +11,11 @@ import (
 
 func (j *job) Claim() bool {
 	n := len(j.ops)
+	if j.restartTTLs() {
+		return false
+	}
 	if n == 0 {
-		return !j.restartTTLs()
+		return true
 	}
 	j.pending.Store(int32(n))
 	claimed, last := 0, false
@@ -30,13 +33,16 @@ func (j *job) Claim() bool {
 	return claimed == n
 }
 
-func (j *job) Valid() bool {
+func (j *job) Valid() bool { return j.claimOps() && !j.storedLate() }
+
+// claimOps reports false if a grant came too late; the quorum then retries it.
+func (j *job) claimOps() bool {
 	for i := range j.ops {
 		if !j.q.Claim(&j.ops[i]) {
 			return false
 		}
 	}
-	return !j.proposalIsLate()
+	return true
 }
 
 func (j *job) Changed() bool {
@@ -52,7 +58,7 @@ func (j *job) Settle(at time.Time) {
 		j.q.Settle(&j.ops[i])
 	}
 	if c, g := j.record(), j.group; g != nil {
-		j.engine.Journal.Ran(&c, g.name, g.ran.Changed, g.err, at)
+		j.engine.Journal.Ran(&c, g.name(), g.ran.Changed, g.err, at)
 	} else if len(j.ops) > 0 {
 		j.engine.Journal.Answered(&c, at)
 	}

@@ -1,5 +1,6 @@
 // Package exec runs commands on the masters. String locks use a Redlock quorum; counters
-// and collections use the CASPaxos register. route.go chooses between them.
+// and collections, and strings that are overwritten, use the CASPaxos register through package
+// keystore. route.go chooses between them, and format3.go has the cases of record format 3.
 //
 // An [Engine] holds what a server's connections share, and a [Conn] the state of one. Each
 // command becomes a job, which the pipeline starts in key order. A job has no goroutine:
@@ -13,7 +14,7 @@
 //	state       waits for             event                            next
 //	voting      the command's swaps   a script needs another round     voting
 //	                                  some keys are in the register    voting, with their results
-//	                                  the key is in the register       proposing
+//	                                  the command needs the register   proposing
 //	                                  denied by a lock near expiry     probing
 //	                                  denied, and may queue            (pause) voting
 //	                                  no fencing token for the grant   revoking
@@ -21,13 +22,16 @@
 //	probing     a read of the TTL     only TTL padding is left         (pause) probing
 //	                                  otherwise                        confirming, or renewing
 //	confirming  the command's swap    as in voting, but with no further probe or key lookup
-//	proposing   the register          the key is a string lock         inspecting, or voting
+//	proposing   the register          a string lock, under format 3    inspecting, or voting
 //	                                  a key has only padding left      (pause) proposing
 //	                                  otherwise                        reply
 //	inspecting  a read of that lock   always                           reply
 //	renewing    an extend             extended, or there is time left  (pause) renewing
 //	                                  otherwise                        reply
 //	revoking    a release             always                           reply
+//
+// In any state Redlock may hand a swap over. The register then decides it, and the job goes on
+// with that outcome, or as in proposing if the whole command had to run there.
 //
 // A job keeps its state after it replies. If the claim then fails because a grant came too
 // late, the quorum retries the operation and the same step runs again. A job can be

@@ -1,11 +1,15 @@
 package exec
 
 import (
+	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/commands"
@@ -46,6 +50,7 @@ type Engine struct {
 	Config
 	blocked blockedClients
 	watches watchIndex
+	stores  [membership.MaxDatabases]atomic.Pointer[keystore.Store]
 }
 
 // New returns an engine.
@@ -53,36 +58,56 @@ func New(cfg Config) *Engine {
 	return &Engine{Config: cfg, blocked: blockedClients{bus: cfg.Bus}}
 }
 
-// change runs f on the keys of a group, and calls done with the committed result.
-func (e *Engine) change(db int, group []byte, f func(*keyspace.Keys) any, done func(result any, err error)) {
+// store returns the keystore of a database.
+func (e *Engine) store(db int) (*keystore.Store, error) {
+	if db >= 0 && db < len(e.stores) {
+		if s := e.stores[db].Load(); s != nil {
+			return s, nil
+		}
+	}
 	r, err := e.Register(db)
 	if err != nil {
-		done(nil, err)
-		return
+		return nil, err
 	}
-	q, err := e.Quorum(db)
+	e.stores[db].CompareAndSwap(nil, keystore.New(r.Quorum(), r))
+	return e.stores[db].Load(), nil
+}
+
+// stage returns the stage of a database. One without a register has only string locks.
+func (e *Engine) stage(db int) stage.Stage {
+	s, err := e.store(db)
 	if err != nil {
-		done(nil, err)
+		return stage.Split
+	}
+	return s.Stage()
+}
+
+// do runs a task and calls done with its result. A reply that is an error becomes the error.
+func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
+	s, err := e.store(db)
+	if err != nil {
+		done(keystore.Result{}, err)
 		return
 	}
-	r.Do(keysOp(q, group, f, func(r register.Result, err error) {
+	t.Done = func(r keystore.Result, err error) {
 		if failure, failed := r.Reply.(error); failed {
 			err = failure
 		}
-		done(r.Reply, err)
-	}))
+		done(r, err)
+	}
+	s.Do(t)
 }
 
 // signal gives an empty list a short-lived element. Some release scripts wake a waiter that way.
 func (e *Engine) signal(db int, list []byte) {
 	done := make(chan error, 1)
-	e.change(db, keyspace.Group(list), func(keys *keyspace.Keys) any {
+	e.do(db, &keystore.Task{Keys: [][]byte{list}, Run: func(keys *keyspace.Keys) any {
 		if r := keys.Do([][]byte{[]byte("EXISTS"), list}, time.Now()); r.Int == 0 {
 			keys.Do([][]byte{[]byte("RPUSH"), list, []byte("1")}, time.Now())
 			keys.Do([][]byte{[]byte("PEXPIRE"), list, []byte("1000")}, time.Now())
 		}
 		return nil
-	}, func(_ any, err error) { done <- err })
+	}}, func(_ keystore.Result, err error) { done <- err })
 	if <-done == nil {
 		e.blocked.pushed(db, [][]byte{list})
 	}

@@ -21,11 +21,28 @@ func (j *job) fence() bool {
 		j.slot.Reply = resp.AppendError(j.slot.Reply[:0], noQuorum(j.fenceErr))
 	case !held:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
+	case j.stored != nil:
+		j.fenceInRegister(token)
+		return true
 	default:
-		j.q.Fence(j.ops[0].Swap.Key, token, j.ops[0].Swap.Absent.Effect == redlock.Set, j.fenced)
+		j.q.Fence(j.ops[0].Swap.Key, token, j.ops[0].Swap.Absent.Effect == redlock.Set, func(n int64, err error) {
+			if n == 0 && err == nil && j.ops[0].Unified { // the key may have been frozen since
+				j.fenceInRegister(token)
+			} else {
+				j.fenced(n, err)
+			}
+		})
 		return true
 	}
 	return false
+}
+
+func (j *job) fenceInRegister(token []byte) {
+	if s, err := j.engine.store(j.cmd.DB); err != nil {
+		j.fenced(0, err)
+	} else {
+		s.Fence(j.ops[0].Swap.Key, token, j.fenced)
+	}
 }
 
 // fenced replies with the fencing token, which is 0 if the lock is already lost. A new grant

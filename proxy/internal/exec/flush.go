@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/listing"
 	"redlock-proxy/redlock"
@@ -26,17 +28,13 @@ func (e *Engine) Flush(ctx context.Context, locks admin.Masters, db int, may fun
 	if err != nil {
 		return err
 	}
-	r, err := e.Register(db)
-	if err != nil {
-		return err
-	}
 	for cursor := uint64(0); ; {
 		var keys []string
 		if keys, cursor, err = listing.Of(locks).Scan(ctx, db, cursor, masters.KeyFilter{}); err != nil {
 			return err
 		}
 		for some := range slices.Chunk(slices.DeleteFunc(keys, func(key string) bool { return !may(key) }), flushedAtOnce) {
-			if err := deleteKeys(q, r, some); err != nil {
+			if err := e.deleteKeys(q, db, some); err != nil {
 				return err
 			}
 		}
@@ -49,82 +47,46 @@ func (e *Engine) Flush(ctx context.Context, locks admin.Masters, db int, may fun
 // deleteKeys deletes keys wherever they are stored. It never deletes a group's record
 // directly: the masters would forget their promises, and one that missed the deletion
 // would bring the old value back.
-func deleteKeys(q Quorum, r *register.Register, keys []string) error {
-	remove := redlock.Leaf{Effect: redlock.Delete}
-	ops, err := swapEach(q, keys, redlock.Swap{Other: remove})
+func (e *Engine) deleteKeys(q Quorum, db int, keys []string) error {
+	remove, now := redlock.Leaf{Effect: redlock.Delete}, e.stage(db)
+	ops, err := swapEach(q, keys, redlock.Swap{Other: remove}, now != stage.Split)
 	if err != nil {
 		return err
 	}
-	groups := map[string][][]byte{}
-	for i := range ops {
-		if key := ops[i].Swap.Key; ops[i].Outcome.Case == redlock.CaseWrong || commands.IsElsewhere(key) {
-			group := string(keyspace.Group(key))
-			groups[group] = append(groups[group], key)
-		}
-	}
-	if err := deleteInGroups(q, r, groups); err != nil {
-		return err
-	}
-	foreign, err := foreignKeys(r, ops)
-	if err == nil {
-		_, err = swapEach(q, foreign, redlock.Swap{Wrong: remove})
-	}
-	return err
-}
-
-// deleteInGroups deletes the given keys of each group.
-func deleteInGroups(q Quorum, r *register.Register, groups map[string][][]byte) error {
-	results := make(chan error, len(groups))
-	for group, keys := range groups {
-		op := keysOp(q, []byte(group), func(k *keyspace.Keys) any {
-			return k.Do(append([][]byte{[]byte("del")}, keys...), time.Now())
-		}, func(_ register.Result, err error) { results <- err })
-		op.ReadOnly = true // leaves no promise behind where there is no group
-		r.Do(op)
-	}
-	var first error
-	for range groups {
-		if err := <-results; !errors.Is(err, register.ErrString) && !errors.Is(err, register.ErrForeign) {
-			first = cmp.Or(first, err)
-		}
-	}
-	return first
-}
-
-// foreignKeys returns the keys of ops that hold neither a string nor a group's record.
-func foreignKeys(r *register.Register, ops []redlock.Op) (foreign []string, first error) {
 	errs := make([]error, len(ops))
 	var pending sync.WaitGroup
 	for i := range ops {
-		if ops[i].Outcome.Case != redlock.CaseWrong {
+		key, out := ops[i].Swap.Key, &ops[i].Outcome
+		if out.Case != redlock.CaseWrong && (now == stage.Unified || !commands.IsElsewhere(key)) {
 			continue
 		}
 		pending.Add(1)
-		r.Do(&register.Op{
-			Group: ops[i].Swap.Key, ReadOnly: true,
-			Run:  func([]byte, time.Duration) register.Result { return register.Result{} },
-			Done: func(_ register.Result, err error) { errs[i] = err; pending.Done() },
-		})
+		// ReadOnly leaves no promise behind where there is no group.
+		e.do(db, &keystore.Task{Keys: [][]byte{key}, Handover: out.Handover, ReadOnly: true, Run: func(k *keyspace.Keys) any {
+			return k.Do([][]byte{[]byte("del"), key}, time.Now())
+		}}, func(_ keystore.Result, err error) { errs[i] = err; pending.Done() })
 	}
 	pending.Wait()
+	var foreign []string
 	for i, err := range errs {
 		if errors.Is(err, register.ErrForeign) {
-			foreign = append(foreign, string(ops[i].Swap.Key))
-		} else if !errors.Is(err, register.ErrString) {
-			first = cmp.Or(first, err)
+			foreign = append(foreign, keys[i])
+		} else if err != nil && !errors.Is(err, register.ErrString) {
+			return err
 		}
 	}
-	return foreign, first
+	_, err = swapEach(q, foreign, redlock.Swap{Wrong: remove}, false)
+	return err
 }
 
 // swapEach runs a swap that grants nothing on each key, and waits for the outcomes.
-func swapEach(q Quorum, keys []string, swap redlock.Swap) (ops []redlock.Op, err error) {
+func swapEach(q Quorum, keys []string, swap redlock.Swap, unified bool) (ops []redlock.Op, err error) {
 	var undecided sync.WaitGroup
 	undecided.Add(len(keys))
 	ops = make([]redlock.Op, len(keys))
 	for i, key := range keys {
 		swap.Key = []byte(key)
-		ops[i].Swap, ops[i].Done = swap, func(*redlock.Op) { undecided.Done() }
+		ops[i].Swap, ops[i].Unified, ops[i].Done = swap, unified, func(*redlock.Op) { undecided.Done() }
 		q.Start(&ops[i], 0)
 	}
 	undecided.Wait()

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/commands"
@@ -49,22 +50,24 @@ type job struct {
 type execution struct {
 	origin
 	state     state
-	routed    bool // the register has been consulted, so the outcomes are final
-	published bool // the command's messages have been sent
+	stage     stage.Stage // of the database, when the operations started
+	routed    bool        // the register has been consulted, so the outcomes are final
+	published bool        // the command's messages have been sent
 
-	q        Quorum
-	ops      []redlock.Op
-	outs     []redlock.Outcome
-	read     time.Time
-	deadline time.Duration // on the quorum's clock; 0 for its default
+	q          Quorum
+	ops        []redlock.Op
+	outs       []redlock.Outcome
+	read       time.Time
+	defaultTTL int64
+	deadline   time.Duration // on the quorum's clock; 0 for its default
 
-	group    *proposal        // in proposing and inspecting
-	probe    *probe           // from probing on
-	lease    *lease           // for REDLOCK KEEP
-	waiter   *waiter          // for an acquire that may queue
-	watch    *watch           // for WATCH
-	early    *redlock.Outcome // see deleteInRegister
-	fenceErr error            // in revoking
+	group    *proposal // in proposing and inspecting
+	probe    *probe    // from probing on
+	lease    *lease    // for REDLOCK KEEP
+	waiter   *waiter   // for an acquire that may queue
+	watch    *watch    // for WATCH
+	stored   *stored   // if the register decided the last step
+	fenceErr error     // in revoking
 }
 
 func allocateJob() *job {
@@ -79,7 +82,7 @@ func (c *Conn) newJob(cmd *Command) *job {
 		j = allocateJob()
 		cmd.Slot.Spare = j
 	}
-	j.origin, j.read = c.origin(cmd.Slot), cmd.Read
+	j.origin, j.read, j.defaultTTL = c.origin(cmd.Slot), cmd.Read, cmd.Env.DefaultTTL
 	return j
 }
 
@@ -114,7 +117,10 @@ func (j *job) Start(deferred bool) {
 	switch {
 	case j.state == proposing:
 		j.propose()
-	case deferred || !j.enqueue():
+	case deferred:
+		j.readStage()
+		j.vote()
+	case !j.enqueue():
 		j.vote()
 	}
 }
@@ -129,16 +135,17 @@ func (j *job) finishOne() {
 
 // step advances a job whose operations have all finished.
 func (j *job) step() {
+	if j.stored != nil && len(j.ops) == 1 && j.ops[0].Outcome.Handover != nil && !j.applied() {
+		return
+	}
 	for i := range j.ops {
 		j.outs[i] = j.ops[i].Outcome
 	}
-	j.observeLocks()
+	if j.observeLocks(); j.reroute() {
+		return
+	}
 	switch j.state {
-	case voting:
-		if !j.reroute() {
-			j.voted()
-		}
-	case confirming, revoking:
+	case voting, confirming, revoking:
 		j.voted()
 	case probing:
 		j.probed()
@@ -175,7 +182,7 @@ func (j *job) run(next state, swap *redlock.Swap) {
 // settleOps settles the finished operations. It reports false if a grant came too late; the
 // quorum then retries it.
 func (j *job) settleOps() bool {
-	if !j.Valid() {
+	if !j.claimOps() {
 		return false
 	}
 	for i := range j.ops {
@@ -194,8 +201,17 @@ func (j *job) replaceOps(swap *redlock.Swap) bool {
 		j.ops[0].Done = j.onDone
 	}
 	j.ops, j.outs = j.ops[:1], j.outs[:1]
-	j.ops[0].Swap = *swap
+	j.ops[0].Swap, j.stored = *swap, nil
+	j.readStage()
 	return true
+}
+
+// readStage makes the operations follow the rules of the database's current stage.
+func (j *job) readStage() {
+	j.stage = j.engine.stage(j.cmd.DB)
+	for i := range j.ops {
+		j.ops[i].Unified = j.stage != stage.Split
+	}
 }
 
 func (j *job) resetDeadline() { j.deadline = j.q.Now() + j.engine.OpTimeout }

@@ -66,10 +66,10 @@ func (j *job) renewed() {
 	var out redlock.Outcome
 	settled := false
 	j.restart(func() {
-		if settled = j.Valid(); settled { // otherwise it was late, and is being retried
+		if settled = j.claimOps(); settled { // otherwise it was late, and is being retried
 			out = j.outs[0]
 			j.Settle(time.Now())
-			j.ops, j.outs = nil, nil
+			j.ops, j.outs, j.stored = nil, nil, nil
 		}
 	})
 	if settled {

@@ -25,13 +25,9 @@ func (j *job) startLock() {
 		return
 	}
 	j.prepareOps()
-	counter := j.cmd.Counts() && mayShadowLock(&j.cmd)
-	if counter {
-		j.ops[0].Swap.Absent = redlock.Leaf{} // if there is no lock, the register creates the key
-	}
 	j.probeIfExpired()
 	j.prepareWaiter()
-	barrier := j.cmd.MayLearn || counter || j.state == probing || j.waiter != nil
+	barrier := j.cmd.MayLearn || j.state == probing || j.waiter != nil
 	if barrier {
 		j.resetDeadline()
 	}
@@ -45,10 +41,11 @@ func (j *job) prepareOps() {
 	if n != 1 {
 		j.ops, j.outs = make([]redlock.Op, n), make([]redlock.Outcome, n)
 	}
+	j.readStage()
 	for i := range j.ops {
 		swap := &j.ops[i].Swap
 		*swap = j.cmd.Swaps[i]
-		if swap.NeedsLook() || swap.MayShorten() || len(swap.And) > 0 || mayBeInGroup(swap) {
+		if swap.NeedsLook() || swap.MayShorten() || len(swap.And) > 0 || j.mayBeInGroup(swap) || j.ops[i].Unified && swap.Replaces() {
 			j.cmd.MayLearn = true // also makes Later return a script's other keys
 		}
 		j.ops[i].Done, j.ops[i].Ordered = j.onDone, false
@@ -65,7 +62,6 @@ func (j *job) prepareOps() {
 
 // vote starts the operations. They may finish before it returns.
 func (j *job) vote() {
-	j.deleteInRegister()
 	q, deadline, fifo, releasing := j.q, j.deadline, j.engine.Queue, j.releasing()
 	for i := range j.ops {
 		q.Start(&j.ops[i], deadline)

@@ -1,26 +1,26 @@
 package exec
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
-// A key's name does not say which engine stores it, so routing has two stages. submit decides
-// from the command alone, and reroute corrects that from the masters' votes. A job that
-// finds a string lock in the register returns to the quorum, see [job.proposed].
+// Redlock creates, extends, deletes and reads. Every other write goes through the register,
+// which first takes over the key. submit decides from the command alone; if the key or its
+// value turns out to need the register, Redlock hands the operation over.
 
 // submit routes a parsed command. errText is the parser's error, which does not apply if the
 // command needs the register.
 func (j *job) submit(args [][]byte, errText string) {
 	switch {
-	case j.cmd.NeedsKeys(), errText == "" && j.cmd.Counts() && !mayShadowLock(&j.cmd):
+	case j.cmd.NeedsKeys(), errText == "" && (j.cmd.Counts() || j.deletesRecent()):
 		j.startProposal()
 	case errText != "":
 		j.engine.Journal.Invalid(j.conn.client, j.cmd.Kind, args, errText)
@@ -30,67 +30,52 @@ func (j *job) submit(args [][]byte, errText string) {
 	}
 }
 
-// reroute consults the register if the votes show that it may hold one of the keys. It
-// reports false if the outcomes are final.
+// deletesRecent reports whether the command deletes a tagged key that was just written in the
+// register, as the end of each Redisson release does.
+func (j *job) deletesRecent() bool {
+	if j.cmd.Kind != commands.KindDelete || len(j.cmd.Swaps) != 1 || !commands.IsElsewhere(j.cmd.Swaps[0].Key) {
+		return false
+	}
+	s, err := j.engine.store(j.cmd.DB)
+	return err == nil && s.Recent(j.cmd.Swaps[0].Key)
+}
+
+// reroute continues in the register if an outcome calls for it, and reports whether it does.
 func (j *job) reroute() bool {
 	found := false
 	for i := range j.outs {
-		if j.routed || j.outs[i].Err != nil {
+		if j.outs[i].Err != nil {
 			return false
 		}
 		found = found || j.needsRegister(i)
 	}
-	switch {
+	switch several := len(j.ops) > 1; {
 	case !found:
-	case j.early != nil:
-		j.ops[0].Outcome, j.outs[0], j.routed = *j.early, *j.early, true
-		return false
-	case len(j.ops) > 1 || j.watch != nil:
+	case j.watch != nil, several && !j.mayRepeatWhole():
 		j.restartInRegister(j.runEachInRegister)
+	case !several && j.outs[0].Handover != nil:
+		j.restartInRegister(j.applyInRegister)
 	default:
 		j.moveToRegister()
 	}
 	return found
 }
 
-// needsRegister reports whether operation i found a group's record, or found nothing at a key
-// that may be stored under its hash tag.
-func (j *job) needsRegister(i int) bool {
-	out := &j.outs[i]
-	if out.Case == redlock.CaseAbsent && mayBeInGroup(&j.ops[i].Swap) {
-		_, errText := j.cmd.Group()
-		return errText == "" || len(j.ops) > 1
-	}
-	return out.State.Kind == redlock.WrongType || slices.ContainsFunc(out.Parts, func(s redlock.State) bool { return s.Kind == redlock.WrongType })
+func (j *job) needsRegister(i int) bool { return j.outs[i].Handover != nil || j.missedRegister(i) }
+
+// mayRepeatWhole reports whether a command on independent keys can run again as one
+// transaction, because Redlock has changed none of them.
+func (j *job) mayRepeatWhole() bool {
+	return j.ops[0].Unified && len(j.ops) <= keystore.MaxGroups && !slices.ContainsFunc(j.outs, func(out redlock.Outcome) bool {
+		return out.Applied || out.Handover != nil && len(out.Handover.Deleted) > 0
+	})
 }
 
-// mayBeInGroup reports whether a swap has a key with a hash tag and creates no lock.
-func mayBeInGroup(swap *redlock.Swap) bool {
-	if swap.Absent.Effect != redlock.Keep {
-		return false
-	}
-	tagged := commands.IsElsewhere(swap.Key)
-	for i := range swap.And {
-		if swap.And[i].Absent.Effect != redlock.Keep {
-			return false
-		}
-		tagged = tagged || commands.IsElsewhere(swap.And[i].Key)
-	}
-	return tagged
-}
-
-// mayShadowLock reports whether a counter's key has a hash tag. The register cannot see a
-// string lock at such a key, so the quorum goes first.
-func mayShadowLock(cmd *commands.Command) bool {
-	_, errText := cmd.Group()
-	return errText == "" && len(cmd.Swaps) == 1 && len(cmd.Swaps[0].And) == 0 && commands.IsElsewhere(cmd.Swaps[0].Key)
-}
-
-// moveToRegister runs the whole command again, on its group.
+// moveToRegister runs the whole command again.
 func (j *job) moveToRegister() {
-	j.waiter.leave(false) // only string locks have queues and fencing tokens
-	group, errText := newProposal(&j.cmd)
-	if _, fenced, _ := j.cmd.Fenced(j.outs); fenced {
+	j.waiter.leave(false)
+	keys, errText := j.cmd.Touches()
+	if j.needsString() {
 		errText = errNotPlain
 	}
 	if errText != "" {
@@ -99,74 +84,127 @@ func (j *job) moveToRegister() {
 	}
 	j.restartInRegister(func() {
 		if j.settleOps() {
-			j.state, j.group, j.ops, j.outs = proposing, group, nil, nil
+			j.state, j.group, j.ops, j.outs = proposing, &proposal{keys: keys}, nil, nil
 			j.propose()
 		}
 	})
 }
 
-// runEachInRegister replaces the outcomes of those independent keys that need the register.
-func (j *job) runEachInRegister() {
-	j.routed = true
-	for i := range j.outs {
-		if !j.needsRegister(i) {
-			continue
-		}
-		j.runInRegister(i, func(reply any, err error) {
-			if seen, ok := reply.(commands.Watched); ok {
-				j.watch.seen[i] = seen
-			} else if out := outcomeOf(reply, err); out != nil {
-				j.ops[i].Outcome = *out
-			}
-		})
-	}
-	j.finishOne()
+// needsString reports whether the command is REDLOCK LOCK, FENCE or KEEP.
+func (j *job) needsString() bool {
+	_, fenced, _ := j.cmd.Fenced(j.outs)
+	return fenced || j.lease != nil
 }
 
-// runInRegister adds an operation that runs the command on key i alone.
-func (j *job) runInRegister(i int, done func(reply any, err error)) {
-	key, name := j.ops[i].Swap.Key, j.cmd.Name()
-	if name == "mget" {
-		name = "get"
-	}
-	j.pending.Add(1)
-	j.change(j.cmd.DB, keyspace.Group(key), func(keys *keyspace.Keys) any {
-		if j.watch != nil {
-			return watchedIn(j.q, keys, key)
+// applyInRegister lets the register decide the job's only swap. The job then goes on as after a
+// vote, so waiting, fencing and renewal work the same on both engines.
+func (j *job) applyInRegister() {
+	swap := j.ops[0].Swap
+	mayRun := (j.state == voting || j.state == confirming) && !j.needsString()
+	t := j.task(nil, func(keys *keyspace.Keys) any {
+		if mayRun && !j.describes(&swap, keys) {
+			return j.cmd.RunOn(keys, j.slot.Proto)
 		}
-		return keys.Do([][]byte{[]byte(name), key}, time.Now())
-	}, func(reply any, err error) {
-		done(reply, err)
+		return keystore.Apply(keys, &swap)
+	})
+	for k := range swap.Keys() {
+		t.Keys = append(t.Keys, swap.Part(k).Key)
+	}
+	t.Handover, t.ReadOnly = j.outs[0].Handover, j.state == probing || j.cmd.Kind == commands.KindRead
+	j.do(j.cmd.DB, t, func(r keystore.Result, err error) {
+		j.stored = &stored{Result: r, err: err, keys: t.Keys}
 		j.finishOne()
 	})
 }
 
-// deleteInRegister runs a DEL on both engines at once if its group was just written, as at
-// the end of each Redisson release. It requires that no earlier job can still be rerouted.
-func (j *job) deleteInRegister() {
-	swap := &j.ops[0].Swap
-	if len(j.ops) != 1 || swap.Other.Effect != redlock.Delete || swap.HasToken || !commands.IsElsewhere(swap.Key) {
-		return
+// describes reports whether a swap says all that the command does to these keys.
+func (j *job) describes(swap *redlock.Swap, keys *keyspace.Keys) bool {
+	if j.cmd.Kind == commands.KindTransaction || len(j.cmd.Signals()) > 0 || swap.Leaf(keystore.Match(keys, swap).Case).Effect == redlock.Learn {
+		return false
 	}
-	if name := j.cmd.Name(); name != "del" && name != "unlink" {
-		return
+	for k := range swap.Keys() {
+		p := swap.Part(k)
+		if l, _ := keys.Lock(p.Key); p.TTLAtMost != 0 || !l.Plain && keys.LifeOf(p.Key) > 0 {
+			return false
+		}
 	}
-	if r, err := j.engine.Register(j.cmd.DB); err == nil && r.IsAhead(keyspace.Group(swap.Key)) && j.slot.IsFirst() {
-		j.runInRegister(0, func(reply any, err error) { j.early = cmp.Or(outcomeOf(reply, err), &redlock.Outcome{}) })
-	}
+	return true
 }
 
-// outcomeOf converts the register's reply for one key. It returns nil if the key is in no group.
-func outcomeOf(reply any, err error) *redlock.Outcome {
-	if errors.Is(err, register.ErrString) || errors.Is(err, register.ErrForeign) {
-		return nil
+// applied takes over the result of applyInRegister. It reports false if the job has restarted.
+func (j *job) applied() bool {
+	op, r := &j.ops[0], j.stored
+	out, isOutcome := r.Reply.(redlock.Outcome)
+	switch refused := new(keystore.Refusal); {
+	case errors.Is(r.err, keystore.ErrSplit):
+		swap := op.Swap
+		j.deadline = 0
+		j.run(j.state, &swap)
+		return false
+	case isOutcome && (out.Case != redlock.CaseWrong || j.state == probing || j.state == renewing):
+	case r.err != nil && !errors.Is(r.err, register.ErrForeign) && !errors.As(r.err, refused):
+		out = redlock.Outcome{Err: r.err}
+	default:
+		if isOutcome {
+			r.err = keystore.Refusal(errNotPlain)
+		}
+		j.waiter.leave(false)
+		j.endLease()
+		j.state, j.group, j.published = proposing, &proposal{keys: r.keys}, true
 	}
-	out := redlock.Outcome{Err: err}
-	switch r, _ := reply.(keyspace.Reply); {
+	out.Elapsed = time.Since(j.read)
+	op.Outcome = out
+	return true
+}
+
+// runEachInRegister replaces the outcomes of those independent keys that need the register.
+func (j *job) runEachInRegister() {
+	for i := range j.outs {
+		if j.needsRegister(i) {
+			j.runInRegister(i)
+		}
+	}
+	j.routed = true
+	j.finishOne()
+}
+
+// runInRegister adds an operation that runs the command on key i alone.
+func (j *job) runInRegister(i int) {
+	op, name := &j.ops[i], j.cmd.Name()
+	if name == "mget" {
+		name = "get"
+	}
+	key := op.Swap.Key
+	t := &keystore.Task{Keys: [][]byte{key}, Handover: op.Outcome.Handover, ReadOnly: !op.Swap.NeedsLook(), Run: func(keys *keyspace.Keys) any {
+		if j.watch != nil {
+			return watchedIn(j.q, keys, key)
+		}
+		return outcomeOf(keys.Do([][]byte{[]byte(name), key}, time.Now()))
+	}}
+	j.pending.Add(1)
+	j.do(j.cmd.DB, t, func(r keystore.Result, err error) {
+		switch reply := r.Reply.(type) {
+		case commands.Watched:
+			if j.watch.seen[i] = reply; op.Outcome.Handover != nil && reply.Print == 0 {
+				op.Outcome = redlock.Outcome{}
+			}
+		case redlock.Outcome:
+			op.Outcome = reply
+		}
+		if op.Outcome.Handover = nil; !errors.Is(err, register.ErrString) && !errors.Is(err, register.ErrForeign) {
+			op.Outcome.Err = err
+		}
+		j.finishOne()
+	})
+}
+
+// outcomeOf converts the reply to GET, EXISTS or DEL of one key.
+func outcomeOf(r keyspace.Reply) (out redlock.Outcome) {
+	switch {
 	case r.Kind == keyspace.Bulk:
 		out.Case, out.State = redlock.CaseOther, redlock.State{Kind: redlock.Text, Value: r.Text, TTL: redlock.NoTTL}
 	case r.Kind == keyspace.Int && r.Int > 0:
 		out.Case = redlock.CaseOther
 	}
-	return &out
+	return out
 }

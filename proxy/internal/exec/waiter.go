@@ -143,6 +143,16 @@ func (j *job) releasing() string {
 	return queueName(j.cmd.DB, swap.Key)
 }
 
+// notifyWritten wakes the waiters for the strings that a proposal has written, and so may
+// have released.
+func (j *job) notifyWritten() {
+	for i := 0; i < len(j.stored.Accessed) && j.engine.Queue.Busy(); i++ {
+		if a := &j.stored.Accessed[i]; a.Written && a.IsString {
+			j.engine.Queue.update(func(q *queue.Queue, now time.Duration) { q.Released(queueName(j.cmd.DB, a.Key), now) })
+		}
+	}
+}
+
 // notifyReleased wakes the waiters for the locks that the job has released.
 func (j *job) notifyReleased() {
 	if !j.engine.Queue.Busy() {

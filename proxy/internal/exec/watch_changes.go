@@ -5,9 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/keyspace"
 )
 
 // EXEC compares each watched key with what WATCH read. That misses a change that was
@@ -81,12 +81,12 @@ func (from *origin) watchedBefore(db int, yield func(*watch, *commands.Watched))
 
 // observeLocks marks the watches that the command's outcomes invalidate.
 func (j *job) observeLocks() {
-	if j.engine.watches.size.Load() == 0 {
+	if j.engine.watches.size.Load() == 0 || j.stored != nil {
 		return
 	}
 	for i := range j.ops {
 		swap, out := &j.ops[i].Swap, &j.outs[i]
-		for k := 0; k < swap.Keys() && out.Err == nil; k++ {
+		for k := 0; k < swap.Keys() && out.Err == nil && out.Handover == nil; k++ {
 			j.observeLock(swap, out, k)
 		}
 	}
@@ -138,48 +138,29 @@ func contradicts(swap *redlock.Swap, out *redlock.Outcome, k int, seen *commands
 	return was.Kind != now.Kind || !bytes.Equal(was.Value, now.Value) || !was.ID.Matches(now.ID)
 }
 
-// groupObserver collects what a command reads and writes in a group. The register may
-// run a command several times, at first on an outdated value, so only the last run counts.
-type groupObserver struct {
-	written [][]byte
-	stale   []*watch
+// do is [Engine.do] for a task that watches must notice.
+func (from *origin) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
+	t.Prints = len(from.watches) > 0
+	from.engine.do(db, t, func(r keystore.Result, err error) {
+		for i := 0; i < len(r.Accessed) && from.engine.watches.size.Load() > 0; i++ {
+			from.observe(db, &r.Accessed[i])
+		}
+		done(r, err)
+	})
 }
 
-// run calls f, which runs the command on keys.
-func (o *groupObserver) run(from *origin, db int, keys *keyspace.Keys, f func(*keyspace.Keys) any) any {
-	*o = groupObserver{}
-	if from.engine.watches.size.Load() == 0 {
-		return f(keys)
+// observe marks the watches that an access in the register invalidates.
+func (from *origin) observe(db int, a *keystore.Access) {
+	if a.Written {
+		from.engine.watches.written(db, a.Key, from)
 	}
 	from.watchedBefore(db, func(w *watch, seen *commands.Watched) {
-		if seen.State.Kind != redlock.Text && keys.Has(seen.Key) && keys.Print(seen.Key) != seen.Print {
-			o.stale = append(o.stale, w)
+		same := a.Print == seen.Print
+		if was := &seen.State; was.Kind == redlock.Text {
+			same = a.IsString && bytes.Equal(a.Lock.Token, was.Value) && was.ID.Matches(a.Lock.ID)
 		}
-	})
-	keys.OnWrite(func(key []byte) { o.written = append(o.written, bytes.Clone(key)) })
-	defer keys.OnWrite(nil)
-	reply := f(keys)
-	if !keys.Changed() {
-		o.written = nil
-	}
-	return reply
-}
-
-// commit marks the watches that the last run invalidates.
-func (o *groupObserver) commit(from *origin, db int) {
-	for _, w := range o.stale {
-		w.dirty.Store(true)
-	}
-	for _, key := range o.written {
-		from.engine.watches.written(db, key, from)
-	}
-}
-
-// change is [Engine.change] for a change that watches must notice.
-func (from *origin) change(db int, group []byte, f func(*keyspace.Keys) any, done func(any, error)) {
-	var o groupObserver
-	from.engine.change(db, group, func(keys *keyspace.Keys) any { return o.run(from, db, keys, f) }, func(reply any, err error) {
-		o.commit(from, db)
-		done(reply, err)
+		if !same && bytes.Equal(seen.Key, a.Key) {
+			w.dirty.Store(true)
+		}
 	})
 }

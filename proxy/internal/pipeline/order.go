@@ -122,7 +122,7 @@ func (s *Slot) join(earlier *Slot, op int) bool {
 func (s *Slot) blocks(next *Slot) bool {
 	switch {
 	case next.resume != nil:
-		return !s.ready && !s.inRegister
+		return !s.ready
 	case s.blockers > 0 || s.starting:
 		return true
 	}

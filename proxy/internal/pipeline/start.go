@@ -30,7 +30,7 @@ func (s *Slot) Restart(start func()) {
 	p := s.p
 	p.mu.Lock()
 	dead := p.dead
-	s.starting, s.inRegister = !dead, false
+	s.starting = !dead
 	p.mu.Unlock()
 	if !dead {
 		start()
@@ -39,7 +39,7 @@ func (s *Slot) Restart(start func()) {
 }
 
 // RestartInRegister is Restart for a job that is rerouted to the register. It first waits
-// for earlier jobs on the same keys that may be rerouted too.
+// for earlier jobs on the same keys, which may be rerouted too, and later ones wait for it.
 func (s *Slot) RestartInRegister(start func()) {
 	if !s.deferRestart(start) {
 		s.Restart(start)
@@ -54,15 +54,15 @@ func (s *Slot) deferRestart(resume func()) bool {
 	if p.dead { // sequence numbers may have been reused
 		return false
 	}
-	s.resume = resume
+	s.resume, s.inRegister, s.barrier = resume, true, true
 	for _, key := range s.keys {
 		for seq := key.previous; seq >= p.head; {
 			earlier := *p.at(seq)
-			if earlier.inRegister { // and so are all before it
-				break
-			}
 			if earlier.blocks(s) {
 				s.waitFor(earlier, 0)
+			}
+			if earlier.inRegister { // it follows all before it
+				break
 			}
 			seq = earlier.keys[slices.IndexFunc(earlier.keys, func(k slotKey) bool { return k.hash == key.hash })].previous
 		}
@@ -98,7 +98,7 @@ func (p *Pipeline) endStart(s *Slot, runnable []*Slot) []*Slot {
 		abandon(append(runnable, s)) // abort skips slots that are starting
 		return nil
 	}
-	s.starting, s.inRegister = false, s.job.InRegister()
+	s.starting = false
 	runnable = s.unblock(runnable)
 	p.mu.Unlock()
 	s.job.Started()

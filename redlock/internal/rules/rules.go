@@ -21,12 +21,25 @@ type Off struct {
 	States      bool // count votes together only if the masters did the same
 	Target      bool // name one grant in a release or an extend
 	Candidate   bool // change the target only to a grant that the votes identify
+	Frozen      bool // do not count a master on which the key is frozen
+	Deleted     bool // tell the register which grant a release has deleted
+	Revoked     bool // tell the register which attempts were rolled back
+
+	// Of package keystore.
+	Noted     bool // adopt a grant only once
+	Undecided bool // do not use a key while a grant there may have a quorum
+	Supersede bool // write after a handover, so that an unfinished adoption cannot complete
+	Intent    bool // wait for a transaction that has reserved the group
+	Aborted   bool // commit only while the primary has the intent
+	Applied   bool // keep a commit record until all patches are applied
+	Reread    bool // read several groups twice
 
 	// Of package register.
-	Chosen bool // answer only with what a quorum has accepted with one ballot
-	Found  bool // look for changes that have happened when nobody had said so
-	Begun  bool // have TTLs begin anew where the reply is late
-	All    bool // shorten a record only after every master has accepted its value
+	Inherit bool // complete the freezes of a value that may not be chosen
+	Chosen  bool // answer only with what a quorum has accepted with one ballot
+	Found   bool // look for changes that have happened when nobody had said so
+	Begun   bool // have TTLs begin anew where the reply is late
+	All     bool // shorten a record only after every master has accepted its value
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

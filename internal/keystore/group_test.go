@@ -1,4 +1,4 @@
-package exec
+package keystore
 
 import (
 	"bytes"
@@ -9,31 +9,43 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/keyspace"
 )
 
-// noGrace is a quorum whose keys end exactly with their TTL.
-type noGrace struct{ Quorum }
+// runTasks runs steps on the group g, without masters.
+func runTasks(steps []any, value []byte) []register.Result {
+	return offline.runSteps(steps, value, 0, &register.View{Group: []byte("g")})
+}
 
-func (noGrace) Grace(int64) int64 { return 0 }
+var offline = func() *Store {
+	q := redlock.New(redlock.Config{OpTimeout: time.Second})
+	return New(q, register.New(q))
+}()
 
 // commandTask runs a command on the group g. With abort it acts like a script that is then refused.
 func commandTask(line string, abort bool) any {
 	args := bytes.Fields([]byte(line))
-	return &keysTask{noGrace{}, []byte("g"), func(keys *keyspace.Keys) any {
+	task := &Task{Run: func(keys *keyspace.Keys) any {
 		reply := keys.Do(args, time.Unix(1, 0))
 		if abort {
 			keys.Forget()
 		}
 		return fmt.Sprintf("%.200q %q", reply.Append(nil, 2), keys.Pushed())
 	}}
+	return step(func(g *group) register.Result {
+		w := workspace{s: g.s, keys: g.Keys, loaded: func([]byte) bool { return true }}
+		r := w.run(task)
+		return register.Result{Write: r.Changed, TTL: r.ttl, Reply: r.Reply}
+	})
 }
 
 // runInBatches runs tasks as the register does, at most size at a time.
 func runInBatches(tasks []any, size int, value []byte) (outcomes []string, final []byte) {
 	for len(outcomes) < len(tasks) {
 		rest := tasks[len(outcomes):]
-		for _, r := range runTasks(rest[:min(size, len(rest))], value, 0) {
+		for _, r := range runTasks(rest[:min(size, len(rest))], value) {
 			if outcomes = append(outcomes, fmt.Sprint(r.Reply, r.Write, r.TTL)); r.Write {
 				value = r.Value
 			}
@@ -76,7 +88,7 @@ func BenchmarkGroupRound(b *testing.B) {
 			b.Run(fmt.Sprintf("keys=%d/ops=%d", keys, ops), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					runTasks(tasks[:ops], value, 0)
+					runTasks(tasks[:ops], value)
 				}
 			})
 		}

@@ -1,0 +1,138 @@
+package keystore
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
+)
+
+// note records the decision about a grant whose copies were frozen. It outlives the copies,
+// or the grant would be adopted again.
+type note struct {
+	Key     []byte          `json:"key"`
+	Token   uint64          `json:"token"` // XXH3
+	ID      redlock.GrantID `json:"id"`
+	Adopted bool            `json:"adopted,omitempty"` // otherwise it had no quorum
+	Age     int64           `json:"age"`               // milliseconds since the decision
+	Life    int64           `json:"life"`              // the age at which it is dropped
+}
+
+func (n *note) left() int64 {
+	if redlock.IsForever(n.Life) {
+		return redlock.Forever
+	}
+	return n.Life - n.Age
+}
+
+func (n *note) names(g redlock.Grant) bool {
+	return bytes.Equal(n.Key, g.Key) && (n.ID == g.ID || n.Adopted && n.ID.Matches(g.ID)) && n.Token == xxh3.Hash(g.Token)
+}
+
+func findNote(notes []note, g redlock.Grant) *note {
+	for i := range notes {
+		if notes[i].names(g) {
+			return &notes[i]
+		}
+	}
+	return nil
+}
+
+// noteMargin is for how many milliseconds a note outlives its copies: longer than any command
+// that saw them.
+func (s *Store) noteMargin() int64 { return 2 * patience * s.r.RoundsEnd().Milliseconds() }
+
+// adopt decides about the string locks in the view. One that a quorum holds replaces whatever
+// the value has at its key, which can only be left from a write that was never chosen.
+func (g *group) adopt() {
+	for i := range g.view.Grants {
+		switch grant := &g.view.Grants[i]; {
+		case !g.view.Unified:
+			if grant.Held && g.Keys.LifeOf(grant.Key) == 0 {
+				g.exclude(grant.Key, ErrTaggedLock)
+			}
+		case findNote(g.meta.Notes, grant.Grant) != nil && !g.s.r.Off.Noted:
+		case grant.Possible && !grant.Held && !g.s.r.Off.Undecided:
+			g.exclude(grant.Key, errUndecided)
+		default:
+			g.decide(grant)
+		}
+	}
+	for _, key := range g.view.Foreign {
+		if g.Keys.LifeOf(key) == 0 {
+			g.exclude(key, register.ErrForeign)
+		}
+	}
+}
+
+// exclude makes tasks that use a key fail.
+func (g *group) exclude(key []byte, err error) {
+	if g.excluded == nil {
+		g.excluded = map[string]error{}
+	}
+	g.excluded[string(key)] = err
+}
+
+func (g *group) decide(grant *register.Grant) {
+	s, life := g.s, min(grant.TTL, redlock.Forever)
+	g.meta.Notes = append(g.meta.Notes, note{Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: grant.Held, Life: min(life+s.noteMargin(), redlock.Forever)})
+	if grant.Held {
+		if g.Keys.LifeOf(grant.Key) > 0 {
+			g.replaced = append(g.replaced, grant.Key)
+		}
+		life = max(life, 1)
+		id := cmp.Or(grant.ID, redlock.GrantID(s.newID()))
+		g.Keys.SetLock(grant.Key, keyspace.Lock{Token: grant.Token, ID: id, Fence: grant.Fence, TTL: life, Left: life - s.q.Grace(life), Plain: true})
+	}
+	g.adopted = true
+	g.freeze(grant.Key)
+	s.Tidy(grant.Key)
+}
+
+// unsettled reports whether a task must find out what became of some grants. It must then also
+// write, so that an unfinished adoption of them cannot be completed later.
+func (t *Task) unsettled() bool {
+	return t.Handover != nil && len(t.Handover.Deleted)+len(t.Handover.Revoked) > 0
+}
+
+// settle completes what Redlock began. It returns an outcome or an error if the command must
+// not run.
+func settle(h *redlock.Handover, keys *keyspace.Keys, notes []note) (*redlock.Outcome, error) {
+	current := func(g redlock.Grant) bool {
+		l, ok := keys.Lock(g.Key)
+		n := findNote(notes, g)
+		return ok && bytes.Equal(l.Token, g.Token) && (l.ID == g.ID || n != nil && n.Adopted && (n.ID == 0 || n.ID == l.ID))
+	}
+	adopted := func(g redlock.Grant) bool {
+		n := findNote(notes, g)
+		return current(g) || n != nil && n.Adopted
+	}
+	rivalled := func(g redlock.Grant) bool {
+		l, ok := keys.Lock(g.Key)
+		return ok && bytes.Equal(l.Token, g.Token) && !current(g)
+	}
+	remove := func(grants []redlock.Grant) {
+		for _, g := range grants {
+			if current(g) {
+				keys.Do([][]byte{[]byte("DEL"), g.Key}, time.Time{})
+			}
+		}
+	}
+	if slices.ContainsFunc(h.Revoked, func(g redlock.Grant) bool { return adopted(g) && !current(g) }) {
+		return nil, ErrTooLate // another command has built on the attempt
+	}
+	switch remove(h.Revoked); {
+	case !slices.ContainsFunc(h.Deleted, func(g redlock.Grant) bool { return !adopted(g) }):
+		return nil, nil
+	case !h.Certain && slices.ContainsFunc(h.Deleted, rivalled):
+		return nil, errUndecided
+	}
+	remove(h.Deleted)
+	return &h.Unadopted, nil
+}

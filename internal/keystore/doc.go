@@ -1,0 +1,20 @@
+// Package keystore runs commands atomically on any keys, by way of the register.
+//
+//	s := keystore.New(quorum, register)
+//	s.Do(&keystore.Task{Keys: declared, Run: increment, Done: reply})
+//
+// The rules:
+//
+//   - A task sees each key's only value. The register freezes the key, and a string lock
+//     found there is adopted before the task runs (adopt.go).
+//   - Only the keys that a task uses count. If it uses one that was not loaded, its result is
+//     discarded and it runs again (run.go).
+//   - Tasks on one group share the register's rounds (group.go).
+//   - A task on several groups first runs on a read of each (spread.go). If it writes more
+//     than TTLs, it becomes a transaction (transaction.go).
+//   - Whoever meets a transaction waits, and completes or aborts one that takes too long (wait.go).
+//   - Leftover copies and freezes are removed in the background (tidy.go).
+//
+// Under record format 3 nothing is frozen or adopted, and there are no transactions.
+// The package does no I/O and uses only the quorum's clock, so it runs in the simulation.
+package keystore

@@ -1,0 +1,170 @@
+package keystore
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/redlock/register/acceptor"
+	"redlock-proxy/resp/keyspace"
+)
+
+// group is the value of a group during one attempt of the register.
+type group struct {
+	Contents
+	s    *Store
+	view *register.View
+
+	excluded map[string]error // see exclude
+	replaced [][]byte         // keys at which an adopted lock replaced a value
+	adopted  bool             // adopt changed the value
+	frozen   []acceptor.Key
+}
+
+// step is one operation on a group. A Reply that is an error becomes the operation's error.
+type step func(g *group) register.Result
+
+// unchanged and changed are the results of steps that set no TTL.
+func unchanged(reply any) register.Result { return register.Result{Reply: reply} }
+
+func changed(reply any) register.Result {
+	return register.Result{Write: true, TTL: redlock.Forever, Reply: reply}
+}
+
+// submit runs a step with the options in op.
+func (s *Store) submit(op *register.Op, run step, done func(register.Result, error)) {
+	op.Task, op.RunBatch = run, s.runSteps
+	op.Done = func(r register.Result, err error) {
+		if failure, failed := r.Reply.(error); failed {
+			err = failure
+		}
+		done(r, err)
+	}
+	s.r.Do(op)
+}
+
+// runSteps decodes a group once, runs steps on it and encodes it once. It stops before a step
+// that cannot share the keys, such as a script aborted after a write; the register then calls
+// it again for the rest.
+func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *register.View) []register.Result {
+	g := &group{s: s, view: view}
+	if err := g.decode(view.Group, value, age, s.q.Grace); err != nil {
+		return []register.Result{unchanged(err)}
+	}
+	g.adopt()
+	results := make([]register.Result, len(steps))
+	var last *register.Result
+	for i, run := range steps {
+		r := &results[i]
+		switch *r = run.(step)(g); {
+		case g.Keys.Next():
+		case i > 0:
+			return s.runSteps(steps[:i], value, age, view)
+		default:
+			r.Write = false
+			return results[:1]
+		}
+		if i == 0 && g.adopted && !r.Write {
+			r.Write, r.TTL = true, redlock.Forever
+		}
+		if r.Write {
+			last = r
+		}
+	}
+	if last != nil {
+		last.Value, last.Life, last.Freezes = g.encode(make([]byte, 0, len(value)+len(value)/16+128)), g.Life(), g.freezes()
+	}
+	return results
+}
+
+// freeze keeps a key frozen for as long as the next value needs.
+func (g *group) freeze(key []byte) {
+	if g.view.Unified && !bytes.Equal(key, g.view.Group) {
+		g.frozen = append(g.frozen, acceptor.Key{Name: key})
+	}
+}
+
+func (g *group) freezes() []acceptor.Key {
+	for i := range g.frozen {
+		g.frozen[i].Life = g.FrozenFor(g.frozen[i].Name)
+	}
+	return g.frozen
+}
+
+// maxExcess is by how many milliseconds a freeze may outlast its key before it is cut.
+const maxExcess = 60_000
+
+// wrote freezes a key that had life milliseconds left before it was written.
+func (g *group) wrote(key []byte, life int64) {
+	n := len(g.frozen)
+	if g.freeze(key); len(g.frozen) > n && life > g.Keys.LifeOf(key)+maxExcess {
+		g.s.Tidy(key)
+	}
+}
+
+// shows reports whether the value shows the state of a key. Under record format 3 an existing
+// key needs no check, which keeps its writes at one round.
+func (g *group) shows(key []byte) bool {
+	return g.view.Names(key) || !g.view.Unified && g.Keys.LifeOf(key) > 0
+}
+
+// lacking returns those of some keys of the group that the value does not show.
+func (g *group) lacking(keys [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(keys), g.shows)
+}
+
+// runTask is the step of a task on one group. Its reply is a *run, or the *intent in the way.
+func (g *group) runTask(t *Task) register.Result {
+	if g.meta.Intent != nil && !g.s.r.Off.Intent {
+		return unchanged(g.meta.Intent)
+	}
+	w := workspace{s: g.s, keys: g.Keys, notes: g.meta.Notes, excluded: g.excluded, loaded: g.shows, unified: g.view.Unified}
+	r := w.run(t)
+	if len(r.missing) > 0 {
+		needs := slices.DeleteFunc(slices.Clone(r.missing), func(key []byte) bool { return !bytes.Equal(keyspace.Group(key), g.view.Group) })
+		if len(needs) == 0 {
+			g.Keys.Forget()
+		}
+		return register.Result{Reply: r, Needs: needs}
+	}
+	for i := range r.Accessed {
+		if a := &r.Accessed[i]; a.Written {
+			g.wrote(a.Key, a.life)
+		}
+	}
+	supersedes := t.unsettled() && !g.s.r.Off.Supersede
+	return register.Result{Write: r.Changed || supersedes, Supersedes: supersedes, TTL: r.ttl, Reply: r}
+}
+
+// runInGroup runs a task that is expected to use some keys of one group.
+func (s *Store) runInGroup(t *Task, name []byte, keys [][]byte) {
+	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly}
+	s.submit(op, func(g *group) register.Result { return g.runTask(t) }, func(result register.Result, err error) {
+		switch r, ran := result.Reply.(*run); {
+		case err != nil:
+			t.Done(Result{}, err)
+		case !ran && s.overdue(t):
+			t.Done(Result{}, errContended)
+		case !ran:
+			s.await(string(name), result.Reply.(*intent), func() { s.runInGroup(t, name, keys) })
+		case len(r.missing) > 0:
+			t.wanted = used(r.Accessed)
+			s.spread(t)
+		case r.err != nil:
+			s.fail(t, r.err)
+		default:
+			r.dependOn(name, result)
+			t.Done(r.Result, nil)
+		}
+	})
+}
+
+// dependOn notes a write whose TTLs must still be fresh when the reply is delivered.
+func (r *Result) dependOn(group []byte, write register.Result) {
+	if write.Write && !redlock.IsForever(write.TTL) && !redlock.IsForever(r.ttl) {
+		write.Value, write.Reply = nil, nil
+		r.writes = append(r.writes, written{group, write})
+	}
+}

@@ -1,0 +1,151 @@
+package keystore
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// Access is a key that a task used, as it was before.
+type Access struct {
+	Key      []byte
+	Written  bool
+	Print    uint64 // see [keyspace.Keys.Print] and [Task.Prints]
+	Lock     keyspace.Lock
+	IsString bool
+
+	life, ttl, left int64
+}
+
+// workspace is a set of loaded keys on which tasks run.
+type workspace struct {
+	s        *Store
+	keys     *keyspace.Keys
+	notes    []note
+	excluded map[string]error      // keys that tasks must not use
+	loaded   func(key []byte) bool // whether keys shows the state of a key
+	unified  bool
+	prints   bool
+}
+
+// run is one execution of a task. It is void if keys are missing or there is an error.
+type run struct {
+	Result
+	missing [][]byte
+	err     error
+
+	index map[string]int // into Accessed, once that is long
+}
+
+// run executes a task. The caller must then call Next on the keys.
+func (w *workspace) run(t *Task) *run {
+	r := new(run)
+	w.keys.SetScope(&keyspace.Scope{
+		Use:   func(key []byte) { w.use(r, t, key) },
+		Write: func(key []byte) { r.Accessed[w.use(r, t, key)].Written = true },
+		Locks: t.Locks && w.unified, Now: t.now,
+	})
+	err := w.execute(r, t)
+	w.keys.SetScope(nil)
+	if r.err = cmp.Or(r.err, err); len(r.missing) > 0 {
+		r.err = nil
+		t.missed(w.s)
+	} else if r.err != nil {
+		w.keys.Forget()
+	}
+	r.Changed = w.keys.Changed()
+	for i := range r.Accessed {
+		a := &r.Accessed[i]
+		if a.Written = a.Written && r.Changed; a.Written && w.unified {
+			w.identify(t, a)
+		}
+	}
+	if r.ttl = redlock.Forever; r.Changed {
+		r.ttl = w.keys.Given()
+	}
+	return r
+}
+
+func (w *workspace) execute(r *run, t *Task) error {
+	if t.unsettled() {
+		switch out, err := settle(t.Handover, w.keys, w.notes); {
+		case err != nil:
+			return err
+		case out != nil:
+			r.Reply = *out
+			return nil
+		}
+	}
+	r.Reply = t.Run(w.keys)
+	return nil
+}
+
+// missed stops the clock for a task that keeps using new keys: it may name them after the time.
+func (t *Task) missed(s *Store) {
+	if t.misses++; t.misses == 2 {
+		t.now = time.UnixMicro(s.r.Wall())
+	}
+}
+
+// use returns the index of a key in r.Accessed, which it adds on first use.
+func (w *workspace) use(r *run, t *Task, key []byte) int {
+	i, known := r.add(key)
+	if known {
+		return i
+	}
+	a := &r.Accessed[i]
+	if a.life = w.keys.LifeOf(key); a.life > 0 {
+		a.Lock, a.IsString = w.keys.Lock(key)
+		if a.ttl, a.left = w.keys.Lifetime(key); t.Prints || w.prints {
+			a.Print = w.keys.Print(key)
+		}
+	}
+	if r.err = cmp.Or(r.err, w.excluded[string(key)]); !w.loaded(key) {
+		r.missing = append(r.missing, a.Key)
+	}
+	return i
+}
+
+func (r *run) add(key []byte) (i int, known bool) {
+	const searched = 8
+	n := len(r.Accessed)
+	if i = slices.IndexFunc(r.Accessed[:min(n, searched)], func(a Access) bool { return bytes.Equal(a.Key, key) }); i >= 0 {
+		return i, true
+	}
+	if i, known = r.index[string(key)]; known {
+		return i, true
+	}
+	if r.Accessed = append(r.Accessed, Access{Key: bytes.Clone(key)}); n == searched {
+		r.index = map[string]int{}
+	}
+	if n >= searched {
+		r.index[string(key)] = n
+	}
+	return n, false
+}
+
+// maxPlainGrowth is the length up to which a plain lock stays one under INCR or APPEND.
+const maxPlainGrowth = 1 << 10
+
+// identify gives a written string its grant. Storing the same value again is an extend.
+func (w *workspace) identify(t *Task, a *Access) {
+	l, isString := w.keys.Lock(a.Key)
+	if !isString {
+		return
+	}
+	switch old := &a.Lock; {
+	case !a.IsString || old.ID == 0 || !bytes.Equal(old.Token, l.Token):
+		l.ID, l.Fence = redlock.GrantID(w.s.newID()), 0
+	case l.ID != old.ID:
+		l.ID, l.Fence = old.ID, old.Fence
+	}
+	l.Plain = t.Locks && (a.life == 0 || a.Lock.Plain) || a.Lock.Plain && len(l.Token) <= max(len(a.Lock.Token), maxPlainGrowth)
+	if l.Plain && l.TTL == 0 {
+		l.TTL, l.Left = t.DefaultTTL, t.DefaultTTL
+	}
+	w.keys.SetLock(a.Key, l)
+}

@@ -1,0 +1,98 @@
+package keystore
+
+import (
+	"slices"
+	"sync"
+)
+
+// scheduler keeps a store's transactions out of each other's way. Tasks that wait for the same
+// groups share the next transaction, so contention makes batches larger rather than retries
+// more frequent.
+type scheduler struct {
+	mu      sync.Mutex
+	queue   []*Task
+	claimed map[string]uint64 // the running transaction of each group
+}
+
+// maxBatch is how many tasks share a transaction.
+const maxBatch = 128
+
+// schedule queues a task for a transaction on its wanted keys.
+func (s *Store) schedule(t *Task) {
+	s.scheduler.mu.Lock()
+	s.scheduler.queue = append(s.scheduler.queue, t)
+	s.scheduler.mu.Unlock()
+	s.dispatch()
+}
+
+// finished frees the groups of a transaction, and puts some of its tasks first in the queue.
+func (s *Store) finished(x *transaction, again []*Task) {
+	c := &s.scheduler
+	c.mu.Lock()
+	for _, group := range x.claimed {
+		delete(c.claimed, group)
+	}
+	c.queue = append(again, c.queue...)
+	c.mu.Unlock()
+	s.dispatch()
+}
+
+// dispatch starts transactions for the queued tasks whose groups are free.
+func (s *Store) dispatch() {
+	for {
+		x, refused := s.nextBatch()
+		for _, t := range refused {
+			if len(t.wanted) > MaxGroups {
+				t.Done(Result{}, tooManyGroups(MaxGroups))
+			} else {
+				t.Done(Result{}, errContended)
+			}
+		}
+		if len(x.tasks) == 0 {
+			return
+		}
+		x.acquire()
+	}
+}
+
+// nextBatch takes tasks from the queue. None overtakes an earlier one on any of its groups.
+func (s *Store) nextBatch() (x *transaction, refused []*Task) {
+	c := &s.scheduler
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	x = &transaction{s: s, id: s.newID(), wanted: keyMap{}, held: snapshots{}}
+	awaited := map[string]bool{}
+	c.queue = slices.DeleteFunc(c.queue, func(t *Task) bool {
+		free := len(x.tasks) < maxBatch && len(x.wanted)+len(t.wanted) <= MaxGroups
+		for group := range t.wanted {
+			free = free && c.claimed[group] == 0 && !awaited[group]
+		}
+		switch {
+		case len(t.wanted) > MaxGroups || s.overdue(t):
+			refused = append(refused, t)
+		case free:
+			x.tasks = append(x.tasks, t)
+			x.wanted.merge(t.wanted)
+		default:
+			for group := range t.wanted {
+				awaited[group] = true
+			}
+			return false
+		}
+		return true
+	})
+	if x.claimed = x.wanted.groups(); c.claimed == nil {
+		c.claimed = map[string]uint64{}
+	}
+	for _, group := range x.claimed {
+		c.claimed[group] = x.id
+	}
+	return x, refused
+}
+
+// runs reports whether an intent belongs to a transaction of this store.
+func (s *Store) runs(in *intent) bool {
+	s.scheduler.mu.Lock()
+	defer s.scheduler.mu.Unlock()
+	return s.scheduler.claimed[string(in.Primary)] == in.ID
+}

@@ -1,0 +1,207 @@
+package keystore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
+)
+
+// spread is a task on several groups that is tried without a transaction. It runs on a read of
+// each group, which shows the keys that it really uses. Then:
+//
+//   - If they are in one group, it runs there.
+//   - If it wrote nothing, its reply holds if a second read finds every group unchanged.
+//   - If it only set TTLs, as Redisson's watchdog does for all of a client's locks, each group
+//     stores them if its keys are unchanged. That is harmless to do group by group, or twice.
+type spread struct {
+	s       *Store
+	t       *Task
+	wanted  keyMap
+	read    snapshots
+	renewed map[string]register.Result
+	strayed bool // the task has already left a single group
+	tries   int
+}
+
+// maxTries is how often a task runs on reads that turn out to be outdated.
+const maxTries = 8
+
+func (s *Store) spread(t *Task) {
+	p := &spread{s: s, t: t, wanted: keyMap{}.add(t.Keys...), read: snapshots{}, renewed: map[string]register.Result{}, strayed: t.wanted != nil}
+	p.wanted.merge(t.wanted)
+	p.readMissing()
+}
+
+func tooManyGroups(limit int) error {
+	return Refusal(fmt.Sprintf("ERR redlock-proxy: this command uses more than %d keys without a common hash tag; nothing was changed", limit))
+}
+
+func (p *spread) readMissing() {
+	switch {
+	case len(p.wanted) > maxReadGroups:
+		p.t.Done(Result{}, tooManyGroups(maxReadGroups))
+	case p.s.overdue(p.t):
+		p.t.Done(Result{}, errContended)
+	default:
+		p.visit(p.read.incomplete(p.wanted), nil, p.run)
+	}
+}
+
+// visit runs a step on some groups, or reads them if it is nil, and records the results.
+func (p *spread) visit(groups []string, write step, then func()) {
+	results, errs := make([]register.Result, len(groups)), make([]error, len(groups))
+	p.s.each(len(groups), func(i int, next func()) {
+		op, run := &register.Op{Group: []byte(groups[i]), Keys: p.wanted.keys(groups[i])}, write
+		if write == nil {
+			op.ReadOnly, run = true, func(g *group) register.Result { return g.snapshot(op.Keys) }
+		}
+		p.s.submit(op, run, func(r register.Result, err error) {
+			if errors.Is(err, register.ErrString) || errors.Is(err, register.ErrForeign) {
+				r, err = unchanged(unusable(op.Keys, err)), nil
+			}
+			results[i], errs[i] = r, err
+			next()
+		})
+	}, func() {
+		if err := cmp.Or(errs...); err != nil {
+			p.t.Done(Result{}, err)
+			return
+		}
+		for i, group := range groups {
+			if snap, ok := results[i].Reply.(*snapshot); ok {
+				p.read[group] = snap
+				delete(p.renewed, group)
+			} else {
+				p.renewed[group] = results[i]
+			}
+		}
+		then()
+	})
+}
+
+// unusable stands for a group that cannot be read, which matters only if the task uses it.
+func unusable(keys [][]byte, err error) *snapshot {
+	snap := &snapshot{dumps: map[string][]byte{}, excluded: map[string]error{}}
+	for _, key := range keys {
+		snap.dumps[string(key)], snap.excluded[string(key)] = nil, err
+	}
+	return snap
+}
+
+func (p *spread) run() {
+	w := p.s.load(p.read)
+	w.prints = true
+	r := w.run(p.t)
+	keys := used(r.Accessed)
+	groups := keys.groups()
+	locked := slices.IndexFunc(groups, func(group string) bool { return p.read[group] != nil && p.read[group].intent != nil })
+	mayLock := w.unified && len(groups) <= MaxGroups
+	switch p.tries++; {
+	case len(r.missing) > 0 && (p.tries < maxTries || !mayLock):
+		p.wanted.add(r.missing...)
+		p.readMissing()
+	case r.err != nil:
+		p.s.fail(p.t, r.err)
+	case len(groups) == 0:
+		p.t.Done(r.Result, nil)
+	case len(groups) == 1 && (!p.strayed || !w.unified):
+		p.s.runInGroup(p.t, []byte(groups[0]), keys.keys(groups[0]))
+	case p.t.unsettled(), r.Changed && !p.onlyRenews(w, r), mayLock && (locked >= 0 || p.tries >= maxTries):
+		p.transact(keys)
+	case locked >= 0:
+		p.s.await(groups[locked], p.read[groups[locked]].intent, func() { p.s.spread(p.t) })
+	case r.Changed:
+		p.renew(w, r)
+	default:
+		p.verify(r, keys, mayLock)
+	}
+}
+
+func (p *spread) transact(keys keyMap) {
+	switch groups := keys.groups(); {
+	case p.s.Stage() == stage.Split:
+		p.t.Done(Result{}, Refusal(keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0]))+", until REDLOCK UPGRADE has run"))
+	case p.s.Stage() == stage.Draining:
+		p.s.route(p.t)
+	default:
+		p.t.wanted = keys
+		p.s.schedule(p.t)
+	}
+}
+
+// verify completes a run that wrote nothing. Without transactions, every write is to one group.
+func (p *spread) verify(r *run, keys keyMap, mayLock bool) {
+	if p.s.Stage() == stage.Split || p.s.r.Off.Reread {
+		p.t.Done(r.Result, nil)
+		return
+	}
+	before, groups := maps.Clone(p.read), keys.groups()
+	p.visit(groups, nil, func() {
+		switch {
+		case !slices.ContainsFunc(groups, func(g string) bool {
+			return p.read[g].version != before[g].version || len(p.read[g].excluded) > len(before[g].excluded)
+		}):
+			p.t.Done(r.Result, nil)
+		case mayLock:
+			p.transact(keys)
+		default:
+			p.readMissing()
+		}
+	})
+}
+
+func (p *spread) onlyRenews(w *workspace, r *run) bool {
+	return p.t.Renews && !slices.ContainsFunc(r.Accessed, func(a Access) bool {
+		ttl, _ := w.keys.Lifetime(a.Key)
+		return a.Written && (ttl == 0 || !sameContent(w.keys, &a))
+	})
+}
+
+// sameContent reports whether a key holds what it held before, whatever its grant ID.
+func sameContent(keys *keyspace.Keys, a *Access) bool {
+	if l, isString := keys.Lock(a.Key); isString {
+		return a.IsString && string(l.Token) == string(a.Lock.Token)
+	}
+	return keys.Print(a.Key) == a.Print
+}
+
+// renew stores the TTLs of a run in the groups that do not have them yet.
+func (p *spread) renew(w *workspace, r *run) {
+	patches, accessed := w.patches(r), map[string][]Access{}
+	for _, a := range r.Accessed {
+		group := string(keyspace.Group(a.Key))
+		accessed[group] = append(accessed[group], a)
+	}
+	pending := func() []string {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(patches)), func(group string) bool { return p.renewed[group].Write })
+	}
+	p.visit(pending(), func(g *group) register.Result {
+		name := string(g.view.Group)
+		if keys := p.wanted.keys(name); g.meta.Intent != nil || len(g.lacking(keys)) > 0 || slices.ContainsFunc(accessed[name], g.differs) {
+			return g.snapshot(keys)
+		}
+		return g.apply(patches[name], nil)
+	}, func() {
+		if len(pending()) > 0 {
+			p.readMissing()
+			return
+		}
+		for _, group := range slices.Sorted(maps.Keys(p.renewed)) {
+			r.dependOn([]byte(group), p.renewed[group])
+		}
+		p.t.Done(r.Result, nil)
+	})
+}
+
+// differs reports whether a key was written since a run used it. Its TTL may have run down.
+func (g *group) differs(a Access) bool {
+	ttl, left := g.Keys.Lifetime(a.Key)
+	l, _ := g.Keys.Lock(a.Key)
+	return g.excluded[string(a.Key)] != nil || g.Keys.Print(a.Key) != a.Print || l.Fence != a.Lock.Fence || ttl != a.ttl || left > a.left+g.s.q.Grace(ttl)
+}

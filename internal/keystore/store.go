@@ -1,0 +1,200 @@
+package keystore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
+)
+
+// Task is a command, script or transaction of a client.
+type Task struct {
+	Keys [][]byte // that it is expected to use
+	// Run may be called several times, and must neither block nor keep the keys.
+	Run func(keys *keyspace.Keys) (reply any)
+	// Done is called once, by any goroutine, and must not block. Its error is one of this
+	// package's or of [register.Op.Done].
+	Done func(Result, error)
+
+	ReadOnly   bool              // Run is not expected to write
+	Renews     bool              // if it only sets TTLs, it may do so group by group
+	Locks      bool              // strings that it creates are plain locks
+	Prints     bool              // fill in [Access.Print]
+	DefaultTTL int64             // for plain locks, in milliseconds
+	Handover   *redlock.Handover // if Redlock began the command
+
+	began  time.Duration
+	wanted keyMap    // its keys, once it is known to use several groups
+	misses int       // runs that used a key which was not loaded
+	now    time.Time // see missed
+}
+
+// Result is the run of a task that took effect.
+type Result struct {
+	// Reply is what Run returned, or a [redlock.Outcome] if Redlock had already done the work.
+	Reply    any
+	Accessed []Access
+	Changed  bool
+
+	ttl    int64     // the shortest that it set
+	writes []written // whose TTLs the reply depends on
+}
+
+type written struct {
+	group []byte
+	register.Result
+}
+
+// Refusal is an error reply for a task that had no effect.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+var (
+	// ErrTaggedLock is [register.ErrString] for a tagged key, under record format 3.
+	ErrTaggedLock = fmt.Errorf("%w with a hash tag", register.ErrString)
+	// ErrSplit says that a task was handed over while the record format was unknown, and that
+	// it is format 3.
+	ErrSplit = errors.New("the record format of the masters was not known yet; try again")
+	// ErrTooLate says that a write took effect, but its TTLs cannot be guaranteed.
+	ErrTooLate = errors.New("too slow: the write was applied, but its keys may expire early; check their TTL before relying on them")
+
+	errUndecided = errors.New("whether the key is held depends on a master that did not answer; the outcome is unknown")
+	errContended = errors.New("the keys keep changing under concurrent transactions; try again")
+	errDraining  = errors.New("the record format of the masters is not known yet, or is being upgraded; try again")
+)
+
+const (
+	// patience is for how many op timeouts a task waits for other tasks.
+	patience = 25
+	// drainMargin is the part of an upgrade's pause that does not depend on the op timeout.
+	drainMargin = 2 * time.Second
+
+	// MaxGroups is how many groups a transaction may use.
+	MaxGroups = 128
+
+	maxReadGroups = 1024 // of a task that only reads keys and sets TTLs
+)
+
+// Store runs the tasks of one database. It is safe for concurrent use.
+type Store struct {
+	q *redlock.Quorum
+	r *register.Register
+
+	scheduler scheduler
+	waits     waits
+	untidy    untidy
+}
+
+// New returns a store. Any number of them may use the same masters.
+func New(q *redlock.Quorum, r *register.Register) *Store { return &Store{q: q, r: r} }
+
+// Stage returns how far the database has been upgraded.
+func (s *Store) Stage() stage.Stage { return s.r.Stage() }
+
+// Recent reports whether this proxy has just used a key in the register. It is only a routing hint.
+func (s *Store) Recent(key []byte) bool { return s.r.Recent(keyspace.Group(key), key) }
+
+// Do starts a task. Tasks that are under way at the same time take effect in any order.
+func (s *Store) Do(t *Task) {
+	t.began = s.now()
+	s.route(t)
+}
+
+// route starts a task, or starts it over.
+func (s *Store) route(t *Task) {
+	group, one := commonGroup(t.Keys)
+	switch {
+	case s.Stage() == stage.Draining && s.q.Ready():
+		s.retry(t, patience+drainMargin/s.r.OpTimeout, errDraining)
+	case s.Stage() == stage.Draining:
+		s.retry(t, 1, s.q.NewPoll().Unavailable())
+	case s.Stage() == stage.Split && t.Handover != nil:
+		t.Done(Result{}, ErrSplit)
+	case one && t.wanted == nil:
+		s.runInGroup(t, group, t.Keys)
+	default:
+		s.spread(t)
+	}
+}
+
+// retry starts a task over after a pause, or fails it after some op timeouts.
+func (s *Store) retry(t *Task, timeouts time.Duration, err error) {
+	waited := s.now() - t.began
+	if waited >= timeouts*s.r.OpTimeout {
+		t.Done(Result{}, err)
+		return
+	}
+	s.r.Clock.AfterFunc(s.jitter(min(waited/2+time.Millisecond, s.r.OpTimeout/4)), func() { s.route(t) })
+}
+
+// fail ends a task that had no effect, unless the error may pass.
+func (s *Store) fail(t *Task, err error) {
+	if errors.Is(err, errUndecided) {
+		s.retry(t, 2, err)
+	} else {
+		t.Done(Result{}, err)
+	}
+}
+
+// overdue reports whether a task has waited for others for too long.
+func (s *Store) overdue(t *Task) bool { return s.now()-t.began >= patience*s.r.OpTimeout }
+
+// Late reports whether a result's keys could expire before the TTL that its reply promises.
+func (r *Result) Late(now time.Duration) bool {
+	for i := range r.writes {
+		if now > r.writes[i].Until {
+			return true
+		}
+	}
+	return false
+}
+
+// Renew restarts the TTLs of a late result.
+func (s *Store) Renew(late Result, done func(Result, error)) {
+	before := late.writes
+	late.writes = make([]written, len(before))
+	errs := make([]error, len(before))
+	s.each(len(before), func(i int, next func()) {
+		s.r.Renew(&register.Op{Group: before[i].group, Done: func(r register.Result, err error) {
+			late.writes[i], errs[i] = written{before[i].group, r}, err
+			next()
+		}}, before[i].Result)
+	}, func() {
+		if cmp.Or(errs...) != nil {
+			done(Result{}, ErrTooLate)
+		} else {
+			done(late, nil)
+		}
+	})
+}
+
+// each starts n asynchronous steps. When all have called next, it calls then on a goroutine
+// that may run a script.
+func (s *Store) each(n int, start func(i int, next func()), then func()) {
+	var pending atomic.Int64
+	pending.Store(int64(n) + 1)
+	next := func() {
+		if pending.Add(-1) == 0 {
+			s.r.Clock.AfterFunc(0, then)
+		}
+	}
+	for i := range n {
+		start(i, next)
+	}
+	next()
+}
+
+func (s *Store) now() time.Duration { return s.r.Clock.Now() }
+
+func (s *Store) jitter(d time.Duration) time.Duration { return time.Duration(s.r.Rand(int64(d) + 1)) }
+
+// newID returns a random ID for a grant or a transaction.
+func (s *Store) newID() uint64 { return uint64(s.r.Rand(math.MaxInt64)) | 1<<62 }

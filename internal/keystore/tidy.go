@@ -1,0 +1,143 @@
+package keystore
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+)
+
+// untidy is the backlog of [Store.Tidy]. The scrub finds what does not fit or fails.
+type untidy struct {
+	mu      sync.Mutex
+	keys    map[string]struct{}
+	running bool
+}
+
+const (
+	maxUntidy  = 1 << 16
+	tidyAtOnce = 64 // groups
+)
+
+// Tidy cleans up around a key in the background. It adopts or discards the copies there, cuts
+// its freeze and notes to what is needed, and resolves a stalled transaction in its group.
+func (s *Store) Tidy(key []byte) {
+	u := &s.untidy
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if s.Stage() < stage.Converting || len(u.keys) >= maxUntidy {
+		return
+	}
+	if u.keys == nil {
+		u.keys = map[string]struct{}{}
+	}
+	if u.keys[string(key)] = struct{}{}; !u.running {
+		u.running = true
+		s.r.Clock.AfterFunc(2*s.r.RoundsEnd(), s.tidyBacklog)
+	}
+}
+
+func (s *Store) tidyBacklog() {
+	u := &s.untidy
+	u.mu.Lock()
+	names := u.keys
+	u.keys, u.running = nil, len(names) > 0
+	u.mu.Unlock()
+	keys := keyMap{}
+	for name := range names {
+		keys.add([]byte(name))
+	}
+	if len(keys) > 0 {
+		s.tidyGroups(keys, keys.groups())
+	}
+}
+
+func (s *Store) tidyGroups(keys keyMap, groups []string) {
+	n := min(len(groups), tidyAtOnce)
+	if n == 0 {
+		s.r.Clock.AfterFunc(2*s.r.RoundsEnd(), s.tidyBacklog)
+		return
+	}
+	s.each(n, func(i int, next func()) {
+		op := &register.Op{Group: []byte(groups[i]), Keys: keys.keys(groups[i]), Alone: true}
+		s.submit(op, func(g *group) register.Result { return g.tidy(op.Keys) }, func(r register.Result, _ error) {
+			if left, ok := r.Reply.(*leftovers); ok {
+				s.clear(op.Group, left)
+			}
+			next()
+		})
+	}, func() { s.tidyGroups(keys, groups[n:]) })
+}
+
+// leftovers is what remains to be done once a tidied value is chosen.
+type leftovers struct {
+	copies []redlock.Grant
+	meta   metadata
+}
+
+// tidy is a step that replies with *leftovers. It must have the turn to itself, so that no
+// freeze is cut for a write that is not chosen yet.
+func (g *group) tidy(keys [][]byte) register.Result {
+	left := &leftovers{meta: g.meta}
+	for i := range g.meta.Notes {
+		n := &g.meta.Notes[i]
+		switch shown := slices.IndexFunc(g.view.Grants, func(grant register.Grant) bool { return n.names(grant.Grant) }); {
+		case shown >= 0:
+			// A release that is under way counts the copies of an unadopted grant.
+			if g.s.Tidy(n.Key); n.Adopted || n.Age > 2*g.s.r.RoundsEnd().Milliseconds() {
+				left.copies = append(left.copies, g.view.Grants[shown].Grant)
+			}
+		case g.view.Names(n.Key):
+			n.Life = min(n.Life, n.Age+g.s.noteMargin())
+		}
+	}
+	first := len(g.frozen)
+	for _, key := range keys {
+		if g.excluded[string(key)] == nil {
+			g.freeze(key)
+		}
+	}
+	for i := first; i < len(g.frozen); i++ {
+		g.frozen[i].Cut = true
+	}
+	return changed(left)
+}
+
+func (s *Store) clear(group []byte, left *leftovers) {
+	for _, grant := range left.copies {
+		s.q.Discard(grant)
+	}
+	if in := left.meta.Intent; in != nil && !s.runs(in) {
+		s.await(string(group), in, func() {})
+	}
+	for _, c := range left.meta.Commits {
+		s.r.Clock.AfterFunc(s.lease(), func() { s.complete(group, c, func([]register.Result, error) {}) })
+	}
+}
+
+// Convert freezes the keys of a group that was written under record format 3. Where a string
+// lock has the same name as one of them, the lock wins; done gets those keys.
+func (s *Store) Convert(name []byte, done func(replaced [][]byte, err error)) {
+	s.submit(&register.Op{Group: name, Alone: true}, func(g *group) register.Result {
+		if !g.view.Unified {
+			return unchanged(errDraining)
+		}
+		var keys [][]byte
+		for key := range g.Keys.All() {
+			keys = append(keys, []byte(key))
+		}
+		slices.SortFunc(keys, bytes.Compare)
+		for _, key := range keys {
+			g.freeze(key)
+		}
+		r := changed(g.replaced)
+		r.Write, r.Needs = len(g.frozen) > 0, g.lacking(keys)
+		return r
+	}, func(r register.Result, err error) {
+		replaced, _ := r.Reply.([][]byte)
+		done(replaced, err)
+	})
+}

@@ -1,0 +1,216 @@
+package keystore
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+)
+
+// transaction runs a batch of tasks on several groups, with two-phase locking and the commit
+// protocol of Percolator:
+//
+//  1. Store an intent in the primary, then in the other groups. Groups that are only read get
+//     one too, or two scripts could each find the other's key absent and take their own.
+//  2. Run the tasks on the keys that the intents returned.
+//  3. Store a commit record in the primary, if its intent is still there.
+//  4. Replace each intent with its writes, reply, and delete the record.
+//
+// A transaction waits for a group only while it holds none with a larger name, so there is no
+// deadlock. One goroutine owns it at a time.
+type transaction struct {
+	s       *Store
+	id      uint64
+	tasks   []*Task
+	wanted  keyMap
+	claimed []string // its groups in the scheduler; the first is the primary
+	held    snapshots
+	began   time.Duration // when it last asked for the primary
+}
+
+func (x *transaction) primary() string { return x.claimed[0] }
+
+// acquire reserves the wanted keys, and then runs the tasks.
+func (x *transaction) acquire() {
+	groups := x.held.incomplete(x.wanted)
+	switch {
+	case len(groups) == 0:
+		x.run()
+		return
+	case x.s.overdue(x.tasks[0]):
+		x.abort(errAborted)
+		return
+	case x.held[x.primary()] == nil:
+		groups, x.began = x.claimed[:1], x.s.now()
+	}
+	replies, errs := make([]any, len(groups)), make([]error, len(groups))
+	x.s.each(len(groups), func(i int, next func()) {
+		in, again := intent{ID: x.id, Primary: []byte(x.primary()), Keys: x.wanted.keys(groups[i])}, x.held[groups[i]] != nil
+		x.s.submit(&register.Op{Group: []byte(groups[i]), Keys: in.Keys}, func(g *group) register.Result { return g.reserve(in, again) }, func(r register.Result, err error) {
+			replies[i], errs[i] = r.Reply, err
+			next()
+		})
+	}, func() { x.reserved(groups, replies, cmp.Or(errs...)) })
+}
+
+func (x *transaction) reserved(groups []string, replies []any, err error) {
+	first := -1
+	for i, group := range groups {
+		if _, blocked := replies[i].(*intent); !blocked {
+			x.held[group], _ = replies[i].(*snapshot) // nil after an error: it may have an intent
+		} else if first < 0 {
+			first = i
+		}
+	}
+	switch {
+	case err != nil:
+		x.abort(err)
+	case first < 0:
+		x.acquire()
+	case groups[first] < x.primary():
+		x.abort(errAborted) // the next attempt begins with that group
+	default:
+		x.waitFor(groups[first], replies[first].(*intent))
+	}
+}
+
+// waitFor releases the groups after one that is reserved, and continues when that is free.
+func (x *transaction) waitFor(group string, other *intent) {
+	later := slices.DeleteFunc(x.patches(nil), func(p patch) bool { return string(p.Group) < group })
+	x.s.release(x.id, later, func(_ []register.Result, err error) {
+		if err != nil {
+			x.abort(err)
+			return
+		}
+		for _, p := range later {
+			delete(x.held, string(p.Group))
+		}
+		x.s.await(group, other, x.acquire)
+	})
+}
+
+// patches returns a patch for each held group, in order.
+func (x *transaction) patches(writes map[string]patch) (all []patch) {
+	for _, group := range slices.Sorted(maps.Keys(x.held)) {
+		p := writes[group]
+		p.Group = []byte(group)
+		all = append(all, p)
+	}
+	return all
+}
+
+// run executes the tasks, and commits what they wrote.
+func (x *transaction) run() {
+	w, runs := x.execute(x.tasks)
+	for i, r := range runs {
+		if len(r.missing) > 0 {
+			x.tasks[i].wanted = used(r.Accessed)
+			x.wanted.add(r.missing...)
+		}
+	}
+	switch writes := w.patches(runs...); {
+	case len(x.wanted) > 2*MaxGroups, slices.ContainsFunc(x.tasks, func(t *Task) bool { return len(t.wanted) > MaxGroups }):
+		x.abort(errAborted) // the scheduler forms smaller batches, or refuses the task
+	case len(x.held.incomplete(x.wanted)) > 0:
+		x.acquire()
+	case len(writes) == 0:
+		x.confirm(runs)
+	default:
+		x.commit(runs, commit{x.id, x.patches(writes)})
+	}
+}
+
+// execute runs tasks up to the first that cannot share the keys, as [Store.runSteps] does.
+func (x *transaction) execute(tasks []*Task) (w *workspace, runs []*run) {
+	w = x.s.load(x.held)
+	for i, t := range tasks {
+		switch runs = append(runs, w.run(t)); {
+		case w.keys.Next():
+		case i > 0:
+			return x.execute(tasks[:i])
+		default:
+			return w, runs
+		}
+	}
+	return w, runs
+}
+
+// confirm ends a transaction without writes. Its reads were consistent if it still had every intent.
+func (x *transaction) confirm(runs []*run) {
+	x.s.release(x.id, x.patches(nil), func(results []register.Result, err error) {
+		if err == nil && slices.ContainsFunc(results, func(r register.Result) bool { return r.Reply == nil }) {
+			err = errAborted
+		}
+		x.end(runs, results, err)
+	})
+}
+
+func (x *transaction) commit(runs []*run, c commit) {
+	primary := []byte(x.primary())
+	x.s.submit(&register.Op{Group: primary}, func(g *group) register.Result { return g.commit(c) }, func(_ register.Result, err error) {
+		switch {
+		case errors.Is(err, errAborted):
+			x.abort(err)
+		case err != nil: // it may have committed, so only the primary can decide about the intents
+			x.end(nil, nil, err)
+		default:
+			x.s.complete(primary, c, func(results []register.Result, _ error) {
+				for i, p := range c.Patches {
+					dependOnPatch(runs, p, results[i])
+				}
+				x.end(runs, results, nil)
+			})
+		}
+	})
+}
+
+// dependOnPatch ties the replies to the TTLs that a patch set. If this proxy did not apply it,
+// nobody knows when they began.
+func dependOnPatch(runs []*run, p patch, result register.Result) {
+	for _, r := range runs {
+		if _, applied := result.Reply.(*intent); applied {
+			r.dependOn(p.Group, result)
+		} else if p.ttl != 0 && !redlock.IsForever(r.ttl) {
+			r.err = ErrTooLate
+		}
+	}
+}
+
+// abort ends a transaction that has not committed. After errAborted its tasks run again.
+func (x *transaction) abort(err error) {
+	if errors.Is(err, errAborted) {
+		x.s.release(x.id, x.patches(nil), func(results []register.Result, _ error) { x.end(nil, results, err) })
+		return
+	}
+	x.s.release(x.id, x.patches(nil), func([]register.Result, error) {})
+	x.end(nil, nil, err)
+}
+
+// end answers the tasks that ran, and returns the others to the scheduler. If another proxy
+// is waiting, this one leaves it the groups for as long as it had them.
+func (x *transaction) end(runs []*run, released []register.Result, err error) {
+	var again []*Task
+	for i, t := range x.tasks {
+		switch {
+		case errors.Is(err, errAborted), err == nil && i >= len(runs):
+			again = append(again, t)
+		case err != nil:
+			t.Done(Result{}, err)
+		case runs[i].err != nil:
+			x.s.fail(t, runs[i].err)
+		default:
+			t.Done(runs[i].Result, nil)
+		}
+	}
+	var pause time.Duration
+	for _, r := range released {
+		if in, ok := r.Reply.(*intent); ok && in.Wanted {
+			pause = min(x.s.now()-x.began, x.s.r.OpTimeout)
+		}
+	}
+	x.s.r.Clock.AfterFunc(pause, func() { x.s.finished(x, again) })
+}

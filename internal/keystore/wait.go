@@ -1,0 +1,98 @@
+package keystore
+
+import (
+	"sync"
+	"time"
+
+	"redlock-proxy/redlock/register"
+)
+
+// waits holds what waits for intents to go away. One reader polls for each intent.
+type waits struct {
+	mu sync.Mutex
+	on map[awaited]*wait
+}
+
+type awaited struct {
+	group string
+	id    uint64
+}
+
+type wait struct {
+	awaited
+	intent *intent
+	since  time.Duration
+	resume []func() // guarded by waits.mu
+}
+
+// lease is how long a transaction may keep others waiting before they resolve it. Only
+// progress depends on it.
+func (s *Store) lease() time.Duration { return 3 * s.r.OpTimeout }
+
+// await calls resume when an intent is gone from a group, or cannot be read.
+func (s *Store) await(group string, in *intent, resume func()) {
+	key := awaited{group, in.ID}
+	s.waits.mu.Lock()
+	if s.waits.on == nil {
+		s.waits.on = map[awaited]*wait{}
+	}
+	w, polled := s.waits.on[key]
+	if !polled {
+		w = &wait{awaited: key, intent: in, since: s.now()}
+		s.waits.on[key] = w
+	}
+	w.resume = append(w.resume, resume)
+	s.waits.mu.Unlock()
+	if !polled {
+		s.pause(w, 0)
+	}
+}
+
+// wake resumes what waits for an intent.
+func (s *Store) wake(group string, id uint64) {
+	s.waits.mu.Lock()
+	w := s.waits.on[awaited{group, id}]
+	delete(s.waits.on, awaited{group, id})
+	s.waits.mu.Unlock()
+	if w != nil {
+		for _, resume := range w.resume {
+			resume()
+		}
+	}
+}
+
+// pause schedules the next poll. The store's own transactions wake their waiters directly.
+func (s *Store) pause(w *wait, roundTrip time.Duration) {
+	d := s.jitter(roundTrip + (s.now()-w.since)/4)
+	if s.runs(w.intent) {
+		d += s.r.OpTimeout / 16
+	}
+	s.r.Clock.AfterFunc(d, func() { s.poll(w) })
+}
+
+func (s *Store) poll(w *wait) {
+	s.waits.mu.Lock()
+	waiting := s.waits.on[w.awaited] == w
+	s.waits.mu.Unlock()
+	if !waiting {
+		return
+	}
+	sent, own := s.now(), s.runs(w.intent)
+	s.submit(&register.Op{Group: []byte(w.group), ReadOnly: true}, func(g *group) register.Result {
+		if !g.reservedFor(w.id) || own || g.meta.Intent.Wanted {
+			return unchanged(g.reservedFor(w.id))
+		}
+		wanted := *g.meta.Intent
+		wanted.Wanted, g.meta.Intent = true, &wanted
+		return changed(true)
+	}, func(r register.Result, _ error) {
+		switch reserved, _ := r.Reply.(bool); {
+		case !reserved:
+			s.wake(w.group, w.id)
+		case !own && s.now()-w.since > s.lease():
+			s.resolve(w.group, w.intent, func(error) { s.wake(w.group, w.id) })
+		default:
+			s.pause(w, s.now()-sent)
+		}
+	})
+}

@@ -1,0 +1,204 @@
+package redlock
+
+import "bytes"
+
+// In a unified keyspace Redlock only creates, extends, deletes and reads. An operation is
+// handed over to the register if it would replace a value, or if masters on which its key
+// is frozen keep it from being decided. See docs/architecture.md#adoption.
+
+// Grant names one grant of a lock.
+type Grant struct {
+	Key, Token []byte
+	ID         GrantID
+}
+
+// Handover says that the register must run an operation, and what Redlock has done so far.
+type Handover struct {
+	// Revoked are attempts that were rolled back, but that the register may have adopted.
+	Revoked []Grant
+	// Deleted are the targets of a release. Unless the register has adopted them, the release
+	// has already happened, and running it again would release the next holder.
+	Deleted []Grant
+	// Unadopted is the outcome in that case. Without Certain the targets may have been
+	// leftovers, so it holds only if no key has their token now.
+	Unadopted Outcome
+	Certain   bool
+}
+
+// Replaces reports whether the swap has a case that only the register may apply.
+func (s *Swap) Replaces() bool { return s.replaces(CaseMine) || s.replaces(CaseOther) }
+
+// replaces reports whether a case overwrites a value, or consumes one that the client sees.
+// On several keys it also reports mixed effects, which a rollback could not undo together.
+func (s *Swap) replaces(c Case) bool {
+	if c != CaseMine {
+		l := s.Leaf(c)
+		return c == CaseOther && (l.Effect == Set || l.Effect == Delete && s.Shows)
+	}
+	first := Keep
+	for k := range s.Keys() {
+		p := s.Part(k)
+		effect := p.Mine.Effect
+		switch {
+		case !p.Mine.writes():
+			continue
+		case p.Mine.Renews(p.Token, p.HasToken):
+			effect = Expire
+		case effect == Set && p.HasToken, effect == Delete && s.Shows:
+			return true
+		}
+		if first != Keep && first != effect {
+			return true
+		}
+		first = effect
+	}
+	return false
+}
+
+// restricted returns s without the cases that replace. Setting the value that is already
+// there remains, as an extend.
+func (s *Swap) restricted() *Swap {
+	native := *s
+	native.Alike = s.Alike && s.Absent.writes()
+	if s.replaces(CaseMine) {
+		native.Mine, native.And = Leaf{}, append([]Part(nil), s.And...)
+		for i := range native.And {
+			native.And[i].Mine = Leaf{}
+		}
+	}
+	if s.replaces(CaseOther) {
+		if native.Other = (Leaf{}); !s.HasToken && s.Other.Renews(s.Other.Value, true) {
+			native.Token, native.HasToken, native.Mine = s.Other.Value, true, s.Other
+		}
+	}
+	return &native
+}
+
+// swap returns what the operation asks of Redlock.
+func (o *operation) swap() *Swap {
+	if o.native != nil {
+		return o.native
+	}
+	return &o.op.Swap
+}
+
+// unrestrict converts the outcome of a restricted swap to that of the original.
+func (o *operation) unrestrict(out *Outcome) {
+	s := &o.op.Swap
+	if out.Err != nil || out.Handover != nil {
+		return
+	}
+	if out.Case == CaseMine && o.native.HasToken && !s.HasToken {
+		out.Case, out.State.Kind, out.State.Value = CaseOther, Text, o.native.Token
+	}
+	// After a split vote it is unknown which string the key holds.
+	if !out.Applied && (s.replaces(out.Case) || out.Case == CaseOther && s.creates()) {
+		*out = o.handover()
+	}
+}
+
+func (o *operation) handover() Outcome {
+	return Outcome{Case: CaseWrong, State: State{Kind: WrongType}, Handover: &Handover{Revoked: o.revoked}}
+}
+
+// isFrozen reports whether master i showed a frozen key. Such an answer is no vote.
+func (r *round) isFrozen(i int) bool {
+	if !r.o.unified || r.o.q.off.Frozen {
+		return false
+	}
+	a := &r.votes[i]
+	for k := range a.And {
+		if a.And[k].Kind == WrongType {
+			return true
+		}
+	}
+	return a.Before.Kind == WrongType
+}
+
+// yields handles a round that met frozen keys. It reports false if the other votes decide it.
+func (o *operation) yields(r *round, t *tally, do *actions) bool {
+	if t.frozen == 0 || t.applied >= t.need || t.answered+t.frozen < t.need || o.op == nil {
+		return false
+	}
+	if r.class == classRead || r.class == classAcquire && !r.aimed {
+		if ruling := decide(r.class, t); ruling == applied || ruling == denied || ruling == split && o.followed.Load() {
+			return false
+		}
+	}
+	// A release must know how many copies it deleted, and other rounds may still win.
+	open := t.frozen <= t.n-t.need || r.class == classDelete && r.table.ID != anonymous
+	switch {
+	case !open || t.pending == 0 || r.patience == waited:
+		o.handOver(r, t, do)
+	case r.patience == notWaiting:
+		r.patience = waiting
+		o.q.clock.AfterFunc(o.q.opTimeout/patienceShare, r.stopWaiting)
+	}
+	return true
+}
+
+func (o *operation) handOver(r *round, t *tally, do *actions) {
+	r.close(do)
+	out := o.handover()
+	if r.class == classDelete && !o.q.off.Deleted {
+		r.noteDeleted(t, out.Handover)
+	}
+	o.finish(out, do)
+}
+
+// noteDeleted adds the targets of a release to h, unless they cannot have held the lock.
+func (r *round) noteDeleted(t *tally, h *Handover) {
+	o, deleted, silent := r.o, 0, t.n-t.answered-t.frozen
+	for i := range r.votes {
+		if r.voted[i] && r.votes[i].Votes && r.votes[i].Applied {
+			deleted++
+		}
+	}
+	h.Unadopted, h.Certain = r.released(), true
+	switch {
+	case o.look != nil:
+		h.Unadopted = o.look.seen
+		h.Unadopted.Applied = true
+	case r.releasesTarget():
+		if deleted+silent == 0 && !o.partial {
+			h.Unadopted = Outcome{Parts: make([]State, len(r.table.And))}
+		}
+	case deleted+silent >= t.need, t.several && deleted > 0: // frozen masters skip several keys
+		h.Certain = deleted >= t.need
+	default:
+		return
+	}
+	for k := range r.table.Keys() {
+		if p := r.table.Part(k); p.Mine.Effect == Delete {
+			h.Deleted = append(h.Deleted, Grant{p.Key, p.Token, p.ID})
+		}
+	}
+}
+
+// noteRevoked records a failed attempt that may have had copies on a quorum.
+func (r *round) noteRevoked() {
+	copies := 0
+	for i := range r.votes {
+		if !r.voted[i] || r.votes[i].Status == Lost || r.votes[i].Applied && r.created(i) {
+			copies++
+		}
+	}
+	if copies < r.voters.Need() || r.o.q.off.Revoked {
+		return
+	}
+	for k := range r.table.Keys() {
+		p := r.table.Part(k)
+		for c := CaseAbsent; c <= CaseMine; c++ {
+			if token, _, creates := p.created(c); creates {
+				r.o.revoked = append(r.o.revoked, Grant{p.Key, token, p.Leaf(c).ID})
+				break
+			}
+		}
+	}
+}
+
+// Discard deletes the copies of a grant, frozen or not, without waiting for the result.
+func (q *Quorum) Discard(g Grant) {
+	table := removalOf(bytes.Clone(g.Key), g.Token, g.ID.only())
+	q.NewPoll().send(table, nil, q.clock.Now()+q.opTimeout, func(int, Answer) {})
+}

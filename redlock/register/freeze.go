@@ -1,0 +1,110 @@
+package register
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register/acceptor"
+)
+
+// A Prepare freezes the keys of its operations, and an Accept keeps the written ones frozen.
+// The value lists those until it is known to be chosen, so that a proxy which completes
+// another's write also completes its freezes.
+
+// keySet holds tagged keys of one group. It is not modified once a round uses it.
+type keySet map[string]struct{}
+
+// freezeTrust is how long turns rely on a Prepare's freezes, which last [promiseLife].
+const freezeTrust = time.Second
+
+// name adds keys to those that the turn's next Read or Prepare names.
+func (t *turn) name(keys [][]byte) {
+	for _, key := range keys {
+		if bytes.Equal(key, t.group) {
+			continue
+		}
+		if t.keys == nil {
+			t.keys = keySet{}
+		}
+		t.keys[string(key)] = struct{}{}
+	}
+}
+
+// steps lists the keys in a fixed order.
+func (s keySet) steps() (keys []acceptor.Key) {
+	for key := range s {
+		keys = append(keys, acceptor.Key{Name: []byte(key)})
+	}
+	slices.SortFunc(keys, func(a, b acceptor.Key) int { return bytes.Compare(a.Name, b.Name) })
+	return keys
+}
+
+// widen repeats a Read or Prepare with more keys.
+func (t *turn) widen(rd *round, keys [][]byte) func() {
+	t.keys = maps.Clone(t.keys)
+	if t.name(keys); rd.step.Kind == acceptor.Read {
+		return t.begin
+	}
+	return t.prepare
+}
+
+// covers reports whether a promise made ahead can stand in for the turn's Prepare.
+func (rd *round) covers(t *turn) bool {
+	if rd.t.freezes != t.freezes {
+		return false
+	}
+	for key := range t.keys {
+		if _, ok := rd.keys[key]; !ok && t.freezes {
+			return false
+		}
+	}
+	return true
+}
+
+// Recent reports whether this proxy has just written a group and, under record format 4,
+// frozen this key of it.
+func (r *Register) Recent(group, key []byte) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	rd := r.ahead[string(group)]
+	if rd == nil {
+		return false
+	}
+	_, named := rd.keys[string(key)]
+	return named || !rd.t.freezes || bytes.Equal(key, group)
+}
+
+// nextFreezes returns the freezes of the value that results make of st.
+func (r *Register) nextFreezes(st *state, age time.Duration, results []Result) (all []acceptor.Key) {
+	if !st.chosen && !r.Off.Inherit {
+		for _, key := range st.freezes {
+			all = append(all, acceptor.Key{Name: key.Name, Life: left(key.Life, age)})
+		}
+	}
+	for i := range results {
+		all = append(all, results[i].Freezes...)
+	}
+	slices.SortStableFunc(all, func(a, b acceptor.Key) int { return bytes.Compare(a.Name, b.Name) })
+	merged := all[:0]
+	for _, key := range all {
+		if last := len(merged) - 1; last >= 0 && bytes.Equal(merged[last].Name, key.Name) {
+			merged[last].Life = max(merged[last].Life, key.Life)
+			continue
+		}
+		key.Cut = key.Cut && st.chosen // otherwise an earlier value may still be the current one
+		merged = append(merged, key)
+	}
+	return merged
+}
+
+// freezeSteps converts a value's freezes to the keys of its Accept.
+func (r *Register) freezeSteps(st *state, age time.Duration) []acceptor.Key {
+	keys := slices.Clone(st.freezes)
+	for i := range keys {
+		keys[i].Life = min(r.lifeOf(left(keys[i].Life, age)), redlock.Forever)
+	}
+	return keys
+}

@@ -1,0 +1,73 @@
+package keyspace
+
+import "time"
+
+// Scope lets commands use keys of any group. Its owner learns which keys they use, and must
+// discard the result if one of them was not loaded.
+type Scope struct {
+	Use   func(name []byte) // called before a key is read or written
+	Write func(name []byte) // called for each write, including one that stores the same value
+	Locks bool              // the commands store plain locks, which have a larger size limit
+	Now   time.Time         // what scripts see as the time; zero for the wall clock
+}
+
+// maxLockSize bounds a group including its plain locks, which have no limit outside the register.
+const maxLockSize = 64 << 20
+
+// SetScope sets the scope of the following commands. Nil restricts them to the group.
+func (k *Keys) SetScope(s *Scope) { k.scope = s }
+
+// Now returns [Scope.Now].
+func (k *Keys) Now() (now time.Time) {
+	if k.scope != nil {
+		now = k.scope.Now
+	}
+	return now
+}
+
+func (k *Keys) use(name []byte) {
+	if k.scope != nil {
+		k.scope.Use(name)
+	}
+}
+
+func (k *Keys) isFull() bool {
+	if k.scope != nil && k.scope.Locks {
+		return k.size+k.locks > maxLockSize
+	}
+	return k.size > maxSize
+}
+
+// Dump encodes one key with its expiry, or returns nil if it is absent.
+func (k *Keys) Dump(name []byte) []byte {
+	if e := k.byName[string(name)]; e != nil {
+		return e.dump(nil)
+	}
+	return nil
+}
+
+// Restore replaces a key with what Dump returned age ago. It does not count as a change.
+// With keepTTL the key retains its current expiry, and stays absent if that has passed.
+func (k *Keys) Restore(name, dump []byte, age time.Duration, keepTTL bool) error {
+	current := k.byName[string(name)]
+	if len(dump) == 0 || keepTTL && current == nil {
+		delete(k.byName, string(name))
+		return nil
+	}
+	d := decoder{rest: dump}
+	e := d.entry()
+	if d.bad {
+		return errEncoding
+	}
+	if keepTTL {
+		e.ttl, e.left = current.ttl, current.left
+	}
+	if k.byName[string(name)] = e; !k.survives(e, age) {
+		delete(k.byName, string(name))
+	}
+	return nil
+}
+
+// Reserve counts size bytes against the limit, unless more are counted already. It stands for
+// the group from which keys were restored.
+func (k *Keys) Reserve(size int) { k.size = max(k.size, size) }

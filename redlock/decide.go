@@ -73,6 +73,13 @@ const (
 // decide applies the merge rules of docs/architecture.md#counting-votes. With pending votes it answers
 // only what no pending vote can change.
 func decide(c class, t *tally) ruling {
+	if t.answered < t.need && 2*t.answered == t.n {
+		// Half of an even set rules a lock out, but may have missed a membership change.
+		if t.pending > 0 {
+			return wait
+		}
+		return unknown
+	}
 	switch c {
 	case classAcquire:
 		return decideAcquire(t)

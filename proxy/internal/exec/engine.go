@@ -31,7 +31,7 @@ type Quorum interface {
 	Fence(key, token []byte, taken bool, done func(number int64, err error))
 }
 
-// Config is what an [Engine] needs. Only Moves may be nil.
+// Config is what an [Engine] needs. Moves may be nil, and Register if there are only string locks.
 type Config struct {
 	Quorum   func(db int) (Quorum, error)
 	Register func(db int) (*register.Register, error)
@@ -75,9 +75,12 @@ func (e *Engine) store(db int) (*keystore.Store, error) {
 
 // stage returns the stage of a database. One without a register has only string locks.
 func (e *Engine) stage(db int) stage.Stage {
+	if e.Register == nil {
+		return stage.Split
+	}
 	s, err := e.store(db)
 	if err != nil {
-		return stage.Split
+		return stage.Draining // unknown
 	}
 	return s.Stage()
 }

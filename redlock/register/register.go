@@ -63,6 +63,10 @@ type Result struct {
 	// write of any lifetime must never be completed after it.
 	Supersedes bool
 
+	// Allowance is how many milliseconds were added to those TTLs in the value, and so how
+	// much later the reply may be: see [redlock.Quorum.Allowance].
+	Allowance int64
+
 	// Until is set for Done: the Clock time until which the reply has to be handed to the
 	// client. Later, its keys may not live for all of their TTL: see [Register.Renew].
 	Until time.Duration
@@ -137,7 +141,7 @@ const patience = 5
 // Renew has the TTLs begin anew that an operation gave whose result could not be handed out
 // in time. op needs its Group and Done, which is called with the same result.
 func (r *Register) Renew(op *Op, late Result) {
-	op.late = &attempt{ballot: late.ballot, results: []Result{late}, ttl: late.TTL, began: late.began}
+	op.late = &attempt{ballot: late.ballot, results: []Result{late}, validity: r.validity(&late), began: late.began}
 	r.Do(op)
 }
 

@@ -37,15 +37,14 @@ func (t *turn) run(st *state, first int, view *View) (a *attempt, next *state) {
 	}
 	results, last := runOps(t.ops[first:], st.value, age, view)
 	horizon := left(st.horizon, now-st.birth)
-	a = &attempt{first: first, results: results, ttl: redlock.Forever, began: now}
+	a = &attempt{first: first, results: results, validity: always, began: now}
 	for i := range results {
 		r := &results[i]
 		if a.needs = append(a.needs, r.Needs...); r.Supersedes {
 			horizon = redlock.Forever
 		}
-		if t.limit(r, now); r.Write && !redlock.IsForever(r.TTL) {
-			a.ttl = min(a.ttl, r.TTL)
-		}
+		t.limit(r, now)
+		a.validity = min(a.validity, t.r.validity(r))
 	}
 	if !last.Write {
 		return a, nil

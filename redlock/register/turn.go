@@ -38,13 +38,13 @@ type turn struct {
 
 // attempt is what the operations did to a value.
 type attempt struct {
-	ballot  acceptor.Ballot // zero if they left it as it was
-	first   int             // of the operations that were run: there was too little time for those before
-	results []Result        // of them
-	ttl     int64           // the shortest that a key got
-	began   time.Duration   // since when TTLs count
-	value   *state          // what it has made
-	needs   [][]byte        // see [Result.Needs]
+	ballot   acceptor.Ballot // zero if they left it as it was
+	first    int             // of the operations that were run: there was too little time for those before
+	results  []Result        // of them
+	validity time.Duration   // the shortest of its results
+	began    time.Duration   // since when TTLs count
+	value    *state          // what it has made
+	needs    [][]byte        // see [Result.Needs]
 }
 
 // state is the present value, as masters have shown it.
@@ -302,14 +302,22 @@ func (t *turn) found(rd *round, a *attempt, st *state) func() {
 // limit says until when a result may be handed out whose TTLs began at a time.
 func (t *turn) limit(r *Result, began time.Duration) {
 	r.began = began
-	if r.Until = always; r.Write && !redlock.IsForever(r.TTL) {
-		r.Until = began + t.r.quorum.Slack(r.TTL)
+	if r.Until = t.r.validity(r); r.Until != always {
+		r.Until += began
 	}
+}
+
+// validity is how long after its TTLs began a result may be handed out.
+func (r *Register) validity(result *Result) time.Duration {
+	if !result.Write || redlock.IsForever(result.TTL) {
+		return always
+	}
+	return r.quorum.Slack(result.TTL) + time.Duration(result.Allowance)*time.Millisecond
 }
 
 // late reports whether an attempt has given TTLs that are too old to be handed out.
 func (t *turn) late(a *attempt) bool {
-	return !t.r.Off.Begun && !redlock.IsForever(a.ttl) && t.r.Clock.Now()-a.began > t.r.quorum.Slack(a.ttl)
+	return !t.r.Off.Begun && t.r.Clock.Now()-a.began > a.validity
 }
 
 // propose asks all masters to accept a value with the ballot that a quorum has promised.

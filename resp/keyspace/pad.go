@@ -1,0 +1,10 @@
+package keyspace
+
+// PadGiven adds milliseconds to every TTL that begins now.
+func (k *Keys) PadGiven(ms int64) {
+	for _, e := range k.byName {
+		if e.ttl >= leastGiven && e.left == e.ttl {
+			e.last(e.ttl + ms)
+		}
+	}
+}

@@ -240,6 +240,7 @@ func waitRecords(t *testing.T, m masters, want string) {
 func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
+	pinFormat3(t, m)
 	current := startReady(t, binary, m)
 	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
 	load := contend(2, current.Addr, old.Addr) // every batch reads the record
@@ -259,6 +260,7 @@ func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
 	t.Parallel()
 	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
+	pinFormat3(t, m)
 	mover := startReady(t, binary, m, flags...)
 	if err := moved(t, mover.Addr, "DATA"); err != nil {
 		t.Fatal(err)

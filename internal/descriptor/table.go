@@ -195,6 +195,7 @@ var table = []Descriptor{
 	{"redlock|move", 3, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|overruns", -2, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|status", 2, Sub, noKeys, "admin dangerous", Doc{}},
+	{"redlock|upgrade", -2, Sub, noKeys, "admin dangerous", Doc{}},
 	{"rename", 3, Keys, twoKeys, "keyspace write slow", Doc{"write", "generic", "1.0.0", "Gives a key another name in its group"}},
 	{"renamenx", 3, Keys, twoKeys, "keyspace write fast", Doc{writeFlags, "generic", "1.0.0", "Gives a key another name in its group that is free"}},
 	{"reset", 1, Proxy, noKeys, "connection fast", Doc{loginFlags, "connection", "6.2.0", "Resets the connection"}},

@@ -82,7 +82,8 @@ func (f *Fields) quorum(locks Locks, h health.Summary) {
 		members, need := q.Size()
 		f.add("masters", members, "quorum", need, "voting", votes)
 	}
-	f.add("health", OneLine(h.Sentence))
+	upgrade, _ := upgradeState(locks)
+	f.add("upgrade", upgrade, "health", OneLine(h.Sentence))
 	if !h.Ready {
 		f.add("not_ready", OneLine(h.Sentence))
 	}

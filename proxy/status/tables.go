@@ -95,6 +95,8 @@ func (j *Journal) MastersTable() []string {
 			row(r.Name, state, dash(r.Server), latency, dash(why))
 		}
 	})...)
+	_, upgrade := upgradeState(j.cfg.Locks)
+	lines = append(lines, upgrade...)
 	lines = append(append(lines, j.dataLines()...), j.misuseLine()...)
 	if outlook := j.outlook(); outlook != "" {
 		lines = append(lines, "", outlook)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
@@ -66,6 +67,7 @@ type Cluster struct {
 type database struct {
 	quorum     *redlock.Quorum
 	register   *register.Register
+	keys       *keystore.Store // for maintenance
 	masters    []reporter
 	reconciler *reconciler // nil for embedded masters
 	ended      sync.WaitGroup
@@ -190,6 +192,7 @@ func (c *Cluster) open(n int) *database {
 	cfg.Grants = grants.DB{Table: c.grants, Index: n}
 	d.quorum = redlock.New(cfg)
 	d.register = newRegister(d.quorum)
+	d.keys = keystore.New(d.quorum, d.register)
 	if first := c.cfg.firstStage(); d.reconciler == nil {
 		d.register.Stage = func() stage.Stage { return first }
 	} else {
@@ -205,10 +208,12 @@ func (c *Cluster) start(d *database) {
 		return
 	}
 	d.reconciler.setVoters = d.quorum.SetVoters
+	d.reconciler.tidy = d.keys.Tidy
 	for _, u := range d.reconciler.ups {
 		u.start()
 	}
 	d.ended.Go(func() { d.reconciler.run(c.ctx) })
+	d.ended.Go(func() { c.followUpgrade(c.ctx, d) })
 	d.ended.Go(func() { d.scrub(c.ctx, c.cfg.Name) })
 }
 

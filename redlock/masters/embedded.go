@@ -107,9 +107,7 @@ func (r storeReader) names(f KeyFilter, take func(page []string) error) error {
 func (r storeReader) copies(keys []string, bytes int, take func(batch []copied)) error {
 	all := make([]copied, len(keys))
 	for i, key := range keys {
-		if e, held := r.find(r.now, []byte(key)); held {
-			all[i] = copied{key: key, kind: e.kind, value: string(e.value[:min(len(e.value), bytes)]), ttl: e.remaining(r.now)}
-		}
+		all[i] = r.copyAt(key, bytes)
 	}
 	take(all)
 	return nil

@@ -90,7 +90,7 @@ func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (k
 // to the number of keys, and bounded memory. If a master fails, it starts over.
 func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
 	err = c.scan(ctx, c.listing, db, KeyFilter{}, cursor{}, func(s *scan) error {
-		n = 0
+		n, s.counts = 0, true
 		return s.all(s.skipPresent, func(key string) error {
 			if counts(key) {
 				n++

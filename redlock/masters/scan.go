@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
@@ -22,6 +23,9 @@ type scan struct {
 	absent  int      // how many are nil
 	failed  []error  // by member index: why a master is not read
 	filter  KeyFilter
+	stage   stage.Stage
+	cache   groupCache
+	counts  bool // no key may be reported twice
 }
 
 // errListerFailed aborts a scan, which is then repeated without the master that failed.
@@ -48,6 +52,7 @@ func (s *scan) try(ctx context.Context, from cursor, read func(*scan) error) err
 	if err := s.connect(ctx, from); err != nil {
 		return err
 	}
+	s.stage = s.register.Stage()
 	if err := read(s); err != nil {
 		return err
 	}

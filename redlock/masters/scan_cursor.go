@@ -1,6 +1,10 @@
 package masters
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+
+	"redlock-proxy/internal/stage"
+)
 
 // Each master orders its keys differently, so a scan walks one master after the other. Any
 // N-quorum+1 masters together have every key that a quorum holds.
@@ -51,6 +55,9 @@ func (s *scan) start() cursor {
 // cursorBelow returns the cursor that walks the connected masters below a member index.
 func (s *scan) cursorBelow(end int) (c cursor) {
 	var sum uint32
+	if s.stage == stage.Unified {
+		sum = 1 // keys are reported under other names, so an earlier scan starts over
+	}
 	for i, l := range s.listers[:end] {
 		if l != nil {
 			sum = crc32.Update(sum, crc32.IEEETable, []byte(l.incarnation()))

@@ -1,18 +1,17 @@
 package masters
 
 import (
-	"errors"
 	"slices"
-	"sync"
-	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/register"
-	"redlock-proxy/resp/keyspace"
 )
 
 // A name on the masters is a plain lock, the record of a group with any number of client
 // keys, or something that no proxy wrote. This file turns names into client keys.
+//
+// In record format 4 a key is reported under its own name, where it is frozen: the register
+// may adopt a lock after the scan has passed its group.
 
 const (
 	typeNone   = "none"
@@ -31,11 +30,13 @@ func (s *scan) resolve(names []string, yield func(key string) error) error {
 	}
 	var keys, hashes []string
 	for k, name := range names {
-		if typ := s.plainType(types, k); typ != typeNone && s.filter.accepts(name, typ) {
-			keys = append(keys, name)
-		}
-		if slices.ContainsFunc(types, func(of []string) bool { return of != nil && of[k] == typeHash }) {
+		typ := s.plainType(types, k)
+		hash := slices.ContainsFunc(types, func(of []string) bool { return of != nil && of[k] == typeHash })
+		if hash {
 			hashes = append(hashes, name)
+		}
+		if typ != typeNone && (!hash || typ != typeString) && s.filter.accepts(name, typ) {
+			keys = append(keys, name)
 		}
 	}
 	if err := yieldAll(keys, yield); err != nil {
@@ -61,84 +62,58 @@ func (s *scan) resolveHashes(names []string, yield func(key string) error) error
 	if err != nil {
 		return err
 	}
-	var undecided []string
+	var records byGroup
 	for k, name := range names {
-		keys, ok := s.agreedKeys(name, held, k)
-		if !ok {
-			undecided = append(undecided, name)
-		}
-		if err := yieldAll(keys, yield); err != nil {
+		foreign := countColumn(held, k, func(c *copied) bool { return c.kind == redlock.WrongType && c.record == nil })
+		if foreign+s.absent < s.voters.Need() || !s.filter.accepts(name, typeHash) {
+			if name == groupOf(name) || s.filter.accepts(name, s.filter.Type) {
+				records.add(name, k)
+			}
+		} else if err := yield(name); err != nil {
 			return err
 		}
 	}
-	for groups := range slices.Chunk(undecided, groupsAtOnce) {
-		if err := s.readGroups(groups, yield); err != nil {
+	values := held
+	if !slices.Equal(records.groups, names) {
+		if values, err = s.copies(len(s.listers), records.groups, inlineBytes); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.eachGroup(records.groups, values, func(group string, contents *listedGroup) error {
+		return yieldAll(s.keysAt(names, records.keys[group], held, contents), yield)
+	})
 }
 
-// agreedKeys returns the keys under the kth name if a quorum shows the same, complete value.
-func (s *scan) agreedKeys(name string, held [][]copied, k int) (keys []string, ok bool) {
-	foreign := countColumn(held, k, func(c *copied) bool { return c.kind == redlock.WrongType && c.record == nil })
-	if foreign+s.absent >= s.voters.Need() && s.filter.accepts(name, typeHash) {
-		return []string{name}, true
-	}
-	for _, of := range held {
-		if of == nil || countColumn(held, k, func(c *copied) bool { return c.accepted() == of[k].accepted() }) < s.voters.Need() {
-			continue
-		}
-		if !of[k].isAccepted() {
-			return nil, true
-		}
-		record := of[k].record
-		if value, ok := register.Value(record); ok && len(record.Value) < inlineBytes {
-			return s.keysIn(value, time.Duration(-record.Born)*time.Microsecond), true
-		}
-	}
-	return nil, false
-}
-
-// readGroups yields the keys of groups as the register reads them.
-func (s *scan) readGroups(groups []string, yield func(key string) error) error {
-	keys, errs := make([][]string, len(groups)), make([]error, len(groups))
-	var pending sync.WaitGroup
-	pending.Add(len(groups))
-	for i, group := range groups {
-		s.register.Do(&register.Op{
-			Group: []byte(group), ReadOnly: true,
-			Run: func(value []byte, age time.Duration) register.Result {
-				return register.Result{Reply: s.keysIn(value, age)}
-			},
-			Done: func(r register.Result, err error) {
-				keys[i], _ = r.Reply.([]string)
-				errs[i] = err
-				pending.Done()
-			},
-		})
-	}
-	pending.Wait()
-	for _, err := range errs {
-		if err != nil && !errors.Is(err, register.ErrString) && !errors.Is(err, register.ErrForeign) {
-			return err
-		}
-	}
-	return yieldAll(slices.Concat(keys...), yield)
-}
-
-// keysIn returns the matching keys in a group's value. One in an unknown format has none.
-func (s *scan) keysIn(value []byte, age time.Duration) (keys []string) {
-	group, err := keyspace.Decode(nil, value, age, s.quorum.Grace)
-	if err != nil {
-		return nil
-	}
-	for key, typ := range group.All() {
+// keysAt returns the matching keys that are reported under some names of one group.
+func (s *scan) keysAt(names []string, positions []int, held [][]copied, group *listedGroup) (keys []string) {
+	add := func(key, typ string) {
 		if s.filter.accepts(key, typ) {
 			keys = append(keys, key)
 		}
 	}
+	for _, k := range positions {
+		name := names[k]
+		switch typ, stored := group.types[name]; {
+		case stored && (s.stage == stage.Unified || !s.counts):
+			add(name, typ)
+		case !stored && s.mayBeLocked(held, k, group):
+			add(name, typeString)
+		}
+		if s.stage != stage.Unified && name == groupOf(name) {
+			for key, typ := range group.types {
+				add(key, typ)
+			}
+		}
+	}
 	return keys
+}
+
+// mayBeLocked reports whether a quorum may hold a string lock, frozen or not, at the kth name.
+func (s *scan) mayBeLocked(held [][]copied, k int, group *listedGroup) bool {
+	return s.absent+countColumn(held, k, func(c *copied) bool {
+		l := c.lock()
+		return l != nil && !group.Ignores([]byte(c.key), []byte(l.value), l.tag.id)
+	}) >= s.voters.Need()
 }
 
 // countColumn counts the masters whose kth answer matches.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/realredis"
 )
@@ -91,7 +92,7 @@ func TestScanContinuesOnAnotherProxyAndSurvivesFaults(t *testing.T) {
 
 func TestScanAndCountExceedTheLimitOfKeys(t *testing.T) {
 	const groups, each = 30, 3500
-	c := openCluster(t)
+	c := openAt(t, stage.Split)
 	for g := range groups {
 		commands := make([]string, each)
 		for i := range commands {
@@ -103,6 +104,20 @@ func TestScanAndCountExceedTheLimitOfKeys(t *testing.T) {
 	if seen, largest := scanToEnd(t, KeyFilter{}, func(int) *Cluster { return c }); len(seen) != groups*each || largest > maxKeysListed {
 		t.Errorf("%d of %d keys, up to %d on a page", len(seen), groups*each, largest)
 	}
+}
+
+func TestLargeConvertedGroupIsListedOnce(t *testing.T) {
+	c, commands := openAt(t, stage.Unified), make([]string, 3*readNames)
+	for i := range commands {
+		commands[i] = fmt.Sprint("INCR {g}", i)
+	}
+	change(t, c, "g", encodedGroup("g", commands...))
+	converted := make(chan error, 1)
+	c.databases[0].keys.Convert([]byte("g"), func(_ [][]byte, err error) { converted <- err })
+	if err := <-converted; err != nil {
+		t.Fatal(err)
+	}
+	wantCount(t, c, 3*readNames)
 }
 
 func TestScanStartsOverAtAnUnknownCursor(t *testing.T) {

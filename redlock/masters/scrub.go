@@ -2,12 +2,10 @@ package masters
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
 	"time"
 
-	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/membership"
+	"redlock-proxy/internal/stage"
 )
 
 // A round leaves its keys in doubt where masters did not all do the same, see healing.
@@ -27,15 +25,13 @@ const (
 
 // scrubber has healed what differs in one database.
 type scrubber struct {
-	*database
-	key, token []byte        // of the lock that the proxy holds which scrubs
-	leasedAt   time.Duration // Clock time of the last request for it
-	deepAt     time.Duration // Clock time from which a pass reads large groups
+	lease
+	deepAt time.Duration // Clock time from which a pass reads large groups
 }
 
 // scrub reads the masters until ctx ends. What can not be read now is read later.
 func (d *database) scrub(ctx context.Context, quorum string) {
-	s := scrubber{database: d, key: []byte(membership.OwnKey(quorum, "scrub")), token: []byte(rand.Text())}
+	s := scrubber{lease: newLease(d, quorum, "scrub")}
 	for s.reconciler.tasks.sleep(ctx, scrubPause) == nil {
 		if !s.leads() {
 			continue
@@ -62,27 +58,6 @@ func (s *scrubber) passes(ctx context.Context, peers []peer, masters []scanner) 
 	}
 }
 
-// leads reports whether this proxy is the one that scrubs. The lease only saves work, so
-// a proxy scrubs without it if the masters cannot store it: full masters need collection.
-func (s *scrubber) leads() bool {
-	lease := redlock.Leaf{Effect: redlock.Set, Value: s.token, TTL: scrubLease}
-	if !s.quorum.Ready() {
-		return false
-	}
-	s.leasedAt = s.reconciler.clock.Now()
-	op := redlock.Op{Swap: redlock.Swap{Key: s.key, Token: s.token, HasToken: true, Absent: lease, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: scrubLease}}}
-	s.reconciler.tasks.await(func(done func()) {
-		op.Done = func(op *redlock.Op) {
-			if s.quorum.Claim(op) {
-				s.quorum.Settle(op)
-				done()
-			}
-		}
-		s.quorum.Start(&op, 0)
-	})
-	return op.Outcome.Applied || op.Outcome.Err != nil
-}
-
 // pass looks at each key that any of the masters has.
 func (s *scrubber) pass(ctx context.Context, masters []scanner) error {
 	deep := s.reconciler.clock.Now() >= s.deepAt
@@ -100,20 +75,23 @@ func (s *scrubber) pass(ctx context.Context, masters []scanner) error {
 
 // page heals those of some keys that need it, then pauses.
 func (s *scrubber) page(ctx context.Context, masters []scanner, names []string, deep bool) error {
-	keys, groups, err := s.differing(masters, names, deep)
+	keys, groups, frozen, err := s.differing(masters, names, deep)
 	if err != nil {
 		return err
 	}
-	if len(keys)+len(groups) > 0 { // is it only an operation that passes?
+	if len(keys)+len(groups)+len(frozen) > 0 { // is it only an operation that passes?
 		if err := s.reconciler.tasks.sleep(ctx, s.reconciler.roundsEnd()); err != nil {
 			return err
 		}
-		if keys, groups, err = s.differing(masters, append(keys, groups...), deep); err != nil {
+		if keys, groups, frozen, err = s.differing(masters, slices.Concat(keys, groups, frozen), deep); err != nil {
 			return err
 		}
 	}
 	for _, key := range keys {
 		s.quorum.Heal([]byte(key))
+	}
+	for _, key := range frozen {
+		s.keys.Tidy([]byte(key))
 	}
 	for some := range slices.Chunk(groups, healAtOnce) {
 		for _, group := range some {
@@ -126,7 +104,7 @@ func (s *scrubber) page(ctx context.Context, masters []scanner, names []string, 
 	if err := s.reconciler.tasks.sleep(ctx, time.Duration(len(names)-len(groups))*scrubEach); err != nil {
 		return err
 	}
-	if s.reconciler.clock.Now()-s.leasedAt >= scrubPause && !s.leads() {
+	if !s.renew() {
 		return errMoved
 	}
 	return nil
@@ -135,7 +113,7 @@ func (s *scrubber) page(ctx context.Context, masters []scanner, names []string, 
 // lingers reports whether a copy is a record that would outlive its keys. A value that was
 // truncated is read whole in a deep pass, and skipped otherwise.
 func (s *scrubber) lingers(m reader, c copied, deep bool) (lingers bool, err error) {
-	if c.record != nil && len(c.record.Value) >= scrubBytes {
+	if c.truncatedAt(scrubBytes) {
 		if !deep {
 			return false, nil
 		}
@@ -145,35 +123,42 @@ func (s *scrubber) lingers(m reader, c copied, deep bool) (lingers bool, err err
 }
 
 // differing returns those of some keys of which masters do not hold the same, and the groups
-// of the register among them apart.
-func (s *scrubber) differing(masters []scanner, names []string, deep bool) (keys, groups []string, err error) {
+// of the register among them apart, and the frozen keys that need cleaning up.
+func (s *scrubber) differing(masters []scanner, names []string, deep bool) (keys, groups, frozen []string, err error) {
 	began := s.reconciler.clock.Now()
 	held := make([][]copied, len(masters))
 	for i, m := range masters {
 		if err := m.copies(names, scrubBytes, func(batch []copied) { held[i] = append(held[i], batch...) }); err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 	}
 	apart := s.reconciler.config.OpTimeout + (s.reconciler.clock.Now() - began).Milliseconds()
+	freezes := s.register.Stage() != stage.Split
+	untidy, err := s.untidy(masters[0], names, held, apart, deep)
+	if err != nil {
+		return nil, nil, nil, err
+	}
 	for k, name := range names {
 		differ, err := s.lingers(masters[0], held[0][k], deep)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
-		group := false
+		group, record := false, false
 		for i := range held {
 			c := &held[i][k]
 			differ = differ || !held[0][k].alike(c, apart)
-			group = group || c.isAccepted()
+			group, record = group || c.isAccepted(), record || c.record != nil
 		}
 		switch {
+		case untidy[k]:
+			frozen = append(frozen, name)
 		case differ && group:
 			groups = append(groups, name)
-		case differ:
+		case differ && (!freezes || !record):
 			keys = append(keys, name)
 		}
 	}
-	return keys, groups, nil
+	return keys, groups, frozen, nil
 }
 
 // alike reports whether two masters hold the same at a key, until about the same time.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/rules"
@@ -35,6 +36,7 @@ func (s *sim) scrub() {
 	if d.register == nil {
 		d.register = register.New(p.quorum)
 	}
+	d.keys = keystore.New(d.quorum, d.register)
 	p.start(func() { d.scrub(simContext, simQuorum) })
 }
 

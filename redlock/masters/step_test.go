@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/register"
@@ -168,7 +169,7 @@ func countAll(t *testing.T, n int, registers ...*register.Register) {
 func TestRegisterOnRealMasters(t *testing.T) {
 	t.Parallel()
 	servers := startServers(t, 3)
-	one, other := openCluster(t, servers...), openCluster(t, servers...)
+	one, other := openAt(t, stage.Split, servers...), openAt(t, stage.Split, servers...)
 	awaitVoters(t, one, "123", "")
 	awaitVoters(t, other, "123", "")
 	countAll(t, 500, registerOf(t, one), registerOf(t, other))

@@ -85,9 +85,13 @@ func (c *Cluster) Survey(ctx context.Context, db int, f KeyFilter, limit int, ma
 	err = c.list(ctx, db, f, func(ctx context.Context, d *database) error {
 		voters := d.quorum.Voters()
 		s := surveyor{filter: f, limit: min(max(limit, 1), SurveyLimit), mark: mark, voters: voters, ttl: d.quorum.ClientTTL, decided: true}
-		if result, err = s.look(ctx, d.sources(voters, true)); result.Answered < result.Need {
+		view := &keyView{database: d, stage: d.register.Stage()}
+		if result, err = s.look(ctx, view.over(d.sources(voters, true))); result.Answered < result.Need {
 			s.decided = false
-			result, err = s.look(ctx, d.sources(voters, false))
+			result, err = s.look(ctx, view.over(d.sources(voters, false)))
+		}
+		if view.exact = result.More && view.hid.Load(); view.exact { // freezes have displaced keys
+			result, err = s.look(ctx, view.over(d.sources(voters, s.decided)))
 		}
 		return err
 	})

@@ -1,0 +1,147 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// pinFormat3 makes the masters look as if an older proxy were connected, so that they are
+// bootstrapped in record format 3.
+func pinFormat3(t *testing.T, m masters) (unpin func()) {
+	t.Helper()
+	c := dial(t, m[0].Addr())
+	expect(t, c, "+OK", "CLIENT", "SETNAME", "redlock-proxy")
+	return func() { expect(t, c, "+OK", "CLIENT", "SETNAME", "") }
+}
+
+func wantReplyWith(t *testing.T, p *harness.Proxy, want string, command ...string) {
+	t.Helper()
+	if got := do(t, p.Addr, command...); !strings.Contains(got, want) {
+		t.Fatalf("%v: got %s, want it to contain %q", command, got, want)
+	}
+}
+
+func waitUpgrade(t *testing.T, p *harness.Proxy, state string) {
+	t.Helper()
+	eventually(t, 2*soon, func() error {
+		if info := do(t, p.Addr, "INFO", "redlock"); !strings.Contains(info, "upgrade:"+state) {
+			return fmt.Errorf("the upgrade is not %s: %s", state, info)
+		}
+		return nil
+	})
+}
+
+// beginUpgrade sends the command without waiting for its reply.
+func beginUpgrade(t *testing.T, p *harness.Proxy, options ...string) {
+	t.Helper()
+	c := dial(t, p.Addr)
+	c.Queue(append([]string{"REDLOCK", "UPGRADE"}, options...)...)
+	if err := c.Flush(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFormatUpgradeOfReleasedData(t *testing.T) {
+	t.Parallel()
+	for release, kinds := range map[string][]storedState{harness.FirstRelease: firstReleaseState(), harness.LastRelease: lastReleaseState()} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			old := releasedBinary(t, release)
+			f, stored := startFleet(t, old), inventory{kinds: kinds}
+			stored.store(t, f.proxies[0])
+			early := startReady(t, binary, f.masters)
+			wantReplyWith(t, early, "Run REDLOCK UPGRADE", "REDLOCK", "STATUS")
+			wantReplyWith(t, early, "-ERR syntax error", "REDLOCK", "UPGRADE", "NOW")
+			wantReplyWith(t, early, "-ERR cannot upgrade: an older proxy at 127.0.0.1:", "REDLOCK", "UPGRADE", "FORCE")
+			f.roll(t, binary, func(*harness.Proxy) {})
+			kept := keep(t, 3, (&roamer{book: &f.book}).do)
+			beginUpgrade(t, early)
+			waitUpgrade(t, f.proxies[0], "running")
+			early.Kill()
+			waitUpgrade(t, f.proxies[0], "done")
+			kept.finish(t, dial(t, f.proxies[0].Addr))
+			wantReplyWith(t, f.proxies[0], "already use record format 4", "REDLOCK", "UPGRADE")
+			for _, db := range []int{0, 3, 15} {
+				if got := on(t, dialDB(t, f.masters[0], db), "GET", membershipRecordKey); !strings.Contains(got, `stage\":3`) {
+					t.Errorf("database %d has the record %s", db, got)
+				}
+			}
+			stored.verify(t, f.proxies[1])
+			for _, r := range f.masters[:2] {
+				f.wipe(t, r)
+			}
+			stored.verify(t, f.proxies[0])
+			stored.removeLast(t, f.proxies[0])
+			expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
+			wantReplyWith(t, startProgram(t, old, f.masters.addrs()), "-NOQUORUM", acquire("late", "old", lockTTL)...)
+			waitRecords(t, f.masters, `"format":4`)
+		})
+	}
+}
+
+// Each case leaves the records as an upgrade does whose proxies all die at some step.
+func TestFormatUpgradeResumes(t *testing.T) {
+	t.Parallel()
+	for name, stages := range map[string][]int{
+		"draining on one master": {1}, "draining": {1, 1, 1}, "converting on one master": {1, 1, 2}, "converting": {2, 2, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := startMasters(t, 3)
+			old := startReady(t, releasedBinary(t, harness.LastRelease), m)
+			states := []storedState{{name: "{t}"}, {name: "{t}", db: 3}}
+			for _, s := range states {
+				s.run(t, old, 0, "INCR {t}n -> :1", "HSET {t}both f v -> :1")
+			}
+			old.Kill()
+			for _, r := range m {
+				expect(t, dial(t, r.Addr()), "+OK", "SET", "{t}both", "lock", "EX", "600")
+			}
+			for i, at := range stages {
+				expect(t, dial(t, m[i].Addr()), "+OK", "EVAL", `return redis.call('SET', KEYS[1],
+					(redis.call('GET', KEYS[1]):gsub('"format":%d,"quorum"', '"format":4,"stage":' .. ARGV[1] .. ',"name"')))`,
+					"1", membershipRecordKey, fmt.Sprint(at))
+			}
+			p := startReady(t, binary, m)
+			waitUpgrade(t, p, "done")
+			for _, s := range states {
+				s.run(t, p, 0, "SET {t}n rival NX PX 1000 -> $-1", "INCR {t}n -> :2")
+			}
+			states[0].run(t, p, 0, `GET {t}both -> "lock"`, "DBSIZE -> :2")
+			if !strings.Contains(p.Log(), "a key had two values") {
+				t.Error("the replaced value is not logged")
+			}
+		})
+	}
+}
+
+func TestFormatUpgradeWithoutAMasterAndAProxy(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	unpin := pinFormat3(t, m)
+	p, paused := startReady(t, binary, m), startReady(t, binary, m)
+	unpin()
+	c, late := dial(t, p.Addr), dial(t, paused.Addr)
+	expect(t, late, ":1", "INCR", "{t}n")
+	paused.Signal(syscall.SIGSTOP)
+	m[2].Kill()
+	wantReplyWith(t, p, "FORCE upgrades anyway", "REDLOCK", "UPGRADE")
+	beginUpgrade(t, p, "FORCE")
+	waitUpgrade(t, p, "done")
+	late.Queue("SET", "{t}n", "10") // under format 3 this would overwrite the freeze
+	if err := late.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	paused.Signal(syscall.SIGCONT)
+	if reply, err := late.Read(); err != nil || reply != "+OK" {
+		t.Fatalf("got %v, %v from the proxy that missed the upgrade", reply, err)
+	}
+	expect(t, dial(t, m[0].Addr()), "+hash", "TYPE", "{t}n")
+	expect(t, c, ":11", "INCR", "{t}n")
+	restartAll(t, m[2:])
+	waitRecords(t, m, `"stage":3`)
+}

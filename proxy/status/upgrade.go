@@ -1,0 +1,20 @@
+package status
+
+import "redlock-proxy/internal/stage"
+
+// upgradeState returns the INFO field "upgrade" and the lines for REDLOCK STATUS.
+func upgradeState(locks Locks) (field string, lines []string) {
+	staged, ok := locks.(interface{ Stage() (stage.Stage, bool) })
+	if !ok {
+		return "unknown", nil
+	}
+	switch at, known := staged.Stage(); {
+	case !known:
+		return "unknown", nil
+	case at == stage.Unified:
+		return "done", nil
+	case at == stage.Split:
+		return "available", []string{"", "An upgrade to record format 4 (one keyspace) is available. Run REDLOCK UPGRADE when no older proxy will be used again."}
+	}
+	return "running", []string{"", "The upgrade to record format 4 is in progress."}
+}

@@ -1,0 +1,44 @@
+package masters
+
+import (
+	"crypto/rand"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
+)
+
+// lease elects the proxy that does some background work in a database.
+type lease struct {
+	*database
+	key, token []byte
+	leasedAt   time.Duration // Clock time of the last request for it
+}
+
+func newLease(d *database, quorum, work string) lease {
+	return lease{database: d, key: []byte(membership.OwnKey(quorum, work)), token: []byte(rand.Text())}
+}
+
+// leads acquires or extends the lease. It only saves work, so a proxy also leads if the
+// masters cannot store it: full masters need the scrub.
+func (s *lease) leads() bool {
+	acquire := redlock.Leaf{Effect: redlock.Set, Value: s.token, TTL: scrubLease}
+	if !s.quorum.Ready() {
+		return false
+	}
+	s.leasedAt = s.reconciler.clock.Now()
+	op := redlock.Op{Swap: redlock.Swap{Key: s.key, Token: s.token, HasToken: true, Absent: acquire, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: scrubLease}}}
+	s.reconciler.tasks.await(func(done func()) {
+		op.Done = func(op *redlock.Op) {
+			if s.quorum.Claim(op) {
+				s.quorum.Settle(op)
+				done()
+			}
+		}
+		s.quorum.Start(&op, 0)
+	})
+	return op.Outcome.Applied || op.Outcome.Err != nil
+}
+
+// renew extends a held lease if that is due, and reports whether this proxy still leads.
+func (s *lease) renew() bool { return s.reconciler.clock.Now()-s.leasedAt < scrubPause || s.leads() }

@@ -74,7 +74,7 @@ func TestKeysThatDoNotBelongTogether(t *testing.T) {
 		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: keys used together must share a hash tag"},
 		{"SET lock 5 NX PX 9000", "+OK"}, {"INCR lock", "-" + errLockAndMore}, {"GET lock", "$1\r\n5"},
 		{"DEL {lock}x", ":0"}, {"EXISTS {lock}x {other}x", ":0"}, // though what they would belong to is a lock
-		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 9000", "+QUEUED"}, {"EXEC", "-ERR the key '{h}x' is not in the group {other}"},
+		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 9000", "+QUEUED"}, {"EXEC", "-ERR the key '{other}x' is not in the group {h}"},
 		{"WATCH {h}x", "+OK"}, {"SELECT 1", "+OK"}, {"MULTI", "+OK"}, {"GET {h}x", "+QUEUED"}, {"EXEC", "-EXECABORT Transaction discarded because of: redlock-proxy: this transaction watches a key in database 0 and runs in 1"},
 	} {
 		if got := c.say(t, step.line); !strings.HasPrefix(got, step.want) {

@@ -64,17 +64,16 @@ func (rd *round) covers(t *turn) bool {
 	return true
 }
 
-// Recent reports whether this proxy has just written a group and, under record format 4,
-// frozen this key of it.
+// Recent reports whether this proxy has just written a group and frozen this key of it.
 func (r *Register) Recent(group, key []byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rd := r.ahead[string(group)]
-	if rd == nil {
+	if rd == nil || !rd.t.freezes {
 		return false
 	}
 	_, named := rd.keys[string(key)]
-	return named || !rd.t.freezes || bytes.Equal(key, group)
+	return named || bytes.Equal(key, group)
 }
 
 // nextFreezes returns the freezes of the value that results make of st.

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -58,6 +60,8 @@ func New(cfg Config) *Engine {
 	return &Engine{Config: cfg, blocked: blockedClients{bus: cfg.Bus}}
 }
 
+var errNoRegister = errors.New("the database has no register")
+
 // store returns the keystore of a database.
 func (e *Engine) store(db int) (*keystore.Store, error) {
 	if db >= 0 && db < len(e.stores) {
@@ -65,9 +69,12 @@ func (e *Engine) store(db int) (*keystore.Store, error) {
 			return s, nil
 		}
 	}
+	if e.Register == nil {
+		return nil, errNoRegister
+	}
 	r, err := e.Register(db)
-	if err != nil {
-		return nil, err
+	if err != nil || r == nil {
+		return nil, cmp.Or(err, errNoRegister)
 	}
 	e.stores[db].CompareAndSwap(nil, keystore.New(r.Quorum(), r))
 	return e.stores[db].Load(), nil
@@ -75,12 +82,9 @@ func (e *Engine) store(db int) (*keystore.Store, error) {
 
 // stage returns the stage of a database. One without a register has only string locks.
 func (e *Engine) stage(db int) stage.Stage {
-	if e.Register == nil {
-		return stage.Split
-	}
 	s, err := e.store(db)
 	if err != nil {
-		return stage.Draining // unknown
+		return stage.Split
 	}
 	return s.Stage()
 }

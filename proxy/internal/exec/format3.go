@@ -15,7 +15,7 @@ import (
 // register cannot adopt a string lock, and a tagged key in the register leaves no trace under
 // its own name.
 
-const errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; run REDLOCK UPGRADE, or create counters with INCR, then EXPIRE"
+const errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; create counters with INCR, then EXPIRE, or run REDLOCK UPGRADE"
 
 // missedRegister reports whether operation i found a group's record, or found nothing at a key
 // that may be stored under its hash tag.

@@ -34,7 +34,12 @@ func (l *Locks) DB(n int) (*redlock.Quorum, error) {
 }
 
 // Register returns a register over the quorum.
-func (l *Locks) Register(int) (*register.Register, error) { return register.New(l.Quorum), nil }
+func (l *Locks) Register(int) (*register.Register, error) {
+	if l.Quorum == nil {
+		return nil, errors.New("no quorum")
+	}
+	return register.New(l.Quorum), nil
+}
 
 func (l *Locks) Quorums() []*redlock.Quorum { return []*redlock.Quorum{l.Quorum} }
 

@@ -146,7 +146,7 @@ func releasedWhileHealed(s *sim) {
 	s.AfterFunc(released-30*time.Millisecond, func() { // what one has seen is old when it gives the lock
 		s.masters[2].links[1].blocked = s.now + s.between(30, 130)
 	})
-	s.releaseMissedBy(1, released)
+	s.releaseMissedBy(1, released, 2*simTimeout)
 }
 
 // releasedBeforeRestart has a master restart empty that has executed the release.
@@ -154,7 +154,8 @@ func releasedBeforeRestart(s *sim) {
 	for _, m := range s.masters {
 		m.set("k", []byte("a"), lastTTL)
 	}
-	s.releaseMissedBy(1, 100*time.Millisecond)
+	// The resend arrives in time. Without it, repair races with the resync: see docs/guarantees.md.
+	s.releaseMissedBy(1, 100*time.Millisecond, 3*simTimeout/2)
 	s.AfterFunc(s.between(102, 150), func() { s.masters[2].lose(s.masters[2].restartEmpty) })
 }
 
@@ -163,12 +164,12 @@ func releasedBeforeRestart(s *sim) {
 func releasedWhileLate(s *sim) {
 	s.masters[2].links[1].blocked = s.between(110, 140)
 	s.ask(100*time.Millisecond, 1, lockSwap("k", "a"), func(*redlock.Outcome) {})
-	s.releaseMissedBy(1, 105*time.Millisecond)
+	s.releaseMissedBy(1, 105*time.Millisecond, 2*simTimeout)
 }
 
 // releaseMissedBy has the first proxy release the lock, which a master hears of too late.
-func (s *sim) releaseMissedBy(master int, at time.Duration) {
-	s.AfterFunc(at, func() { s.masters[master].links[0].blocked = s.now + 2*simTimeout })
+func (s *sim) releaseMissedBy(master int, at, delay time.Duration) {
+	s.AfterFunc(at, func() { s.masters[master].links[0].blocked = s.now + delay })
 	s.ask(at, 0, unlockSwap("k", "a"), func(out *redlock.Outcome) {
 		if !out.Applied {
 			s.fault("not released: %+v", out)

@@ -70,6 +70,15 @@ func TestSimulationOfVotersEmptied(t *testing.T) {
 	simulate(t, *simSchedules/50, func(c *simConfig) { c.aimed, c.proxies, c.clients, c.tokens = true, 3, 6, uniqueTokens })
 }
 
+// TestSimulationOfTwoMasters checks that half of an even set never rules a lock out.
+func TestSimulationOfTwoMasters(t *testing.T) {
+	n := max(*simSchedules/50, 60)
+	c := simulate(t, n, func(c *simConfig) { c.masters = 2 })
+	if *simSeed == 0 && !t.Failed() && c.resynced < n/4 {
+		t.Errorf("only %d resyncs in %d schedules", c.resynced, n)
+	}
+}
+
 // simulate runs n schedules, or the one that was asked for, and adds up what
 // happened.
 func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,14 +42,15 @@ func TestAMasterThatTalksNonsenseLosesItsConnectionOnly(t *testing.T) {
 				}
 				t.Run(name+" "+where+" "+who, func(t *testing.T) {
 					t.Parallel()
-					r := realredis.RunRelay(t, realredis.Run(t).Addr, nil)
-					c := openCluster(t, &realredis.Server{Addr: r.Addr()})
+					s := realredis.Run(t)
+					r := realredis.RunRelay(t, s.Addr, nil)
+					c := openCluster(t, routeFirst(t, r.Addr(), s.Addr))
 					awaitVoters(t, c, "1", "")
 					old, _ := c.databases[0].reconciler.ups[0].connection()
 					realredis.Await(t, "an idle connection", func() bool { // the offsets are stored after admission
 						return do(t, old.client, "GET", offsetsKey("redlock")).Error() == nil
 					})
-					r.Twist.Store(&twist)
+					twistLoneReply(r, old, twist)
 					if who == "worker" {
 						startMany(t, c, 100*time.Millisecond, lockSwap("k", "t"))
 					} else {
@@ -64,6 +66,53 @@ func TestAMasterThatTalksNonsenseLosesItsConnectionOnly(t *testing.T) {
 			}
 		}
 	}
+}
+
+// routeFirst forwards the first connection, which is the worker's, to one address, and
+// later ones, such as the scrubber's, to another.
+func routeFirst(t *testing.T, first, later string) *realredis.Server {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = ln.Close() })
+	go func() {
+		for addr := first; ; addr = later {
+			in, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			out, err := net.Dial("tcp", addr)
+			if err != nil {
+				_ = in.Close()
+				return
+			}
+			go copyDelayed(out, in, 0, new(sync.Mutex))
+			go copyDelayed(in, out, 0, new(sync.Mutex))
+		}
+	}()
+	return &realredis.Server{Addr: ln.Addr().String()}
+}
+
+// twistLoneReply changes the next reply that has no request behind it, and holds back
+// further requests. With one pending, surplus bytes are rejected for a different reason.
+func twistLoneReply(r *realredis.Relay, conn *masterConn, twist func(string) string) {
+	var next func(string) string
+	next = func(said string) string {
+		conn.writing.Lock()
+		if conn.unanswered.Load() > 1 {
+			conn.writing.Unlock()
+			r.Twist.Store(&next)
+			return said
+		}
+		go func() {
+			<-conn.gone
+			conn.writing.Unlock()
+		}()
+		return twist(said)
+	}
+	r.Twist.Store(&next)
 }
 
 // awaitSuccessor waits until the only master votes over another connection than this
@@ -92,7 +141,7 @@ func TestAReplyThatNobodyAskedForIsNoAnswer(t *testing.T) {
 			t.Parallel()
 			s := realredis.Run(t)
 			r := realredis.RunRelay(t, s.Addr, nil)
-			c := openCluster(t, &realredis.Server{Addr: r.Addr()})
+			c := openCluster(t, routeFirst(t, r.Addr(), s.Addr))
 			awaitVoters(t, c, "1", "")
 			s.Must("SET k other")
 			old, _ := c.databases[0].reconciler.ups[0].connection()

@@ -26,7 +26,7 @@ func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {
 
 // Values of any size are copied, a bounded number of bytes at a time.
 func TestLargeValuesAreResynchronised(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the transfers must finish within the fixed timeouts of a connection.
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
@@ -44,8 +44,8 @@ func TestLargeValuesAreResynchronised(t *testing.T) {
 		}
 	}
 	servers[1].Kill()
-	servers[1].Start()
 	awaitVoters(t, c, "13", "")
+	servers[1].Start()
 	awaitVoters(t, c, "123", "")
 	client := clientOf(t, servers[1])
 	for i := range n {

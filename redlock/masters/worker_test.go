@@ -176,7 +176,7 @@ func TestConnectionLostInTheMiddleOfWritingABatch(t *testing.T) {
 
 // TestTheLongestValue that a client may send is held, and told to others.
 func TestTheLongestValue(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the transfers must finish within the fixed timeouts of a connection.
 	c := openCluster(t, realredis.Run(t))
 	awaitVoters(t, c, "1", "")
 	large := strings.Repeat("x", 16<<20)

@@ -49,6 +49,7 @@ type masterConn struct {
 	unanswered atomic.Int32 // requests, including the one being read
 	reader     sync.WaitGroup
 	record     []byte // as last read, which nobody modifies; of the reader alone
+	sequence   uint64 // requests answered; of the reader alone
 
 	ending []byte // of a batch, see suffix
 	stats  []byte // ending, with the eviction counter

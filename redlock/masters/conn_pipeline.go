@@ -112,6 +112,8 @@ func (c *masterConn) readNext() error {
 		ending := dial.Skip(replies, r.commands)
 		replies = replies[:len(replies)-len(ending)]
 		end, err = c.readEnd(ending, r.whole)
+		c.sequence++
+		end.sequence = c.sequence
 	}
 	if err != nil {
 		c.lose(dial.WhyLost(err))

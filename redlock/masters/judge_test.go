@@ -32,7 +32,7 @@ func TestAnswersToWhatWasSentBeforeTheAdmissionDoNotVote(t *testing.T) {
 // before anybody has looked at that must not vote.
 func TestRecordThatIsFoundToBeGoneIsNotExpected(t *testing.T) {
 	u, conn := votingUpstream()
-	if err := u.wrote(conn, []byte("new"), nil, nil); err != nil {
+	if err := u.wrote(conn, []byte("new"), nil, 0, nil); err != nil {
 		t.Fatal(err)
 	}
 	if u.judge(conn, nil, true, nil, 2*time.Second, 2*time.Second, shows(2*time.Second, nil)) {

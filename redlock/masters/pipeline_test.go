@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -82,8 +84,8 @@ func TestBatchesAndControlCommandsDoNotWaitForReplies(t *testing.T) {
 	defer s.hold.Unlock()
 	for _, key := range []string{"a", "control", "b", "c"} {
 		all.Go(func() {
-			if key == "control" {
-				if err := conn.client.Do(t.Context(), conn.client.B().Incr().Key(key).Build()).Error(); err != nil {
+			if key == "control" { // not through rueidis, where it could queue behind a background command
+				if _, _, err := conn.exchange(dial.AppendCommand(nil, "INCR", key), 1, false); err != nil {
 					t.Error(err)
 				}
 			} else if out := startMany(t, c, time.Minute, lockSwap(key, "t"))[0]; !out.Applied {
@@ -172,5 +174,30 @@ func TestRoundTripFollowsDistanceButNotAStall(t *testing.T) {
 		if got, want := r.get(), step.want*time.Millisecond; got != want {
 			t.Errorf("sample %d: got %v, want %v", i, got, want)
 		}
+	}
+}
+
+func TestAnEarlierReadDoesNotReplaceAWrittenRecord(t *testing.T) {
+	t.Parallel()
+	c := openCluster(t, realredis.Run(t))
+	awaitVoters(t, c, "1", "")
+	s := c.databases[0].reconciler
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u := s.ups[0]
+	conn, _ := u.connection()
+	earlier, err := conn.showEnd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	view := u.view()
+	written := append(slices.Clone(view.Record), ' ')
+	if err := u.write(&view, &membership.Status{Write: written}, false); err != nil {
+		t.Fatal(err)
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.adopt(conn.generation, earlier); !slices.Equal(u.raw, written) {
+		t.Errorf("got record %q, want %q", u.raw, written)
 	}
 }

@@ -257,7 +257,7 @@ func (l *simLink) write(v *membership.View, text []byte, a *membership.Plan) {
 		present, err = m.writeRecord(seen, text, condition, marker)
 		m.noteAdmission(was, why, a.Known)
 	}, func() {
-		l.proxy.wrote(l.u.wrote(conn, text, present, err) == nil)
+		l.proxy.wrote(l.u.wrote(conn, text, present, 0, err) == nil)
 	}, func() { l.proxy.wrote(false) })
 }
 

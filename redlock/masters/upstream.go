@@ -71,6 +71,7 @@ type upstream struct {
 	claim      membership.Admission
 	claimSince time.Duration
 	rewrites   phaseRewrites
+	sequence   uint64 // of the request that showed raw
 	old        previous
 	facts      *facts // of the last connection
 	unread     map[string]bool
@@ -201,6 +202,7 @@ func (u *upstream) opened(conn *masterConn) {
 	u.mu.Lock()
 	conn.generation = u.check.opened(f.id, f.sent, f.received, f.end)
 	u.conn, u.facts, u.raw, u.asked = conn, f, f.end.record, f.sent
+	u.sequence = 0
 	u.resumeEvictions(f)
 	u.old = previous{run: f.id.Run, clientID: f.clientID}
 	u.barred, u.refuses = membership.Pending, writes{}

@@ -3,7 +3,6 @@ package masters
 import (
 	"bytes"
 	"cmp"
-	"context"
 	_ "embed"
 	"errors"
 	"slices"
@@ -30,7 +29,7 @@ func (u *upstream) adopt(generation uint64, end suffix) bool {
 	}
 	look := !bytes.Equal(end.record, u.raw) || v.movement.asked
 	v.movement.asked = false
-	u.raw = end.record
+	u.setRecord(end.record, end.sequence)
 	look = u.noteEvictions(end.evicted) || look
 	if bytes.Equal(end.record, v.record) {
 		return look
@@ -47,6 +46,16 @@ func (u *upstream) adopt(generation uint64, end suffix) bool {
 	if v.serial > 0 && r.Own() == (membership.Admission{Serial: v.serial, Identity: v.id.String()}) {
 		v.expect(generation, end.record)
 	}
+	return true
+}
+
+// setRecord stores the record that a request showed, unless a later request's is stored.
+// Replies arrive in order, but different goroutines process them. u.mu is held.
+func (u *upstream) setRecord(record []byte, sequence uint64) (stored bool) {
+	if sequence < u.sequence {
+		return false
+	}
+	u.raw, u.sequence = record, sequence
 	return true
 }
 
@@ -135,11 +144,25 @@ func (u *upstream) write(v *membership.View, s *membership.Status, first bool) e
 	}
 	conn, key := p.conn, membership.RecordKey(u.config.Name)
 	marker := cmp.Or(v.Marker, key) // a key that the proxy's user may touch
-	command := conn.client.B().Arbitrary("EVAL", recordScript, "2", key, marker).
-		Args(string(v.Record), string(s.Write), condition(s, first)).Build()
-	present, err := conn.client.Do(context.Background(), command).AsBytes()
+	command := dial.AppendCommand(nil, "EVAL", recordScript, "2", key, marker, string(v.Record), string(s.Write), condition(s, first))
+	replies, end, err := conn.exchange(command, 1, false)
+	if err != nil {
+		return err
+	}
+	present, err := recordIn(replies)
 	u.noteRewrite(v.Record, present)
-	return u.wrote(conn, s.Write, present, err)
+	return u.wrote(conn, s.Write, present, end.sequence, err)
+}
+
+// recordIn decodes the reply of recordScript.
+func recordIn(replies string) ([]byte, error) {
+	switch r, _ := dial.Cut(replies); {
+	case r.IsError():
+		return nil, errors.New(strings.TrimPrefix(r.Text, "ERR "))
+	case r.IsText():
+		return []byte(r.Text), nil
+	}
+	return nil, dial.ErrOutOfStep
 }
 
 // condition is what recordScript is to insist on. The mark of a restoration stays until that
@@ -155,7 +178,7 @@ func condition(s *membership.Status, first bool) string {
 }
 
 // wrote notes the record that is there after text was to be written.
-func (u *upstream) wrote(conn *masterConn, text, present []byte, err error) error {
+func (u *upstream) wrote(conn *masterConn, text, present []byte, sequence uint64, err error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
@@ -171,8 +194,7 @@ func (u *upstream) wrote(conn *masterConn, text, present []byte, err error) erro
 	case len(present) == 0:
 		present = nil
 	}
-	u.raw = present
-	if !bytes.Equal(present, text) {
+	if !u.setRecord(present, sequence) || !bytes.Equal(present, text) {
 		return nil // another proxy was ahead, or it was emptied: that has to be looked at before anything votes by it
 	}
 	u.check.expect(conn.generation, present)
@@ -202,7 +224,7 @@ func (u *upstream) hasNoRecord(v *membership.View) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.conn == p.conn {
-		u.raw = end.record
+		u.setRecord(end.record, end.sequence)
 	}
 	return false
 }

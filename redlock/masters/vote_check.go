@@ -28,6 +28,7 @@ type suffix struct {
 	replication string
 	evicted     evictions
 	ok          bool
+	sequence    uint64 // position of the request on its connection
 }
 
 // voteCheck is what is known of the connection to one master: whether an answer that

@@ -68,6 +68,9 @@ func (r *round) heldBySplit(t *tally) Outcome {
 	if i < 0 && !r.o.contended || r.table.Mine.writes() && mine > 0 && mine+t.n-t.answered >= t.need {
 		return Outcome{Err: r.noQuorum(t)}
 	}
+	if len(r.o.revoked) > 0 {
+		return r.o.handover() // a denial would be wrong if the register has adopted an attempt
+	}
 	if i < 0 {
 		return Outcome{Case: CaseOther, State: State{Kind: Text, TTL: 1}, Parts: make([]State, len(r.table.And))}
 	}

@@ -1,0 +1,163 @@
+package masters
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
+)
+
+// keyspaceSim is a schedule under record format 4.
+type keyspaceSim struct {
+	*sim
+	stores      map[*simProxy]*keystore.Store
+	episodes    []*episode
+	healthyFrom time.Duration // from then on no command may fail
+}
+
+// startProxy puts a new proxy in a slot. The caller connects it.
+func (s *keyspaceSim) startProxy(slot int) *simProxy {
+	p := newSimProxy(s.sim, slot)
+	p.register = register.New(p.quorum)
+	p.register.Stage = func() stage.Stage { return stage.Unified }
+	p.register.Life = func(value []byte, age time.Duration) int64 {
+		c, err := keystore.Inspect(value, age, p.quorum.Grace)
+		if err != nil {
+			s.fault("invalid value: %v", err)
+			return redlock.Forever
+		}
+		return c.Life()
+	}
+	s.proxies[slot], s.stores[p] = p, keystore.New(p.quorum, p.register)
+	p.reconciler.config.Unified, p.reconciler.tidy = true, s.stores[p].Tidy
+	return p
+}
+
+// episode is a few clients that race on fresh keys.
+type episode struct {
+	*keyspaceSim
+	key     string
+	via     *simProxy // nil for a random proxy per command
+	pending int       // commands without a reply
+	unknown int       // commands that failed, and so may or may not have happened
+	verify  func()    // runs when all faults are over
+}
+
+// request picks a proxy for a command. The returned function takes the command's result.
+// then is called once, also if the proxy dies.
+func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(reply any, err error)) {
+	p, over := cmp.Or(e.via, e.proxies[e.rand.IntN(len(e.proxies))]), false
+	e.note("client sends %s on %s to p%d", what, e.key, p.slot)
+	e.pending++
+	done := func(reply any, err error) {
+		if over {
+			return
+		}
+		over = true
+		e.note("client's %s on %s at p%d: %+v, %v", what, e.key, p.slot, reply, err)
+		if err != nil {
+			if e.unknown++; e.now >= e.healthyFrom {
+				e.fault("%s: %s failed on healthy masters: %v", e.key, what, err)
+			}
+		}
+		e.AfterFunc(0, func() {
+			e.pending--
+			then(err == nil)
+		})
+	}
+	p.sessions = append(p.sessions, func() { done(nil, errors.New("the proxy died")) })
+	return p, done
+}
+
+// swap runs a command that begins in Redlock, as the proxy routes it.
+func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Outcome, ok bool)) {
+	var out redlock.Outcome
+	p, done := e.request(what, func(ok bool) { then(out, ok) })
+	p.quorum.Start(&redlock.Op{Swap: swap, Unified: true, Done: func(op *redlock.Op) {
+		if p.dead || !p.quorum.Claim(op) {
+			return
+		}
+		out = op.Outcome
+		if p.quorum.Settle(op); out.Handover == nil {
+			done(out, out.Err)
+			return
+		}
+		e.note("p%d hands over %s on %s: %+v", p.slot, what, e.key, *out.Handover)
+		e.stores[p].Do(&keystore.Task{
+			Keys: [][]byte{swap.Key}, Handover: out.Handover, Locks: true, ReadOnly: what == "GET",
+			Run: func(keys *keyspace.Keys) any { return keystore.Apply(keys, &swap) },
+			Done: func(r keystore.Result, err error) {
+				out, _ = r.Reply.(redlock.Outcome)
+				done(out, err)
+			},
+		})
+	}}, 0)
+}
+
+// get reads a key, and calls then unless that fails. An absent key is empty.
+func (e *episode) get(key string, then func(value string)) {
+	e.swap("GET", redlock.Swap{Key: []byte(key), Shows: true}, func(out redlock.Outcome, ok bool) {
+		if ok {
+			then(string(out.State.Value))
+		}
+	})
+}
+
+// script runs commands atomically in the register. Each has one key.
+func (e *episode) script(commands []string, then func(replies []keyspace.Reply, ok bool)) {
+	var replies []keyspace.Reply
+	p, done := e.request(strings.Join(commands, "; "), func(ok bool) { then(replies, ok) })
+	t := scriptTask(commands...)
+	t.Done = func(r keystore.Result, err error) {
+		replies, _ = r.Reply.([]keyspace.Reply)
+		done(replies, err)
+	}
+	e.stores[p].Do(t)
+}
+
+// scriptTask returns a task that replies with a []keyspace.Reply.
+func scriptTask(commands ...string) *keystore.Task {
+	t := &keystore.Task{Done: func(keystore.Result, error) {}, Run: func(keys *keyspace.Keys) any {
+		var replies []keyspace.Reply
+		for _, command := range commands {
+			replies = append(replies, keys.Do(bytes.Fields([]byte(command)), time.UnixMilli(0)))
+		}
+		return replies
+	}}
+	for _, command := range commands {
+		t.Keys = append(t.Keys, []byte(strings.Fields(command)[1]))
+	}
+	return t
+}
+
+// clients runs n clients that each take some steps, with short pauses.
+func (e *episode) clients(n, steps int, step func(next func())) {
+	var run func(left int)
+	run = func(left int) {
+		if left > 0 {
+			e.AfterFunc(e.between(0, 1), func() { step(func() { run(left - 1) }) })
+		}
+	}
+	for range n {
+		run(steps)
+	}
+}
+
+// begin starts a workload on a fresh key. Every other key has a hash tag, shared by two.
+func (s *keyspaceSim) begin(workload func(*episode)) {
+	n := len(s.episodes)
+	e := &episode{keyspaceSim: s, key: fmt.Sprintf("k%02d", n), verify: func() {}}
+	if n%2 == 1 {
+		e.key = fmt.Sprintf("{t%02d}%s", n/4, e.key)
+	}
+	s.episodes = append(s.episodes, e)
+	workload(e)
+}

@@ -1,0 +1,173 @@
+package masters
+
+import (
+	"fmt"
+	"strconv"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// lockWorkload locks with a constant token while a script moves the key into the register.
+func lockWorkload(e *episode) {
+	held := false
+	release := func(next func()) {
+		held = false
+		e.swap("release", unlockSwap(e.key, "1"), func(out redlock.Outcome, ok bool) {
+			if ok && !out.Applied {
+				e.fault("%s: the holder's release answered 0", e.key)
+			}
+			next()
+		})
+	}
+	e.clients(3, 4, func(next func()) {
+		e.swap("acquire", lockSwap(e.key, "1"), func(out redlock.Outcome, ok bool) {
+			switch {
+			case !ok || !out.Applied:
+				next()
+			case held:
+				e.fault("%s has two holders", e.key)
+			default:
+				held = true
+				e.AfterFunc(e.between(0, 2), func() { release(next) })
+			}
+		})
+	})
+	e.AfterFunc(e.between(0, 4), func() { e.script([]string{"STRLEN " + e.key}, func([]keyspace.Reply, bool) {}) })
+	e.verify = func() {
+		e.get(e.key, func(value string) {
+			if value != "" && e.unknown == 0 {
+				e.fault("%s is locked without a holder", e.key)
+			}
+		})
+	}
+}
+
+// counterWorkload races SETNX with INCR. Each SETNX has its own multiple of 100.
+func counterWorkload(e *episode) {
+	counts, created, bases := map[int64]bool{}, map[int]bool{}, 0
+	incr := func(next func()) {
+		e.script([]string{"INCR " + e.key}, func(r []keyspace.Reply, ok bool) {
+			if ok {
+				if counts[r[0].Int%100] {
+					e.fault("%s: INCR repeated a count with %d", e.key, r[0].Int)
+				}
+				counts[r[0].Int%100] = true
+			}
+			next()
+		})
+	}
+	e.clients(1, 2, incr)
+	e.clients(3, 1, func(next func()) {
+		bases++
+		base := bases
+		e.swap("SETNX", lockSwap(e.key, strconv.Itoa(100*base)), func(out redlock.Outcome, ok bool) {
+			if ok {
+				created[base] = out.Applied
+			}
+			incr(next)
+		})
+	})
+	e.verify = func() {
+		e.get(e.key, func(value string) {
+			n, _ := strconv.Atoi(value)
+			valid := n%100 >= len(counts) && n%100 <= len(counts)+e.unknown
+			for base, won := range created {
+				valid = valid && won == (base == n/100)
+			}
+			if !valid {
+				e.fault("%s is %d after SETNX %v, %d INCRs and %d errors", e.key, n, created, len(counts), e.unknown)
+			}
+		})
+	}
+}
+
+// exchangeWorkload stores unique values with SETNX and GETSET, and takes them with GETSET and GETDEL.
+func exchangeWorkload(e *episode) {
+	stored, taken, values := map[string]bool{}, map[string]int{}, 0
+	e.clients(3, 3, func(next func()) {
+		values++
+		value := strconv.Itoa(values)
+		what, swap := "SETNX", lockSwap(e.key, value)
+		switch e.rand.IntN(3) {
+		case 0:
+			what, swap.Other, swap.Shows = "GETSET", swap.Absent, true
+		case 1:
+			what, swap = "GETDEL", redlock.Swap{Key: swap.Key, Other: redlock.Leaf{Effect: redlock.Delete}, Shows: true}
+		}
+		e.swap(what+" "+value, swap, func(out redlock.Outcome, ok bool) {
+			if ok {
+				if stored[value] = out.Applied && what != "GETDEL"; swap.Shows {
+					taken[string(out.State.Value)]++
+				}
+			}
+			next()
+		})
+	})
+	e.verify = func() {
+		e.get(e.key, func(last string) {
+			taken[last]++
+			lost := 0
+			for i := range values {
+				value := strconv.Itoa(i + 1)
+				switch was, known := stored[value]; {
+				case taken[value] > 1, taken[value] > 0 && known && !was:
+					e.fault("%s: %s was handed out %d times (stored: %v)", e.key, value, taken[value], was)
+				case taken[value] == 0 && was:
+					lost++
+				}
+			}
+			if lost > e.unknown {
+				e.fault("%s lost values: stored %v, handed out %v", e.key, stored, taken)
+			}
+		})
+	}
+}
+
+// bank is three accounts in different groups. Their sum is a multiple of 1000.
+type bank struct {
+	*episode
+	accounts []string
+	deposits int
+}
+
+// transferWorkload moves amounts between groups, beside readers and deposits to one group.
+func transferWorkload(e *episode) {
+	b := &bank{episode: e, accounts: []string{e.key, fmt.Sprint("a", len(e.episodes)), fmt.Sprintf("{z%d}z", len(e.episodes))}}
+	e.swap("SETNX", lockSwap(e.key, "1000"), func(out redlock.Outcome, ok bool) {
+		if ok && out.Applied {
+			b.deposits++
+		}
+	})
+	e.clients(2, 2, func(next func()) {
+		order := e.rand.Perm(3)
+		b.deposit(next, "DECRBY "+b.accounts[order[0]]+" 7", "INCRBY "+b.accounts[order[1]]+" 1007")
+	})
+	e.clients(1, 3, func(next func()) { b.deposit(next, "INCRBY "+b.accounts[e.rand.IntN(3)]+" 1000") })
+	e.clients(1, 3, b.audit)
+	e.verify = func() { b.audit(func() {}) }
+}
+
+func (b *bank) deposit(next func(), commands ...string) {
+	b.script(commands, func(_ []keyspace.Reply, ok bool) {
+		if ok {
+			b.deposits++
+		}
+		next()
+	})
+}
+
+func (b *bank) audit(next func()) {
+	before := b.deposits
+	b.script([]string{"GET " + b.accounts[0], "GET " + b.accounts[1], "GET " + b.accounts[2]}, func(replies []keyspace.Reply, ok bool) {
+		sum := 0
+		for _, r := range replies {
+			n, _ := strconv.Atoi(string(r.Text))
+			sum += n
+		}
+		if ok && (sum%1000 != 0 || sum/1000 < before || sum/1000 > b.deposits+b.unknown+b.pending) {
+			b.fault("%s: the sum is %d after %d to %d deposits and %d errors", b.key, sum, before, b.deposits, b.unknown)
+		}
+		next()
+	})
+}

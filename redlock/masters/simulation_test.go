@@ -70,7 +70,7 @@ func TestSimulationOfVotersEmptied(t *testing.T) {
 	simulate(t, *simSchedules/50, func(c *simConfig) { c.aimed, c.proxies, c.clients, c.tokens = true, 3, 6, uniqueTokens })
 }
 
-// TestSimulationOfTwoMasters checks that half of an even set never rules a lock out.
+// TestSimulationOfTwoMasters runs the smallest even set, where one master is half of it.
 func TestSimulationOfTwoMasters(t *testing.T) {
 	n := max(*simSchedules/50, 60)
 	c := simulate(t, n, func(c *simConfig) { c.masters = 2 })

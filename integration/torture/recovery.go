@@ -65,7 +65,7 @@ func (t *trial) lockOnce(key string) error {
 }
 
 // onlyOwnKeys reports, as an error or nil, whether a master holds no locks, and
-// no key for ever but the record.
+// no key for ever but the record and the clock offsets.
 func onlyOwnKeys(addr string) error {
 	c, err := harness.Dial(addr)
 	if err != nil {
@@ -82,7 +82,7 @@ func onlyOwnKeys(addr string) error {
 		switch own := strings.HasPrefix(key, "redlock-proxy:{"); {
 		case err != nil:
 			return err
-		case ttl == ":-1" && !strings.HasSuffix(key, "}:record"):
+		case ttl == ":-1" && !strings.HasSuffix(key, "}:record") && !strings.HasSuffix(key, "}:clocks"):
 			return fmt.Errorf("%s on master %s stays for ever", key, addr)
 		case ttl != ":-2" && !own:
 			return fmt.Errorf("%s on master %s is left for %s ms", key, addr, ttl[1:])

@@ -65,9 +65,9 @@ var Bugs = []Bug{{
 	New:  "m.admit(i, `planted`)",
 }, {
 	Name:    "nobody waits for the horizon",
-	File:    "redlock/masters/restore.go",
-	Old:     "case now >= r.until && r.settled:",
-	New:     "case true:",
+	File:    "redlock/masters/delay.go",
+	Old:     "if r.settled && reached(now, r.until) {",
+	New:     "if true {",
 	AnyLoss: true,
 }}
 

@@ -48,7 +48,7 @@ func (j *job) mayBeInGroup(swap *redlock.Swap) (tagged bool) {
 func (j *job) metLock() {
 	group, errText := j.cmd.Group()
 	switch {
-	case !j.cmd.NeedsKeys() && len(j.cmd.Swaps) == 1:
+	case errText == "" && !j.cmd.NeedsKeys() && len(j.cmd.Swaps) == 1:
 		j.group, j.routed = nil, true
 		j.run(voting, &j.cmd.Swaps[0])
 	case errText != "", errors.Is(j.stored.err, keystore.ErrTaggedLock):

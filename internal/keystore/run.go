@@ -143,7 +143,7 @@ func (w *workspace) identify(t *Task, a *Access) {
 	case l.ID != old.ID:
 		l.ID, l.Fence = old.ID, old.Fence
 	}
-	l.Plain = t.Locks && (a.life == 0 || a.Lock.Plain) || a.Lock.Plain && len(l.Token) <= max(len(a.Lock.Token), maxPlainGrowth)
+	l.Plain = t.Locks && (a.life == 0 || a.Lock.Plain || len(l.Token) > maxPlainGrowth) || a.Lock.Plain && len(l.Token) <= max(len(a.Lock.Token), maxPlainGrowth)
 	if l.Plain && l.TTL == 0 {
 		l.TTL, l.Left = t.DefaultTTL, t.DefaultTTL
 	}

@@ -25,11 +25,15 @@ func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
 		"string": {"SET", "string", "token", "NX", "PX", ms},
 		"hash":   {"EVAL", "redis.call('hincrby', KEYS[1], 'owner', 1) redis.call('pexpire', KEYS[1], ARGV[1]) return redis.status_reply('OK')", "1", "hash", ms},
 	} {
-		earliestEnd := time.Now().Add(roundTrip + ttl)
+		sent, longest := time.Now(), ttl
+		earliestEnd := sent.Add(roundTrip + ttl)
 		expect(t, far, "+OK", lock...)
+		if rounds := map[string]time.Duration{"string": 1, "hash": 2}[key]; time.Since(sent) >= 2*rounds*roundTrip {
+			longest += roundTrip // a retry gets a larger allowance
+		}
 		reply := on(t, far, "PTTL", key)
-		if left, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64); err != nil || left > ttl.Milliseconds() {
-			t.Errorf("%s: PTTL is %s, want at most %s", key, reply, ms)
+		if left, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64); err != nil || left > longest.Milliseconds() {
+			t.Errorf("%s: PTTL is %s, want at most %v", key, reply, longest)
 		}
 		eventually(t, 5*time.Second, func() error {
 			if reply := on(t, near, "EXISTS", key); reply != ":0" {

@@ -15,10 +15,11 @@ import (
 // masters. Who is answered +OK has the lock, of everything else nothing stays
 // (pitfall 46).
 func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
-	for _, stalled := range []time.Duration{0, 20 * time.Millisecond, opTimeout + 150*time.Millisecond} {
+	const timeout = 400 * time.Millisecond // a longer stall must not yet close the masters' connections
+	for _, stalled := range []time.Duration{0, 20 * time.Millisecond, timeout + 150*time.Millisecond} {
 		t.Run(fmt.Sprintf("masters stalled for %v", stalled), func(t *testing.T) {
 			m := startMasters(t, 3)
-			p := startProxy(t, m)
+			p := startProxy(t, m, "--op-timeout", timeout.String())
 			if stalled > 0 {
 				m[0].Freeze()
 				m[1].Freeze()

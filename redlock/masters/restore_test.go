@@ -92,8 +92,8 @@ func TestMasterThatRestartedEmptyGetsItsLocksBack(t *testing.T) {
 
 // All masters have lost their data together, and to a proxy that starts just then that looks like
 // the first start of all. Another one remembers that there is a lock.
+// It has 150 ms to say so, which is why this test does not run in parallel with others.
 func TestAFirstStartHearsWhoRemembersLocks(t *testing.T) {
-	t.Parallel()
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")

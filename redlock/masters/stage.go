@@ -10,18 +10,12 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// startsUnified says whether new quorums and embedded masters use record format 4.
-const startsUnified = false
-
 // firstStage is the stage of a new quorum that no older proxy uses.
 func (cfg Config) firstStage() stage.Stage {
-	switch {
-	case cfg.FirstStage != nil:
+	if cfg.FirstStage != nil {
 		return *cfg.FirstStage
-	case startsUnified:
-		return stage.Unified
 	}
-	return stage.Split
+	return stage.Unified
 }
 
 // stageLease is for how long a proxy relies on records of format 3. A proxy that was paused

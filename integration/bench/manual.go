@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	manualPartNames = "cycles,baseline,stores,redisson,pollers,stopped,idle,growth"
+	manualPartNames = "cycles,baseline,stores,redisson,transactions,pollers,stopped,idle,growth"
 
 	resultsBegin = "<!-- results:begin -->\n"
 	resultsEnd   = "<!-- results:end -->"

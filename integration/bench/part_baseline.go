@@ -13,6 +13,9 @@ import (
 // baselineMasters is the number of masters of each variant.
 const baselineMasters = 3
 
+// registerCallers are the numbers of callers for workloads that use the register.
+var registerCallers = []int{1, 64}
+
 // variant is a build of the proxy with its flags, on masters of its own.
 type variant struct {
 	name, binary string
@@ -39,16 +42,21 @@ func (b *bench) runBaseline() (s section, err error) {
 		if callers == 1 && len(b.callers) > 1 {
 			continue // one caller measures latency, not throughput
 		}
-		results, err := b.compareVariants(variants, callers)
-		if err != nil {
+		if err := b.compareVariants(&s, variants, contestant{name: "String locks", open: openRueidis}, callers); err != nil {
 			return s, err
 		}
-		s.Results = append(s.Results, results...)
-		s.tables = append(s.tables, baselineTable(results, callers))
 	}
-	memory, err := b.memoryTable(variants)
+	memory, err := b.memoryTable(variants) // before Redisson leaves records that expire meanwhile
+	if err != nil {
+		return s, err
+	}
 	s.tables = append(s.tables, memory)
-	return s, err
+	for _, callers := range registerCallers {
+		if err := b.compareVariants(&s, variants[:2], contestant{name: "Redisson's lock", open: openHash}, callers); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
 }
 
 // variants returns the baseline and then the current build. Both are compiled without
@@ -71,22 +79,32 @@ func (b *bench) variants() (_ []*variant, err error) {
 	}, nil
 }
 
-func (b *bench) compareVariants(variants []*variant, callers int) ([]result, error) {
+// compareVariants measures one client through each variant, and adds a table to s.
+func (b *bench) compareVariants(s *section, variants []*variant, client contestant, callers int) error {
+	if !strings.Contains(client.name, b.only) {
+		return nil
+	}
 	var entries []entry
 	for _, v := range variants {
-		entries = append(entries, v.field.entries(distinctKeys, callers, []contestant{{name: v.name, open: openRueidis}})...)
+		entries = append(entries, v.field.entries(distinctKeys, callers, []contestant{{name: v.name, open: client.open}})...)
 	}
 	short := *b
 	short.only = ""
 	if !b.smoke {
 		short.rounds, short.seconds = 4*b.rounds, max(b.seconds/3, 400*time.Millisecond)
 	}
-	return short.contest(distinctKeys.name, baselineMasters, callers, entries)
+	results, err := short.contest(client.name, baselineMasters, callers, entries)
+	if err != nil {
+		return err
+	}
+	title := fmt.Sprintf("%s, %d masters, callers: %d, %d short rounds", client.name, baselineMasters, callers, short.rounds)
+	s.Results, s.tables = append(s.Results, results...), append(s.tables, relativeTable(title, results))
+	return nil
 }
 
-func baselineTable(results []result, callers int) table {
-	relative := column{"÷ baseline", func(r *result) string { return fmt.Sprintf("%.2f×", ratio(r, &results[0], cyclesOf)) }}
-	title := fmt.Sprintf("%d masters, %d callers, %d short rounds", baselineMasters, callers, len(results[0].Samples))
+// relativeTable shows each result's throughput as a ratio to that of the first.
+func relativeTable(title string, results []result) table {
+	relative := column{"÷ first row", func(r *result) string { return fmt.Sprintf("%.2f×", ratio(r, &results[0], cyclesOf)) }}
 	return tableOf(title, results, slices.Concat([]column{relative}, timesAndCPU)...)
 }
 

@@ -22,6 +22,7 @@ func allParts() []part {
 		{"delay", "Distant masters", (*bench).runDelay},
 		{"more", "Other operations and conditions", (*bench).runMore},
 		{"redisson", "Redisson's lock", (*bench).runRedisson},
+		{"transactions", "Transactions", (*bench).runTransactions},
 		{"stores", "Against etcd and ZooKeeper", (*bench).runStores},
 		{"pollers", "1,000 pollers of one key", (*bench).runPollers},
 		{"hot", "64 callers over 8 hot keys", (*bench).runHot},

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp/realredis"
@@ -18,7 +18,11 @@ import (
 
 // Commands on keys of all types and on plain locks, mixed, answer as one Redis does.
 func TestKeysOfAllTypesLikeRealRedis(t *testing.T) {
-	ours, real := dialReal(t, serveEmbedded(t)), dialReal(t, realredis.Run(t).Addr)
+	inBothFormats(t, keysOfAllTypesLikeRealRedis)
+}
+
+func keysOfAllTypesLikeRealRedis(t *testing.T, addr string) {
+	ours, real := dialReal(t, addr), dialReal(t, realredis.Run(t).Addr)
 	for _, line := range []string{
 		"HSET h a 1 b 2", "HGETALL h", "TYPE h", "EXPIRE h 100", "TTL h", "GET h", "SET h x NX PX 1000", "EXISTS h", "DEL h", "EXISTS h",
 		"SET h x NX PX 9000", "GET h", "HSET h a 1", "STRLEN h", "DEL h",
@@ -58,8 +62,10 @@ func TestALookIsNotOvertakenByAChange(t *testing.T) {
 }
 
 // Nor by a DEL, which asks the register at once where that was changed a moment ago.
-func TestALookIsNotOvertakenByADel(t *testing.T) {
-	c := dial(t, serveEmbedded(t))
+func TestALookIsNotOvertakenByADel(t *testing.T) { inBothFormats(t, readIsNotOvertakenByDel) }
+
+func readIsNotOvertakenByDel(t *testing.T, addr string) {
+	c := dial(t, addr)
 	for range 50 {
 		c.send("INCR {g}x")
 		c.want(":1")
@@ -69,9 +75,9 @@ func TestALookIsNotOvertakenByADel(t *testing.T) {
 }
 
 func TestKeysThatDoNotBelongTogether(t *testing.T) {
-	c := dialReal(t, serveEmbedded(t))
+	c := dialReal(t, serveFormat(t, stage.Split))
 	for _, step := range []struct{ line, want string }{
-		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: keys used together must share a hash tag"},
+		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: run REDLOCK UPGRADE"},
 		{"SET lock 5 NX PX 9000", "+OK"}, {"INCR lock", "-" + errLockAndMore}, {"GET lock", "$1\r\n5"},
 		{"DEL {lock}x", ":0"}, {"EXISTS {lock}x {other}x", ":0"}, // though what they would belong to is a lock
 		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 9000", "+QUEUED"}, {"EXEC", "-ERR the key '{other}x' is not in the group {h}"},
@@ -83,10 +89,10 @@ func TestKeysThatDoNotBelongTogether(t *testing.T) {
 	}
 }
 
-// Masters give a plain lock without a look at what scripts keep under the same name and a hash
+// Under record format 3, masters give a plain lock without a look at what scripts keep under the same name and a hash
 // tag. So it is the lock that DEL has to end first.
 func TestDelOfALockEndsItThoughAScriptHasSuchAKey(t *testing.T) {
-	c := dialReal(t, serveEmbedded(t))
+	c := dialReal(t, serveFormat(t, stage.Split))
 	for _, step := range []struct{ line, want string }{
 		{"INCR {g}x", ":1"}, {"INCR {g}x", ":2"}, {"SET {g}x a NX PX 9000", "+OK"}, {"DEL {g}x", ":1"}, {"SET {g}x b NX PX 9000", "+OK"},
 	} {
@@ -112,7 +118,11 @@ func TestHowOtherKeysAreStored(t *testing.T) {
 
 // As Redisson's watchdog does for all locks that a client holds.
 func TestScriptProlongsKeysOfSeveralGroups(t *testing.T) {
-	ours, real := dialReal(t, serveEmbedded(t)), dialReal(t, realredis.Run(t).Addr)
+	inBothFormats(t, scriptExtendsSeveralGroups)
+}
+
+func scriptExtendsSeveralGroups(t *testing.T, addr string) {
+	ours, real := dialReal(t, addr), dialReal(t, realredis.Run(t).Addr)
 	prolong := `EVAL "local r = {} for i = 1, #KEYS do if redis.call('hexists', KEYS[i], ARGV[2]) == 1 then redis.call('pexpire', KEYS[i], ARGV[1]) r[i] = 1 else r[i] = 0 end end return r" 4 a b {c}x none 900000 me`
 	allOrNone := `EVAL "for i = 1, #KEYS do if redis.call('hexists', KEYS[i], ARGV[2]) == 0 then return 0 end end for i = 1, #KEYS do redis.call('expire', KEYS[i], ARGV[1]) end return 1" 2 a {c}x %s me`
 	for _, line := range []string{
@@ -125,15 +135,13 @@ func TestScriptProlongsKeysOfSeveralGroups(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
-	if got := ours.say(t, strings.Replace(prolong, "none", "lock", 1)); !strings.HasPrefix(got, "-"+errLockAndMore) {
-		t.Errorf("with a plain lock: %q", got)
-	}
 }
 
 // As reset_all of python-redis-lock does.
-func TestScriptReleasesAllLocks(t *testing.T) {
-	c := dialReal(t, serveEmbedded(t))
-	resetAll := `EVAL "local locks = redis.call('keys', 'lock:*') for _, lock in pairs(locks) do local signal = 'lock-signal:' .. string.sub(lock, 6) redis.call('del', signal) redis.call('lpush', signal, 1) redis.call('expire', signal, 1) redis.call('del', lock) end return #locks" 0`
+func TestScriptReleasesAllLocks(t *testing.T) { inBothFormats(t, scriptReleasesAllLocks) }
+
+func scriptReleasesAllLocks(t *testing.T, addr string) {
+	c := dialReal(t, addr)
 	for _, step := range []struct{ line, want string }{
 		{resetAll, ":0"},
 		{"SET lock:a x NX PX 90000", "+OK"}, {"SET lock:b y NX", "+OK"}, {"SET other:c z NX PX 90000", "+OK"},
@@ -143,12 +151,6 @@ func TestScriptReleasesAllLocks(t *testing.T) {
 		if got := c.say(t, step.line); !strings.HasPrefix(got, step.want) {
 			t.Errorf("%s: got %q, want %q", step.line, got, step.want)
 		}
-	}
-	for i := range 9 {
-		c.say(t, fmt.Sprintf("SET lock:%d x NX PX 90000", i))
-	}
-	if got := c.say(t, resetAll); !strings.Contains(got, "more than 8 lists; release fewer locks per call") || c.say(t, "EXISTS lock:0") != ":1\r\n" {
-		t.Errorf("with 9 locks: %q", got)
 	}
 }
 
@@ -356,14 +358,21 @@ func (q *turnedQuorum) Start(op *redlock.Op, deadline time.Duration) {
 // A lock whose name was that of a hash a moment ago is taken and released among such keys, as
 // the masters show: in that order, or it would stay for its TTL.
 func TestWhatGoesToAGroupKeepsItsOrder(t *testing.T) {
-	for _, tt := range []struct{ first, second, want string }{
-		{"SET k token NX PX 60000", "DELEX k IFEQ token", "+OK :1"},
-		{"SET n 2 XX", "GET n", "+OK $1 2"},
-		{"SET n 2 XX", "MGET n k", "+OK *2 $1 2 $-1"},
-		{"MGET n k", "SET n 2 XX", "*2 $1 1 $-1 +OK"},
+	for _, tt := range []struct {
+		stage               stage.Stage
+		first, second, want string
+	}{
+		{stage.Split, "SET k token NX PX 60000", "DELEX k IFEQ token", "+OK :1"},
+		{stage.Split, "SET n 2 XX", "GET n", "+OK $1 2"},
+		{stage.Split, "SET n 2 XX", "MGET n k", "+OK *2 $1 2 $-1"},
+		{stage.Split, "MGET n k", "SET n 2 XX", "*2 $1 1 $-1 +OK"},
+		// In format 4 no command on the same key starts before an overwrite has finished.
+		{stage.Unified, "SET k token NX PX 60000", "DELEX k IFEQ token", "+OK :1"},
+		{stage.Unified, "SET k token NX PX 60000", "MGET n k", "+OK *2 $1 1 $5 token"},
+		{stage.Unified, "MGET n k", "SET n 2 XX", "*2 $1 1 $-1 +OK"},
 	} {
 		t.Run(tt.first+" "+tt.second, func(t *testing.T) {
-			cluster, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout})
+			cluster, err := masters.Open(masters.Config{Embedded: 3, FirstStage: &tt.stage, OpTimeout: opTimeout})
 			if err != nil {
 				t.Fatal(err)
 			}

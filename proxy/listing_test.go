@@ -6,14 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/masters"
 )
 
 // flushingProxy connects to a new proxy that allows FLUSHALL. Without servers its masters are embedded.
-func flushingProxy(t *testing.T, servers []masters.Addr) *realClient {
+func flushingProxy(t *testing.T, first stage.Stage, servers []masters.Addr) *realClient {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	cluster, err := masters.Open(masters.Config{Masters: servers, OpTimeout: opTimeout, Logger: quiet})
+	cluster, err := masters.Open(masters.Config{Masters: servers, FirstStage: &first, OpTimeout: opTimeout, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,14 +45,17 @@ func wantReplies(t *testing.T, c *realClient, steps ...string) {
 	}
 }
 
-func TestListingsShowTheClientsKeys(t *testing.T) {
+func TestListingsShowTheClientsKeys(t *testing.T) { eachFormat(t, listingsShowTheClientsKeys) }
+
+func listingsShowTheClientsKeys(t *testing.T, first stage.Stage) {
 	redis := dialReal(t, startRedis(t))
 	unordered := func(reply string) []string { return slices.Sorted(strings.SplitSeq(reply, "\r\n")) }
 	for _, servers := range [][]masters.Addr{nil, threeServers(t)} {
-		ours := flushingProxy(t, servers)
+		ours := flushingProxy(t, first, servers)
 		for _, write := range []string{
 			"INCR user:{g}:n", "RANDOMKEY", "HSET {g}h f 1", "SET lock token NX EX 600", "SET user:{g}:lock token NX EX 600", "RPUSH list a", "ZADD z 1 a",
-			"SADD {big}s " + strings.Repeat("x", 9000), "HDEL none f", "DEL z", "LPOP list", "DEL {g}h", "FLUSHALL",
+			"SADD {big}s " + strings.Repeat("x", 9000), "HDEL none f", "DEL z", "LPOP list", "DEL {g}h",
+			"SET lock other EX 600", "GETSET user:{g}:lock other", "GETDEL lock", "DEL user:{g}:lock", "FLUSHALL",
 		} {
 			for _, line := range []string{write, "DBSIZE", "KEYS *", "KEYS user:*", "KEYS g", "SCAN 0 COUNT 99", "SCAN 0 COUNT 99 TYPE string", "SCAN 0 COUNT 99 TYPE hash MATCH *h"} {
 				if got, want := ours.say(t, line), redis.say(t, line); !slices.Equal(unordered(got), unordered(want)) {
@@ -62,9 +66,11 @@ func TestListingsShowTheClientsKeys(t *testing.T) {
 	}
 }
 
-func TestKeysAreUsableAfterAFlush(t *testing.T) {
+func TestKeysAreUsableAfterAFlush(t *testing.T) { eachFormat(t, keysAreUsableAfterAFlush) }
+
+func keysAreUsableAfterAFlush(t *testing.T, first stage.Stage) {
 	servers := threeServers(t)
-	a, b := flushingProxy(t, servers), flushingProxy(t, servers)
+	a, b := flushingProxy(t, first, servers), flushingProxy(t, first, servers)
 	for _, flusher := range []*realClient{a, b} {
 		onAll(t, servers, "SADD {foreign}set x", ":1\r\n")
 		wantReplies(t, a, "INCR m → :", "INCR {g}n → :1")
@@ -76,7 +82,7 @@ func TestKeysAreUsableAfterAFlush(t *testing.T) {
 // Earlier releases flush by deleting the record on the masters.
 func TestLockInPlaceOfADeletedRecordIsRecognized(t *testing.T) {
 	servers := threeServers(t)
-	c := flushingProxy(t, servers)
+	c := flushingProxy(t, stage.Split, servers)
 	wantReplies(t, c, "INCR m → :1")
 	onAll(t, servers, "HEXISTS m accepted", ":1\r\n")
 	onAll(t, servers, "DEL m", ":1\r\n")

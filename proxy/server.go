@@ -124,6 +124,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		MaxTTL:     s.cfg.MaxTTL.Milliseconds(),
 		Reserved:   exec.ReservedPrefix,
 		Groups:     true,
+		Unified:    s.engine.Unified,
 		Scripts:    scripts,
 		Receivers:  func(channel []byte) int64 { return s.hub.receivers(string(channel)) },
 	}

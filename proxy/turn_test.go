@@ -271,18 +271,6 @@ func TestWhoMeetsAHashHoldsUpNobodyInLine(t *testing.T) {
 	}, func(cfg *Config) { cfg.WaitKeys, cfg.WaitTime = "*", time.Minute })
 }
 
-// The masters remember a hash for a while; what is taken there meanwhile has no number.
-func TestWhereAHashWasNoLockIsGivenWithoutItsNumber(t *testing.T) {
-	inLine(t, func(t *testing.T, s *Server) {
-		c := newCaller(s)
-		want(t, "hash", c.says("HSET k field 1", "DEL k"), ":1 :1")
-		want(t, "REDLOCK LOCK", c.says("REDLOCK LOCK k me 30000"), "-"+errNotPlain)
-		want(t, "SET", c.says("SET k me NX PX 30000"), "+OK")
-		want(t, "REDLOCK FENCE", c.says("REDLOCK FENCE k me"), "-"+errNotPlain)
-		want(t, "REDLOCK KEEP", c.says("REDLOCK KEEP k me 3000"), "-"+errNotPlain)
-	})
-}
-
 // A script may say that its caller has the lock already.
 func TestWhoHasTheLockDoesNotWaitForIt(t *testing.T) {
 	inLine(t, func(t *testing.T, s *Server) {

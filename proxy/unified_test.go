@@ -9,15 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/masters"
 )
 
 // withUnified runs f in virtual time, with clients of two proxies on masters in record format 4.
 func withUnified(t *testing.T, defaultTTL time.Duration, f func(t *testing.T, a, b unifiedClient)) {
 	synctest.Test(t, func(t *testing.T) {
-		first := stage.Unified
-		locks, err := masters.Open(masters.Config{Embedded: 3, FirstStage: &first, Logger: slog.New(slog.DiscardHandler)})
+		locks, err := masters.Open(masters.Config{Embedded: 3, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,6 +71,7 @@ func TestUnifiedKeyspaceRepliesAsRedis(t *testing.T) {
 	const (
 		lockAndCount  = `EVAL "if redis.call('set',KEYS[1],ARGV[1],'NX','EX',600) then return redis.call('incr',KEYS[2]) end return 0" 2 `
 		compareAndSet = `EVAL "if redis.call('get',KEYS[1])==ARGV[1] then redis.call('set',KEYS[1],ARGV[2]) return 1 end return 0" 1 `
+		lockAndPush   = `EVAL "if redis.call('set',KEYS[1],ARGV[1],'NX','EX',600) then redis.call('rpush',KEYS[2],ARGV[1]) redis.call('expire',KEYS[2],600) end" 2 `
 		release       = `EVAL "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) end return 0" 1 `
 	)
 	large := strings.Repeat("x", 2<<20)
@@ -86,6 +85,12 @@ func TestUnifiedKeyspaceRepliesAsRedis(t *testing.T) {
 		"compare-and-set": {"SET k 0 NX EX 600", compareAndSet + "k 0 exclusive", "TTL k", release + "k exclusive", "SET k 0 NX EX 600", "INCR k", "DECR k", release + "k 0", "EXISTS k"},
 		"no common tag":   {lockAndCount + "a n x", lockAndCount + "a n y", "SET a y NX", release + "a x", lockAndCount + "a n y", "MGET a n"},
 		"several keys":    {"SET a 1", "MSET a 2 b 3", "RENAME a c", "MSETNX a 4 b 5", "MGET a b c", "DEL a b c", "DBSIZE"},
+		"tagged register": {"INCR {t}a", "SET {t}a x NX", "DEL {t}a", "SET {t}a x NX", "HLEN {t}a"},
+		"two collections": {`EVAL "redis.call('hset',KEYS[1],'f','v') return redis.call('hlen',KEYS[2])" 2 a b`, "SET b x", `EVAL "return {redis.call('hlen',KEYS[1]),redis.pcall('hlen',KEYS[2])}" 2 a b`},
+		"lock and list":   {lockAndPush + "a l x", lockAndPush + "b l y", lockAndPush + "a l z", "LRANGE l 0 -1", "MGET a b"},
+		"KEYS in script":  {"SET lock:a x", "SET lock:a y", "SET lock:b x", resetAll, "EXISTS lock:a lock:b", "LPOP lock-signal:a"},
+		"many signals":    {"MSETNX lock:1 x lock:2 x lock:3 x lock:4 x lock:5 x lock:6 x lock:7 x lock:8 x lock:9 x", resetAll, "KEYS lock:*", "LPOP lock-signal:9"},
+		"2 MiB tag":       {"MSETNX {t}a a {t}b b", "SET {t}a " + large[:1<<20], "SET {t}b " + large[:1<<20], "INCR {t}n", "SET {t}a c", "STRLEN {t}b"},
 		"2 MiB value":     {"SET k a", "SET k " + large, "STRLEN k", "GETSET k b", "GET k"},
 	} {
 		redis.say(t, "FLUSHALL")
@@ -101,6 +106,26 @@ func TestUnifiedKeyspaceRepliesAsRedis(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestKeyOfDeletedHashHasFencingTokens(t *testing.T) {
+	withUnified(t, 0, func(t *testing.T, a, b unifiedClient) {
+		a.say("HSET k field 1", ":1")
+		b.say("REDLOCK KEEP k me 3000", "-"+errNotPlain)
+		a.say("DEL k", ":1")
+		if granted, read := a.number("REDLOCK LOCK k me 3000"), b.number("REDLOCK FENCE k me"); granted != read {
+			t.Errorf("one grant has the tokens %d and %d", granted, read)
+		}
+	})
+}
+
+// A listing reads a large group through the register, so it must not run in that group's round.
+func TestKeysInTransactionOnLargeGroup(t *testing.T) {
+	withUnified(t, 0, func(t *testing.T, a, _ unifiedClient) {
+		wantReplies(t, &realClient{a.Conn, a.replies}, "HSET h f "+strings.Repeat("x", 9000)+" → :1",
+			"MULTI → +OK", "KEYS * → +QUEUED", "HSET h g 1 → +QUEUED", "EXEC → *2\r\n*1\r\n$1\r\nh\r\n:1",
+			`EVAL "redis.call('hdel','h','g') return redis.call('keys','*')" 1 h → -ERR redlock-proxy: this script calls KEYS after`, "HLEN h → :2")
+	})
 }
 
 func TestOverwrittenKeyHasFencingTokens(t *testing.T) {

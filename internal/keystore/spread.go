@@ -126,7 +126,7 @@ func (p *spread) run() {
 func (p *spread) transact(keys keyMap) {
 	switch groups := keys.groups(); {
 	case p.s.Stage() == stage.Split:
-		p.t.Done(Result{}, Refusal(keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0]))+", until REDLOCK UPGRADE has run"))
+		p.t.Done(Result{}, Refusal(keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0]))))
 	case p.s.Stage() == stage.Draining:
 		p.s.route(p.t)
 	default:

@@ -59,7 +59,7 @@ func (c *Command) reset(e *Env, db int) {
 	c.Kind, c.DB, c.env = KindRead, db, e
 	c.Swaps, c.DefaultTTL, c.MayLearn, c.isScript = nil, false, false, false
 	c.shape, c.fault, c.holder, c.Wait = shapeOne, "", nil, 0
-	c.plan.published, c.plan.typed, c.plan.seed = nil, nil, 0
+	c.plan.published, c.plan.typed, c.plan.listed, c.plan.seed = nil, nil, nil, 0
 	c.args, c.queue, c.watched, c.typed = nil, nil, nil, false
 }
 

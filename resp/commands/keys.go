@@ -287,7 +287,7 @@ const bytesAllowStep = 8
 
 // begin prepares a run of c on keys.
 func (m *machine) begin(keys *keyspace.Keys, c *Command) {
-	m.env, m.now, m.heard = c.env, keys.Now(), nil
+	m.env, m.now, m.heard, m.listed = c.env, keys.Now(), nil, c.plan.listed
 	m.keys, m.keysDB, m.Seed = keys, c.DB, c.plan.randomSeed()
 	m.Start()
 	if m.Allow(keys.Size() / bytesAllowStep); c.isAlone() {

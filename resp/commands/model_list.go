@@ -20,6 +20,16 @@ import (
 // A key is a list if one of the runs that a plan needs pushes to it. Otherwise,
 // and for all other commands, there is nothing at a key that was pushed to.
 
+// In record format 4 that shortcut serves only the signal of python-redis-lock: the script
+// deletes the list, pushes signalElement and sets signalTTL. Other scripts store their elements.
+const (
+	signalElement = "1"
+	signalTTL     = 1000
+)
+
+// storesLists reports whether the register can run a script on both locks and lists.
+func (m *machine) storesLists() bool { return m.env.Unified != nil && m.env.Unified(m.model.db) }
+
 // maxScriptLists bounds the lists that one script pushes to. Libraries have one;
 // each costs another run.
 const maxScriptLists = 8
@@ -74,9 +84,11 @@ func modelPush(m *machine, args [][]byte) (lua.Value, error) {
 	switch {
 	case err != nil:
 		return lua.Value{}, err
+	case list != nil && (list.length != 0 || len(args) != 3 || string(args[2]) != signalElement) && m.storesLists():
+		return lua.Value{}, m.needsList(key, "stores elements in %.64q", key)
 	case list != nil:
 		return list.push(args[0], int64(len(args)-2)), nil
-	case len(l.lists) == maxScriptLists && m.listed != nil: // nor do the keys of one group serve it
+	case len(l.lists) == maxScriptLists && m.listed != nil && !m.storesLists(): // nor do the keys of one group serve it
 		return lua.Value{}, m.Refuse("pushes to more than %d lists; release fewer locks per call (python-redis-lock: use reset() instead of reset_all())", maxScriptLists)
 	case len(l.lists) == maxScriptLists:
 		return lua.Value{}, m.needsList(key, "pushes to more than %d lists", maxScriptLists)

@@ -225,11 +225,13 @@ func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
 		return lua.Value{}, m.unknown()
 	}
 	if m.listed == nil {
-		keys, err := m.env.Keys(m.model.db, args[1])
-		if err != nil {
+		if m.keys != nil { // a listing may read the group, and would wait for this very run
+			return lua.Value{}, m.Refuse("calls KEYS after it has used a key; call KEYS first")
+		}
+		var err error
+		if m.listed, err = m.env.list(m.model.db, args[1]); err != nil {
 			return m.fail("NOQUORUM " + err.Error())
 		}
-		m.listed = append([]string{string(args[1])}, keys...)
 	}
 	if m.listed[0] != string(args[1]) {
 		return lua.Value{}, m.Refuse("calls KEYS with more than one pattern")
@@ -250,6 +252,15 @@ func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
 		}
 	}
 	return lua.Tab(t), nil
+}
+
+// list returns a pattern, followed by the keys that match it.
+func (e *Env) list(db int, pattern []byte) ([]string, error) {
+	keys, err := e.Keys(db, pattern)
+	if err != nil {
+		return nil, err
+	}
+	return append([]string{string(pattern)}, keys...), nil
 }
 
 // modelTime is the time at which the script began, as in Redis.

@@ -241,6 +241,8 @@ func modelExpireBy(u keyspace.Unit, command string) modelRun {
 		}
 		if list, err := m.findList(args[1]); err != nil {
 			return lua.Value{}, err
+		} else if list != nil && (ttl != signalTTL || flags != 0) && m.storesLists() {
+			return lua.Value{}, m.needsList(args[1], "stores elements in %.64q", args[1])
 		} else if list != nil {
 			return list.expire(args[0], ttl, flags), nil
 		}

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -70,13 +71,14 @@ func (e *Env) Transaction(c *Command, commands [][][]byte, watched []Watched, db
 		c.typed = c.typed || w.Print != 0 // then only those keys show whether it has changed
 	}
 	if c.typed {
-		return ""
+		return c.listAhead()
 	}
 	tx := &transaction{watched: watched, commands: make([]queued, len(commands))}
 	for i, args := range commands {
 		if transactionCommandOf(args[0]).run == nil {
 			if ok, _ := keyspace.Serves(args[0]); ok {
-				return aborted(c.needsKeys(args))
+				refusal := aborted(c.needsKeys(args))
+				return cmp.Or(c.listAhead(), refusal)
 			}
 		}
 		if reason := tx.commands[i].fill(e, args); reason != "" {
@@ -91,6 +93,21 @@ func (e *Env) Transaction(c *Command, commands [][][]byte, watched []Watched, db
 	c.spare()
 	if errText = e.reservedKey(c); errText != "" {
 		return aborted(errText)
+	}
+	return ""
+}
+
+// listAhead runs the KEYS of a transaction that needs the register, where it cannot run.
+func (c *Command) listAhead() (errText string) {
+	for _, args := range c.queue {
+		if c.plan.listed != nil || c.env.Keys == nil || !strings.EqualFold(string(args[0]), "keys") {
+			continue
+		}
+		var err error
+		if c.plan.listed, err = c.env.list(c.DB, args[1]); err != nil {
+			c.typed = false
+			return aborted("NOQUORUM " + err.Error())
+		}
 	}
 	return ""
 }

@@ -159,10 +159,11 @@ func sizeOf(args [][]byte) (n int) {
 	return n
 }
 
-// OtherGroup is the error for a key that cannot be used together with those of a group.
+// OtherGroup is the error for a key that cannot be used together with those of a group,
+// as under record format 3.
 func OtherGroup(key, group []byte) string {
 	return "ERR the key '" + string(key) + "' is not in the group {" + string(group) +
-		"}: keys used together must share a hash tag, such as {a}:x and {a}:y"
+		"}: run REDLOCK UPGRADE; until then, keys used together must share a hash tag, such as {a}:x and {a}:y"
 }
 
 // commands is only read.

@@ -89,6 +89,9 @@ func (e *Engine) stage(db int) stage.Stage {
 	return s.Stage()
 }
 
+// Unified reports whether a database follows the rules of record format 4.
+func (e *Engine) Unified(db int) bool { return e.stage(db) != stage.Split }
+
 // do runs a task and calls done with its result. A reply that is an error becomes the error.
 func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
 	s, err := e.store(db)

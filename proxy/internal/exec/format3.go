@@ -15,7 +15,10 @@ import (
 // register cannot adopt a string lock, and a tagged key in the register leaves no trace under
 // its own name.
 
-const errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; create counters with INCR, then EXPIRE, or run REDLOCK UPGRADE"
+const (
+	errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; run REDLOCK UPGRADE, or create counters with INCR, then EXPIRE"
+	errInRegister  = "WRONGTYPE the key holds a counter or collection, or did within the last minute; use another key for REDLOCK LOCK, FENCE and KEEP"
+)
 
 // missedRegister reports whether operation i found a group's record, or found nothing at a key
 // that may be stored under its hash tag.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
@@ -88,6 +89,8 @@ func (j *job) continueLease(out *redlock.Outcome) {
 		j.renewAt((l.sent + l.ttl/3).Truncate(renewalTick))
 	case first && out.Err != nil:
 		j.slot.Fail(noQuorum(out.Err))
+	case first && out.Case == redlock.CaseWrong && j.stage == stage.Split:
+		j.slot.Fail(errInRegister)
 	case first && out.Case == redlock.CaseWrong:
 		j.slot.Fail(errNotPlain)
 	case first:

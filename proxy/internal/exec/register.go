@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	errNotPlain = "WRONGTYPE the key holds a counter or collection, or did within the last minute; use another key for REDLOCK LOCK, FENCE and KEEP"
+	errNotPlain = "WRONGTYPE the key holds a collection; use another key for REDLOCK LOCK, FENCE and KEEP"
 	errForeign  = "WRONGTYPE another program wrote this key directly to the masters; use dedicated masters for locks"
 )
 

@@ -76,7 +76,7 @@ func (j *job) moveToRegister() {
 	j.waiter.leave(false)
 	keys, errText := j.cmd.Touches()
 	if j.needsString() {
-		errText = errNotPlain
+		errText = errInRegister
 	}
 	if errText != "" {
 		j.slot.Fail(errText)

@@ -131,15 +131,11 @@ func (s *servers) checkRemainingForms(t *testing.T, types []string) {
 
 func (s *servers) checkForm(t *testing.T, kind, form string, m mode) {
 	name, _ := keywords(form)
-	l := tagged
-	if kind == "lock" || createsString(name) && m == pipeline {
-		l = untagged
-	}
 	if !slices.Contains(allTypes, kind) {
 		kind = "hash"
 	}
 	t.Run(name+"/"+string(m), func(t *testing.T) {
-		rapid.Check(t, s.property(l, focusOn(syntax[kind][0], form, m)))
+		rapid.Check(t, s.property(mixed, focusOn(syntax[kind][0], form, m)))
 		if missing := s.uncovered(form, m); len(missing) > 0 {
 			t.Errorf("%v never succeeded; raise -rapid.checks", missing)
 		}

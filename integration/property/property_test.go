@@ -26,8 +26,43 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// layout is a way to name and use keys.
+type layout struct {
+	name   string
+	keys   [keyCount]string // formats that take the number of the run
+	types  []string         // each is the main type of one subtest
+	others []string         // further parts of the syntax
+}
+
+var (
+	allTypes = []string{"lock", "counter", "hash", "list", "set", "zset"}
+
+	untaggedKeys = [...]string{"%da", "%db", "%dc"}
+	taggedKeys   = [...]string{"{%d}a", "{%d}b", "{%d}c"}
+
+	// With lock commands alone, most keys stay out of the register.
+	lockLayouts = []layout{
+		{"locks", untaggedKeys, []string{"lock"}, []string{"database"}},
+		{"tagged-locks", taggedKeys, []string{"lock"}, []string{"database"}},
+	}
+	// mixed has a tagged key, the key that its group is named after, and one of another group.
+	mixed   = layout{"mixed", [...]string{"{%db}a", "%db", "{%d}c"}, allTypes, []string{"rename", "database"}}
+	layouts = append([]layout{mixed, {"untagged", untaggedKeys, allTypes, mixed.others}}, lockLayouts...)
+)
+
 func TestSameRepliesAsRedis(t *testing.T) {
 	newServers(t, startProxy(t)).check(t, slices.Sorted(maps.Keys(syntax)))
+}
+
+// Record format 3 matches Redis only for keys that are all string locks.
+func TestSameRepliesInFormat3(t *testing.T) {
+	first := startRedis(t)
+	expect(t, dial(t, first).do("CLIENT", "SETNAME", "redlock-proxy"), "+OK") // as an older proxy does
+	s := newServers(t, startProxyOn(t, first, startRedis(t), startRedis(t)))
+	if info := dial(t, s.proxyAddr).do("INFO", "redlock"); !strings.Contains(info.text, "upgrade:available") {
+		t.Fatalf("the masters are not in format 3: %v", info)
+	}
+	s.checkLayouts(t, lockLayouts, []string{"lock"})
 }
 
 // Redis 8.4 adds the conditional forms of SET, DELEX and DIGEST.
@@ -44,9 +79,15 @@ func TestSameRepliesAsRedis8(t *testing.T) {
 	newServers(t, proxy).check(t, []string{"lock"})
 }
 
-// check runs one subtest for each layout and main type.
 func (s *servers) check(t *testing.T, types []string) {
 	t.Run("syntax", s.checkSyntaxIsComplete)
+	if s.checkLayouts(t, layouts, types); !t.Failed() {
+		t.Run("remaining", func(t *testing.T) { s.checkRemainingForms(t, types) })
+	}
+}
+
+// checkLayouts runs one subtest for each layout and main type.
+func (s *servers) checkLayouts(t *testing.T, layouts []layout, types []string) {
 	generic := s.forms("generic")
 	for _, l := range layouts {
 		others := s.forms(slices.Concat(l.types, slices.Repeat(l.others, len(l.types)))...)
@@ -60,9 +101,6 @@ func (s *servers) check(t *testing.T, types []string) {
 				rapid.Check(t, s.property(l, generator{s.forms(main), generic, others}.sequence))
 			})
 		}
-	}
-	if !t.Failed() {
-		t.Run("remaining", func(t *testing.T) { s.checkRemainingForms(t, types) })
 	}
 }
 
@@ -106,6 +144,10 @@ func startRedis(t *testing.T, flags ...string) (addr string) {
 }
 
 func startProxy(t *testing.T) (addr string) {
+	return startProxyOn(t, startRedis(t), startRedis(t), startRedis(t))
+}
+
+func startProxyOn(t *testing.T, masters ...string) (addr string) {
 	binary := os.Getenv("TEST_PROXY_BINARY")
 	if binary == "" {
 		var err error
@@ -113,7 +155,7 @@ func startProxy(t *testing.T) (addr string) {
 			t.Fatal(err)
 		}
 	}
-	p, err := harness.StartProxy(binary, []string{startRedis(t), startRedis(t), startRedis(t)}, "--allow-flush=true", "--op-timeout", "5s")
+	p, err := harness.StartProxy(binary, masters, "--allow-flush=true", "--op-timeout", "5s")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,6 @@ type run struct {
 	*servers
 	t            *rapid.T
 	proxy, redis *client
-	layout       layout
 	keys         []string
 	usedExpiries map[int]bool
 	watches      watches
@@ -32,10 +31,10 @@ type run struct {
 
 // newRun uses new key names, so that no earlier sequence can affect this one.
 func (s *servers) newRun(t *rapid.T, l layout, protocol string) *run {
-	r := &run{servers: s, t: t, layout: l, proxy: dial(t, s.proxyAddr), redis: dial(t, s.redisAddr), usedExpiries: map[int]bool{}}
+	r := &run{servers: s, t: t, proxy: dial(t, s.proxyAddr), redis: dial(t, s.redisAddr), usedExpiries: map[int]bool{}}
 	s.runs++
 	for i := range keyCount {
-		r.keys = append(r.keys, fmt.Sprintf(l.keyFormat, s.runs, 'a'+i))
+		r.keys = append(r.keys, fmt.Sprintf(l.keys[i], s.runs))
 	}
 	for _, c := range []*client{r.proxy, r.redis} {
 		if hello := c.do("HELLO", protocol); hello.failed() {
@@ -77,10 +76,8 @@ func (r *run) render(commands []command) [][]string {
 	return all
 }
 
-// step asks the proxy first. What it rejects with a known error is not sent to
-// Redis, so comparing the contents also shows that a rejection changes nothing.
 func (r *run) step(s step) {
-	switch s = r.layout.avoidKnownDifferences(s); s.mode {
+	switch s.mode {
 	case pipeline:
 		r.pipeline(s)
 	case transaction:
@@ -112,10 +109,8 @@ func (r *run) pipeline(s step) {
 	replies := r.proxy.pipeline(commands)
 	r.t.Logf("%q -> %v", commands, replies)
 	for i, got := range replies {
-		if !r.layout.mayReject(got) {
-			r.compare(commands[i][0], got, r.onRedis(commands[i])[0])
-			r.count(s.commands[i], pipeline, got)
-		}
+		r.compare(commands[i][0], got, r.onRedis(commands[i])[0])
+		r.count(s.commands[i], pipeline, got)
 	}
 }
 
@@ -124,14 +119,8 @@ func (r *run) atomic(s step, commands [][]string) {
 	last := len(commands) - 1
 	got := r.proxy.pipeline(commands)
 	r.t.Logf("%q -> %v", commands, got[last])
-	if r.layout.mayReject(got[last]) {
-		if s.mode == transaction {
-			r.onRedis([]string{"UNWATCH"})
-		}
-		return
-	}
 	if s.mode == transaction && got[last].items != nil && !r.watches.changed {
-		r.onRedis([]string{"UNWATCH"}) // see noOpWrite
+		r.onRedis([]string{"UNWATCH"}) // see watches
 	}
 	want := r.onRedis(commands...)
 	for i := range last {

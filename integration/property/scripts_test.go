@@ -15,12 +15,10 @@ func TestScripts(t *testing.T) {
 		expect(t, c.do("EVAL", acquire, "1", "locks:EX:page", "second"), ":0")
 		expect(t, c.do("HGET", "page", "EX"), `"first"`)
 	})
-	t.Run("a key of another group rejects the whole script", func(t *testing.T) {
+	t.Run("a key is not declared", func(t *testing.T) {
 		c := dial(t, addr)
-		for _, call := range []string{"redis.call", "redis.pcall"} {
-			expect(t, c.do("EVAL", `redis.call('incr', KEYS[1]) `+call+`('incr', 'other')`, "1", "n"), "-ERR the key 'other' is not in the group {n}")
-			expect(t, c.do("EXISTS", "n", "other"), ":0")
-		}
+		expect(t, c.do("EVAL", `redis.call('incr', KEYS[1]) return redis.call('incr', 'other')`, "1", "n"), ":1")
+		expect(t, c.do("EXISTS", "n", "other"), ":2")
 	})
 	t.Run("a random token is new and is the one stored", func(t *testing.T) {
 		c, seen := dial(t, addr), map[string]bool{}

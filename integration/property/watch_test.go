@@ -2,7 +2,7 @@ package property
 
 import "fmt"
 
-// watches follows the watched keys on Redis, to recognize the noOpWrite difference.
+// watches follows the watched keys on Redis, to recognize a write that changes nothing.
 type watches struct {
 	states  map[string]string // at WATCH
 	changed bool              // after any command since then

@@ -21,12 +21,31 @@
 -- record, 2 a string, 3 anything else), and 1 if the step was done or 2 for a promise
 -- instead. Unless a value was accepted, the former record follows: the ballots promised and
 -- accepted, the value's age in microseconds, and the value. For r and p the copies follow,
--- each as {key index, token, tag, TTL}, or {key index} for foreign data.
+-- each as {key index, token, tag, TTL}, or {key index} for foreign data. The fast paths
+-- return only what was there.
 local key, step, ballot, life = KEYS[1], string.lower(ARGV[1]), ARGV[3], ARGV[4]
 local freezes = step ~= ARGV[1]
 local time = call('TIME')
 local now = time[1] * 1000000 + time[2]
 if now > ARGV[2] * 1000 then return {} end
+
+-- Fast paths, for a new group and for an Accept that meets no copy.
+local record
+if step == 'a' then
+  record = try('HMGET', key, 'promised', 'ends')
+  if record[1] == ballot and not record[2] and not KEYS[2] then
+    call('PEXPIRE', key, life)
+    call('HSET', key, 'promised', ARGV[7] ~= '' and ARGV[7] or ballot, 'accepted', ballot,
+      'born', now - ARGV[5], 'value', ARGV[6], 'held', '0')
+    return 1
+  end
+elseif step == 'p' and not KEYS[2] and call('EXISTS', key) == 0 then
+  call('HSET', key, 'promised', ballot, 'held', now + ARGV[5])
+  call('PEXPIRE', key, life)
+  return 0
+end
+
+-- #include helpers
 local millis = math.floor(now / 1000)
 
 -- inspect takes the reply to HMGET name promised ends …, and returns what is at the key and
@@ -59,8 +78,7 @@ local function write(name, held, ends, ttl, exact, ...)
 end
 
 local anyBallot = '000000000000000100000000000000000000'
-local record = step == 'a' and try('HMGET', key, 'promised', 'ends') or
-  try('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held')
+record = record or try('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held')
 local held, ends = inspect(key, record)
 local shown, promised = held == 2 and freezes and 0 or held, record[1] or ''
 local done, hold = 1, ARGV[5]

@@ -65,6 +65,9 @@ func freezeLife(k acceptor.Key) int64 { return min(max(k.Life, 1), redlock.MaxTT
 
 // decodeStep reads the answer of registerScript.
 func decodeStep(s *acceptor.Step, r dial.Reply) redlock.Answer {
+	if r.Kind == ':' && (s.Kind == acceptor.Prepare && r.Text == "0" || s.Kind == acceptor.Accept && r.Text == "1") {
+		return redlock.Answer{Status: redlock.Answered, Applied: true, Step: &acceptor.Answer{Held: acceptor.Held(r.Int()), Done: true}}
+	}
 	fields := r.Elements()
 	switch {
 	case r.Kind != '*':

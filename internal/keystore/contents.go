@@ -64,6 +64,11 @@ func (c *Contents) encode(dst []byte) []byte {
 // Pending reports whether a transaction has not finished with the group.
 func (c *Contents) Pending() bool { return c.meta.Intent != nil || len(c.meta.Commits) > 0 }
 
+// Untidy reports whether the value has metadata that never expires unless [Store.Tidy] visits a key.
+func (c *Contents) Untidy(key []byte) bool {
+	return c.Pending() || slices.ContainsFunc(c.meta.Notes, func(n note) bool { return redlock.IsForever(n.Life) && bytes.Equal(n.Key, key) })
+}
+
 // Life returns for how many milliseconds the value must be kept.
 func (c *Contents) Life() int64 {
 	if c.Pending() {

@@ -56,9 +56,9 @@ func (s *scrubber) untidy(m reader, names []string, held [][]copied, apart int64
 	}
 	return untidy, s.visitGroups(m, &lasting, bytes, func(k int, group *keystore.Contents) {
 		if f := frozenStateOf(held, k); f.values > 0 {
-			untidy[k] = group.Pending()
+			untidy[k] = group.Untidy([]byte(names[k]))
 		} else {
-			untidy[k] = f.longest > group.FrozenFor([]byte(names[k]))+max(freezeExcess, short)
+			untidy[k] = group.Untidy([]byte(names[k])) || f.longest > group.FrozenFor([]byte(names[k]))+max(freezeExcess, short)
 		}
 	})
 }

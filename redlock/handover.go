@@ -23,6 +23,10 @@ type Handover struct {
 	// leftovers, so it holds only if no key has their token now.
 	Unadopted Outcome
 	Certain   bool
+	// Minority replaces Deleted if the targets had too few copies to hold the lock.
+	Minority []Grant
+	// Unconditional says that the operation deletes its only key without reading the value.
+	Unconditional bool
 }
 
 // Replaces reports whether the swap has a case that only the register may apply.
@@ -98,7 +102,9 @@ func (o *operation) unrestrict(out *Outcome) {
 }
 
 func (o *operation) handover() Outcome {
-	return Outcome{Case: CaseWrong, State: State{Kind: WrongType}, Handover: &Handover{Revoked: o.revoked}}
+	s := &o.op.Swap
+	h := &Handover{Revoked: o.revoked, Unconditional: s.Other.Effect == Delete && !s.HasToken && !s.Shows && len(s.And) == 0}
+	return Outcome{Case: CaseWrong, State: State{Kind: WrongType}, Handover: h}
 }
 
 // isFrozen reports whether master i showed a frozen key. Such an answer is no vote.
@@ -155,6 +161,7 @@ func (r *round) noteDeleted(t *tally, h *Handover) {
 		}
 	}
 	h.Unadopted, h.Certain = r.released(), true
+	targets := &h.Deleted
 	switch {
 	case o.look != nil:
 		h.Unadopted = o.look.seen
@@ -165,12 +172,14 @@ func (r *round) noteDeleted(t *tally, h *Handover) {
 		}
 	case deleted+silent >= t.need, t.several && deleted > 0: // frozen masters skip several keys
 		h.Certain = deleted >= t.need
+	case deleted > 0, silent > 0 && r.table.ID != anonymous:
+		targets = &h.Minority
 	default:
 		return
 	}
 	for k := range r.table.Keys() {
 		if p := r.table.Part(k); p.Mine.Effect == Delete {
-			h.Deleted = append(h.Deleted, Grant{p.Key, p.Token, p.ID})
+			*targets = append(*targets, Grant{p.Key, p.Token, p.ID})
 		}
 	}
 }

@@ -22,6 +22,8 @@ type note struct {
 	Adopted bool            `json:"adopted,omitempty"` // otherwise it had no quorum
 	Age     int64           `json:"age"`               // milliseconds since the decision
 	Life    int64           `json:"life"`              // the age at which it is dropped
+
+	Placeholder bool `json:"placeholder,omitempty"`
 }
 
 func (n *note) left() int64 {
@@ -57,19 +59,24 @@ func (g *group) adopt() {
 			if grant.Held && g.Keys.LifeOf(grant.Key) == 0 {
 				g.exclude(grant.Key, ErrTaggedLock)
 			}
-		case findNote(g.meta.Notes, grant.Grant) != nil && !g.s.r.Off.Noted:
+		case g.noted(grant) && !g.s.r.Off.Noted:
+		case g.presumes(grant):
+			g.decide(grant, true)
 		case grant.Possible && !grant.Held && !g.s.r.Off.Undecided:
 			g.exclude(grant.Key, errUndecided)
-		default:
-			g.decide(grant)
+		case !grant.Placeholder:
+			g.decide(grant, grant.Held)
 		}
 	}
+	g.dismissPlaceholders()
 	for _, key := range g.view.Foreign {
 		if g.Keys.LifeOf(key) == 0 {
 			g.exclude(key, register.ErrForeign)
 		}
 	}
 }
+
+func (g *group) noted(grant *register.Grant) bool { return findNote(g.meta.Notes, grant.Grant) != nil }
 
 // exclude makes tasks that use a key fail.
 func (g *group) exclude(key []byte, err error) {
@@ -79,10 +86,13 @@ func (g *group) exclude(key []byte, err error) {
 	g.excluded[string(key)] = err
 }
 
-func (g *group) decide(grant *register.Grant) {
+func (g *group) decide(grant *register.Grant, held bool) {
 	s, life := g.s, min(grant.TTL, redlock.Forever)
-	g.meta.Notes = append(g.meta.Notes, note{Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: grant.Held, Life: min(life+s.noteMargin(), redlock.Forever)})
-	if grant.Held {
+	g.meta.Notes = append(g.meta.Notes, note{
+		Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: held, Placeholder: grant.Placeholder,
+		Life: min(life+s.noteMargin(), redlock.Forever),
+	})
+	if held {
 		if g.Keys.LifeOf(grant.Key) > 0 {
 			g.replaced = append(g.replaced, grant.Key)
 		}

@@ -121,6 +121,7 @@ func (g *group) runTask(t *Task) register.Result {
 	if g.meta.Intent != nil && !g.s.r.Off.Intent {
 		return unchanged(g.meta.Intent)
 	}
+	g.decideForDelete(t)
 	w := workspace{s: g.s, keys: g.Keys, notes: g.meta.Notes, excluded: g.excluded, loaded: g.shows, unified: g.view.Unified}
 	r := w.run(t)
 	if len(r.missing) > 0 {

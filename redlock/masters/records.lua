@@ -28,9 +28,11 @@ local function ownCopy(key, kind)
 end
 
 -- mergeCopies follows the rules of copy.lua. It returns false for different grants.
+-- A placeholder (tag 2, see resync_frozen.go) stands for any grant, so it replaces each.
 local function mergeCopies(mine, token, ttl, tag)
   if ttl == '0' then return mine end
   if not mine then return {token = token, tag = tag, ends = millis + ttl} end
+  if tag == '2' then return {token = token, tag = tag, ends = math.max(mine.ends, millis + ttl)} end
   return mine.token == token and matches(string.match(mine.tag, '^%d*'), string.match(tag, '^%d*')) and
     {token = token, tag = string.find(tag, ' ') and tag or mine.tag, ends = math.max(mine.ends, millis + ttl) + 2000}
 end

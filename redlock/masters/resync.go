@@ -119,7 +119,11 @@ func (x *resyncer) work(ctx context.Context, worker int) (err error) {
 func (x *resyncer) retry(ctx context.Context, source int, names []string) (err error) {
 	for try := 0; len(names) > 0 && err == nil && !x.s.off.Disputed; try++ {
 		x.meter.differ(names)
-		if err = x.s.tasks.sleep(ctx, 20*time.Millisecond<<min(try, 3)); err == nil {
+		switch err = x.s.tasks.sleep(ctx, 20*time.Millisecond<<min(try, 3)); {
+		case err != nil:
+		case x.mayAbstain(try):
+			names, err = x.abstain(ctx, source, names)
+		default:
 			names, err = x.copyKeys(ctx, source, names, overwrite)
 		}
 	}

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -79,6 +81,58 @@ func (x *resyncer) write(ctx context.Context, mode copyMode, keys []found) ([]st
 		}
 	}
 	return x.to.io().store(ctx, mode, again)
+}
+
+// disputeTries is how often an unresolved key is read again, for about a second in all, before
+// the master abstains on it. By then a running proxy has rolled back its failed attempts.
+const disputeTries = 8
+
+var placeholderTag = tag{id: abstain.PlaceholderID}
+
+func (t tag) isPlaceholder() bool { return t == placeholderTag }
+
+func (x *resyncer) mayAbstain(try int) bool {
+	return try >= disputeTries && x.s.stage() >= stage.Converting && !x.s.off.Abstain
+}
+
+// abstain is copyKeys for keys that stay unresolved, because only the master's lost vote could
+// tell a lock from an orphan. It freezes each with a placeholder that lasts as long as any of
+// its copies. The master then counts as silent for that key, and votes on all others.
+func (x *resyncer) abstain(ctx context.Context, first int, names []string) (unresolved []string, err error) {
+	mode := keepExisting
+	if x.bare {
+		mode = overwrite
+	}
+	for len(names) > 0 {
+		keys, err := x.read(first, names)
+		if err != nil {
+			return nil, err
+		}
+		names = names[len(keys):]
+		x.noteFreezes(keys)
+		keys = withPlaceholders(keys, x.r.marker)
+		if err := x.to.raiseHorizon(ctx, horizonOver(keys)); err != nil {
+			return nil, err
+		}
+		conflicts, err := x.to.io().store(ctx, mode, keys)
+		if err != nil {
+			return nil, err
+		}
+		x.meter.add(len(keys) - len(conflicts))
+		unresolved = append(unresolved, conflicts...)
+	}
+	return unresolved, nil
+}
+
+// withPlaceholders replaces the locks among keys, in place, and drops absent keys. The token
+// must be new, or a decision about an earlier placeholder would void this one.
+func withPlaceholders(keys []found, token string) []found {
+	for i := range keys {
+		if f := &keys[i]; f.copies > 0 {
+			f.value, f.tag, f.record, f.freezes = token, placeholderTag, cmp.Or(f.record, bareFreeze), true
+		}
+	}
+	return slices.DeleteFunc(keys, func(f found) bool { return f.record == nil })
 }
 
 // copyLateFreezes copies the freezes of values that the resync may have given a quorum. A

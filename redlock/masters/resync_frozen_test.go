@@ -31,7 +31,9 @@ func (e entry) given(now, micros int64, f *found, bare bool) (entry, bool) {
 	}
 	if own := next.frozen; f.copies > 0 {
 		l := entry{kind: redlock.Text, value: []byte(f.value), expiry: now + f.lockTTL, id: f.tag.id, number: f.tag.fence}
-		if own != nil {
+		if own != nil && f.tag.isPlaceholder() {
+			l.expiry = max(l.expiry, own.expiry)
+		} else if own != nil {
 			if string(own.value) != f.value || !own.id.Matches(l.id) {
 				return e, false
 			}
@@ -81,7 +83,7 @@ func TestCopiedRecordsLikeRealRedis(t *testing.T) {
 		}
 		f := found{record: bareFreeze, ttl: w.ttl(), freezes: w.IntN(5) > 0}
 		if f.owned = f.freezes && w.IntN(4) == 0; f.freezes && w.IntN(2) == 0 {
-			f.addLock(&copied{value: fmt.Sprint(w.IntN(2)), tag: tag{redlock.GrantID(w.IntN(3)), w.Int64N(2)}, ttl: w.ttl()})
+			f.addLock(&copied{value: fmt.Sprint(w.IntN(2)), tag: tag{redlock.GrantID(w.IntN(4)), w.Int64N(2)}, ttl: w.ttl()})
 		}
 		mode := []copyMode{keepExisting, keepExisting, fillEmpty}[w.IntN(3)]
 		command := serverIO{&peer{u: u}}.appendRecord([]string{"EVAL", withGrants(oddQuorum, recordsScript), "2", "record", key, string(mode)}, &f)

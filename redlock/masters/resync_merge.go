@@ -61,7 +61,7 @@ func (f *found) addLock(l *copied) {
 	if f.copies++; f.copies == 1 {
 		f.value, f.tag = l.value, l.tag
 	}
-	f.disputed = f.disputed || !f.isGrant(l)
+	f.disputed = f.disputed || !f.isGrant(l) || l.tag.isPlaceholder()
 	f.tag.id, f.lockTTL = cmp.Or(f.tag.id, l.tag.id), max(f.lockTTL, l.remaining()+copyMargin)
 	if f.tag.fence != l.tag.fence {
 		f.tag.fence = 0

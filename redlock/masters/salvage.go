@@ -176,7 +176,7 @@ func (x *salvager) readRows(names []string) ([][]copied, error) {
 
 // thaw reduces a frozen key to its lock, or to its record if the register has taken it over.
 func thaw(c copied) copied {
-	if c.frozen != nil && !c.owned && !c.isAccepted() {
+	if c.frozen != nil && !c.frozen.tag.isPlaceholder() && !c.owned && !c.isAccepted() {
 		return *c.frozen
 	}
 	c.frozen = nil

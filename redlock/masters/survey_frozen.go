@@ -44,7 +44,7 @@ func (v *keyView) show(c *copied, group *keystore.Contents) copied {
 		return copied{key: c.key, kind: redlock.Text, value: string(l.Token), tag: tag{l.ID, l.Fence}, ttl: life}
 	case life > 0:
 		return copied{key: c.key, kind: redlock.WrongType, ttl: life}
-	case c.frozen != nil && !group.Ignores(name, []byte(c.frozen.value), c.frozen.tag.id):
+	case c.frozen != nil && !c.frozen.tag.isPlaceholder() && !group.Ignores(name, []byte(c.frozen.value), c.frozen.tag.id):
 		return *c.frozen
 	case c.isAccepted() && (group.Pending() || v.stage != stage.Unified && group.Keys.Life() > 0):
 		return *c // it stands for keys that are not visible yet

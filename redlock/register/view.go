@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
@@ -34,6 +35,11 @@ type Grant struct {
 	Possible bool  // it may have a quorum, counting all other masters
 	TTL      int64 // the longest that a quorum may have, in milliseconds and with padding
 	Fence    int64 // its fencing token, if a quorum shows one
+
+	// Placeholder says that this is no lock, but stands for any that a master may have lost.
+	Placeholder bool
+	// Presumed says that the lock would be held if placeholders were copies of it.
+	Presumed bool
 
 	disputed bool // its copies differ in TTL or fencing token
 }
@@ -100,10 +106,16 @@ func (rd *round) evaluate(v *View, key []byte, copies []shownCopy, silent int) {
 // grant counts the copies of one grant. Only masters that promised can show that it is held:
 // on another, a release with a lower ballot could still follow.
 func (rd *round) grant(name redlock.Grant, copies []shownCopy, silent int) Grant {
-	g, done, fences := Grant{Grant: name}, 0, map[int64]int{}
+	g, done, fences := Grant{Grant: name, Placeholder: name.ID == abstain.PlaceholderID}, 0, map[int64]int{}
 	var ttls []int64
+	placeholders := 0 // on masters that took the step
 	for _, c := range copies {
 		if c.Foreign || c.ID != 0 && c.ID != uint64(g.ID) || !bytes.Equal(c.Token, g.Token) {
+			if c.ID == abstain.PlaceholderID && !rd.t.r.Off.Placeholder {
+				if silent++; c.done {
+					placeholders++
+				}
+			}
 			continue
 		}
 		if ttls = append(ttls, c.TTL); c.done {
@@ -115,7 +127,8 @@ func (rd *round) grant(name redlock.Grant, copies []shownCopy, silent int) Grant
 	}
 	slices.Sort(ttls)
 	last := len(ttls) - 1
-	g.Held, g.Possible, g.TTL = done >= rd.need, len(ttls)+silent >= rd.need, ttls[last]
+	g.Held, g.Possible, g.TTL = done >= rd.need && !g.Placeholder, len(ttls)+silent >= rd.need, ttls[last]
+	g.Presumed = done+placeholders >= rd.need && !g.Held && !g.Placeholder
 	if g.Held {
 		g.TTL = ttls[min(len(ttls)+silent-rd.need, last)]
 	}

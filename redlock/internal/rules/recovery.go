@@ -6,6 +6,7 @@ type Recovery struct {
 	Sources  bool // read enough masters to overlap every majority
 	Voting   bool // read only masters that vote
 	Disputed bool // admit a master only when no key is unresolved
+	Abstain  bool // leave a placeholder at a key that stays unresolved
 	Orphans  bool // remove a copy only if no source holds it
 	Outwait  bool // wait for the max-expiry watermark
 }

@@ -34,6 +34,10 @@ type Off struct {
 	Applied   bool // keep a commit record until all patches are applied
 	Reread    bool // read several groups twice
 
+	Placeholder bool // count a master with a placeholder as silent
+	Unrivalled  bool // adopt a grant that needs a placeholder only if the key has no other value
+	Minority    bool // do not repeat a release whose target may have needed a placeholder
+
 	// Of package register.
 	Inherit bool // complete the freezes of a value that may not be chosen
 	Chosen  bool // answer only with what a quorum has accepted with one ballot

@@ -1,0 +1,64 @@
+package keystore
+
+import (
+	"bytes"
+	"slices"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+)
+
+// A resync that cannot tell which grant a master has lost at a key leaves a placeholder there.
+// That master counts as silent for the key, but waiting for it is pointless. The key is decided
+// once it has only one possible value, or when a client deletes it.
+
+// undecided returns the grants at a key that may or may not hold it.
+func (g *group) undecided(key []byte) (grants []*register.Grant) {
+	for i := range g.view.Grants {
+		if grant := &g.view.Grants[i]; grant.Possible && !grant.Held && bytes.Equal(grant.Key, key) && !g.noted(grant) {
+			grants = append(grants, grant)
+		}
+	}
+	return grants
+}
+
+// presumes reports whether a grant that needs placeholders for its quorum can be adopted. If it
+// was an orphan, that leaves a lock without a holder, but replaces nothing.
+func (g *group) presumes(grant *register.Grant) bool {
+	return grant.Presumed && (g.s.r.Off.Unrivalled || g.Keys.LifeOf(grant.Key) == 0 && g.meta.Intent == nil && len(g.undecided(grant.Key)) == 1)
+}
+
+// dismissPlaceholders voids the placeholders of decided keys, so that Tidy removes them.
+func (g *group) dismissPlaceholders() {
+	for i := range g.view.Grants {
+		if grant := &g.view.Grants[i]; grant.Placeholder && g.view.Unified && g.excluded[string(grant.Key)] == nil && !g.noted(grant) {
+			g.decide(grant, false)
+		}
+	}
+}
+
+// decideForDelete decides a key with a placeholder for a task that deletes it whatever it holds.
+func (g *group) decideForDelete(t *Task) {
+	if t.Handover == nil || !t.Handover.Unconditional || t.unsettled() {
+		return
+	}
+	key := t.Keys[0]
+	if !slices.ContainsFunc(g.view.Grants, func(grant register.Grant) bool { return grant.Placeholder && bytes.Equal(grant.Key, key) }) {
+		return
+	}
+	for _, grant := range g.undecided(key) {
+		g.decide(grant, true)
+		delete(g.excluded, string(key))
+	}
+}
+
+// countPlaceholders returns the handover of a release as if Redlock had counted masters with a
+// placeholder as silent. It cannot tell them from other frozen keys.
+func countPlaceholders(h *redlock.Handover, notes []note) *redlock.Handover {
+	for _, target := range h.Minority {
+		if slices.ContainsFunc(notes, func(n note) bool { return n.Placeholder && bytes.Equal(n.Key, target.Key) }) {
+			return &redlock.Handover{Revoked: h.Revoked, Deleted: h.Minority, Unadopted: h.Unadopted}
+		}
+	}
+	return h
+}

@@ -90,7 +90,7 @@ func (c *simClient) step() {
 		left = s.cfg.length - s.now + time.Millisecond
 	}
 	switch {
-	case s.cfg.tokens.shared() && left < simRest:
+	case s.cfg.tokens.shared() && left < simRest+s.registerTime():
 		// A late release or extend of a shared token hits the next holder on one Redis too.
 		c.wait(left)
 	case s.chance(0.3):
@@ -297,7 +297,7 @@ func (c *simClient) release() {
 	// Through another proxy the release may overtake the acquire on one master.
 	known := s.now > c.asked+simRest
 	swap := redlock.Swap{Key: simKey, Token: c.token, HasToken: true, Mine: redlock.Leaf{Effect: redlock.Delete}}
-	late := until-s.now <= simTimeout+10*time.Millisecond // for a release of whatever is there
+	late := until-s.now <= simTimeout+10*time.Millisecond+s.registerTime() // for a release of whatever is there
 	if s.cfg.lock == byGetSet && late {
 		c.next()
 		return
@@ -354,12 +354,13 @@ func (c *simClient) send(what string, swap redlock.Swap, then func(out *redlock.
 		return
 	}
 	c.last = p
-	q, op, over := p.quorum, &redlock.Op{Swap: c.over(swap)}, false
+	q, op, over := p.quorum, &redlock.Op{Swap: c.over(swap), Unified: p.unified()}, false
 	op.Swap.Key = bytes.Clone(op.Swap.Key) // see sim.rounds
+	settled := false                       // Redlock is done with op
 	p.sessions[c.index] = func() {         // the proxy dies, or stops
 		if !over {
 			over = true
-			if !p.dead {
+			if !p.dead && !settled {
 				q.Abandon(op)
 			}
 			then(nil, false)
@@ -367,7 +368,7 @@ func (c *simClient) send(what string, swap redlock.Swap, then func(out *redlock.
 	}
 	if s.chance(0.03) && !s.calm() {
 		s.AfterFunc(s.between(0, 60), func() { // the client hangs up
-			if !over && !p.away() {
+			if !over && !settled && !p.away() {
 				over = true
 				s.note("%s hangs up", c.name)
 				q.Abandon(op)
@@ -379,24 +380,41 @@ func (c *simClient) send(what string, swap redlock.Swap, then func(out *redlock.
 	if what == "acquire" {
 		seen = s.glimpse()
 	}
+	reply := func(out redlock.Outcome) {
+		if over {
+			return
+		}
+		over = true
+		if what == "acquire" && got(&out) {
+			s.end.got(c)
+			c.by = p
+		}
+		s.note("%s gets %s: case %d applied %v err %v", c.name, what, out.Case, out.Applied, out.Err)
+		then(&out, !s.chance(0.05) || s.calm())
+	}
 	op.Done = func(op *redlock.Op) {
 		s.AfterFunc(c.lineDelay(), func() {
 			if over || !q.Claim(op) {
 				return
 			}
-			over = true
 			out := op.Outcome
 			s.checkApplied(op, &out)
-			c.checkDenied(seen, &out)
-			if what == "acquire" && got(&out) {
-				s.end.got(c)
-				c.by = p
-			}
 			q.Settle(op)
-			s.note("%s gets %s: case %d applied %v err %v", c.name, what, out.Case, out.Applied, out.Err)
-			then(&out, !s.chance(0.05) || s.calm())
+			if settled = true; out.Handover == nil {
+				c.checkDenied(seen, &out)
+				reply(out)
+				return
+			}
+			if p.last.op == op {
+				p.last.op = nil
+			}
+			if what == "acquire" {
+				s.end.isBack(string(c.token)) // the register does not roll back an acquire that fails
+			}
+			p.handOver(op.Swap, out.Handover, reply)
 		})
 	}
+	s.maybeAdopt()
 	s.note("%s sends %s %q", c.name, what, c.token)
 	if what == "acquire" && c.onSharedConnection(p, op, &over) {
 		return

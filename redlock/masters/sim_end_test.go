@@ -19,6 +19,8 @@ type simEnd struct {
 	excused map[string]bool // see isBack
 	freed   map[string]bool // tokens of locks that were released since
 	lost    bool            // a proxy died, and with it what it knew; or the set of masters changed
+
+	abstained bool // a resync left a placeholder, so a key may be undecided or an orphan adopted
 }
 
 func (e *simEnd) begin(s *sim) {
@@ -69,7 +71,7 @@ func (e *simEnd) released(c *simClient) {
 
 func (e *simEnd) check(s *sim) {
 	members := s.members()
-	if !e.began || e.lost || slices.ContainsFunc(members, func(m *simMaster) bool { return m.split() || !m.votes() }) {
+	if !e.began || e.lost || e.abstained || slices.ContainsFunc(members, func(m *simMaster) bool { return m.split() || !m.votes() }) {
 		return // a master may wait for the end of locks that it may have forgotten
 	}
 	s.count.checked++
@@ -83,7 +85,7 @@ func (e *simEnd) checkKey(s *sim, members []*simMaster, key []byte) {
 	const last = lastTTL / 2 * time.Millisecond
 	var holds []string // by member
 	for _, m := range members {
-		value, ttl, _ := m.get(string(key))
+		value, ttl := m.lockAt(key)
 		if time.Duration(ttl)*time.Millisecond <= last {
 			value = nil
 		}

@@ -60,7 +60,8 @@ func (c *simClient) fence(token string, since time.Duration) {
 		if p == nil || !c.fenced || c.since != since || s.now > since+time.Second {
 			return
 		}
-		p.quorum.Fence(simKey, []byte(token), false, func(n int64, err error) {
+		s.maybeAdopt()
+		p.fence(simKey, []byte(token), func(n int64, err error) {
 			if f := (simFence{c, since, n}); n > 0 && (f.held() || s.cfg.tokens == uniqueTokens) {
 				s.fenced(f)
 			}

@@ -9,36 +9,21 @@ import (
 	"time"
 
 	"redlock-proxy/internal/keystore"
-	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/keyspace"
 )
 
 // keyspaceSim is a schedule under record format 4.
 type keyspaceSim struct {
 	*sim
-	stores      map[*simProxy]*keystore.Store
 	episodes    []*episode
 	healthyFrom time.Duration // from then on no command may fail
 }
 
 // startProxy puts a new proxy in a slot. The caller connects it.
 func (s *keyspaceSim) startProxy(slot int) *simProxy {
-	p := newSimProxy(s.sim, slot)
-	p.register = register.New(p.quorum)
-	p.register.Stage = func() stage.Stage { return stage.Unified }
-	p.register.Life = func(value []byte, age time.Duration) int64 {
-		c, err := keystore.Inspect(value, age, p.quorum.Grace)
-		if err != nil {
-			s.fault("invalid value: %v", err)
-			return redlock.Forever
-		}
-		return c.Life()
-	}
-	s.proxies[slot], s.stores[p] = p, keystore.New(p.quorum, p.register)
-	p.reconciler.config.Unified, p.reconciler.tidy = true, s.stores[p].Tidy
-	return p
+	s.proxies[slot] = newSimProxy(s.sim, slot)
+	return s.proxies[slot]
 }
 
 // episode is a few clients that race on fresh keys.
@@ -52,9 +37,13 @@ type episode struct {
 }
 
 // request picks a proxy for a command. The returned function takes the command's result.
-// then is called once, also if the proxy dies.
+// then is called once, also if the proxy dies. The proxy is nil if it refuses the connection.
 func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(reply any, err error)) {
 	p, over := cmp.Or(e.via, e.proxies[e.rand.IntN(len(e.proxies))]), false
+	if p.away() {
+		e.AfterFunc(0, func() { then(false) })
+		return nil, nil
+	}
 	e.note("client sends %s on %s to p%d", what, e.key, p.slot)
 	e.pending++
 	done := func(reply any, err error) {
@@ -64,7 +53,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		over = true
 		e.note("client's %s on %s at p%d: %+v, %v", what, e.key, p.slot, reply, err)
 		if err != nil {
-			if e.unknown++; e.now >= e.healthyFrom {
+			if e.unknown++; e.now >= e.healthyFrom && !e.disputed() {
 				e.fault("%s: %s failed on healthy masters: %v", e.key, what, err)
 			}
 		}
@@ -81,7 +70,10 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Outcome, ok bool)) {
 	var out redlock.Outcome
 	p, done := e.request(what, func(ok bool) { then(out, ok) })
-	p.quorum.Start(&redlock.Op{Swap: swap, Unified: true, Done: func(op *redlock.Op) {
+	if p == nil {
+		return
+	}
+	p.quorum.Start(&redlock.Op{Swap: swap, Unified: p.unified(), Done: func(op *redlock.Op) {
 		if p.dead || !p.quorum.Claim(op) {
 			return
 		}
@@ -90,14 +82,9 @@ func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Out
 			done(out, out.Err)
 			return
 		}
-		e.note("p%d hands over %s on %s: %+v", p.slot, what, e.key, *out.Handover)
-		e.stores[p].Do(&keystore.Task{
-			Keys: [][]byte{swap.Key}, Handover: out.Handover, Locks: true, ReadOnly: what == "GET",
-			Run: func(keys *keyspace.Keys) any { return keystore.Apply(keys, &swap) },
-			Done: func(r keystore.Result, err error) {
-				out, _ = r.Reply.(redlock.Outcome)
-				done(out, err)
-			},
+		p.handOver(swap, out.Handover, func(result redlock.Outcome) {
+			out = result
+			done(out, out.Err)
 		})
 	}}, 0)
 }
@@ -115,12 +102,15 @@ func (e *episode) get(key string, then func(value string)) {
 func (e *episode) script(commands []string, then func(replies []keyspace.Reply, ok bool)) {
 	var replies []keyspace.Reply
 	p, done := e.request(strings.Join(commands, "; "), func(ok bool) { then(replies, ok) })
+	if p == nil {
+		return
+	}
 	t := scriptTask(commands...)
 	t.Done = func(r keystore.Result, err error) {
 		replies, _ = r.Reply.([]keyspace.Reply)
 		done(replies, err)
 	}
-	e.stores[p].Do(t)
+	p.keys.Do(t)
 }
 
 // scriptTask returns a task that replies with a []keyspace.Reply.
@@ -136,6 +126,11 @@ func scriptTask(commands ...string) *keystore.Task {
 		t.Keys = append(t.Keys, []byte(strings.Fields(command)[1]))
 	}
 	return t
+}
+
+func (s *keyspaceSim) freshToken() string {
+	s.serial++
+	return fmt.Sprint("t", s.serial)
 }
 
 // clients runs n clients that each take some steps, with short pauses.

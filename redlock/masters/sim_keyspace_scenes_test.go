@@ -39,7 +39,7 @@ func (e *episode) minorityWrite(command string) {
 		e.block(1, 2, never)
 		e.at(2, e.proxies[1].die)
 	}
-	e.stores[e.proxies[1]].Do(scriptTask(command))
+	e.proxies[1].keys.Do(scriptTask(command))
 }
 
 // adoptedDuringSplitVote has INCR build on a SETNX that never hears of its second copy.
@@ -48,7 +48,7 @@ func adoptedDuringSplitVote(e *episode) {
 	e.masters[2].set(e.key, []byte("stray"), 30_000)
 	e.proxies[0].links[1].back = e.now + millis(100)
 	e.on(0).swap("SETNX", lockSwap(e.key, "100"), func(out redlock.Outcome, ok bool) { denied = ok && !out.Applied })
-	e.at(5, func() { e.stores[e.proxies[1]].Do(scriptTask("INCR " + e.key)) })
+	e.at(5, func() { e.proxies[1].keys.Do(scriptTask("INCR " + e.key)) })
 	e.verify = func() {
 		e.get(e.key, func(value string) {
 			if denied || value != "101" {
@@ -82,7 +82,7 @@ func writeCompletedByAnotherKey(e *episode) {
 	e.minorityWrite("SET {t}x 1")
 	e.at(20, func() {
 		e.block(0, 2, 20)
-		e.stores[e.proxies[0]].Do(scriptTask("INCR {t}y"))
+		e.proxies[0].keys.Do(scriptTask("INCR {t}y"))
 	})
 	e.healthyFrom = 12 * time.Second
 	e.verify = func() {
@@ -102,7 +102,7 @@ func transferBetweenReads(e *episode) {
 		if first {
 			first = false
 			e.isolate(0, 30)
-			e.stores[e.proxies[1]].Do(scriptTask("DECR a", "INCR c"))
+			e.proxies[1].keys.Do(scriptTask("DECR a", "INCR c"))
 		}
 		return read(keys)
 	}
@@ -113,7 +113,7 @@ func transferBetweenReads(e *episode) {
 			e.fault("a reader saw half of a transfer: %+v, %v", replies, err)
 		}
 	}
-	e.stores[e.proxies[0]].Do(t)
+	e.proxies[0].keys.Do(t)
 }
 
 // stalledTransfer isolates a transfer's proxy after some rounds of Accepts. A reader comes later.

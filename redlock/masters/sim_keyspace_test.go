@@ -1,11 +1,11 @@
 package masters
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock/internal/rules"
 )
 
@@ -13,10 +13,9 @@ import (
 type keyspaceSchedule func(seed uint64, off rules.Off) *sim
 
 func newKeyspaceSim(seed uint64, cfg simConfig) *keyspaceSim {
-	cfg.verbose = *simSeed != 0
+	cfg.verbose, cfg.format = *simSeed != 0, format4
 	s := &keyspaceSim{
-		sim:    &sim{rand: newSimRand(seed), rounds: map[*byte]simRound{}, cfg: cfg, proxies: make([]*simProxy, 3), early: true},
-		stores: map[*simProxy]*keystore.Store{},
+		sim: &sim{rand: newSimRand(seed), rounds: map[*byte]simRound{}, cfg: cfg, proxies: make([]*simProxy, 3), early: true},
 	}
 	for i := range cfg.masters {
 		s.masters = append(s.masters, newSimMaster(s.sim, i))
@@ -32,22 +31,26 @@ func newKeyspaceSim(seed uint64, cfg simConfig) *keyspaceSim {
 // keyspaceRaces returns a schedule that repeats a workload on fresh keys. It calls faults
 // during each episode; with nil the schedule is calm.
 func keyspaceRaces(workload func(*episode), faults func(*keyspaceSim)) keyspaceSchedule {
-	const episodes, spacing = 16, 100
 	return func(seed uint64, off rules.Off) *sim {
-		s := newKeyspaceSim(seed, simConfig{masters: []int{3, 3, 5, 3}[seed%4], length: millis(spacing * episodes), calm: faults == nil, off: off})
-		end := s.cfg.length + calmDown
-		if faults != nil {
-			s.healthyFrom = end
-		}
-		for i := range episodes {
-			s.at(i*spacing, func() {
-				if s.begin(workload); faults != nil {
-					s.AfterFunc(s.between(0, 15), func() { faults(s) })
-				}
-			})
-		}
-		return s.finish(end)
+		s := startRaces(seed, off, workload, faults)
+		return s.finish(s.cfg.length + calmDown)
 	}
+}
+
+func startRaces(seed uint64, off rules.Off, workload func(*episode), faults func(*keyspaceSim)) *keyspaceSim {
+	const episodes, spacing = 16, 100
+	s := newKeyspaceSim(seed, simConfig{masters: []int{3, 3, 5, 3}[seed%4], length: millis(spacing * episodes), calm: faults == nil, unique: seed%3 == 0, off: off})
+	if faults != nil {
+		s.healthyFrom = s.cfg.length + calmDown
+	}
+	for i := range episodes {
+		s.at(i*spacing, func() {
+			if s.begin([]func(*episode){workload, workload, thawing(workload)}[i%3]); faults != nil {
+				s.AfterFunc(s.between(0, 15), func() { faults(s) })
+			}
+		})
+	}
+	return s
 }
 
 // finish runs the schedule until end, and then verifies its episodes.
@@ -87,6 +90,24 @@ func (s *keyspaceSim) outages() {
 	}
 }
 
+// losses adds to an outage that a master loses data, unless another is still recovering.
+func (s *keyspaceSim) losses() {
+	s.outages()
+	if slices.ContainsFunc(s.masters, func(m *simMaster) bool { return m.lost }) {
+		return
+	}
+	m := s.masters[s.rand.IntN(len(s.masters))]
+	m.lose([]func(){m.flush, m.restartEmpty, m.restartBehind}[s.rand.IntN(3)])
+	s.AfterFunc(s.healthyFrom-s.now, func() {
+		if m.lost {
+			s.fault("m%d has not regained its vote", m.index)
+		}
+	})
+}
+
+// keyspaceSeeds is the number of schedules for each workload and kind of fault.
+func keyspaceSeeds() uint64 { return uint64(max(*simSchedules/250, 1)) }
+
 // checkSeeds reports the violations of n schedules, or prints the one of -sim.seed.
 func checkSeeds(t *testing.T, n uint64, run keyspaceSchedule) {
 	if *simSeed != 0 {
@@ -100,11 +121,11 @@ func checkSeeds(t *testing.T, n uint64, run keyspaceSchedule) {
 	}
 }
 
-// TestSimulatedKeyspace checks that Redlock and the register act as one store.
-func TestSimulatedKeyspace(t *testing.T) {
-	for name, workload := range map[string]func(*episode){"lock": lockWorkload, "counter": counterWorkload, "exchange": exchangeWorkload, "transfer": transferWorkload} {
-		for network, faults := range map[string]func(*keyspaceSim){"calm": nil, "delays": (*keyspaceSim).delays, "outages": (*keyspaceSim).outages} {
-			t.Run(name+"/"+network, func(t *testing.T) { checkSeeds(t, 2, keyspaceRaces(workload, faults)) })
+// TestSimulationOfKeyspace checks that Redlock and the register act as one store.
+func TestSimulationOfKeyspace(t *testing.T) {
+	for name, workload := range map[string]func(*episode){"lock": lockWorkload, "lease": leaseWorkload, "counter": counterWorkload, "exchange": exchangeWorkload, "transfer": transferWorkload} {
+		for network, faults := range map[string]func(*keyspaceSim){"calm": nil, "delays": (*keyspaceSim).delays, "outages": (*keyspaceSim).outages, "losses": (*keyspaceSim).losses} {
+			t.Run(name+"/"+network, func(t *testing.T) { checkSeeds(t, keyspaceSeeds(), keyspaceRaces(workload, faults)) })
 		}
 	}
 }
@@ -126,6 +147,10 @@ func TestSimulatedKeyspaceRules(t *testing.T) {
 		"Applied":   {rules.Off{Applied: true}, keyspaceScene(stalledTransfer(3, 300, 500))},
 		"Reread":    {rules.Off{Reread: true}, keyspaceScene(transferBetweenReads)},
 		"Inherit":   {rules.Off{Inherit: true}, keyspaceScene(writeCompletedByAnotherKey)},
+
+		"Placeholder": {rules.Off{Placeholder: true}, keyspaceScene(lockBesideOrphan(rivalAcquires))},
+		"Unrivalled":  {rules.Off{Unrivalled: true}, keyspaceScene(orphanBesideCounter)},
+		"Minority":    {rules.Off{Minority: true}, keyspaceScene(lockBesideOrphan(holderReleases))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			checkSeeds(t, 1, tt.run)

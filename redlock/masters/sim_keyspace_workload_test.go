@@ -4,16 +4,17 @@ import (
 	"fmt"
 	"strconv"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
 
-// lockWorkload locks with a constant token while a script moves the key into the register.
+// lockWorkload locks with a constant token, unless tokens must be unique, while a script adopts the key.
 func lockWorkload(e *episode) {
 	held := false
-	release := func(next func()) {
+	release := func(token string, next func()) {
 		held = false
-		e.swap("release", unlockSwap(e.key, "1"), func(out redlock.Outcome, ok bool) {
+		e.swap("release", unlockSwap(e.key, token), func(out redlock.Outcome, ok bool) {
 			if ok && !out.Applied {
 				e.fault("%s: the holder's release answered 0", e.key)
 			}
@@ -21,7 +22,11 @@ func lockWorkload(e *episode) {
 		})
 	}
 	e.clients(3, 4, func(next func()) {
-		e.swap("acquire", lockSwap(e.key, "1"), func(out redlock.Outcome, ok bool) {
+		token := "1"
+		if e.cfg.unique {
+			token = e.freshToken()
+		}
+		e.swap("acquire", lockSwap(e.key, token), func(out redlock.Outcome, ok bool) {
 			switch {
 			case !ok || !out.Applied:
 				next()
@@ -29,7 +34,7 @@ func lockWorkload(e *episode) {
 				e.fault("%s has two holders", e.key)
 			default:
 				held = true
-				e.AfterFunc(e.between(0, 2), func() { release(next) })
+				e.AfterFunc(e.between(0, 2), func() { release(token, next) })
 			}
 		})
 	})
@@ -170,4 +175,31 @@ func (b *bank) audit(next func()) {
 		}
 		next()
 	})
+}
+
+// upgradeWorkload creates tagged counters throughout an upgrade. Afterwards Redlock must see each.
+func upgradeWorkload(e *episode) {
+	var created []string
+	for i := range 24 {
+		key := fmt.Sprintf("{u%d}%d", i%4, i)
+		e.AfterFunc(e.between(0, 3000), func() {
+			e.script([]string{"INCR " + key}, func(_ []keyspace.Reply, ok bool) {
+				if ok {
+					created = append(created, key)
+				}
+			})
+		})
+	}
+	e.verify = func() {
+		if e.on(0).via.register.Stage() != stage.Unified {
+			return
+		}
+		for _, key := range created {
+			e.get(key, func(value string) {
+				if value != "1" {
+					e.fault("%s is %q after the upgrade", key, value)
+				}
+			})
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
@@ -30,6 +31,7 @@ type simProxy struct {
 	missed     []func()      // what has happened since it stopped
 	quorum     *redlock.Quorum
 	register   *register.Register
+	keys       *keystore.Store
 	reconciler *reconciler
 	links      []*simLink // by master
 	sessions   []func()   // by client, what its operation's end by a broken connection is
@@ -76,9 +78,7 @@ func newSimProxy(s *sim, slot int) *simProxy {
 		Revocations: revocations, RoundsEnd: p.reconciler.roundsEnd, Wall: p.reconciler.wall, Stood: p.reconciler.lastStood,
 	})
 	p.reconciler.setVoters = p.quorum.SetVoters
-	if s.cfg.registers {
-		p.register = register.New(p.quorum)
-	}
+	p.openRegister()
 	return p
 }
 

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/redlock/register"
 )
 
 // connectRecovery makes the proxy's recovery code run in virtual time on the simulated masters.
@@ -32,11 +30,7 @@ func (s *sim) scrub() {
 		return
 	}
 	p := s.proxies[i]
-	d := &database{quorum: p.quorum, register: p.register, reconciler: p.reconciler}
-	if d.register == nil {
-		d.register = register.New(p.quorum)
-	}
-	d.keys = keystore.New(d.quorum, d.register)
+	d := &database{quorum: p.quorum, register: p.register, keys: p.keys, reconciler: p.reconciler}
 	p.start(func() { d.scrub(simContext, simQuorum) })
 }
 

@@ -42,6 +42,11 @@ func (m *simMaster) giveRecord(name string, f *found, bare bool) bool {
 	e, _ := m.store.find(m.wall(), []byte(name))
 	next, ok := e.given(m.wall(), m.micros(), f, bare)
 	if ok && !m.s.cfg.skip.records {
+		if f.copies > 0 {
+			m.s.created++
+			m.s.end.isBack(f.value)
+			m.s.end.abstained = m.s.end.abstained || f.tag.isPlaceholder()
+		}
 		m.keep([]byte(name))
 		m.store.put(m.wall(), []byte(name), next)
 	}
@@ -83,7 +88,7 @@ type simRegister struct {
 }
 
 func (u *simRegister) start(s *sim) {
-	if !s.cfg.registers {
+	if !s.cfg.registers || s.cfg.format != format3 {
 		return
 	}
 	*u = simRegister{s: s, numbers: make(map[int]bool)}
@@ -203,7 +208,7 @@ func simHolder(q *redlock.Quorum, value []byte, age time.Duration) string {
 
 // check wants no count to be lost, and none to have happened twice.
 func (u *simRegister) check(s *sim) {
-	if !s.cfg.registers || len(s.faults) > 0 {
+	if u.s == nil || len(s.faults) > 0 {
 		return
 	}
 	for _, p := range s.proxies {

@@ -18,7 +18,7 @@ const catchSeeds = 64
 func catches(t *testing.T, tests map[string]func(*simConfig)) {
 	for name, off := range tests {
 		t.Run(name, func(t *testing.T) {
-			broken := func(c *simConfig) { c.unique, c.legacy = true, false; off(c) }
+			broken := func(c *simConfig) { c.unique, c.legacy, c.format = true, false, format3; off(c) }
 			intact := func(c *simConfig) { broken(c); c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub} }
 			if *simSeed != 0 {
 				simulate(t, 1, intact)

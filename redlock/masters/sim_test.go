@@ -43,7 +43,8 @@ type sim struct {
 	beforeAccept func()             // of a scene; runs once
 	rounds       map[*byte]simRound // the last of each operation, by its key
 	fences       []simFence
-	users        simRegister // of registers
+	users        simRegister  // of registers
+	keyspace     *keyspaceSim // nil under record format 3
 	log          []string
 	parsed       memo.Cache[*membership.Record]
 }
@@ -85,6 +86,7 @@ type simConfig struct {
 	unique     bool // --unique-tokens on all proxies
 	legacy     bool // the first proxy is a release without grant IDs
 	fences     bool // holders ask for fencing numbers
+	format     simFormat
 }
 
 // skips are rules outside of the rounds that a test can switch off.
@@ -136,6 +138,7 @@ type simCount struct {
 	undone, late, split, coalesced, joined, checked int
 	dropped                                         int // copies removed from masters that were filled
 	fences                                          int // numbers that holders got
+	handovers, upgrades                             int // to the register, and to record format 4
 	numbers, locks, unsure                          int // of users of registers: counts, locks, and operations of unknown end
 }
 
@@ -148,6 +151,7 @@ func (c *simCount) add(o *simCount) {
 		{&c.waitedAll, o.waitedAll}, {&c.together, o.together}, {&c.keepers, o.keepers}, {&c.deaths, o.deaths},
 		{&c.rolledBack, o.rolledBack}, {&c.promoted, o.promoted}, {&c.demoted, o.demoted}, {&c.steps, o.steps}, {&c.stops, o.stops}, {&c.measured, o.measured},
 		{&c.undone, o.undone}, {&c.late, o.late}, {&c.split, o.split}, {&c.coalesced, o.coalesced}, {&c.joined, o.joined}, {&c.changes, o.changes}, {&c.moved, o.moved}, {&c.dropped, o.dropped}, {&c.checked, o.checked}, {&c.fences, o.fences}, {&c.numbers, o.numbers}, {&c.locks, o.locks}, {&c.unsure, o.unsure},
+		{&c.handovers, o.handovers}, {&c.upgrades, o.upgrades},
 	} {
 		*p.to += p.n
 	}
@@ -287,6 +291,7 @@ func runSeed(seed uint64, fix func(*simConfig)) *sim {
 	if s.cfg.tokens.shared() && !s.cfg.skip.ids {
 		s.cfg.unique, s.cfg.legacy = false, false // neither supports shared tokens
 	}
+	s.cfg.legacy = s.cfg.legacy && s.cfg.format == format3
 	defer s.tasks.stop()
 	s.start()
 	s.run(s.cfg.length)
@@ -295,6 +300,7 @@ func runSeed(seed uint64, fix func(*simConfig)) *sim {
 		s.end.check(s)
 	}
 	s.users.check(s)
+	s.checkFormat4()
 	for _, p := range s.proxies {
 		s.count.addStats(p)
 	}
@@ -326,6 +332,7 @@ func (s *sim) start() {
 		s.AfterFunc(s.between(0, 20), c.step)
 	}
 	s.users.start(s)
+	s.startFormat4()
 	s.AfterFunc(s.cfg.length-s.cfg.last, func() { s.end.begin(s) })
 	s.AfterFunc(s.cfg.length, s.scrub)
 	if s.cfg.scene != nil {

@@ -28,6 +28,8 @@ func TestSimulation(t *testing.T) {
 	for what, enough := range map[string]bool{
 		"grants":                               c.grants >= 5*n,
 		"copies undone":                        c.undone >= n,
+		"handovers to the register":            c.handovers >= n,
+		"upgrades":                             c.upgrades > 0,
 		"late copies":                          c.late > 0,
 		"split votes":                          c.split > 0,
 		"acquires answered from others":        c.coalesced > 0,
@@ -83,7 +85,7 @@ func TestSimulationOfTwoMasters(t *testing.T) {
 // happened.
 func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
 	if *simSeed != 0 {
-		s := runSeed(*simSeed, func(c *simConfig) { c.verbose = true; fix(c) })
+		s := runSeed(*simSeed, func(c *simConfig) { c.verbose, c.format = true, formatOf(*simSeed); fix(c) })
 		t.Log(strings.Join(s.log, "\n"))
 		report(t, *simSeed, s)
 		return s.count
@@ -96,7 +98,7 @@ func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
 		wg.Go(func() {
 			for i := next.Add(1); i <= uint64(n) && !t.Failed(); i = next.Add(1) {
 				seed := *simFirst + i - 1
-				s := runSeed(seed, fix)
+				s := runSeed(seed, func(c *simConfig) { c.format = formatOf(seed); fix(c) })
 				mu.Lock()
 				report(t, seed, s)
 				total.add(&s.count)

@@ -1,0 +1,128 @@
+package masters
+
+import (
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/resp/keyspace"
+)
+
+// checkTidy checks that no master keeps a frozen copy or an unfinished transaction, nor a record
+// or freeze for ever unless a key needs it.
+func (s *keyspaceSim) checkTidy() {
+	d := &database{quorum: s.proxies[0].quorum}
+	for _, m := range s.masters {
+		for _, name := range m.names() {
+			held := storeReader{m.store, m.wall()}.copyAt(name, wholeValue)
+			group := d.contentsOf(&copied{record: m.recordAt(groupOf(name))})
+			need := group.Keys.LifeOf([]byte(name))
+			if name == groupOf(name) {
+				need = group.Keys.Life()
+			}
+			switch {
+			case held.frozen != nil:
+				s.fault("m%d keeps a frozen copy of %s", m.index, name)
+			case group.Pending():
+				s.fault("m%d keeps an unfinished transaction at %s", m.index, name)
+			case held.record != nil && redlock.IsForever(held.ttl) && !redlock.IsForever(need):
+				s.fault("m%d keeps %s for ever", m.index, name)
+			}
+		}
+	}
+}
+
+// litterWorkload adopts keys without a TTL, and deletes them in a transaction.
+func litterWorkload(e *episode) {
+	create, other := lockSwap(e.key, "1"), "{other"+e.key[len(e.key)-2:]+"}key"
+	create.Absent.TTL = redlock.Forever
+	e.clients(2, 1, func(next func()) {
+		e.swap("SETNX", create, func(redlock.Outcome, bool) {
+			e.script([]string{"INCR " + e.key, "INCR " + other}, func([]keyspace.Reply, bool) {
+				e.script([]string{"DEL " + e.key, "DEL " + other}, func([]keyspace.Reply, bool) { next() })
+			})
+		})
+	})
+}
+
+// TestSimulationOfLeftovers checks that the scrub removes what dead proxies leave behind, without
+// help from clients.
+func TestSimulationOfLeftovers(t *testing.T) {
+	checkSeeds(t, keyspaceSeeds(), func(seed uint64, off rules.Off) *sim {
+		s := startRaces(seed, off, litterWorkload, (*keyspaceSim).outages)
+		s.AfterFunc(s.healthyFrom, s.scrub)
+		s.episodes = append(s.episodes, &episode{verify: s.checkTidy})
+		return s.finish(s.healthyFrom + 10*time.Second)
+	})
+}
+
+// leaseWorkload extends and fences a short lock while a script adopts it, and then lets it
+// expire. The next holder must come no earlier, and get a larger fencing token.
+func leaseWorkload(e *episode) {
+	l := &leases{episode: e}
+	e.clients(2, 8, l.acquire)
+	e.AfterFunc(e.between(0, 4), func() { e.script([]string{"STRLEN " + e.key}, func([]keyspace.Reply, bool) {}) })
+	e.verify = func() {
+		if e.count.resynced == 0 { // a resync lengthens TTLs
+			e.want("")
+		}
+	}
+}
+
+// leases is what the holders of one lock were promised.
+type leases struct {
+	*episode
+	until time.Duration
+	fence int64
+}
+
+func (l *leases) acquire(next func()) {
+	token := l.freshToken()
+	acquire, extend := lockSwap(l.key, token), extendSwap(l.key, token)
+	acquire.Absent.TTL, extend.Mine.TTL = 20, 120
+	l.swap("acquire", acquire, func(out redlock.Outcome, _ bool) {
+		if !out.Applied {
+			l.AfterFunc(l.between(10, 50), next)
+			return
+		}
+		l.hold(0, acquire.Absent.TTL)
+		own := l.until
+		l.checkFence(token, own)
+		l.swap("extend", extend, func(out redlock.Outcome, ok bool) {
+			if out.Applied {
+				l.hold(own, extend.Mine.TTL)
+			} else if ok && l.now < own {
+				l.fault("%s ended early", l.key)
+			}
+		})
+	})
+}
+
+// hold promises the lock to a client that held it until own.
+func (l *leases) hold(own time.Duration, ttl int64) {
+	if l.now < l.until && l.until != own {
+		l.fault("%s has two holders", l.key)
+	}
+	l.until = l.now + millis(int(ttl))
+}
+
+func (l *leases) checkFence(token string, until time.Duration) {
+	l.proxies[l.rand.IntN(len(l.proxies))].fence([]byte(l.key), []byte(token), func(n int64, err error) {
+		if err == nil && l.now < until && n <= l.fence {
+			l.fault("%s: the holder got the fencing token %d after %d", l.key, n, l.fence)
+		}
+		l.fence = max(l.fence, n)
+	})
+}
+
+// thawing runs a workload just when an earlier freeze of its key expires, at another moment on
+// each master.
+func thawing(workload func(*episode)) func(*episode) {
+	return func(e *episode) {
+		for _, m := range e.masters {
+			m.store.put(m.wall(), []byte(e.key), new(entry).withRecord(m.wall(), bareFreeze, e.rand.Int64N(5), false))
+		}
+		workload(e)
+	}
+}

@@ -1,0 +1,131 @@
+package masters
+
+import (
+	"slices"
+	"testing"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/resp/keyspace"
+)
+
+// loseThird empties master 2, and calls then once it votes again.
+func (e *episode) loseThird(then func()) {
+	m := e.masters[2]
+	e.healthyFrom = 2 * calmDown
+	e.at(10, func() { m.lose(m.restartEmpty) })
+	e.at(2000, func() {
+		if m.lost {
+			e.fault("one key keeps a master from voting")
+		}
+		e.scrub()
+		then()
+	})
+}
+
+// disputed reports whether a master abstains on the key.
+func (e *episode) disputed() bool {
+	return slices.ContainsFunc(e.masters, func(m *simMaster) bool {
+		held := storeReader{m.store, m.wall()}.copyAt(e.key, 0)
+		return held.frozen != nil && held.frozen.tag.isPlaceholder()
+	})
+}
+
+// plantOrphan leaves the copy of a failed acquire without a TTL on a master.
+func (e *episode) plantOrphan(master int, token string) {
+	m := e.masters[master]
+	m.set(e.key, []byte(token), redlock.Forever)
+	m.setTag(e.key, tag{id: 1 << 20})
+}
+
+// want checks that the key has a value.
+func (e *episode) want(value string) {
+	e.swap("GET", redlock.Swap{Key: []byte(e.key), Shows: true}, func(out redlock.Outcome, ok bool) {
+		if !ok || string(out.State.Value) != value {
+			e.fault("%s: got %q, %v; want %q", e.key, out.State.Value, out.Err, value)
+		}
+	})
+}
+
+// freezeOrphan runs commands that do not hear of an orphan on master 0.
+func (e *episode) freezeOrphan(commands ...string) {
+	e.plantOrphan(0, "100")
+	e.block(0, 0, 5)
+	e.on(0).script(commands, func([]keyspace.Reply, bool) {})
+}
+
+// orphanBesideCounter must not replace the counter. Deleting the key ends the dispute.
+func orphanBesideCounter(e *episode) {
+	e.freezeOrphan("INCR " + e.key)
+	e.loseThird(func() {
+		e.get(e.key, func(value string) {
+			if value != "1" {
+				e.fault("the counter is %q", value)
+			}
+		})
+		e.mustApply(300, redlock.Swap{Key: []byte(e.key), Other: redlock.Leaf{Effect: redlock.Delete}})
+		e.at(400, func() { e.want("") })
+	})
+}
+
+// copyBesideDeletedKey has a copy that may be a lock, and nothing that it could replace.
+func copyBesideDeletedKey(e *episode) {
+	e.freezeOrphan("INCR "+e.key, "DEL "+e.key)
+	e.loseThird(func() { e.want("100") })
+}
+
+// lockBesideOrphan grants a lock on masters 0 and 2, and loses the latter before any repair.
+func lockBesideOrphan(then func(*episode)) func(*episode) {
+	return func(e *episode) {
+		e.plantOrphan(1, "orphan")
+		e.on(0).mustApply(0, lockSwap(e.key, "holder"))
+		e.loseThird(func() { then(e) })
+	}
+}
+
+func rivalAcquires(e *episode) {
+	e.swap("acquire", lockSwap(e.key, "rival"), func(out redlock.Outcome, _ bool) {
+		if out.Applied {
+			e.fault("a held lock was granted again")
+		}
+	})
+}
+
+func holderReleases(e *episode) { e.mustApply(0, unlockSwap(e.key, "holder")) }
+
+// mustApply sends a swap that must be applied.
+func (e *episode) mustApply(ms int, swap redlock.Swap) {
+	e.at(ms, func() {
+		e.swap("write", swap, func(out redlock.Outcome, _ bool) {
+			if !out.Applied {
+				e.fault("%s: a write was not applied: %+v", e.key, out)
+			}
+		})
+	})
+}
+
+// TestSimulatedResyncOfDisputedKeys checks that no key keeps a master from regaining its vote,
+// and that the placeholder is removed once the key is decided.
+func TestSimulatedResyncOfDisputedKeys(t *testing.T) {
+	for _, key := range []string{"plain", "{tagged}key"} {
+		for name, scene := range map[string]func(*episode){
+			"counter": orphanBesideCounter, "deleted": copyBesideDeletedKey, "release": lockBesideOrphan(holderReleases),
+		} {
+			t.Run(key+"/"+name, func(t *testing.T) {
+				checkSeeds(t, 2, keyspaceScene(func(e *episode) {
+					e.key, e.verify = key, e.checkTidy
+					scene(e)
+				}))
+			})
+		}
+	}
+	stalled := keyspaceScene(func(e *episode) {
+		for _, p := range e.proxies {
+			p.reconciler.off.Abstain = true
+		}
+		orphanBesideCounter(e)
+	})
+	if s := stalled(1, rules.Off{}); len(s.faults) == 0 {
+		t.Error("the resync finished without a placeholder")
+	}
+}

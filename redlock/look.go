@@ -17,6 +17,8 @@ type look struct {
 	shortens bool    // what it has extended
 	seen     Outcome // of the look, with what is to be changed
 	aim      Swap    // of the present round
+
+	candidates []GrantID // see look_hint.go
 }
 
 // table is the swap of the operation's next round.

@@ -122,6 +122,9 @@ func (o *operation) jitter(d time.Duration) time.Duration {
 // time, and so is what may be repeated if the set of masters has changed under
 // it. Everything else is an error.
 func (o *operation) undecided(r *round, t *tally, over bool, do *actions) {
+	if !over && o.deleteHinted(r, t, do) {
+		return
+	}
 	now := o.q.clock.Now()
 	// Longer each time: where thousands of operations wait, they would keep the masters busy.
 	delay := max((now-o.began)/2, time.Millisecond)

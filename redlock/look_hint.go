@@ -1,0 +1,75 @@
+package redlock
+
+import (
+	"slices"
+	"time"
+)
+
+// A contended lock often has copies on a bare quorum. If one of those masters fails, no read
+// can confirm the lock, and its holder could not release it with DEL. The granting proxy knows
+// from its hint that the grant had a quorum, so it deletes that grant as a release with the
+// token would.
+//
+// The hint may be stale, so every other grant must be ruled out first. A grant that holds the
+// lock throughout is a candidate in every read. A contender's copy is not: it is rolled back
+// within an op timeout.
+
+// rereadShare is the fraction of the op timeout between reads that wait for such a rollback.
+const rereadShare = 32
+
+// deleteHinted continues a DEL after an undecided read. It reports false if no hint helps.
+func (o *operation) deleteHinted(r *round, t *tally, do *actions) bool {
+	if o.op == nil || o.look == nil || !o.look.looking || o.swap().Shows || o.followed.Load() {
+		return false
+	}
+	own := r.hintedVote(t)
+	if own < 0 || o.swap().Leaf(r.voteCase(own)).Effect != Delete {
+		return false
+	}
+	seen := Outcome{Case: r.voteCase(own), State: r.stateOf(own, 0, t.need)}
+	seen.State.ID = r.saw(own, 0).ID
+	o.look.candidates = r.candidates(t, o.look.candidates)
+	rivals := slices.ContainsFunc(o.look.candidates, func(id GrantID) bool { return id != seen.State.ID })
+	delay := min(max((o.q.clock.Now()-o.began)/2, time.Millisecond), o.q.opTimeout/rereadShare)
+	if rivals && o.q.clock.Now()+delay >= o.deadline {
+		return false
+	}
+	r.phase = closed
+	if rivals {
+		o.q.Stats.ReadRetries.Add(1)
+		do.retry(r, delay)
+	} else {
+		o.conclude(r, seen, do)
+	}
+	return true
+}
+
+// hintedVote returns a vote that saw a candidate which this proxy granted, or -1.
+func (r *round) hintedVote(t *tally) int {
+	if t.answered < t.need {
+		return -1
+	}
+	for i := range r.votes {
+		if id := r.saw(i, 0).ID; id != 0 && r.sawCandidate(i, t) && id == r.o.q.hint(r.table.Key, r.value(i), false) {
+			return i
+		}
+	}
+	return -1
+}
+
+// sawCandidate reports whether vote i saw a value that may have a quorum.
+func (r *round) sawCandidate(i int, t *tally) bool {
+	return r.counts(i) && !r.sawNothing(i) && r.same(i)+t.unknown+t.pending >= t.need
+}
+
+// candidates returns the grants that may have a quorum, both in this read and in the earlier
+// ones, if any. The empty ID may stand for any grant.
+func (r *round) candidates(t *tally, earlier []GrantID) (ids []GrantID) {
+	for i := range r.votes {
+		id := r.saw(i, 0).ID
+		if r.sawCandidate(i, t) && (earlier == nil || slices.ContainsFunc(earlier, id.Matches)) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

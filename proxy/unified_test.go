@@ -143,6 +143,16 @@ func TestOverwrittenKeyHasFencingTokens(t *testing.T) {
 	})
 }
 
+// One frozen key makes the register repeat the whole read, including its other keys.
+func TestReadOfSeveralKeysIsNotOvertaken(t *testing.T) {
+	c := dial(t, serveEmbedded(t))
+	for i := range 50 {
+		free := "free" + strconv.Itoa(i)
+		c.send("SET k "+free, "EXISTS k "+free, "EXISTS k "+free+"x", "SETNX "+free+" x", "SETNX "+free+"x x")
+		c.want("+OK", ":1", ":1", ":1", ":1")
+	}
+}
+
 func TestOverwrittenKeyIsKept(t *testing.T) {
 	withOverwritten(t, 0, func(_ *testing.T, key string, a, b unifiedClient) {
 		a.send("REDLOCK KEEP " + key + " a 3000")
@@ -173,7 +183,7 @@ func TestOverwrittenKeyIsWatched(t *testing.T) {
 			meanwhile []string
 			want      string
 		}{
-			{[]string{"GET " + key}, "*1\r\n+OK\r\n"},
+			{[]string{"GET " + key, "RENAME " + key + " " + key}, "*1\r\n+OK\r\n"},
 			{[]string{"DEL " + key, "SET " + key + " b NX PX 3000"}, "*-1\r\n"},
 			{[]string{"PEXPIRE " + key + " 9000"}, "*-1\r\n"},
 			{[]string{"SET " + key + " c KEEPTTL"}, "*-1\r\n"},

@@ -82,6 +82,7 @@ func TestSameRepliesAsRedis8(t *testing.T) {
 func (s *servers) check(t *testing.T, types []string) {
 	t.Run("syntax", s.checkSyntaxIsComplete)
 	if s.checkLayouts(t, layouts, types); !t.Failed() {
+		s.nextDatabase()
 		t.Run("remaining", func(t *testing.T) { s.checkRemainingForms(t, types) })
 	}
 }
@@ -98,6 +99,7 @@ func (s *servers) checkLayouts(t *testing.T, layouts []layout, types []string) {
 			// All subtests get the same seed; rotating the lists makes it pick other forms.
 			generic, others = slices.Concat(generic[1:], generic[:1]), slices.Concat(others[1:], others[:1])
 			t.Run(l.name+"/"+main, func(t *testing.T) {
+				s.nextDatabase()
 				rapid.Check(t, s.property(l, generator{s.forms(main), generic, others}.sequence))
 			})
 		}
@@ -120,7 +122,7 @@ type servers struct {
 	proxyAddr, redisAddr string
 	options              map[string][]string // of each command of the reference
 	exactErrors          bool                // the reference words its errors as Redis 7.0 does
-	runs                 int
+	runs, db             int
 	writes               map[string]bool // whether a command may change its keys
 	succeeded            map[usage]bool
 }
@@ -133,6 +135,9 @@ func newServers(t *testing.T, proxyAddr string) *servers {
 	s.options, s.writes = documentedOptions(redis), dataCommands(redis)
 	return s
 }
+
+// nextDatabase keeps listings quick: they read the records of recently deleted keys too.
+func (s *servers) nextDatabase() { s.db = (s.db + 1) % 16 }
 
 func startRedis(t *testing.T, flags ...string) (addr string) {
 	r, err := harness.StartRedis(t.TempDir(), flags...)

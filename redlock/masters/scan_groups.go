@@ -66,6 +66,9 @@ func (s *scan) eachGroup(groups []string, held [][]copied, visit groupVisitor) e
 	}
 	for some := range slices.Chunk(undecided, groupsAtOnce) {
 		err := s.readGroups(some, func(group string, contents *listedGroup) error {
+			if primary, reserved := contents.Primary(); reserved {
+				return s.visitReserved(group, primary, contents, visit)
+			}
 			if ballot, large := ballots[group]; large {
 				contents.ballot = ballot
 				s.cache.add(group, contents)
@@ -77,6 +80,17 @@ func (s *scan) eachGroup(groups []string, held [][]copied, visit groupVisitor) e
 		}
 	}
 	return nil
+}
+
+// visitReserved visits a group that has an intent, with the transaction's writes if it has
+// committed. Without a commit record it may also have finished, so the group is read again.
+func (s *scan) visitReserved(group, primary string, contents *listedGroup, visit groupVisitor) error {
+	return s.readGroups([]string{primary}, func(_ string, decision *listedGroup) error {
+		if contents.ApplyCommitted(group, decision.Contents) {
+			return visit(group, listGroup(contents.Contents, contents.size))
+		}
+		return s.readGroups([]string{group}, visit)
+	})
 }
 
 // agreedCopy returns a copy of the kth group if a quorum shows the same ballot, or nil.

@@ -46,7 +46,7 @@ func (v *keyView) show(c *copied, group *keystore.Contents) copied {
 		return copied{key: c.key, kind: redlock.WrongType, ttl: life}
 	case c.frozen != nil && !c.frozen.tag.isPlaceholder() && !group.Ignores(name, []byte(c.frozen.value), c.frozen.tag.id):
 		return *c.frozen
-	case c.isAccepted() && (group.Pending() || v.stage != stage.Unified && group.Keys.Life() > 0):
+	case group.Reserves(name), c.isAccepted() && v.stage != stage.Unified && group.Keys.Life() > 0:
 		return *c // it stands for keys that are not visible yet
 	}
 	v.hid.Store(true)
@@ -91,7 +91,7 @@ func (r keyReader) copies(keys []string, bytes int, take func(batch []copied)) e
 				records.add(some[i], i)
 			}
 		}
-		err := r.view.visitGroups(r.reader, &records, wholeValue, func(i int, group *keystore.Contents) {
+		err := r.visitCommitted(&records, some, func(i int, group *keystore.Contents) {
 			held[i] = r.view.show(&held[i], group)
 			held[i].value = held[i].value[:min(len(held[i].value), bytes)]
 		})
@@ -101,6 +101,27 @@ func (r keyReader) copies(keys []string, bytes int, take func(batch []copied)) e
 		take(held)
 	}
 	return nil
+}
+
+// visitCommitted is visitGroups with the writes of committed transactions applied.
+func (r keyReader) visitCommitted(records *byGroup, keys []string, visit func(position int, group *keystore.Contents)) error {
+	var primaries byGroup
+	reserved := map[int]*keystore.Contents{}
+	err := r.view.visitGroups(r.reader, records, wholeValue, func(i int, group *keystore.Contents) {
+		if primary, ok := group.Primary(); ok {
+			primaries.add(primary, i)
+			reserved[i] = group
+		} else {
+			visit(i, group)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return r.view.visitGroups(r.reader, &primaries, wholeValue, func(i int, primary *keystore.Contents) {
+		reserved[i].ApplyCommitted(groupOf(keys[i]), primary)
+		visit(i, reserved[i])
+	})
 }
 
 func (r keyReader) numbers(locks []copied) ([]int64, error) {

@@ -36,6 +36,9 @@ func rename(k *Keys, args [][]byte) Reply {
 	if e == nil {
 		return fault(noSuchKey)
 	}
+	if string(args[1]) == string(args[2]) { // not a write, so WATCH does not notice it
+		return status("OK")
+	}
 	k.remove(args[1])
 	k.byName[string(args[2])] = e
 	k.touch(args[2])

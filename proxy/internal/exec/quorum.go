@@ -45,7 +45,7 @@ func (j *job) prepareOps() {
 	for i := range j.ops {
 		swap := &j.ops[i].Swap
 		*swap = j.cmd.Swaps[i]
-		if swap.NeedsLook() || swap.MayShorten() || len(swap.And) > 0 || j.mayBeInGroup(swap) || j.ops[i].Unified && swap.Replaces() {
+		if swap.NeedsLook() || swap.MayShorten() || len(swap.And) > 0 || j.mayBeInGroup(swap) || j.ops[i].Unified && (n > 1 || swap.Replaces()) {
 			j.cmd.MayLearn = true // also makes Later return a script's other keys
 		}
 		j.ops[i].Done, j.ops[i].Ordered = j.onDone, false

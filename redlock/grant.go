@@ -13,7 +13,7 @@ type GrantID uint64
 
 const (
 	// attemptBits are the low bits of an ID, which count the attempts of one operation.
-	// The other bits are random and identify the operation.
+	// The other bits tell the operation from all others on its key.
 	attemptBits = 6
 	// anonymous is never granted, so a swap that names it matches only empty IDs.
 	anonymous GrantID = 1
@@ -28,16 +28,37 @@ func (id GrantID) includes(copyID GrantID) bool { return copyID == 0 || copyID =
 // only returns the [Swap.ID] that matches a copy with this ID, and no other grant.
 func (id GrantID) only() GrantID { return max(id, anonymous) }
 
-// nextID returns the ID of the operation's next attempt. It fits a signed 64-bit integer,
-// which Redis stores without a separate allocation.
+// nextID returns the ID of the operation's next attempt.
 func (o *operation) nextID() GrantID {
 	const last = 1<<attemptBits - 1
-	if o.id == 0 || o.id&last == last {
-		o.id = GrantID(rand.Int64()|1<<attemptBits) &^ last
-	} else {
+	switch s := &o.op.Swap; {
+	case o.id != 0 && o.id&last != last:
 		o.id++
+	case len(s.And) == 0:
+		o.id = o.q.sharedID(s.Key)
+	default:
+		o.id = randomID()
 	}
 	return o.id
+}
+
+// randomID returns the ID of a first attempt. Counting on from it fits a signed 64-bit integer,
+// which Redis stores without a separate allocation.
+func randomID() GrantID { return GrantID(1+rand.Uint64N(1<<(62-attemptBits))) << attemptBits }
+
+// sharedID returns an ID that this proxy has never used for the key. Consecutive operations on
+// different keys mostly get the same one, which a batch sends only once. Each proxy counts from
+// a random start.
+func (q *Quorum) sharedID(key []byte) GrantID {
+	for used := &q.bucket(key).lastID; ; {
+		last, id := used.Load(), q.lastID.Load()
+		if id == last {
+			id = q.lastID.Add(1 << attemptBits)
+		}
+		if used.CompareAndSwap(last, id) {
+			return GrantID(id)
+		}
+	}
 }
 
 // issued reports whether an attempt of this operation used the ID.

@@ -1,6 +1,10 @@
 package redlock
 
-import "bytes"
+import (
+	"bytes"
+
+	"redlock-proxy/internal/resident"
+)
 
 // In a unified keyspace Redlock only creates, extends, deletes and reads. An operation is
 // handed over to the register if it would replace a value, or if masters on which its key
@@ -105,6 +109,25 @@ func (o *operation) handover() Outcome {
 	s := &o.op.Swap
 	h := &Handover{Revoked: o.revoked, Unconditional: s.Other.Effect == Delete && !s.HasToken && !s.Shows && len(s.And) == 0}
 	return Outcome{Case: CaseWrong, State: State{Kind: WrongType}, Handover: h}
+}
+
+// yieldsResident hands an operation over before its first round if it names a key that only
+// the register stores. It reports whether it does.
+func (o *operation) yieldsResident() bool {
+	s := &o.first.table
+	for k := 0; k < s.Keys() && o.unified; k++ {
+		if resident.Key(s.key(k)) {
+			var do actions
+			o.mu.Lock()
+			if o.first.phase = closed; o.op != nil {
+				o.finish(o.handover(), &do)
+			}
+			o.mu.Unlock()
+			do.run(o)
+			return true
+		}
+	}
+	return false
 }
 
 // isFrozen reports whether master i showed a frozen key. Such an answer is no vote.

@@ -65,6 +65,7 @@ type Quorum struct {
 
 	_ cacheLinePad
 
+	lastID      atomic.Uint64 // see sharedID
 	unanswered  unanswered
 	deadlines   deadlines
 	block       atomic.Pointer[operationBlock]
@@ -120,6 +121,7 @@ func New(cfg Config) *Quorum {
 		q.stood = func() time.Duration { return 0 }
 	}
 	q.gate = admission.New(q.Now, cfg.OpTimeout/2)
+	q.lastID.Store(uint64(randomID()))
 	q.unanswered.seed = maphash.MakeSeed()
 	q.deadlines.clock = cfg.Clock
 	q.deadlines.period = min(max(cfg.OpTimeout/16, time.Millisecond), 10*time.Millisecond)
@@ -157,7 +159,9 @@ func (q *Quorum) Size() (masters, need int) {
 func (q *Quorum) Start(op *Op, deadline time.Duration) {
 	o := q.begin(op, deadline)
 	op.operation.Store(o)
-	o.first.send()
+	if !o.yieldsResident() {
+		o.first.send()
+	}
 }
 
 // Run runs a swap for the proxy itself and waits for the outcome.

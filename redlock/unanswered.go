@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,7 @@ type unanswered struct {
 
 type bucket struct {
 	mu       sync.Mutex
+	lastID   atomic.Uint64 // see sharedID
 	acquires *listing
 	released map[uint64]released // that masters may still hold, by their number
 	swept    time.Duration       // Clock time at which the old ones were forgotten

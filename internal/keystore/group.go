@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/resident"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/redlock/register/acceptor"
@@ -82,7 +83,7 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 
 // freeze keeps a key frozen for as long as the next value needs.
 func (g *group) freeze(key []byte) {
-	if g.view.Unified && !bytes.Equal(key, g.view.Group) {
+	if g.view.Unified && !bytes.Equal(key, g.view.Group) && !resident.Key(key) {
 		g.frozen = append(g.frozen, acceptor.Key{Name: key})
 	}
 }
@@ -142,7 +143,7 @@ func (g *group) runTask(t *Task) register.Result {
 
 // runInGroup runs a task that is expected to use some keys of one group.
 func (s *Store) runInGroup(t *Task, name []byte, keys [][]byte) {
-	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly}
+	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly, ChecksView: t.Handover == nil}
 	s.submit(op, func(g *group) register.Result { return g.runTask(t) }, func(result register.Result, err error) {
 		switch r, ran := result.Reply.(*run); {
 		case err != nil:

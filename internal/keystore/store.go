@@ -99,9 +99,6 @@ func New(q *redlock.Quorum, r *register.Register) *Store { return &Store{q: q, r
 // Stage returns how far the database has been upgraded.
 func (s *Store) Stage() stage.Stage { return s.r.Stage() }
 
-// Recent reports whether this proxy has just used a key in the register. It is only a routing hint.
-func (s *Store) Recent(key []byte) bool { return s.r.Recent(keyspace.Group(key), key) }
-
 // Do starts a task. Tasks that are under way at the same time take effect in any order.
 func (s *Store) Do(t *Task) {
 	t.began = s.now()

@@ -1,23 +1,32 @@
 -- SET … NX with a grant ID, for each of some keys independently.
 --
--- KEYS  the keys, all different
--- ARGV  a MessagePack stream with four values per key: nil, token, nil and ID; then, for
---       each run of keys with one expiry, its length and that expiry
+-- KEYS  the key, if there is only one
+-- ARGV  a MessagePack stream with four values per key: the key (false for KEYS[1]), token,
+--       false, and ID (false to repeat the previous one); then, for each run of keys with one
+--       expiry, its length and that expiry. The keys are all different.
 --
 -- Returns the number of keys if it created all of them. Otherwise it returns for each key
 -- -1 if it created it, an error, or {0, -1, ID, value} of the string that is there.
-local keys, argv = KEYS, ARGV
+local argv = ARGV
 
--- Names replace the nils, which yields the arguments of MSETNX without growing a table.
-local n, all = #keys, {cmsgpack.unpack(argv[1])}
-for i = 1, n do
-  local key, j = keys[i], 4 * i
-  all[j - 3], all[j - 1] = key, companion .. key
+-- Replacing each false yields the arguments of MSETNX without growing a table.
+local all, id = {cmsgpack.unpack(argv[1])}, nil
+local n, key = #all / 4, all[1] or KEYS[1]
+all[1] = key
+for j = 4, #all, 4 do
+  id = all[j] or id
+  all[j - 1], all[j] = companion .. all[j - 3], id
 end
 
 -- One MSETNX and two PEXPIREAT for each lock are cheaper than two SET.
-local created = n > 2 and redis.acl_check_cmd('MSETNX', keys[1], '') and
-  redis.acl_check_cmd('PEXPIREAT', keys[1], '0') and try('MSETNX', unpack(all)) == 1
+local found = n > 2 and redis.acl_check_cmd('MSETNX', key, '') and
+  redis.acl_check_cmd('PEXPIREAT', key, '0') and try('MSETNX', unpack(all))
+local created = found == 1
+if n > 1 and type(found) ~= 'number' then
+  for j = 1, #all, 4 do
+    if not redis.acl_check_cmd('SET', all[j], '') then return {err = 'NOPERM no access to a key'} end
+  end
+end
 
 local first, out = 1, nil
 for run = 2, #argv, 2 do
@@ -26,8 +35,8 @@ for run = 2, #argv, 2 do
     for j = 4 * first - 3, 4 * last, 2 do call('PEXPIREAT', all[j], ends) end
   else
     for i = first, last do
-      local key, j = keys[i], 4 * i
-      local held = try('SET', key, all[j - 2], 'NX', 'GET', 'PXAT', ends)
+      local j = 4 * i
+      local held = try('SET', all[j - 3], all[j - 2], 'NX', 'GET', 'PXAT', ends)
       if held then
         out = out or {}
         out[i] = held
@@ -43,6 +52,6 @@ if not out then return n end
 -- #include helpers
 for i = 1, n do
   local held = out[i]
-  out[i] = type(held) == 'string' and {0, -1, (grantOf(keys[i])), held} or held or -1
+  out[i] = type(held) == 'string' and {0, -1, (grantOf(all[4 * i - 3])), held} or held or -1
 end
 return out

@@ -28,34 +28,42 @@ func (e *encoder) notAfter(c *redlock.Call) string {
 	return e.digitsOf(e.latest(c.Deadline).Milliseconds(), &e.limit)
 }
 
-// combined encodes calls of one combinable form, on different keys, as one command.
+// combined encodes calls of one combinable form, on different keys, as one command. Several
+// keys are packed instead of declared, so the scripts report NOPERM for them.
 func (e *encoder) combined(calls []*redlock.Call, d *dialect) {
-	f, n := formOf(calls[0]), len(calls)
+	f := formOf(calls[0])
 	e.findRuns(calls, f)
-	packed := share(e.pack(calls, f))
-	script, args := d.canonical, []string{packed, ""}
-	switch f {
+	values, keys := e.pack(calls, f)
+	args := append(make([]string, 0, 6), "EVALSHA", d.canonical, "0")
+	if len(calls) == 1 {
+		args = append(args[:2], "1", share(calls[0].Table.Key))
+	}
+	switch args = append(args, share(values)); f {
 	case formAcquire:
-		script, args = d.acquire, args[:1]
+		args[1] = d.acquire
 	case formTargeted:
-		args[1] = "ids"
+		args = append(args, "ids")
+	default:
+		args = append(args, "")
 	}
-	e.out = dial.AppendHead(e.out, '*', 3+n+len(args)+len(e.runs))
-	e.out = dial.AppendArgs(e.out, "EVALSHA", script, e.digitsOf(int64(n), &e.count))
-	for _, c := range calls {
-		e.out = dial.AppendArgs(e.out, share(c.Table.Key))
+	if len(keys) > 0 {
+		e.runs = append(e.runs, share(keys))
 	}
-	e.out = dial.AppendArgs(e.out, args...)
-	e.out = dial.AppendArgs(e.out, e.runs...)
+	e.out = dial.AppendHead(e.out, '*', len(args)+len(e.runs))
+	e.out = dial.AppendArgs(dial.AppendArgs(e.out, args...), e.runs...)
+	clear(e.runs)
 }
 
-// pack returns the tokens and grant IDs of the calls, valid until it is called again.
-func (e *encoder) pack(calls []*redlock.Call, f form) msgpack {
-	m := e.packed[:0]
+// pack returns the packed arguments of the calls, valid until it is called again.
+func (e *encoder) pack(calls []*redlock.Call, f form) (values, keys msgpack) {
+	m, several := e.packed[:0], len(calls) > 1
 	switch f {
 	case formAcquire:
+		previous := redlock.GrantID(0)
 		for _, c := range calls {
-			m = m.null().text(share(c.Table.Absent.Value)).null().text(e.grant(c.Table.Absent.ID))
+			l := &c.Table.Absent
+			m = m.textIf(several, share(c.Table.Key)).text(share(l.Value)).textIf(false, "").textIf(l.ID != previous, e.grant(l.ID))
+			previous = l.ID
 		}
 	case formTargeted:
 		m = packTokens(m.array(2*len(calls)), calls)
@@ -65,10 +73,16 @@ func (e *encoder) pack(calls []*redlock.Call, f form) msgpack {
 	default:
 		m = packTokens(m.array(len(calls)), calls)
 	}
+	end := len(m)
+	if several && f != formAcquire {
+		for _, c := range calls {
+			m = m.text(share(c.Table.Key))
+		}
+	}
 	if cap(m) <= dial.KeptBuffer {
 		e.packed = m
 	}
-	return m
+	return m[:end], m[end:]
 }
 
 func packTokens(m msgpack, calls []*redlock.Call) msgpack {

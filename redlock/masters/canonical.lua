@@ -1,18 +1,20 @@
 -- Compare-and-delete and compare-and-expire, for each of some keys independently. It does
 -- what swap.lua would, but reads and deletes all keys at once.
 --
--- KEYS  the keys, all different
--- ARGV  a MessagePack array of their tokens, followed by their grant IDs if the next argument
+-- KEYS  the key, if there is only one
+-- ARGV  a MessagePack array of the tokens, followed by their grant IDs if the next argument
 --       is 'ids' ('' matches any grant); then, for each run of keys that are treated alike,
 --       its length, the deadline, and the new expiry or '' to delete; or its length, 'only',
---       and the expiry that a key needs to be deleted
+--       and the expiry that a key needs to be deleted; last, if there are several keys, a
+--       MessagePack stream of them, all different
 --
 -- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
 -- none or was deleted, -2 if the key is absent, -3 if a frozen copy was deleted, -9 after the
 -- deadline, an error, {1, TTL, ID} if it changed a copy with another ID, or
 -- {0, -1, ID, value} if it did nothing.
-local keys, argv = KEYS, ARGV
+local argv = ARGV
+local keys = KEYS[1] and KEYS or {cmsgpack.unpack(table.remove(argv))}
 local n, time = #keys, call('TIME')
 local now, named = time[1] * 1000 + time[2] / 1000, argv[2] ~= ''
 
@@ -22,7 +24,9 @@ if named or n == 1 or call('EXISTS', own .. 'fence', own .. 'fence floor') > 0 t
   for i = 1, n do keys[n + i] = companion .. keys[i] end
 end
 local values = try('MGET', unpack(keys))
-if values.err then return values end
+if values.err then
+  return n > 1 and not redis.acl_check_cmd('MGET', unpack(keys)) and {err = 'NOPERM no access to a key'} or values
+end
 if n == 1 and not values[2] then values[2] = nil end
 
 -- Fast path: every call is a timely release that finds exactly what it expects.

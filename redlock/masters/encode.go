@@ -41,6 +41,7 @@ type encoder struct {
 	end      spelled
 	limit    spelled
 	count    spelled
+	id       spelled
 	shape    string
 	digits   []byte   // of the numbers of the batch
 	runs     []string // see findRuns
@@ -59,7 +60,7 @@ func (e *encoder) begin() {
 		e.out = nil
 	}
 	e.digits = e.digits[:0]
-	e.end.text, e.limit.text, e.count.text = "", "", ""
+	e.end.text, e.limit.text, e.count.text, e.id.text = "", "", "", ""
 }
 
 // command appends a command.
@@ -76,7 +77,7 @@ func (e *encoder) digitsOf(n int64, last *spelled) string {
 }
 
 // grant spells a grant ID out.
-func (e *encoder) grant(id redlock.GrantID) string { return e.digitsOf(int64(id), &spelled{}) }
+func (e *encoder) grant(id redlock.GrantID) string { return e.digitsOf(int64(id), &e.id) }
 
 // isPlainAcquire reports whether the call is SET … NX: it creates an absent
 // key, and nothing else.

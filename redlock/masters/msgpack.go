@@ -12,7 +12,13 @@ import (
 // packed values without unpacking them.
 type msgpack []byte
 
-func (m msgpack) null() msgpack { return append(m, 0xc0) }
+// textIf appends s if present is set, and otherwise false.
+func (m msgpack) textIf(present bool, s string) msgpack {
+	if present {
+		return m.text(s)
+	}
+	return append(m, 0xc2)
+}
 
 // array appends the header of an array of fewer than 65,536 values.
 func (m msgpack) array(n int) msgpack {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/resident"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
@@ -23,7 +24,7 @@ const freezeTrust = time.Second
 // name adds keys to those that the turn's next Read or Prepare names.
 func (t *turn) name(keys [][]byte) {
 	for _, key := range keys {
-		if bytes.Equal(key, t.group) {
+		if !t.namesKey(key) {
 			continue
 		}
 		if t.keys == nil {
@@ -32,6 +33,9 @@ func (t *turn) name(keys [][]byte) {
 		t.keys[string(key)] = struct{}{}
 	}
 }
+
+// namesKey reports whether a view covers a key only if a step has named it.
+func (t *turn) namesKey(key []byte) bool { return !bytes.Equal(key, t.group) && !resident.Key(key) }
 
 // steps lists the keys in a fixed order.
 func (s keySet) steps() (keys []acceptor.Key) {
@@ -56,24 +60,11 @@ func (rd *round) covers(t *turn) bool {
 	if rd.t.freezes != t.freezes {
 		return false
 	}
-	for key := range t.keys {
-		if _, ok := rd.keys[key]; !ok && t.freezes {
-			return false
-		}
+	lacks := func(key []byte) bool {
+		_, frozen := rd.keys[string(key)]
+		return !frozen && t.namesKey(key)
 	}
-	return true
-}
-
-// Recent reports whether this proxy has just written a group and frozen this key of it.
-func (r *Register) Recent(group, key []byte) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	rd := r.ahead[string(group)]
-	if rd == nil || !rd.t.freezes {
-		return false
-	}
-	_, named := rd.keys[string(key)]
-	return named || bytes.Equal(key, group)
+	return !t.freezes || !slices.ContainsFunc(t.ops, func(op *Op) bool { return !op.ChecksView && slices.ContainsFunc(op.Keys, lacks) })
 }
 
 // nextFreezes returns the freezes of the value that results make of st.

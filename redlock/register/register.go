@@ -31,6 +31,9 @@ type Op struct {
 	Task     any
 	// Keys are keys of the group that the [View] should cover from the start.
 	Keys [][]byte
+	// ChecksView says that the operation checks each key it uses with [View.Names]. It may then
+	// start from a promise made ahead, whose view lacks some of Keys.
+	ChecksView bool
 	// Alone gives the operation a turn of its own, which begins with a Prepare.
 	Alone bool
 	// Done is called once, by any goroutine, and must not block. err is [ErrString],

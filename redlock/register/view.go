@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"redlock-proxy/internal/resident"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/register/acceptor"
@@ -25,7 +26,7 @@ type View struct {
 // key must return it in [Result.Needs].
 func (v *View) Names(key []byte) bool {
 	_, named := v.keys[string(key)]
-	return named || bytes.Equal(key, v.Group)
+	return named || bytes.Equal(key, v.Group) || resident.Key(key)
 }
 
 // Grant is a string lock that has copies at a key of the group.

@@ -20,7 +20,7 @@ import (
 // command needs the register.
 func (j *job) submit(args [][]byte, errText string) {
 	switch {
-	case j.cmd.NeedsKeys(), errText == "" && (j.cmd.Counts() || j.deletesRecent()):
+	case j.cmd.NeedsKeys(), errText == "" && j.cmd.Counts():
 		j.startProposal()
 	case errText != "":
 		j.engine.Journal.Invalid(j.conn.client, j.cmd.Kind, args, errText)
@@ -28,16 +28,6 @@ func (j *job) submit(args [][]byte, errText string) {
 	default:
 		j.startLock()
 	}
-}
-
-// deletesRecent reports whether the command deletes a tagged key that was just written in the
-// register, as the end of each Redisson release does.
-func (j *job) deletesRecent() bool {
-	if j.cmd.Kind != commands.KindDelete || len(j.cmd.Swaps) != 1 || !commands.IsElsewhere(j.cmd.Swaps[0].Key) {
-		return false
-	}
-	s, err := j.engine.store(j.cmd.DB)
-	return err == nil && s.Recent(j.cmd.Swaps[0].Key)
 }
 
 // reroute continues in the register if an outcome calls for it, and reports whether it does.

@@ -1,0 +1,31 @@
+package redlock
+
+import (
+	"sync"
+	"testing"
+	"time"
+)
+
+func TestGrantIDsNeverRepeatOnAKey(t *testing.T) {
+	type use struct {
+		key byte
+		id  GrantID
+	}
+	var seen sync.Map
+	var callers sync.WaitGroup
+	for range 2 {
+		q := New(Config{Clock: SystemClock(), OpTimeout: time.Second})
+		for range 4 {
+			callers.Go(func() {
+				for i := range 2000 {
+					key := byte(i % 7)
+					if _, repeated := seen.LoadOrStore(use{key, q.sharedID([]byte{key})}, nil); repeated {
+						t.Errorf("key %d got an ID twice", key)
+						return
+					}
+				}
+			})
+		}
+	}
+	callers.Wait()
+}

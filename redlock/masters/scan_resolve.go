@@ -3,6 +3,7 @@ package masters
 import (
 	"slices"
 
+	"redlock-proxy/internal/resident"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 )
@@ -99,8 +100,11 @@ func (s *scan) keysAt(names []string, positions []int, held [][]copied, group *l
 		case !stored && s.mayBeLocked(held, k, group):
 			add(name, typeString)
 		}
-		if s.stage != stage.Unified && name == groupOf(name) {
-			for key, typ := range group.types {
+		if name != groupOf(name) {
+			continue
+		}
+		for key, typ := range group.types {
+			if s.stage != stage.Unified || key != name && resident.Key([]byte(key)) {
 				add(key, typ)
 			}
 		}

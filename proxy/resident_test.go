@@ -19,7 +19,7 @@ func TestUnlockMarkerRepliesAsRedis(t *testing.T) {
 	lines := []string{
 		"SET" + m + "a NX", setBoth, "GET" + m, "KEYS redisson*", "DEL" + m,
 		setBoth, "SET" + m + "a NX", acquire, "PEXPIRE" + m + "9000", "MGET other" + m, "DBSIZE", "DEL other" + m,
-		acquire, setBoth, "FLUSHDB", "EXISTS" + m,
+		acquire, setBoth, "UNLINK" + m, "EXISTS" + m,
 	}
 	want := dialReal(t, startRedis(t)).pipeline(t, lines)
 	withUnified(t, 0, func(t *testing.T, a, b unifiedClient) {

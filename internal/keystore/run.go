@@ -19,6 +19,7 @@ type Access struct {
 	IsString bool
 
 	life, ttl, left int64
+	given           int64 // the TTL that the task set, 0 for none
 }
 
 // workspace is a set of loaded keys on which tasks run.
@@ -62,6 +63,9 @@ func (w *workspace) run(t *Task) *run {
 		a := &r.Accessed[i]
 		if a.Written = a.Written && r.Changed; a.Written && w.unified {
 			w.identify(t, a)
+		}
+		if ttl, left := w.keys.Lifetime(a.Key); a.Written && left == ttl {
+			a.given = ttl
 		}
 	}
 	if r.ttl = redlock.Forever; r.Changed {

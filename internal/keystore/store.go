@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -101,7 +100,7 @@ func (s *Store) Stage() stage.Stage { return s.r.Stage() }
 
 // Do starts a task. Tasks that are under way at the same time take effect in any order.
 func (s *Store) Do(t *Task) {
-	t.began = s.now()
+	t.began, t.Done = s.now(), s.deliver(t, t.Done)
 	s.route(t)
 }
 
@@ -143,35 +142,6 @@ func (s *Store) fail(t *Task, err error) {
 
 // overdue reports whether a task has waited for others for too long.
 func (s *Store) overdue(t *Task) bool { return s.now()-t.began >= patience*s.r.OpTimeout }
-
-// Late reports whether a result's keys could expire before the TTL that its reply promises.
-func (r *Result) Late(now time.Duration) bool {
-	for i := range r.writes {
-		if now > r.writes[i].Until {
-			return true
-		}
-	}
-	return false
-}
-
-// Renew restarts the TTLs of a late result.
-func (s *Store) Renew(late Result, done func(Result, error)) {
-	before := late.writes
-	late.writes = make([]written, len(before))
-	errs := make([]error, len(before))
-	s.each(len(before), func(i int, next func()) {
-		s.r.Renew(&register.Op{Group: before[i].group, Done: func(r register.Result, err error) {
-			late.writes[i], errs[i] = written{before[i].group, r}, err
-			next()
-		}}, before[i].Result)
-	}, func() {
-		if cmp.Or(errs...) != nil {
-			done(Result{}, ErrTooLate)
-		} else {
-			done(late, nil)
-		}
-	})
-}
 
 // each starts n asynchronous steps. When all have called next, it calls then on a goroutine
 // that may run a script.

@@ -73,6 +73,9 @@ type Result struct {
 	// Until is set for Done: the Clock time until which the reply has to be handed to the
 	// client. Later, its keys may not live for all of their TTL: see [Register.Renew].
 	Until time.Duration
+	// Overtaken says that Until may have passed, and that Renew cannot help because of a later
+	// write. An operation without RunBatch gets an error instead.
+	Overtaken bool
 
 	began  time.Duration // since when its TTLs count
 	ballot acceptor.Ballot

@@ -287,9 +287,7 @@ func (t *turn) found(rd *round, a *attempt, st *state) func() {
 	anew := *a // only if this is accepted
 	anew.results, anew.began = slices.Clone(a.results), began
 	if t.late(&anew) {
-		e := t.noQuorum()
-		e.TooSlow = now - a.began
-		return t.end(nil, e)
+		return t.overtaken(rd, &anew, st, now-a.began)
 	}
 	t.r.Stats.Late.Add(1)
 	st.birth = now
@@ -297,6 +295,21 @@ func (t *turn) found(rd *round, a *attempt, st *state) func() {
 		t.limit(&anew.results[i], began)
 	}
 	return t.propose(rd, &anew, st)
+}
+
+// overtaken ends with an attempt whose TTLs ran down before a later change. Only its caller
+// knows their keys, and can set them again.
+func (t *turn) overtaken(rd *round, a *attempt, st *state, took time.Duration) func() {
+	if slices.ContainsFunc(t.ops, func(op *Op) bool { return op.RunBatch == nil }) {
+		e := t.noQuorum()
+		e.TooSlow = took
+		return t.end(nil, e)
+	}
+	for i := range a.results {
+		a.results[i].Overtaken = true
+	}
+	a.validity = always
+	return t.found(rd, a, st)
 }
 
 // limit says until when a result may be handed out whose TTLs began at a time.

@@ -186,6 +186,8 @@ func (r *round) noteDeleted(t *tally, h *Handover) {
 	h.Unadopted, h.Certain = r.released(), true
 	targets := &h.Deleted
 	switch {
+	case o.look != nil && deleted+silent == 0:
+		h.Unadopted = Outcome{}
 	case o.look != nil:
 		h.Unadopted = o.look.seen
 		h.Unadopted.Applied = true

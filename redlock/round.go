@@ -249,10 +249,14 @@ func (r *round) decided(t tally, over bool, do *actions) {
 	case applied:
 		r.succeed(&t, do)
 	case denied:
-		if r.releasesTarget() && t.applied == 0 && t.pending > 0 {
+		if (r.releasesTarget() || r.deletesSeen()) && t.applied == 0 && t.pending > 0 {
 			return // a pending vote may show that this round was the release
 		}
 		r.close(do)
+		if r.deletesSeen() && t.applied+t.unknown == 0 {
+			o.finish(Outcome{}, do) // another delete, or expiry, removed every copy
+			return
+		}
 		o.conclude(r, r.denial(&t), do)
 	case split:
 		if o.native != nil && o.op != nil {
@@ -264,6 +268,10 @@ func (r *round) decided(t tally, over bool, do *actions) {
 		o.undecided(r, &t, over, do)
 	}
 }
+
+// deletesSeen reports whether the round is the second of a DEL, on a key that Redlock never
+// overwrites. If the grant that it saw is gone, the key has been absent since the DEL began.
+func (r *round) deletesSeen() bool { return r.class == classDelete && r.o.look != nil && r.o.unified }
 
 // succeed ends a round whose table was applied by a quorum, or a read.
 func (r *round) succeed(t *tally, do *actions) {

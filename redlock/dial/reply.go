@@ -91,7 +91,7 @@ func measure(b []byte) (size, elements int, err error) {
 	case kind == '+' || kind == '-':
 		return eol + 1, 0, nil
 	}
-	n, err := strconv.ParseInt(string(b[1:eol-1]), 10, 64)
+	n, err := parseInt(b[1 : eol-1])
 	switch {
 	case err != nil || n < -1 && b[0] != ':':
 		return 0, 0, malformed(b)
@@ -182,8 +182,20 @@ func (r Reply) String() string {
 
 // Int is the number that a reply is, or spells; 0 if it is none.
 func (r Reply) Int() int64 {
-	n, _ := strconv.ParseInt(r.Text, 10, 64)
+	n, _ := parseInt(r.Text)
 	return n
+}
+
+// parseInt is strconv.ParseInt in base 10, but faster for unsigned numbers that cannot overflow.
+func parseInt[T string | []byte](text T) (n int64, err error) {
+	i := 0
+	for ; i < min(len(text), 18) && text[i]-'0' <= 9; i++ {
+		n = 10*n + int64(text[i]-'0')
+	}
+	if i == 0 || i < len(text) {
+		return strconv.ParseInt(string(text), 10, 64)
+	}
+	return n, nil
 }
 
 func (r Reply) IsError() bool { return r.Kind == '-' }
@@ -199,6 +211,7 @@ func (r Reply) IsWrongType() bool { return r.IsError() && strings.HasPrefix(r.Te
 // Redis 7.0 "ERR Error running script (…): @user_script: 32: -" ahead of it.
 func Sentence(text string) string {
 	text = strings.TrimPrefix(text, "ERR ")
+	text = strings.TrimPrefix(text, "ACL failure in script: ") // newer servers; "ACL" is not an error code
 	if _, inner, wrapped := strings.Cut(text, ": -"); wrapped && isCode(firstWord(inner)) {
 		text = inner
 	}

@@ -109,7 +109,7 @@ func TestWhatAServerRefusesIsRefusedForEachCombinedCall(t *testing.T) {
 		e := encoderNow()
 		e.combined(calls, d)
 		decodeCombined(calls, say(t, client, &e), func(a redlock.Answer) {
-			if a.Status != redlock.Failed || dial.ErrorCode(a.Reason) != want || a.Applied {
+			if a.Status != redlock.Failed || dial.ErrorCode(a.Reason) != want || a.Applied || want == "ERR" && !strings.Contains(a.Reason, "command") {
 				t.Errorf("%s: %+v", set, a)
 			}
 		})

@@ -280,21 +280,32 @@ func (c *scanConn) enter(addr *Addr, db int, run string) error {
 
 // ask sends one command and returns the elements of its reply.
 func (c *scanConn) ask(command []string) ([]dial.Reply, error) {
+	out := make([]byte, 0, sizeOf(command)+10*len(command))
+	reply, _, err := c.exchange(command[0], dial.AppendCommand(out, command...), 1)
+	return reply.Elements(), err
+}
+
+// exchange sends n encoded commands. It returns the reply to the first, which has this name and
+// must succeed, and the encoded replies to the others.
+func (c *scanConn) exchange(name string, commands []byte, n int) (first dial.Reply, rest string, err error) {
+	replies, err := c.roundTrip(commands, n)
+	if err != nil {
+		return first, "", fmt.Errorf("%s: %w", name, err)
+	}
+	if first, rest = dial.Cut(replies); first.IsError() {
+		return dial.Reply{}, "", fmt.Errorf("%s: %s", name, first.Text)
+	}
+	return first, rest, nil
+}
+
+func (c *scanConn) roundTrip(commands []byte, n int) (replies string, err error) {
 	c.asking.Lock()
 	defer c.asking.Unlock()
-	if c.broken != nil {
-		return nil, c.broken
+	if c.broken == nil { // a late reply must not pass for that of the next caller
+		_ = c.SetDeadline(time.Now().Add(dial.AnswerTimeout))
+		replies, c.broken = c.Ask(commands, n)
 	}
-	c.Conn.SetDeadline(time.Now().Add(dial.AnswerTimeout))
-	replies, err := c.Do(command)
-	switch {
-	case err != nil:
-		c.broken = err // a late reply must not pass for that of the next caller
-		return nil, err
-	case replies[0].IsError():
-		return nil, fmt.Errorf("%s: %s", command[0], replies[0].Text)
-	}
-	return replies[0].Elements(), nil
+	return strings.Clone(replies), c.broken
 }
 
 func (c *scanConn) names(f KeyFilter, take func(page []string) error) error {
@@ -378,37 +389,17 @@ func (c *scanConn) batch(keys []string, bytes int) ([]copied, error) {
 		if batch[i], err = copyOf(keys[i], answer[3*i], answer[3*i+1]); err != nil {
 			return nil, err
 		}
-		if text := answer[3*i+2].Text; text != "" {
-			batch[i].tag = parseTag(text)
-		}
+		batch[i].tag = tagIn(answer[3*i+2])
 	}
 	return batch, nil
 }
 
-func (c *scanConn) changed(locks []found) ([]found, error) {
-	changed, companion := locks[:0], companionKey(c.quorum, "")
-	for batch := range slices.Chunk(locks, readBatch) {
-		command := append(make([]string, 0, 1+2*len(batch)), "MGET")
-		for i := range batch {
-			if command = append(command, batch[i].key); batch[i].tag.id != 0 {
-				command = append(command, companion+batch[i].key)
-			}
-		}
-		values, err := c.ask(command)
-		if err != nil || len(values) != len(command)-1 {
-			return nil, cmp.Or[error](err, dial.ErrOutOfStep)
-		}
-		for _, f := range batch {
-			same := values[0].Kind == '$' && values[0].Text == f.value
-			if values = values[1:]; f.tag.id != 0 {
-				same, values = same && parseTag(values[0].Text).id == f.tag.id, values[1:]
-			}
-			if !same {
-				changed = append(changed, f)
-			}
-		}
+// tagIn parses the value of a companion key, which may be missing.
+func tagIn(companion dial.Reply) tag {
+	if companion.Text == "" {
+		return tag{} // parsing would allocate an error
 	}
-	return changed, nil
+	return parseTag(companion.Text)
 }
 
 // copyOf reads what readScript says of a key.

@@ -56,6 +56,8 @@ type scanner interface {
 	nextPage() (names []string, more bool, err error)
 	// batch reads a non-empty prefix of keys in one round trip, with at most so many bytes of each value.
 	batch(keys []string, bytes int) ([]copied, error)
+	// reread is batch with whole values, given what other masters hold at each key, if anything.
+	reread(keys []string, expected []found) ([]copied, error)
 	// changed reduces string locks, in place, to those that the master may no longer hold.
 	// It is several times cheaper than reading them again.
 	changed(locks []found) ([]found, error)
@@ -127,8 +129,14 @@ func (s serverIO) setFenceFloor(ctx context.Context, floor int64) error {
 	return s.do(ctx, "SET", fenceKeys(s.u.config.Name, nil)[2], strconv.FormatInt(floor, 10)).Error()
 }
 
-func (s serverIO) store(ctx context.Context, mode copyMode, keys []found) ([]string, error) {
-	locks, err := s.each(ctx, withGrants(s.u.config.Name, copyScript), string(mode), keys, appendLock)
+func (s serverIO) store(ctx context.Context, mode copyMode, keys []found) (conflicts []string, err error) {
+	left := keys
+	if mode == fillEmpty {
+		if left, err = s.fill(ctx, keys); err != nil {
+			return nil, err
+		}
+	}
+	locks, err := s.each(ctx, withGrants(s.u.config.Name, copyScript), string(mode), left, appendLock)
 	if err != nil {
 		return nil, err
 	}

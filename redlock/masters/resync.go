@@ -161,7 +161,7 @@ func (x *resyncer) read(first int, names []string) ([]found, error) {
 	for i := range x.sources {
 		source, n := (first+i)%len(x.sources), 0
 		for size := 0; n < len(merged) && size < chunkBytes/len(x.sources); {
-			batch, err := x.scanners[source].batch(names[n:len(merged)], wholeValue)
+			batch, err := x.scanners[source].reread(names[n:len(merged)], merged[n:])
 			if err != nil {
 				return nil, x.sources[source].blame(err)
 			}

@@ -1,0 +1,17 @@
+-- The fast path of copy.lua: creates string locks on a master that has no membership record.
+--
+-- KEYS[1] the membership record
+-- ARGV    three MessagePack streams: the name and value of each lock and companion; the expiry
+--         of each; the companions of the locks that have no tag
+--
+-- Returns 1, or 0 if it changed nothing because a key exists or the ACL forbids a command.
+local call, record = redis.call, KEYS[1]
+if call('EXISTS', record) == 1 or
+    not (redis.acl_check_cmd('MSETNX', record, '') and redis.acl_check_cmd('PEXPIREAT', record, '0')) then
+  return 0
+end
+local entries, ends = {cmsgpack.unpack(ARGV[1])}, {cmsgpack.unpack(ARGV[2])}
+if redis.pcall('MSETNX', unpack(entries)) ~= 1 then return 0 end
+for i = 1, #ends do call('PEXPIREAT', entries[2 * i - 1], ends[i]) end
+if ARGV[3] ~= '' then call('DEL', cmsgpack.unpack(ARGV[3])) end
+return 1

@@ -3,6 +3,7 @@ package data
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -56,14 +57,7 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		}
 		return Data, ""
 	case "eval", "evalsha", "eval_ro", "evalsha_ro":
-		if commands.AccessOf(args).First == 0 { // what it is about may be among its arguments
-			for _, arg := range args[min(3, len(args)):] {
-				if r.IsLock(arg) {
-					return Locks, ""
-				}
-			}
-			return Data, ""
-		}
+		return r.sideOfScript(args)
 	}
 	switch descriptor.RouteOf(args[0]) {
 	case descriptor.Proxy:
@@ -72,6 +66,26 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		return Server, ""
 	}
 	return r.sideOfKeys(args)
+}
+
+// sideOfScript goes by a script's declared keys or, if it has none, by its arguments.
+func (r *Redis) sideOfScript(args [][]byte) (side Side, mixed string) {
+	if len(args) <= 3 {
+		return Data, ""
+	}
+	names := args[3:]
+	n, ok := keyspace.ParseInt(args[2])
+	declares := ok && n > 0 && n <= int64(len(names))
+	if declares {
+		names = names[:n]
+	}
+	switch {
+	case !slices.ContainsFunc(names, r.IsLock):
+		return Data, ""
+	case declares && n > 1:
+		return r.sideOfKeys(args)
+	}
+	return Locks, ""
 }
 
 // KeyOf is the first key of a command, or the command's name.

@@ -73,6 +73,9 @@ type Conn struct {
 	txRights *acl.Rights  // the user's at MULTI
 	txDB     *int         // the last database that the remote transaction selects, or nil
 
+	lastScript *script       // of the last EVALSHA, which clients tend to repeat
+	keyBuffers *[2][128]byte // let usedKeys run without allocating
+
 	exclusive bool                         // the client has stopped using the shared backend connection
 	dedicated atomic.Pointer[data.Conn]    // replaces the shared connection
 	lookups   [2]atomic.Pointer[data.Conn] // see lookupConn

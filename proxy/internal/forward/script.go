@@ -22,6 +22,7 @@ const maxCompared = 64
 type keySet struct {
 	locks    [][]byte
 	other    []byte // one of the non-lock keys
+	buffer   []byte // for other
 	complete bool
 }
 
@@ -32,7 +33,7 @@ func (k *keySet) add(redis *data.Redis, key []byte) {
 	case bytes.Contains(key, []byte(scriptkeys.Unknown)):
 		k.complete = false
 	case k.other == nil:
-		k.other = bytes.Clone(key)
+		k.other = append(k.buffer, key...)
 	}
 }
 
@@ -72,7 +73,11 @@ func (c *Conn) scriptOf(args [][]byte) *script {
 	if is(args, "eval") || is(args, "eval_ro") {
 		return c.learnScript(args[1], &c.cfg.scripts.evaluated)
 	}
+	if s := c.lastScript; s != nil && !s.onlyMarked && s.sha == string(args[1]) {
+		return s
+	}
 	s := c.cfg.scripts.bySHA(args[1])
+	c.lastScript = s
 	if s == nil && c.side == data.Data && c.errText == "" && len(args[1]) == shaLength {
 		return c.findMarked(args[1])
 	}
@@ -82,9 +87,12 @@ func (c *Conn) scriptOf(args [][]byte) *script {
 // usedKeys combines static analysis, the evaluator and the n declared keys. The evaluator is
 // much slower, so it runs only if the analysis may have missed a lock.
 func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
-	used := keySet{complete: true}
+	if c.keyBuffers == nil {
+		c.keyBuffers = new([2][128]byte)
+	}
+	used := keySet{complete: true, buffer: c.keyBuffers[0][:0]}
 	declared, argv := args[3:3+n], args[3+n:]
-	if !s.EachKey(declared, argv, func(key []byte) { used.add(c.cfg.Redis, key) }) {
+	if !s.EachKey(c.keyBuffers[1][:0], declared, argv, func(key []byte) { used.add(c.cfg.Redis, key) }) {
 		used.complete = false
 	}
 	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.resemblesLock)) {

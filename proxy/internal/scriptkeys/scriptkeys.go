@@ -1,7 +1,7 @@
 // Package scriptkeys finds the keys that a Lua script uses, without running it.
 //
-//	script := scriptkeys.Analyze(text, data.KeysOf) // once
-//	complete := script.EachKey(keys, argv, visit)   // for each call
+//	script := scriptkeys.Analyze(text, data.KeysOf)    // once
+//	complete := script.EachKey(nil, keys, argv, visit) // for each call
 //
 // The analysis follows concatenation, local variables and local functions. It covers every
 // branch, except those that a comparison of arguments rules out. Whatever else goes into a
@@ -110,16 +110,16 @@ func (s *Script) Derives() bool {
 func (s *Script) OnlyDeclared() bool { return s.complete && !s.Derives() }
 
 // EachKey visits the keys that one call may use, and reports whether those are all. A key
-// is valid only during its visit, and may contain [Unknown].
-func (s *Script) EachKey(keys, argv [][]byte, visit func(key []byte)) (complete bool) {
+// is valid only during its visit, and may contain [Unknown]. Keys are built in buf if they fit.
+func (s *Script) EachKey(buf []byte, keys, argv [][]byte, visit func(key []byte)) (complete bool) {
 	c, expanded := call{keys: keys, argv: argv}, 0
-	key := make([]byte, 0, 128)
+	key := buf
 	for _, u := range s.uses {
 		if slices.ContainsFunc(u.guards, c.violates) {
 			continue
 		}
 		variants := 1
-		if slices.Contains(u.key, part{source: anyKey}) {
+		if slices.ContainsFunc(u.key, func(p part) bool { return p.source == anyKey }) {
 			variants = len(keys)
 		}
 		for c.variant = 1; c.variant <= variants; c.variant++ {

@@ -42,7 +42,7 @@ var cases = []struct{ name, script, want string }{
 func keysOfCall(text string) string {
 	var found []string
 	script := Analyze([]byte(text), data.KeysOf)
-	if !script.EachKey(bytes.Fields([]byte("a b")), bytes.Fields([]byte("x y")), func(key []byte) { found = append(found, string(key)) }) {
+	if !script.EachKey(nil, bytes.Fields([]byte("a b")), bytes.Fields([]byte("x y")), func(key []byte) { found = append(found, string(key)) }) {
 		found = append(found, "...")
 	}
 	return strings.ReplaceAll(strings.Join(found, " "), Unknown, "?")

@@ -153,8 +153,9 @@ func (s *session) listens(topic pubsub.Topic, l *listener) {
 	}
 	if topic.Shard {
 		s.shards += len(s.listening) - before
+		s.SubscribesToShards(s.shards)
 	}
-	s.Subscribes(len(s.listening)-s.patterns, s.patterns)
+	s.Subscribes(len(s.listening)-s.patterns-s.shards, s.patterns)
 }
 
 // stopListening ends all subscriptions without a word.
@@ -165,6 +166,7 @@ func (s *session) stopListening() {
 	s.srv.monitors.remove(s)
 	s.listening, s.patterns, s.shards = nil, 0, 0
 	s.Subscribes(0, 0)
+	s.SubscribesToShards(0)
 }
 
 // appendAcknowledgement appends what Redis says about one topic.

@@ -183,8 +183,24 @@ func TestShardChannelsAreRefused(t *testing.T) {
 	c := talk(t, serveEmbedded(t), "SUBSCRIBE a")
 	for _, line := range []string{"SSUBSCRIBE a", "SUNSUBSCRIBE a"} {
 		name, _, _ := strings.Cut(line, " ")
-		if got, want := c.say(line), "-"+admin.Refusal(name, "sharded pub/sub is not supported"); !strings.HasPrefix(got, want) {
+		if got, want := c.say(line), "-"+admin.Refusal(name, "sharded pub/sub is not supported"); !strings.HasPrefix(got, want) || !strings.Contains(got, "--data") {
 			t.Errorf("%s: %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestClientListCountsShardChannels(t *testing.T) {
+	_, addr := serveData(t)
+	subscriber, observer := talk(t, addr), talk(t, addr)
+	for _, step := range [][2]string{
+		{"SSUBSCRIBE a", "flags=P db=0 sub=0 psub=0 ssub=1"},
+		{"SUBSCRIBE a", "flags=P db=0 sub=1 psub=0 ssub=1"},
+		{"RESET", ""},
+		{"SUBSCRIBE a", "flags=P db=0 sub=1 psub=0 ssub=0"},
+	} {
+		subscriber.say(step[0])
+		if got := observer.say("CLIENT LIST TYPE pubsub"); !strings.Contains(got, step[1]) {
+			t.Errorf("after %s: got %q, want %q", step[0], got, step[1])
 		}
 	}
 }

@@ -180,7 +180,7 @@ func parseClientList(args [][]byte) (want func(*Client) bool, fault string) {
 func (c *Client) subscribes() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.channels+c.patterns > 0
+	return c.channels+c.patterns+c.shardChannels > 0
 }
 
 // appendInfo appends the line of c in CLIENT LIST.
@@ -198,7 +198,7 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 		{"db", strconv.Itoa(c.DB)},
 		{"sub", strconv.Itoa(c.channels)},
 		{"psub", strconv.Itoa(c.patterns)},
-		{"ssub", "0"},
+		{"ssub", strconv.Itoa(c.shardChannels)},
 		{"multi", "-1"},
 		{"user", c.user},
 		{"redir", "-1"},
@@ -215,7 +215,7 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 // flags are Redis's letters: P subscribed, b blocked, e no-evict, T no-touch, N none.
 func (c *Client) flags() string {
 	flags := ""
-	if c.channels+c.patterns > 0 {
+	if c.channels+c.patterns+c.shardChannels > 0 {
 		flags += "P"
 	}
 	if c.unblock.Load() != nil {

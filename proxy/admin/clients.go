@@ -42,6 +42,7 @@ type Client struct {
 	tracking        tracking
 
 	channels, patterns int // that it subscribes to
+	shardChannels      int
 }
 
 // Touch notes that a command arrived. The time of day would do only until
@@ -167,4 +168,9 @@ func (c *Client) LogOut() { c.set(func(c *Client) { c.Authed = false }) }
 // Subscribes notes to how many channels and patterns the client subscribes.
 func (c *Client) Subscribes(channels, patterns int) {
 	c.set(func(c *Client) { c.channels, c.patterns = channels, patterns })
+}
+
+// SubscribesToShards sets the number of shard channels to which the client subscribes.
+func (c *Client) SubscribesToShards(channels int) {
+	c.set(func(c *Client) { c.shardChannels = channels })
 }

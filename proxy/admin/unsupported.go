@@ -18,7 +18,7 @@ const (
 	whyBlocking  = "multi-key pops are not supported; use BLPOP or BZPOPMIN"
 	whyFlush     = "it would release every client's locks; delete your own keys by name (SCAN lists them), or use --allow-flush for tests"
 	whyMany      = "use single-key commands, or a script to change several keys"
-	whySharded   = "sharded pub/sub is not supported; use SUBSCRIBE and PUBLISH"
+	whySharded   = "sharded pub/sub is not supported; use SUBSCRIBE and PUBLISH, or --data to forward it"
 	whyFunctions = "functions are not supported; send the script with EVAL or EVALSHA"
 	whyOperator  = "run server administration commands directly on the masters"
 	whyInspect   = "to inspect the proxy, use INFO, REDLOCK STATUS or the metrics"

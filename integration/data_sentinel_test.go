@@ -18,18 +18,23 @@ func startRedisSentinel(t *testing.T, primary *harness.Redis) (*harness.Process,
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "sentinel.conf")
 	config := fmt.Sprintf("bind 127.0.0.1\nport %d\nrequirepass watch\nsentinel monitor cache 127.0.0.1 %d 2\n"+
 		"sentinel down-after-milliseconds cache 2000\nsentinel failover-timeout cache 4000\n", port, primary.Port)
+	return runRedisSentinel(t, config), harness.LocalAddr(port)
+}
+
+func runRedisSentinel(t *testing.T, config string, flags ...string) *harness.Process {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "sentinel.conf")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sentinel, err := harness.Start("redis-server", []string{file, "--sentinel"})
+	sentinel, err := harness.Start("redis-server", append([]string{file, "--sentinel"}, flags...))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(sentinel.Kill)
-	return sentinel, harness.LocalAddr(port)
+	return sentinel
 }
 
 func awaitReplyAt(t *testing.T, want, addr string, args ...string) {
@@ -73,4 +78,34 @@ func TestDataBackendFollowsSentinel(t *testing.T) {
 	awaitReplyAt(t, "failover", replica.Addr(), "GET", "after")
 	awaitReplyAt(t, "70", p.Addr, "GET", "n") // INCR was not resent
 	awaitReplyAt(t, replica.Addr()+" is up", p.Addr, "REDLOCK", "STATUS")
+}
+
+// TestDataSentinelOverTLS uses servers that require a client certificate.
+func TestDataSentinelOverTLS(t *testing.T) {
+	t.Parallel()
+	ca := newPKI(t)
+	freePort := func() string { return strings.TrimPrefix(freeAddr(t), "127.0.0.1:") }
+	secured := func(port string, more ...string) []string {
+		return ca.flags(port, append(more, "--tls-replication", "yes")...)
+	}
+	primaryPort := freePort()
+	primary := startRedis(t, secured(primaryPort, "--repl-diskless-sync-delay", "0")...)
+	replica := startRedis(t, secured(freePort(), "--replicaof", "127.0.0.1", primaryPort)...)
+	awaitReplyAt(t, "master_link_status:up", replica.Addr(), "INFO", "replication")
+	control, port := freePort(), freePort()
+	runRedisSentinel(t, "bind 127.0.0.1\nport "+control+"\nsentinel monitor cache 127.0.0.1 "+primaryPort+" 1\n", secured(port)...)
+	trusting := func(caFile string) *harness.Proxy {
+		return startProxyOn(t, nil, "--data", "rediss+sentinel://127.0.0.1:"+port+"/cache", "--lock-keys", "lock:*",
+			"--data-tls-ca-cert-file", caFile, "--masters-tls-cert-file", ca.client.Cert, "--masters-tls-key-file", ca.client.Key)
+	}
+	p := trusting(ca.File)
+	awaitReplyAt(t, "OK", p.Addr, "SET", "k", "before")
+	awaitReplyAt(t, "before", replica.Addr(), "GET", "k")
+	awaitReplyAt(t, "unknown authority", trusting(newPKI(t).File).Addr, "GET", "k")
+
+	awaitReplyAt(t, "OK", "127.0.0.1:"+control, "SENTINEL", "FAILOVER", "cache")
+	awaitReplyAt(t, "role:master", replica.Addr(), "INFO", "replication")
+	primary.Kill()
+	awaitReplyAt(t, "OK", p.Addr, "SET", "k", "after")
+	awaitReplyAt(t, "after", replica.Addr(), "GET", "k")
 }

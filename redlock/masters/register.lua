@@ -6,7 +6,8 @@
 -- ARGV[2]  the deadline
 -- ARGV[3]  the ballot
 -- ARGV[4]  the record's TTL in milliseconds; a minimum for a promise
--- ARGV[5]  for p: for how many microseconds other proxies are refused; for a: the value's age
+-- ARGV[5]  for p: for how many microseconds other proxies are refused; for a: the value's age,
+--          optionally followed by the fields of acceptor.Carry
 -- ARGV[6]  for a: the value
 -- ARGV[7]  for a, unless empty: a ballot to promise with it
 -- ARGV[8]  for a, unless empty: it requires a promise of exactly its ballot; without that,
@@ -30,13 +31,16 @@ local now = time[1] * 1000000 + time[2]
 if now > ARGV[2] * 1000 then return {} end
 
 -- Fast paths, for a new group and for an Accept that meets no copy.
-local record
+local record, born
 if step == 'a' then
-  record = try('HMGET', key, 'promised', 'ends')
+  local age, from, aged, most = string.match(ARGV[5], '^(%d+) (%d+) (%d+) (%d+)')
+  born = now - (age or ARGV[5])
+  record = from and try('HMGET', key, 'promised', 'ends', 'accepted', 'born') or try('HMGET', key, 'promised', 'ends')
+  if from and record[3] == from then born = math.max(math.min(record[4] + aged, born), born - most) end
   if record[1] == ballot and not record[2] and not KEYS[2] then
     call('PEXPIRE', key, life)
     call('HSET', key, 'promised', ARGV[7] ~= '' and ARGV[7] or ballot, 'accepted', ballot,
-      'born', now - ARGV[5], 'value', ARGV[6], 'held', '0')
+      'born', born, 'value', ARGV[6], 'held', '0')
     return 1
   end
 elseif step == 'p' and not KEYS[2] and call('EXISTS', key) == 0 then
@@ -92,7 +96,7 @@ if step == 'a' then
       held, ends = 0, nil
     end
     write(key, held, ends, life, true, 'promised', next ~= '' and next or ballot, 'accepted', ballot,
-      'born', now - ARGV[5], 'value', ARGV[6], 'held', '0')
+      'born', born, 'value', ARGV[6], 'held', '0')
     for i = 2, freezes and #KEYS or 0 do
       local cut, ttl = string.match(ARGV[7 + i], '(=?)(.*)')
       held, ends = inspect(KEYS[i], try('HMGET', KEYS[i], 'promised', 'ends'))

@@ -49,7 +49,11 @@ func (e *encoder) stepArguments(args []string, c *redlock.Call) []string {
 	if s.Ahead {
 		hold = number(s.Hold.Microseconds())
 	}
-	args = append(args, number(s.Age.Microseconds()), share(s.Value), s.Next.String(), hold)
+	age := number(s.Age.Microseconds())
+	if c := &s.Carry; c.Most > 0 {
+		age += " " + c.From.String() + " " + number(c.Aged.Microseconds()) + " " + number(c.Most.Microseconds())
+	}
+	args = append(args, age, share(s.Value), s.Next.String(), hold)
 	for _, k := range s.Keys {
 		ttl := number(freezeLife(k))
 		if k.Cut {

@@ -46,6 +46,11 @@ func TestStepsLikeRealRedis(t *testing.T) {
 			} else if rand.IntN(10) == 0 {
 				call.Step.Ahead = true
 			}
+			if e := s.entries[key]; e.record != nil && e.record.Accepted != (acceptor.Ballot{}) {
+				call.Step.Age = rand.N(time.Minute)
+				call.Step.Carry = acceptor.Carry{From: e.record.Accepted, Aged: rand.N(10 * time.Second), Most: rand.N(20 * time.Second)}
+				call.Step.Carry.From.Time += rand.Int64N(2)
+			}
 			if rand.IntN(2) == 0 {
 				call.Step.Next = acceptor.Ballot{Time: call.Step.Ballot.Time + 1, Proxy: call.Step.Ballot.Proxy}
 			}

@@ -58,6 +58,10 @@ type Result struct {
 	TTL   int64
 	Reply any
 
+	// Carries says that the value keeps running TTLs, and that TTL covers all others in it.
+	// The masters then count the time that the write spends in transit.
+	Carries bool
+
 	// Needs are keys that the view lacks. If there are any, all operations run again.
 	Needs [][]byte
 	// Freezes are the tagged keys that a write keeps frozen.

@@ -37,19 +37,20 @@ func (t *turn) run(st *state, first int, view *View) (a *attempt, next *state) {
 	}
 	results, last := runOps(t.ops[first:], st.value, age, view)
 	horizon := left(st.horizon, now-st.birth)
-	a = &attempt{first: first, results: results, validity: always, began: now}
+	carry := t.r.carry(st, age, results)
+	a = &attempt{first: first, results: results, validity: always, began: now - carry.Most}
 	for i := range results {
 		r := &results[i]
 		if a.needs = append(a.needs, r.Needs...); r.Supersedes {
 			horizon = redlock.Forever
 		}
-		t.limit(r, now)
+		t.limit(r, a.began)
 		a.validity = min(a.validity, t.r.validity(r))
 	}
 	if !last.Write {
 		return a, nil
 	}
-	next = &state{value: last.Value, birth: min(st.birth+age, now), life: t.r.counted(last.Life)}
+	next = &state{value: last.Value, birth: min(st.birth+age, now), life: t.r.counted(last.Life), carry: carry}
 	next.header = header{max(next.life, horizon), st.changes, t.r.nextFreezes(st, age, results)}
 	return a, next
 }

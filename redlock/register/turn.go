@@ -56,6 +56,8 @@ type state struct {
 	birth  time.Duration // Clock time at which its TTLs began, or a moment later
 	life   int64         // the horizon that this value alone needs; Forever if unknown
 	chosen bool          // a quorum has accepted it with this ballot
+
+	carry acceptor.Carry // of a new value, see carry.go
 }
 
 func (t *turn) begin() {
@@ -339,7 +341,7 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 	locks := left(st.horizon, age)
 	next := newRound(t, rd.poll, acceptor.Step{
 		Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: st.stored, Age: age, Locks: locks, Life: t.r.lifeOf(locks), Ahead: rd.ahead,
-		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0,
+		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0, Carry: st.carry,
 	})
 	if t.freezes {
 		next.keys, next.frozenAt = rd.keys, rd.frozenAt

@@ -8,3 +8,13 @@ func (k *Keys) PadGiven(ms int64) {
 		}
 	}
 }
+
+// HasRunningTTL reports whether a key has used up part of its TTL.
+func (k *Keys) HasRunningTTL() bool {
+	for _, e := range k.byName {
+		if e.ttl > 0 && e.left < e.ttl {
+			return true
+		}
+	}
+	return false
+}

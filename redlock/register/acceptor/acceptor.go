@@ -102,6 +102,23 @@ type Step struct {
 	Locks int64         // milliseconds until the last key in it has ended
 	Next  Ballot        // to be promised with it, if not zero
 	Ahead bool          // it rests on such a promise: where that is gone it is a Prepare of Next
+	Carry Carry
+}
+
+// Carry lets a master correct the Age of a value from the one that it replaces.
+type Carry struct {
+	From Ballot        // of the replaced value
+	Aged time.Duration // what was subtracted from its TTLs
+	Most time.Duration // the largest correction; 0 for none
+}
+
+// born returns when the TTLs of an accepted value began, on a master that held old.
+func (s *Step) born(old *Record, now int64) int64 {
+	born := now - s.Age.Microseconds()
+	if c := &s.Carry; c.From == old.Accepted {
+		return max(min(old.Born+c.Aged.Microseconds(), born), born-c.Most.Microseconds())
+	}
+	return born
 }
 
 // Held is what is at the key of a group.
@@ -161,7 +178,7 @@ func (s *Step) Take(held Held, r Record, now int64) (next Record, changed bool, 
 		}
 		next.Promised = s.Ballot
 	default:
-		next, changed = Record{highest(s.Ballot, s.Next), s.Ballot, now - s.Age.Microseconds(), s.Value, 0}, true
+		next, changed = Record{highest(s.Ballot, s.Next), s.Ballot, s.born(&a.Record, now), s.Value, 0}, true
 		a = Answer{Held: held, Done: true}
 	}
 	return next, changed, a

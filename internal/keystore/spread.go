@@ -19,6 +19,7 @@ import (
 //   - If it wrote nothing, its reply holds if a second read finds every group unchanged.
 //   - If it only set TTLs, as Redisson's watchdog does for all of a client's locks, each group
 //     stores them if its keys are unchanged. That is harmless to do group by group, or twice.
+//     Its reply holds only if its other groups are unchanged too.
 type spread struct {
 	s       *Store
 	t       *Task
@@ -49,18 +50,16 @@ func (p *spread) readMissing() {
 	case p.s.overdue(p.t):
 		p.t.Done(Result{}, errContended)
 	default:
-		p.visit(p.read.incomplete(p.wanted), nil, p.run)
+		p.visit(p.read.incomplete(p.wanted), p.snapshot, nil, p.run)
 	}
 }
 
-// visit runs a step on some groups, or reads them if it is nil, and records the results.
-func (p *spread) visit(groups []string, write step, then func()) {
+// visit runs a step on some groups, and records the results. It expects writes only for patches.
+func (p *spread) visit(groups []string, run step, patches map[string]patch, then func()) {
 	results, errs := make([]register.Result, len(groups)), make([]error, len(groups))
 	p.s.each(len(groups), func(i int, next func()) {
-		op, run := &register.Op{Group: []byte(groups[i]), Keys: p.wanted.keys(groups[i])}, write
-		if write == nil {
-			op.ReadOnly, run = true, func(g *group) register.Result { return g.snapshot(op.Keys) }
-		}
+		_, writes := patches[groups[i]]
+		op := &register.Op{Group: []byte(groups[i]), Keys: p.wanted.keys(groups[i]), ReadOnly: !writes}
 		p.s.submit(op, run, func(r register.Result, err error) {
 			if errors.Is(err, register.ErrString) || errors.Is(err, register.ErrForeign) {
 				r, err = unchanged(unusable(op.Keys, err)), nil
@@ -77,12 +76,17 @@ func (p *spread) visit(groups []string, write step, then func()) {
 			if snap, ok := results[i].Reply.(*snapshot); ok {
 				p.read[group] = snap
 				delete(p.renewed, group)
-			} else {
+			} else if _, wrote := patches[group]; wrote {
 				p.renewed[group] = results[i]
 			}
 		}
 		then()
 	})
+}
+
+// snapshot is the step that reads the wanted keys of a group.
+func (p *spread) snapshot(g *group) register.Result {
+	return g.snapshot(p.wanted.keys(string(g.view.Group)))
 }
 
 // unusable stands for a group that cannot be read, which matters only if the task uses it.
@@ -117,7 +121,7 @@ func (p *spread) run() {
 	case locked >= 0:
 		p.s.await(groups[locked], p.read[groups[locked]].intent, func() { p.s.spread(p.t) })
 	case r.Changed:
-		p.renew(w, r)
+		p.renew(w, r, mayLock)
 	default:
 		p.verify(r, keys, mayLock)
 	}
@@ -142,11 +146,9 @@ func (p *spread) verify(r *run, keys keyMap, mayLock bool) {
 		return
 	}
 	before, groups := maps.Clone(p.read), keys.groups()
-	p.visit(groups, nil, func() {
+	p.visit(groups, p.snapshot, nil, func() {
 		switch {
-		case !slices.ContainsFunc(groups, func(g string) bool {
-			return p.read[g].version != before[g].version || len(p.read[g].excluded) > len(before[g].excluded)
-		}):
+		case !slices.ContainsFunc(groups, func(g string) bool { return p.read[g].differs(before[g]) }):
 			p.t.Done(r.Result, nil)
 		case mayLock:
 			p.transact(keys)
@@ -154,6 +156,13 @@ func (p *spread) verify(r *run, keys keyMap, mayLock bool) {
 			p.readMissing()
 		}
 	})
+}
+
+// differs reports whether a group has changed since an earlier snapshot. A lock that this read
+// adopted is not part of its version yet.
+func (snap *snapshot) differs(before *snapshot) bool {
+	return snap.version != before.version || len(snap.excluded) > len(before.excluded) ||
+		slices.ContainsFunc(snap.notes, func(n note) bool { return n.Adopted && n.Age == 0 })
 }
 
 func (p *spread) onlyRenews(w *workspace, r *run) bool {
@@ -171,32 +180,60 @@ func sameContent(keys *keyspace.Keys, a *Access) bool {
 	return keys.Print(a.Key) == a.Print
 }
 
-// renew stores the TTLs of a run in the groups that do not have them yet.
-func (p *spread) renew(w *workspace, r *run) {
+// renew stores the TTLs of a run in the groups that do not have them yet. If a transaction
+// can end repeated conflicts, it first checks that the other groups are unchanged.
+func (p *spread) renew(w *workspace, r *run, mayLock bool) {
 	patches, accessed := w.patches(r), map[string][]Access{}
 	for _, a := range r.Accessed {
 		group := string(keyspace.Group(a.Key))
 		accessed[group] = append(accessed[group], a)
 	}
-	pending := func() []string {
-		return slices.DeleteFunc(slices.Sorted(maps.Keys(patches)), func(group string) bool { return p.renewed[group].Write })
+	maps.DeleteFunc(patches, func(group string, _ patch) bool { return p.renewed[group].Write })
+	step := func(g *group) register.Result {
+		name, differs := string(g.view.Group), g.differs
+		if p.renewed[name].Write {
+			differs = g.replacedSince
+		}
+		if g.meta.Intent != nil || len(g.lacking(p.wanted.keys(name))) > 0 || slices.ContainsFunc(accessed[name], differs) {
+			return p.snapshot(g)
+		}
+		if ttls, pending := patches[name]; pending {
+			return g.apply(ttls, nil)
+		}
+		return unchanged(nil)
 	}
-	p.visit(pending(), func(g *group) register.Result {
-		name := string(g.view.Group)
-		if keys := p.wanted.keys(name); g.meta.Intent != nil || len(g.lacking(keys)) > 0 || slices.ContainsFunc(accessed[name], g.differs) {
-			return g.snapshot(keys)
-		}
-		return g.apply(patches[name], nil)
-	}, func() {
-		if len(pending()) > 0 {
+	var others []string
+	if mayLock && !p.s.r.Off.Reread {
+		others = slices.DeleteFunc(slices.Sorted(maps.Keys(accessed)), func(group string) bool { return patches[group].Writes != nil })
+	}
+	p.visit(others, step, nil, p.unlessReread(func() {
+		p.visit(slices.Sorted(maps.Keys(patches)), step, patches, p.unlessReread(func() { p.finishRenewal(r) }))
+	}))
+}
+
+// unlessReread returns a function that calls then, or runs the task again if a group has been
+// read anew by that time.
+func (p *spread) unlessReread(then func()) func() {
+	before := maps.Clone(p.read)
+	return func() {
+		if maps.Equal(p.read, before) {
+			then()
+		} else {
 			p.readMissing()
-			return
 		}
-		for _, group := range slices.Sorted(maps.Keys(p.renewed)) {
-			r.dependOn([]byte(group), p.renewed[group])
-		}
-		p.t.Done(r.Result, nil)
-	})
+	}
+}
+
+func (p *spread) finishRenewal(r *run) {
+	for _, group := range slices.Sorted(maps.Keys(p.renewed)) {
+		r.dependOn([]byte(group), p.renewed[group])
+	}
+	p.t.Done(r.Result, nil)
+}
+
+// replacedSince is differs for a key whose TTL the run has already set.
+func (g *group) replacedSince(a Access) bool {
+	return g.excluded[string(a.Key)] != nil || !sameContent(g.Keys, &a)
 }
 
 // differs reports whether a key was written since a run used it. Its TTL may have run down.

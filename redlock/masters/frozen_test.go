@@ -54,7 +54,7 @@ func (w *twins) plant(key string) {
 		do(w.t, w.server, "SET", key, string(e.value))
 		do(w.t, w.server, "SET", companion, "9", "EX", "1000") // invalid
 	default:
-		e.expiry, e.id, e.number = w.now+w.ttl(), redlock.GrantID(w.IntN(3)), w.Int64N(2)
+		e.expiry, e.id, e.number = w.now+w.ttl(), redlock.GrantID(w.IntN(4)), w.Int64N(2)
 		do(w.t, w.server, "SET", key, string(e.value), "PXAT", fmt.Sprint(e.expiry))
 		do(w.t, w.server, "SET", companion, tag{e.id, e.number}.String(), "PXAT", fmt.Sprint(e.expiry))
 	}
@@ -78,7 +78,7 @@ func (w *twins) randomStep(i int) *redlock.Call {
 
 func (w *twins) randomDelete(key string) *redlock.Call {
 	c := &redlock.Call{Deadline: time.Minute, Table: &redlock.Swap{
-		Key: []byte(key), HasToken: true, Token: fmt.Append(nil, w.IntN(2)), ID: redlock.GrantID(w.IntN(3)), Mine: redlock.Leaf{Effect: redlock.Delete},
+		Key: []byte(key), HasToken: true, Token: fmt.Append(nil, w.IntN(2)), ID: redlock.GrantID(w.IntN(4)), Mine: redlock.Leaf{Effect: redlock.Delete},
 	}}
 	if w.IntN(3) == 0 {
 		c.End = w.now + w.ttl()
@@ -87,6 +87,13 @@ func (w *twins) randomDelete(key string) *redlock.Call {
 		c.Table.TTLAtLeast, c.Table.TTLAtMost = 1.5*hourMillis, 3.5*hourMillis
 	}
 	return c
+}
+
+// abstains reports whether frozen.lua refuses a swap. Embedded masters never have placeholders.
+func (s *store) abstains(now int64, table *redlock.Swap) bool {
+	l := s.entries[string(table.Key)].frozen
+	return l != nil && tag{l.id, l.number}.isPlaceholder() && !l.expired(now) &&
+		table.HasToken && table.Mine.Effect == redlock.Delete && len(table.And) == 0 && string(l.value) != string(table.Token)
 }
 
 func (w *twins) compareKeys() {
@@ -123,6 +130,11 @@ func TestFrozenKeysLikeRealRedis(t *testing.T) {
 		case 1:
 			c := w.randomDelete(key)
 			got, want := takeStep(t, w.server, d, c), w.store.apply(w.now, c)
+			if w.store.abstains(w.now, c.Table) {
+				if want = (verdict{}); got.Status != redlock.Failed {
+					t.Fatalf("%+v at a placeholder: got %+v, want an error", c.Table, got)
+				}
+			}
 			if got.Before.Kind != want.before.Kind || got.Applied != want.applied {
 				t.Fatalf("%+v with end %d: got %+v, want %v", c.Table, c.End, got, want)
 			}

@@ -115,7 +115,7 @@ func (e *episode) script(commands []string, then func(replies []keyspace.Reply, 
 
 // scriptTask returns a task that replies with a []keyspace.Reply.
 func scriptTask(commands ...string) *keystore.Task {
-	t := &keystore.Task{Done: func(keystore.Result, error) {}, Run: func(keys *keyspace.Keys) any {
+	t := &keystore.Task{Renews: true, Done: func(keystore.Result, error) {}, Run: func(keys *keyspace.Keys) any {
 		var replies []keyspace.Reply
 		for _, command := range commands {
 			replies = append(replies, keys.Do(bytes.Fields([]byte(command)), time.UnixMilli(0)))

@@ -94,26 +94,66 @@ func writeCompletedByAnotherKey(e *episode) {
 	}
 }
 
-// transferBetweenReads commits a transfer before a script gets to a key that it did not declare.
-func transferBetweenReads(e *episode) {
-	t, first := scriptTask("EXISTS a", "EXISTS b", "EXISTS c"), true
+// changeBetweenReads runs a script that reads a, b and c, and then runs more commands. It did not
+// declare c, and gets to it only after change. valid gets the values of a and c.
+func (e *episode) changeBetweenReads(change func(), valid func(a, c string) bool, more ...string) {
+	t, first := scriptTask(append([]string{"GET a", "GET b", "GET c"}, more...)...), true
 	read := t.Run
 	t.Keys, t.Run = t.Keys[:2], func(keys *keyspace.Keys) any {
 		if first {
 			first = false
 			e.isolate(0, 30)
-			e.proxies[1].keys.Do(scriptTask("DECR a", "INCR c"))
+			change()
 		}
 		return read(keys)
 	}
 	e.pending++
 	t.Done = func(r keystore.Result, err error) {
 		e.pending--
-		if replies, _ := r.Reply.([]keyspace.Reply); err != nil || replies[0].Int != replies[2].Int {
-			e.fault("a reader saw half of a transfer: %+v, %v", replies, err)
+		if replies, _ := r.Reply.([]keyspace.Reply); err != nil || !valid(string(replies[0].Text), string(replies[2].Text)) {
+			e.fault("a script saw a state that never existed: %+v, %v", replies, err)
 		}
 	}
 	e.proxies[0].keys.Do(t)
+}
+
+// transferBetweenReads commits a transaction between a script's reads.
+func transferBetweenReads(more ...string) func(*episode) {
+	return func(e *episode) {
+		e.changeBetweenReads(func() { e.proxies[1].keys.Do(scriptTask("INCR a", "INCR c")) }, func(a, c string) bool { return a == c }, more...)
+	}
+}
+
+// lockBetweenReads takes a plain lock and then writes a counter, between a script's reads.
+func lockBetweenReads(e *episode) {
+	e.changeBetweenReads(func() {
+		e.try(0, 1, lockSwap("a", "1"), func() { e.proxies[1].keys.Do(scriptTask("INCR c")) })
+	}, func(a, c string) bool { return a != "" || c == "" })
+}
+
+// transferDuringRenewal commits a transaction when a script has set the TTL of a, but not of c.
+func transferDuringRenewal(e *episode) {
+	t, runs := scriptTask("GET a", "GET c", "EXPIRE a 60", "EXPIRE c 60"), 0
+	renew := t.Run
+	t.Run = func(keys *keyspace.Keys) any {
+		switch runs++; runs {
+		case 1:
+			e.isolate(0, 20)
+			e.proxies[1].keys.Do(scriptTask("EXPIRE c 30"))
+		case 2:
+			e.isolate(0, 20)
+			e.proxies[1].keys.Do(scriptTask("INCR a", "INCR c"))
+		}
+		return renew(keys)
+	}
+	e.pending++
+	t.Done = func(r keystore.Result, err error) {
+		e.pending--
+		if replies, _ := r.Reply.([]keyspace.Reply); err != nil || string(replies[0].Text) != string(replies[1].Text) {
+			e.fault("a script saw half of a transaction: %+v, %v", replies, err)
+		}
+	}
+	e.on(1).script([]string{"INCR a", "INCR c"}, func([]keyspace.Reply, bool) { e.proxies[0].keys.Do(t) })
 }
 
 // stalledTransfer isolates a transfer's proxy after some rounds of Accepts. A reader comes later.

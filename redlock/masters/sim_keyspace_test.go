@@ -136,21 +136,24 @@ func TestSimulatedKeyspaceRules(t *testing.T) {
 		off rules.Off
 		run keyspaceSchedule
 	}{
-		"Frozen":    {rules.Off{Frozen: true}, keyspaceRaces(lockWorkload, nil)},
-		"Deleted":   {rules.Off{Deleted: true}, keyspaceRaces(lockWorkload, (*keyspaceSim).delays)},
-		"Revoked":   {rules.Off{Revoked: true}, keyspaceScene(adoptedDuringSplitVote)},
-		"Noted":     {rules.Off{Noted: true}, keyspaceRaces(lockWorkload, nil)},
-		"Undecided": {rules.Off{Undecided: true}, keyspaceRaces(counterWorkload, (*keyspaceSim).delays)},
-		"Supersede": {rules.Off{Supersede: true}, keyspaceScene(releaseBesideAdoption)},
-		"Intent":    {rules.Off{Intent: true}, keyspaceRaces(transferWorkload, nil)},
-		"Aborted":   {rules.Off{Aborted: true}, keyspaceScene(stalledTransfer(2, 220, 0))},
-		"Applied":   {rules.Off{Applied: true}, keyspaceScene(stalledTransfer(3, 300, 500))},
-		"Reread":    {rules.Off{Reread: true}, keyspaceScene(transferBetweenReads)},
-		"Inherit":   {rules.Off{Inherit: true}, keyspaceScene(writeCompletedByAnotherKey)},
+		"Frozen":      {rules.Off{Frozen: true}, keyspaceRaces(lockWorkload, nil)},
+		"Deleted":     {rules.Off{Deleted: true}, keyspaceRaces(lockWorkload, (*keyspaceSim).delays)},
+		"Revoked":     {rules.Off{Revoked: true}, keyspaceScene(adoptedDuringSplitVote)},
+		"Noted":       {rules.Off{Noted: true}, keyspaceRaces(lockWorkload, nil)},
+		"Undecided":   {rules.Off{Undecided: true}, keyspaceRaces(counterWorkload, (*keyspaceSim).delays)},
+		"Supersede":   {rules.Off{Supersede: true}, keyspaceScene(releaseBesideAdoption)},
+		"Intent":      {rules.Off{Intent: true}, keyspaceRaces(transferWorkload, nil)},
+		"Aborted":     {rules.Off{Aborted: true}, keyspaceScene(stalledTransfer(2, 220, 0))},
+		"Applied":     {rules.Off{Applied: true}, keyspaceScene(stalledTransfer(3, 300, 500))},
+		"Reread":      {rules.Off{Reread: true}, keyspaceScene(transferBetweenReads())},
+		"Reread/lock": {rules.Off{Reread: true}, keyspaceScene(lockBetweenReads)},
+		"Reread/TTL":  {rules.Off{Reread: true}, keyspaceScene(transferBetweenReads("EXPIRE c 60"))},
+		"Reread/TTLs": {rules.Off{Reread: true}, keyspaceScene(transferDuringRenewal)},
+		"Inherit":     {rules.Off{Inherit: true}, keyspaceScene(writeCompletedByAnotherKey)},
 
 		"Placeholder": {rules.Off{Placeholder: true}, keyspaceScene(lockBesideOrphan(rivalAcquires))},
 		"Unrivalled":  {rules.Off{Unrivalled: true}, keyspaceScene(orphanBesideCounter)},
-		"Minority":    {rules.Off{Minority: true}, keyspaceScene(lockBesideOrphan(holderReleases))},
+		"Unseen":      {rules.Off{Unseen: true}, keyspaceScene(orphanInLateAnswer)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			checkSeeds(t, 1, tt.run)

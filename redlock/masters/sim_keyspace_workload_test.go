@@ -162,9 +162,14 @@ func (b *bank) deposit(next func(), commands ...string) {
 	})
 }
 
+// audit reads all accounts, and sets the TTLs of some.
 func (b *bank) audit(next func()) {
 	before := b.deposits
-	b.script([]string{"GET " + b.accounts[0], "GET " + b.accounts[1], "GET " + b.accounts[2]}, func(replies []keyspace.Reply, ok bool) {
+	commands := []string{"GET " + b.accounts[0], "GET " + b.accounts[1], "GET " + b.accounts[2]}
+	for _, account := range b.accounts[:b.rand.IntN(4)] {
+		commands = append(commands, "EXPIRE "+account+" 3600")
+	}
+	b.script(commands, func(replies []keyspace.Reply, ok bool) {
 		sum := 0
 		for _, r := range replies {
 			n, _ := strconv.Atoi(string(r.Text))

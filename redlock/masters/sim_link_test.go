@@ -292,6 +292,10 @@ func (g *simMessage) execute() {
 	if g.link.proxy.legacy() {
 		c = withoutTarget(c)
 	}
+	if m.store.abstains(m.wall(), c.Table) {
+		g.answer = redlock.Answer{Status: redlock.Failed, Reason: "ERR abstains"}
+		return
+	}
 	v := m.apply(c)
 	if g.link.proxy.legacy() {
 		m.ignoreIDs(c.Table, &v)

@@ -54,9 +54,37 @@ func (e *episode) freezeOrphan(commands ...string) {
 	e.on(0).script(commands, func([]keyspace.Reply, bool) {})
 }
 
+// orphanInLateAnswer has the proxy that froze an orphan live to remove it.
+func orphanInLateAnswer(e *episode) {
+	e.freezeOrphan("INCR " + e.key)
+	e.loseThird(func() { e.want("1") })
+}
+
+// strandOrphan is freezeOrphan by a proxy that dies at once.
+func (e *episode) strandOrphan(commands ...string) {
+	e.freezeOrphan(commands...)
+	e.on(1).at(8, e.proxies[0].die)
+}
+
+// releaseBesidePlaceholder releases a lock that is left on master 0 only. The register then
+// decides without the master that has the placeholder.
+func releaseBesidePlaceholder(e *episode) {
+	m := e.masters[1]
+	m.store.put(m.wall(), []byte(e.key), entry{kind: redlock.WrongType, record: bareFreeze, owned: true, expiry: m.wall() + 10_000})
+	e.on(0).mustApply(0, lockSwap(e.key, "holder"))
+	for _, p := range e.proxies {
+		p.reconciler.tidy = nil
+	}
+	e.loseThird(func() {
+		e.block(0, 2, 2)
+		e.at(1, func() { e.proxies[0].links[2].arrival = e.now + millis(30) })
+		holderReleases(e)
+	})
+}
+
 // orphanBesideCounter must not replace the counter. Deleting the key ends the dispute.
 func orphanBesideCounter(e *episode) {
-	e.freezeOrphan("INCR " + e.key)
+	e.strandOrphan("INCR " + e.key)
 	e.loseThird(func() {
 		e.get(e.key, func(value string) {
 			if value != "1" {
@@ -70,7 +98,7 @@ func orphanBesideCounter(e *episode) {
 
 // copyBesideDeletedKey has a copy that may be a lock, and nothing that it could replace.
 func copyBesideDeletedKey(e *episode) {
-	e.freezeOrphan("INCR "+e.key, "DEL "+e.key)
+	e.strandOrphan("INCR "+e.key, "DEL "+e.key)
 	e.loseThird(func() { e.want("100") })
 }
 
@@ -109,7 +137,7 @@ func (e *episode) mustApply(ms int, swap redlock.Swap) {
 func TestSimulatedResyncOfDisputedKeys(t *testing.T) {
 	for _, key := range []string{"plain", "{tagged}key"} {
 		for name, scene := range map[string]func(*episode){
-			"counter": orphanBesideCounter, "deleted": copyBesideDeletedKey, "release": lockBesideOrphan(holderReleases),
+			"counter": orphanBesideCounter, "deleted": copyBesideDeletedKey, "two grants": lockBesideOrphan(holderReleases), "release": releaseBesidePlaceholder,
 		} {
 			t.Run(key+"/"+name, func(t *testing.T) {
 				checkSeeds(t, 2, keyspaceScene(func(e *episode) {

@@ -39,6 +39,9 @@ const (
 
 // complete sees to what follows when all masters have answered.
 func (rd *round) complete() {
+	if rd.step.Kind == acceptor.Prepare && rd.step.Freezes {
+		rd.discardUnseen()
+	}
 	if rd.step.Kind != acceptor.Accept {
 		return
 	}

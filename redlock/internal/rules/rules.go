@@ -40,6 +40,7 @@ type Off struct {
 
 	// Of package register.
 	Inherit bool // complete the freezes of a value that may not be chosen
+	Unseen  bool // remove the copies that only late answers to a Prepare show
 	Chosen  bool // answer only with what a quorum has accepted with one ballot
 	Found   bool // look for changes that have happened when nobody had said so
 	Begun   bool // have TTLs begin anew where the reply is late

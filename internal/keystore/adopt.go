@@ -16,14 +16,14 @@ import (
 // note records the decision about a grant whose copies were frozen. It outlives the copies,
 // or the grant would be adopted again.
 type note struct {
-	Key     []byte          `json:"key"`
-	Token   uint64          `json:"token"` // XXH3
-	ID      redlock.GrantID `json:"id"`
-	Adopted bool            `json:"adopted,omitempty"` // otherwise it had no quorum
-	Age     int64           `json:"age"`               // milliseconds since the decision
-	Life    int64           `json:"life"`              // the age at which it is dropped
+	Key     []byte
+	Token   uint64 // XXH3
+	ID      redlock.GrantID
+	Adopted bool  // otherwise it had no quorum
+	Age     int64 // milliseconds since the decision
+	Life    int64 // the age at which it is dropped
 
-	Placeholder bool `json:"placeholder,omitempty"`
+	Placeholder bool
 }
 
 func (n *note) left() int64 {
@@ -38,6 +38,7 @@ func (n *note) names(g redlock.Grant) bool {
 }
 
 func findNote(notes []note, g redlock.Grant) *note {
+	notes = notesOn(notes, g.Key)
 	for i := range notes {
 		if notes[i].names(g) {
 			return &notes[i]
@@ -88,7 +89,7 @@ func (g *group) exclude(key []byte, err error) {
 
 func (g *group) decide(grant *register.Grant, held bool) {
 	s, life := g.s, min(grant.TTL, redlock.Forever)
-	g.meta.Notes = append(g.meta.Notes, note{
+	g.meta.Notes = addNote(g.meta.Notes, note{
 		Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: held, Placeholder: grant.Placeholder,
 		Life: min(life+s.noteMargin(), redlock.Forever),
 	})

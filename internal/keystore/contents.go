@@ -12,8 +12,8 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// envelope begins a value that has metadata: its length and its JSON encoding follow, and then
-// the keys. Any other value is just the encoding of its keys, which begins with 1.
+// A value has three optional parts: notes (see noteMarker), the state of transactions, and the
+// keys, whose encoding begins with 1. envelope begins the second; its length and JSON follow.
 const envelope = 2
 
 var errEncoding = errors.New("invalid metadata in a group's value")
@@ -26,7 +26,7 @@ type Contents struct {
 
 // metadata is a stored format.
 type metadata struct {
-	Notes   []note   `json:"notes,omitempty"`
+	Notes   []note   `json:"-"`
 	Intent  *intent  `json:"intent,omitempty"`
 	Commits []commit `json:"commits,omitempty"`
 }
@@ -38,6 +38,9 @@ func Inspect(value []byte, age time.Duration, grace func(ttl int64) int64) (*Con
 }
 
 func (c *Contents) decode(group, value []byte, age time.Duration, grace func(ttl int64) int64) (err error) {
+	if c.meta.Notes, value, err = decodeNotes(value); err != nil {
+		return err
+	}
 	if len(value) > 0 && value[0] == envelope {
 		n, w := binary.Uvarint(value[1:])
 		if w <= 0 || n > uint64(len(value)-1-w) || json.Unmarshal(value[1+w:][:n], &c.meta) != nil {
@@ -54,7 +57,10 @@ func (c *Contents) decode(group, value []byte, age time.Duration, grace func(ttl
 }
 
 func (c *Contents) encode(dst []byte) []byte {
-	if len(c.meta.Notes) > 0 || c.Pending() {
+	for i := range c.meta.Notes {
+		dst = c.meta.Notes[i].encode(dst)
+	}
+	if c.Pending() {
 		text, _ := json.Marshal(&c.meta) // cannot fail
 		dst = append(binary.AppendUvarint(append(dst, envelope), uint64(len(text))), text...)
 	}
@@ -66,7 +72,7 @@ func (c *Contents) Pending() bool { return c.meta.Intent != nil || len(c.meta.Co
 
 // Untidy reports whether the value has metadata that never expires unless [Store.Tidy] visits a key.
 func (c *Contents) Untidy(key []byte) bool {
-	return c.Pending() || slices.ContainsFunc(c.meta.Notes, func(n note) bool { return redlock.IsForever(n.Life) && bytes.Equal(n.Key, key) })
+	return c.Pending() || slices.ContainsFunc(notesOn(c.meta.Notes, key), func(n note) bool { return redlock.IsForever(n.Life) })
 }
 
 // Life returns for how many milliseconds the value must be kept.
@@ -90,10 +96,8 @@ func (c *Contents) FrozenFor(key []byte) int64 {
 		}
 	}
 	life := c.Keys.LifeOf(key)
-	for i := range c.meta.Notes {
-		if n := &c.meta.Notes[i]; bytes.Equal(n.Key, key) {
-			life = max(life, n.left())
-		}
+	for _, n := range notesOn(c.meta.Notes, key) {
+		life = max(life, n.left())
 	}
 	return min(life+life/4, redlock.Forever)
 }

@@ -7,15 +7,28 @@ import (
 
 // allowForDistance lengthens the TTLs that some steps gave, and lets their replies be as much
 // later. The allowance is stored as part of the TTL, so every proxy and release honors it.
-func (g *group) allowForDistance(results []register.Result) {
+func (g *group) allowForDistance(results []register.Result, size int) {
 	longest := int64(0)
 	for i := range results {
 		if r := &results[i]; r.Write && !redlock.IsForever(r.TTL) {
-			r.Allowance = g.s.q.Allowance(r.TTL)
+			r.Allowance = g.s.q.Allowance(r.TTL) + min(g.transferTime(size), r.TTL/10)
 			longest = max(longest, r.Allowance)
 		}
 	}
 	if longest > 0 {
 		g.Keys.PadGiven(longest)
 	}
+}
+
+const (
+	largeGroup    = 128 << 10 // encoded bytes
+	bytesPerMilli = 2 << 10   // a low estimate, which includes decoding and encoding
+)
+
+// transferTime is how many milliseconds longer the rounds of a large group may take.
+func (g *group) transferTime(size int) int64 {
+	if !g.view.Unified || size < largeGroup {
+		return 0
+	}
+	return min(int64(size/bytesPerMilli), g.s.r.OpTimeout.Milliseconds())
 }

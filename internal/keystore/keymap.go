@@ -38,6 +38,19 @@ func (m keyMap) keys(group string) (keys [][]byte) {
 	return keys
 }
 
+// take removes and returns the first n keys of a group.
+func (m keyMap) take(group string, n int) [][]byte {
+	keys := m.keys(group)
+	if len(keys) <= n {
+		delete(m, group)
+		return keys
+	}
+	for _, key := range keys[:n] {
+		delete(m[group], string(key))
+	}
+	return keys[:n]
+}
+
 // used returns the keys that a run accessed.
 func used(accessed []Access) keyMap {
 	m := keyMap{}

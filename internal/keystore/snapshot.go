@@ -72,6 +72,7 @@ func (s *Store) load(all snapshots) *workspace {
 			}
 		}
 	}
+	sortNotes(w.notes)
 	return w
 }
 

@@ -19,7 +19,8 @@ type untidy struct {
 
 const (
 	maxUntidy  = 1 << 16
-	tidyAtOnce = 64 // groups
+	tidyAtOnce = 64  // groups
+	tidyKeys   = 256 // per round, during which a master serves nobody else
 )
 
 // Tidy cleans up around a key in the background. It adopts or discards the copies there, cuts
@@ -56,13 +57,16 @@ func (s *Store) tidyBacklog() {
 }
 
 func (s *Store) tidyGroups(keys keyMap, groups []string) {
+	if len(groups) == 0 {
+		groups = keys.groups()
+	}
 	n := min(len(groups), tidyAtOnce)
 	if n == 0 {
 		s.r.Clock.AfterFunc(2*s.r.RoundsEnd(), s.tidyBacklog)
 		return
 	}
 	s.each(n, func(i int, next func()) {
-		op := &register.Op{Group: []byte(groups[i]), Keys: keys.keys(groups[i]), Alone: true}
+		op := &register.Op{Group: []byte(groups[i]), Keys: keys.take(groups[i], tidyKeys), Alone: true}
 		s.submit(op, func(g *group) register.Result { return g.tidy(op.Keys) }, func(r register.Result, _ error) {
 			if left, ok := r.Reply.(*leftovers); ok {
 				s.clear(op.Group, left)
@@ -84,13 +88,16 @@ func (g *group) tidy(keys [][]byte) register.Result {
 	left := &leftovers{meta: g.meta}
 	for i := range g.meta.Notes {
 		n := &g.meta.Notes[i]
+		if !g.view.Names(n.Key) {
+			continue
+		}
 		switch shown := slices.IndexFunc(g.view.Grants, func(grant register.Grant) bool { return n.names(grant.Grant) }); {
 		case shown >= 0:
 			// A release that is under way counts the copies of an unadopted grant.
 			if g.s.Tidy(n.Key); n.Adopted || n.Age > 2*g.s.r.RoundsEnd().Milliseconds() {
 				left.copies = append(left.copies, g.view.Grants[shown].Grant)
 			}
-		case g.view.Names(n.Key):
+		default:
 			n.Life = min(n.Life, n.Age+g.s.noteMargin())
 		}
 	}

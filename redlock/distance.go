@@ -21,6 +21,15 @@ type distant interface {
 	RoundTrip() (d time.Duration, responsive bool)
 }
 
+// distantOf returns each master as a distant one, or nil.
+func distantOf(masters []Master) []distant {
+	all := make([]distant, len(masters))
+	for i, m := range masters {
+		all[i], _ = m.(distant)
+	}
+	return all
+}
+
 // RoundTrip returns the measured network delay to the nearest quorum of responsive masters
 // and back, or 0 if there is none.
 func (q *Quorum) RoundTrip() time.Duration {
@@ -31,9 +40,9 @@ func (q *Quorum) RoundTrip() time.Duration {
 // roundTrips returns the round trip to the nearest quorum and to the farthest master.
 func (q *Quorum) roundTrips(v *membership.Voters) (quorum, farthest time.Duration) {
 	all := make([]time.Duration, 0, spareMasters)
-	for place := range v.Masters {
-		if m, ok := q.at(v, place).(distant); ok {
-			if d, responsive := m.RoundTrip(); responsive {
+	for _, master := range v.Masters {
+		if master != membership.Nobody && q.distant[master] != nil {
+			if d, responsive := q.distant[master].RoundTrip(); responsive {
 				all = append(all, d)
 			}
 		}

@@ -47,7 +47,8 @@ type Quorum struct {
 
 	_ cacheLinePad
 
-	masters     []Master // all that this proxy knows
+	masters     []Master  // all that this proxy knows
+	distant     []distant // by master
 	voters      atomic.Pointer[membership.Voters]
 	votersSince atomic.Int64 // Clock time; 0: from the beginning
 	opTimeout   time.Duration
@@ -84,6 +85,7 @@ type cacheLinePad [64]byte
 func New(cfg Config) *Quorum {
 	q := &Quorum{
 		masters:     cfg.Masters,
+		distant:     distantOf(cfg.Masters),
 		opTimeout:   cfg.OpTimeout,
 		clock:       cfg.Clock,
 		rand:        cfg.Rand,

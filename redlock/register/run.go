@@ -13,6 +13,7 @@ func (t *turn) runDetached(rd *round, st *state) func() {
 	t.running = true
 	first := t.first()
 	run := func() {
+		growStack(first)
 		a, next := t.run(st, first, rd.seen)
 		t.mu.Lock()
 		t.running = false
@@ -21,6 +22,15 @@ func (t *turn) runDetached(rd *round, st *state) func() {
 		then()
 	}
 	return func() { t.r.Clock.AfterFunc(0, run) }
+}
+
+// growStack grows a new goroutine's stack to what a script needs. Growing it later, in steps
+// and from deep calls, costs about as much as the script.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [8 << 10]byte
+	return frame[i%len(frame)]
 }
 
 // run applies the operations from first on. next is nil if none of them writes.

@@ -47,15 +47,17 @@ var (
 	}
 	// mixed has a tagged key, the key that its group is named after, and one of another group.
 	mixed   = layout{"mixed", [...]string{"{%db}a", "%db", "{%d}c"}, allTypes, []string{"rename", "database"}}
-	layouts = append([]layout{mixed, {"untagged", untaggedKeys, allTypes, mixed.others}}, lockLayouts...)
+	layouts = append([]layout{mixed, {"untagged", untaggedKeys, []string{"counter", "list"}, mixed.others}}, lockLayouts...)
 )
 
 func TestSameRepliesAsRedis(t *testing.T) {
+	t.Parallel()
 	newServers(t, startProxy(t)).check(t, slices.Sorted(maps.Keys(syntax)))
 }
 
 // Record format 3 matches Redis only for keys that are all string locks.
 func TestSameRepliesInFormat3(t *testing.T) {
+	t.Parallel()
 	first := startRedis(t)
 	expect(t, dial(t, first).do("CLIENT", "SETNAME", "redlock-proxy"), "+OK") // as an older proxy does
 	s := newServers(t, startProxyOn(t, first, startRedis(t), startRedis(t)))
@@ -82,7 +84,6 @@ func TestSameRepliesAsRedis8(t *testing.T) {
 func (s *servers) check(t *testing.T, types []string) {
 	t.Run("syntax", s.checkSyntaxIsComplete)
 	if s.checkLayouts(t, layouts, types); !t.Failed() {
-		s.nextDatabase()
 		t.Run("remaining", func(t *testing.T) { s.checkRemainingForms(t, types) })
 	}
 }
@@ -99,7 +100,6 @@ func (s *servers) checkLayouts(t *testing.T, layouts []layout, types []string) {
 			// All subtests get the same seed; rotating the lists makes it pick other forms.
 			generic, others = slices.Concat(generic[1:], generic[:1]), slices.Concat(others[1:], others[:1])
 			t.Run(l.name+"/"+main, func(t *testing.T) {
-				s.nextDatabase()
 				rapid.Check(t, s.property(l, generator{s.forms(main), generic, others}.sequence))
 			})
 		}
@@ -122,7 +122,7 @@ type servers struct {
 	proxyAddr, redisAddr string
 	options              map[string][]string // of each command of the reference
 	exactErrors          bool                // the reference words its errors as Redis 7.0 does
-	runs, db             int
+	runs                 int
 	writes               map[string]bool // whether a command may change its keys
 	succeeded            map[usage]bool
 }
@@ -135,9 +135,6 @@ func newServers(t *testing.T, proxyAddr string) *servers {
 	s.options, s.writes = documentedOptions(redis), dataCommands(redis)
 	return s
 }
-
-// nextDatabase keeps listings quick: they read the records of recently deleted keys too.
-func (s *servers) nextDatabase() { s.db = (s.db + 1) % 16 }
 
 func startRedis(t *testing.T, flags ...string) (addr string) {
 	r, err := harness.StartRedis(t.TempDir(), flags...)

@@ -40,9 +40,6 @@ func (s *servers) newRun(t *rapid.T, l layout, protocol string) *run {
 		if hello := c.do("HELLO", protocol); hello.failed() {
 			t.Fatalf("HELLO: %v", hello)
 		}
-		if selected := c.do("SELECT", strconv.Itoa(s.db)); selected.failed() {
-			t.Fatalf("SELECT: %v", selected)
-		}
 		t.Cleanup(func() { c.do(append([]string{"DEL"}, r.keys...)...) })
 	}
 	return r

@@ -57,9 +57,7 @@ func (g *group) adopt() {
 	for i := range g.view.Grants {
 		switch grant := &g.view.Grants[i]; {
 		case !g.view.Unified:
-			if grant.Held && g.Keys.LifeOf(grant.Key) == 0 {
-				g.exclude(grant.Key, ErrTaggedLock)
-			}
+			g.excludeLock(grant)
 		case g.noted(grant) && !g.s.r.Off.Noted:
 		case g.presumes(grant):
 			g.decide(grant, true)

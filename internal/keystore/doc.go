@@ -15,6 +15,6 @@
 //   - Whoever meets a transaction waits, and completes or aborts one that takes too long (wait.go).
 //   - Leftover copies and freezes are removed in the background (tidy.go).
 //
-// Under record format 3 nothing is frozen or adopted, and there are no transactions.
+// Under record format 3 nothing is frozen or adopted, and there are no transactions (format3.go).
 // The package does no I/O and uses only the quorum's clock, so it runs in the simulation.
 package keystore

@@ -128,10 +128,10 @@ func (p *spread) run() {
 }
 
 func (p *spread) transact(keys keyMap) {
-	switch groups := keys.groups(); {
-	case p.s.Stage() == stage.Split:
-		p.t.Done(Result{}, Refusal(keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0]))))
-	case p.s.Stage() == stage.Draining:
+	switch p.s.Stage() {
+	case stage.Split:
+		p.t.Done(Result{}, needsUpgrade(keys))
+	case stage.Draining:
 		p.s.route(p.t)
 	default:
 		p.t.wanted = keys

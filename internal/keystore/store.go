@@ -2,7 +2,6 @@ package keystore
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"sync/atomic"
 	"time"
@@ -57,11 +56,6 @@ type Refusal string
 func (r Refusal) Error() string { return string(r) }
 
 var (
-	// ErrTaggedLock is [register.ErrString] for a tagged key, under record format 3.
-	ErrTaggedLock = fmt.Errorf("%w with a hash tag", register.ErrString)
-	// ErrSplit says that a task was handed over while the record format was unknown, and that
-	// it is format 3.
-	ErrSplit = errors.New("the record format of the masters was not known yet; try again")
 	// ErrTooLate says that a write took effect, but its TTLs cannot be guaranteed.
 	ErrTooLate = errors.New("too slow: the write was applied, but its keys may expire early; check their TTL before relying on them")
 

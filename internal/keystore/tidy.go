@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"bytes"
 	"slices"
 	"sync"
 
@@ -123,28 +122,4 @@ func (s *Store) clear(group []byte, left *leftovers) {
 	for _, c := range left.meta.Commits {
 		s.r.Clock.AfterFunc(s.lease(), func() { s.complete(group, c, func([]register.Result, error) {}) })
 	}
-}
-
-// Convert freezes the keys of a group that was written under record format 3. Where a string
-// lock has the same name as one of them, the lock wins; done gets those keys.
-func (s *Store) Convert(name []byte, done func(replaced [][]byte, err error)) {
-	s.submit(&register.Op{Group: name, Alone: true}, func(g *group) register.Result {
-		if !g.view.Unified {
-			return unchanged(errDraining)
-		}
-		var keys [][]byte
-		for key := range g.Keys.All() {
-			keys = append(keys, []byte(key))
-		}
-		slices.SortFunc(keys, bytes.Compare)
-		for _, key := range keys {
-			g.freeze(key)
-		}
-		r := changed(g.replaced)
-		r.Write, r.Needs = len(g.frozen) > 0, g.lacking(keys)
-		return r
-	}, func(r register.Result, err error) {
-		replaced, _ := r.Reply.([][]byte)
-		done(replaced, err)
-	})
 }

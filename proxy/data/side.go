@@ -170,12 +170,13 @@ func (r *Redis) IsLock(key []byte) bool {
 	if r.matches(key) {
 		return true
 	}
-	if tag := keyspace.Group(key); len(tag) != len(key) && r.matches(tag) {
+	if bytes.IndexByte(key, '{') >= 0 && r.matches(keyspace.Group(key)) {
 		return true
 	}
-	for _, c := range companions {
-		if rest, ok := bytes.CutPrefix(key, []byte(c.prefix)); ok {
-			return r.matches(append([]byte(c.lock), rest...))
+	for i := range companions {
+		c := &companions[i]
+		if n := len(c.prefix); len(key) >= n && key[0] == c.prefix[0] && string(key[:n]) == c.prefix {
+			return r.matches(append([]byte(c.lock), key[n:]...))
 		}
 	}
 	return false

@@ -17,6 +17,11 @@
 //   - no two clients are ever entitled to one lock;
 //   - no holder is told that its lock is not its own, or free, or another's;
 //   - short histories of single locks are linearizable (package linear);
+//   - so are histories of mixed commands, apart from the documented limits, whose
+//     uses are counted;
+//   - a transaction over several groups is applied once and wholly, or not at all,
+//     also if its proxy is killed;
+//   - fifty clients that contend on healthy masters get no errors;
 //   - when all is repaired, all masters vote again by themselves, every lock can
 //     be had, no key is left for ever, and the proxies are no larger than before.
 //

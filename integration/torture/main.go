@@ -29,7 +29,11 @@ type options struct {
 	reports   string
 	verbose   bool
 	bug       bool // one was planted: nothing is to be seen after the first violation
+	workload  string
 }
+
+// defaultOpTimeout is that of the proxy.
+const defaultOpTimeout = 200 * time.Millisecond
 
 // errFound says that something was violated, or a planted bug was not noticed.
 var errFound = errors.New("not as it should be")
@@ -52,8 +56,9 @@ func run() error {
 	flag.IntVar(&o.proxies, "proxies", 3, "number of proxies")
 	flag.BoolVar(&o.anyLoss, "any-loss", false, "masters lose their memory in any number at once, and proxies do not end")
 	flag.StringVar(&o.only, "fault", "", "of the faults of masters, only those whose name contains this")
+	flag.StringVar(&o.workload, "workload", "", "run only this workload, such as lock, mixed, transaction or contention")
 	flag.BoolVar(&o.complete, "complete", false, "go on until each kind of fault has happened")
-	flag.DurationVar(&o.opTimeout, "op-timeout", 200*time.Millisecond, "--op-timeout of the proxies")
+	flag.DurationVar(&o.opTimeout, "op-timeout", defaultOpTimeout, "--op-timeout of the proxies")
 	flag.StringVar(&o.binary, "binary", "", "redlock-proxy program; empty: build it from the parent directory")
 	flag.StringVar(&o.reports, "reports", filepath.Join(os.TempDir(), "redlock-torture-reports"), "where to write what led to a violation")
 	flag.BoolVar(&o.verbose, "v", false, "show each fault as it happens")
@@ -91,6 +96,9 @@ func (o options) honest() error {
 	r.print(os.Stdout)
 	if len(r.violations) > 0 {
 		return errFound
+	}
+	if r.grants == 0 && len(r.checked) == 0 {
+		return errors.New("nothing was checked; is -workload valid?")
 	}
 	return nil
 }
@@ -141,7 +149,7 @@ func (o options) plant(dir string, b plant.Bug) (err error) {
 	if o.binary, err = plant.Build("..", dir, b); err != nil {
 		return err
 	}
-	o.length, o.anyLoss, o.complete, o.bug = mostForBug, b.AnyLoss, false, true
+	o.length, o.anyLoss, o.complete, o.bug, o.workload = mostForBug, b.AnyLoss, false, true, b.Finder
 	start := time.Now()
 	r, err := o.try()
 	switch {

@@ -4,7 +4,9 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
@@ -17,24 +19,21 @@ const (
 	// every lock can be had: a clock that was set back by half a minute keeps
 	// keys for so much longer.
 	locksWithin = caller.LongestTTL + 45*time.Second
+	// The register does not shorten a record that outlives its keys by a minute or less.
+	recordsWithin = 3 * time.Minute
 	// Nothing grows with time.
 	mostMemory     = 200 << 20
 	mostGoroutines = 400
 )
 
+const keysAtOnce = 16
+
 // checkRecovery looks whether faults have left anything behind.
 func (t *trial) checkRecovery() {
-	t.check("votes", votesWithin, func() error {
-		for _, m := range t.stage.Masters {
-			if err := m.Votes(); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	for _, key := range t.ledger.Keys() {
-		t.check(key, locksWithin, func() error { return t.lockOnce(key) })
-	}
+	t.check("votes", votesWithin, t.allVote)
+	t.check(caller.Transactions, votesWithin, t.crew.Audit)
+	t.checkKeys(t.crew.Persistent(), t.remove)
+	t.checkKeys(t.ledger.Keys(), t.lockOnce)
 	for _, m := range t.stage.Masters {
 		t.check("keys", locksWithin, func() error { return onlyOwnKeys(m.Server().Addr()) })
 	}
@@ -43,7 +42,48 @@ func (t *trial) checkRecovery() {
 	}
 }
 
+// checkKeys checks some keys at a time, so that the proxies can batch their commands.
+func (t *trial) checkKeys(keys []string, check func(key string) error) {
+	var wg sync.WaitGroup
+	for part := range slices.Chunk(keys, len(keys)/keysAtOnce+1) {
+		wg.Go(func() {
+			for _, key := range part {
+				t.check(key, locksWithin, func() error { return check(key) })
+			}
+		})
+	}
+	wg.Wait()
+}
+
+func (t *trial) allVote() error {
+	for _, m := range t.stage.Masters {
+		if err := m.Votes(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *trial) remove(key string) error {
+	reply, err := harness.Do(t.stage.Proxies[0].Addr, "DEL", key)
+	if err == nil && !strings.HasPrefix(reply, ":") {
+		err = fmt.Errorf("DEL %s: %s", key, reply)
+	}
+	if reply == ":1" && strings.HasPrefix(key, caller.Locks) {
+		t.crew.Exempt("lock reappeared, or was left, after its history")
+	}
+	return err
+}
+
 func (t *trial) check(what string, within time.Duration, check func() error) {
+	if len(t.ledger.Violations()) > 0 {
+		return // the monitors would forget the cause meanwhile
+	}
+	defer func(start time.Time) {
+		if took := time.Since(start); took > time.Second {
+			t.event("waited %v for %s", took.Round(time.Millisecond), what)
+		}
+	}(time.Now())
 	if err := harness.Eventually(within, check); err != nil {
 		t.ledger.Violate(what, "after all faults were repaired: "+err.Error())
 	}
@@ -84,11 +124,21 @@ func onlyOwnKeys(addr string) error {
 			return err
 		case ttl == ":-1" && !strings.HasSuffix(key, "}:record") && !strings.HasSuffix(key, "}:clocks"):
 			return fmt.Errorf("%s on master %s stays for ever", key, addr)
-		case ttl != ":-2" && !own:
+		case ttl != ":-2" && !own && !expiringRecord(c, key, ttl):
 			return fmt.Errorf("%s on master %s is left for %s ms", key, addr, ttl[1:])
 		}
 	}
 	return nil
+}
+
+// expiringRecord reports whether a key is a record or freeze of the register that expires soon.
+func expiringRecord(c *harness.Conn, key, pttl string) bool {
+	left, err := time.ParseDuration(pttl[1:] + "ms")
+	if err != nil || left > recordsWithin {
+		return false
+	}
+	frozen, err := c.Do("HEXISTS", key, "promised")
+	return err == nil && frozen == ":1"
 }
 
 // bounded reports, as an error or nil, whether a proxy has kept its size.

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"redlock-proxy/integration/torture/caller"
 	"redlock-proxy/integration/torture/ledger"
 )
 
@@ -22,14 +21,14 @@ type result struct {
 	grants     int
 	faults     map[string]int
 	replies    map[string]map[string]int
-	histories  caller.Histories
+	checked    map[string]int
 	violations []ledger.Violation
 	notRun     string
 	report     string // file, empty if there was nothing to write
 }
 
 func (t *trial) result() *result {
-	r := &result{options: t.options, grants: t.ledger.Grants(), faults: t.director.Counts(), replies: t.crew.Replies(), histories: t.crew.Checked(), violations: t.ledger.Violations()}
+	r := &result{options: t.options, grants: t.ledger.Grants(), faults: t.director.Counts(), replies: t.crew.Replies(), checked: t.crew.Checked(), violations: t.ledger.Violations()}
 	if t.noNamespaces != "" {
 		r.notRun = "partitions: " + t.noNamespaces
 	}
@@ -55,8 +54,10 @@ func (r *result) print(w io.Writer) {
 			fmt.Fprintf(w, " %s=%d", kind, r.replies[command][kind])
 		}
 	}
-	h := r.histories
-	fmt.Fprintf(w, "\n%d locks granted or extended, histories of single locks: %d linearizable, %d not, %d undecided\n", r.grants, h.Fine, h.Impossible, h.Undecided)
+	fmt.Fprintf(w, "\nchecks:\n  %5d locks granted or extended\n", r.grants)
+	for _, what := range slices.Sorted(maps.Keys(r.checked)) {
+		fmt.Fprintf(w, "  %5d %s\n", r.checked[what], what)
+	}
 	for _, v := range r.violations[:min(len(r.violations), 20)] {
 		fmt.Fprintf(w, "VIOLATION at %.4f s, %s: %s\n", v.At.Seconds(), v.Key, v.What)
 	}

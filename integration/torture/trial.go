@@ -52,19 +52,22 @@ func newTrial(o options) (*trial, error) {
 func (t *trial) run() (_ *result, err error) {
 	t.stage, err = stage.Start(stage.Config{
 		Binary: t.binary, Masters: t.masters, Proxies: t.proxies, Namespaces: t.noNamespaces == "",
-		Flags: []string{"--op-timeout", t.opTimeout.String(), "--default-ttl", caller.DefaultTTL.String()},
+		Flags: t.flags(),
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer t.stage.Close()
 	t.ledger = ledger.New()
-	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.opTimeout, Histories: !t.anyLoss}
+	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.opTimeout, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
 	for _, p := range t.stage.Proxies {
 		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
 	}
 	t.director = fault.New(t.stage, fault.Config{Seed: t.seed, AnyLoss: t.anyLoss, Only: t.only, Events: t.event})
 
+	if err := t.useHealthyMasters(); err != nil {
+		return nil, err
+	}
 	if err := t.disturb(); err != nil {
 		return nil, err
 	}
@@ -82,6 +85,22 @@ func (t *trial) run() (_ *result, err error) {
 	return r, err
 }
 
+// flags returns the proxies' flags that differ from the defaults.
+func (t *trial) flags() (flags []string) {
+	if t.opTimeout != defaultOpTimeout {
+		flags = append(flags, "--op-timeout", t.opTimeout.String())
+	}
+	if t.anyLoss {
+		flags = append(flags, "--default-ttl", caller.DefaultTTL.String())
+	}
+	return flags
+}
+
+// runs reports whether a workload gets its time on healthy masters.
+func (t *trial) runs(workload string) bool {
+	return t.workload == workload || t.workload == "" && !t.anyLoss && !t.bug
+}
+
 // disturb lets callers work while faults happen, until the time is over or
 // something was violated.
 func (t *trial) disturb() error {
@@ -91,9 +110,10 @@ func (t *trial) disturb() error {
 	var callers sync.WaitGroup
 	callers.Go(func() { t.crew.Run(working) })
 	go t.untilOver(ctx, cancel)
-	if !t.bug && !t.anyLoss {
-		t.spreadOverZones(t.length / 5)
+	if t.runs(caller.Mixed) {
+		t.spreadOverZones(ctx, t.length/5)
 	}
+	t.crew.Faults.Store(true)
 	err := t.director.Run(ctx)
 	// They go on for a while, when everything is repaired.
 	time.Sleep(time.Second)
@@ -104,7 +124,7 @@ func (t *trial) disturb() error {
 
 // spreadOverZones runs without faults for a while, with each proxy closest to another
 // master. Locks change hands most often then, and commands cross on their way.
-func (t *trial) spreadOverZones(length time.Duration) {
+func (t *trial) spreadOverZones(ctx context.Context, length time.Duration) {
 	setDelays := func(step time.Duration) {
 		for _, p := range t.stage.Proxies {
 			for i, network := range p.Networks {
@@ -114,7 +134,10 @@ func (t *trial) spreadOverZones(length time.Duration) {
 	}
 	t.event("proxies in different zones for %v", length)
 	setDelays(2 * time.Millisecond)
-	time.Sleep(length)
+	select {
+	case <-time.After(length):
+	case <-ctx.Done():
+	}
 	setDelays(0)
 }
 

@@ -17,10 +17,18 @@ return 0`
   return 'OK'
 end
 return redis.call('set', KEYS[1], ARGV[1], 'nx', 'px', ARGV[2])`
+	replaceScript = `if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end
+redis.call('set', KEYS[1], ARGV[2], 'px', ARGV[3])
+return 1`
+	incrementScript = `return {redis.call('incr', KEYS[1]), redis.call('incr', KEYS[2]), redis.call('incr', KEYS[3])}`
+	auditScript     = `return {redis.call('get', KEYS[1]), redis.call('get', KEYS[2]), redis.call('get', KEYS[3])}`
 )
 
 // names are how histories name the scripts.
-var names = map[string]string{releaseScript: "release", extendScript: "extend", renewScript: "acquire-or-renew"}
+var names = map[string]string{
+	releaseScript: "release", extendScript: "extend", renewScript: "acquire-or-renew",
+	replaceScript: "compare-and-set", incrementScript: "increment", auditScript: "audit",
+}
 
 func millis(ttl time.Duration) string { return strconv.FormatInt(ttl.Milliseconds(), 10) }
 

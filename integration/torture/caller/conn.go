@@ -15,6 +15,8 @@ type line struct {
 	crew  *Crew
 	name  string
 	conns []*connection
+
+	failed func(key string, args []string, r reply) // if set, called for each unknown outcome
 }
 
 type connection struct {
@@ -68,6 +70,9 @@ func (l *line) shout(proxy int, key string, args ...string) {
 
 func (l *line) note(proxy int, key string, args []string, r reply, what string) reply {
 	l.crew.count(args[0], what)
+	if l.failed != nil && !r.known() {
+		l.failed(key, args, r)
+	}
 	l.crew.Ledger.Note(key, ledger.Op{Client: l.name, Proxy: proxy, Command: brief(args), Sent: r.sent, Arrived: r.arrived, Reply: what})
 	return r
 }

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/integration/torture/ledger"
@@ -27,12 +28,29 @@ type Crew struct {
 	Proxies   []string // addresses
 	Seed      uint64
 	OpTimeout time.Duration // of the proxies
-	Histories bool          // also check short histories, of locks with a long TTL
+	Only      string        // the workload to run; empty for all
+	// AnyLoss says that the proxies have [DefaultTTL], and that only short locks may be used,
+	// because a delayed restart waits for the longest.
+	AnyLoss bool
+	// Copied reports whether a master was sent a copy of a lock after some time.
+	Copied func(key, token string, after time.Time) bool
+	Faults atomic.Bool // they have begun
 
-	mu        sync.Mutex
-	replies   map[string]map[string]int // by command, by kind of reply
-	histories Histories
+	callers, mixedKeys atomic.Int64
+
+	mu       sync.Mutex
+	replies  map[string]map[string]int // by command, by kind of reply
+	checked  map[string]int
+	counters []*counters
 }
+
+// The workloads besides the groups. Each name is the prefix of its keys.
+const (
+	Locks        = "lock"
+	Mixed        = "mixed"
+	Transactions = "transaction"
+	Contention   = "contention"
+)
 
 // group is callers of the same kind on the same keys.
 type group struct {
@@ -65,26 +83,56 @@ type caller struct {
 
 // Run lets everybody work until the context ends.
 func (c *Crew) Run(ctx context.Context) {
-	c.replies = make(map[string]map[string]int)
 	var wg sync.WaitGroup
-	if c.Histories {
-		wg.Go(func() { c.runHistories(ctx) })
+	start := func(workload string, run func(context.Context)) {
+		if c.Only == "" || c.Only == workload {
+			wg.Go(func() { run(ctx) })
+		}
 	}
-	number := 0
+	if !c.AnyLoss {
+		start(Locks, c.runHistories)
+		start(Transactions, c.runTransactions)
+		for range mixedAtOnce {
+			start(Mixed, c.runMixed)
+		}
+	}
 	for _, g := range groups {
-		for range g.callers {
-			number++
-			caller := &caller{rand: rand.New(rand.NewPCG(c.Seed, uint64(1000+number))), prefix: g.prefix, keys: g.keys, number: number}
-			caller.line = &line{crew: c, name: fmt.Sprintf("%s#%d", g.prefix, number), conns: make([]*connection, len(c.Proxies))}
-			wg.Go(func() {
-				defer caller.close()
+		start(g.prefix, func(ctx context.Context) {
+			together(c.newCallers(g.prefix, g.callers), func(_ int, caller *caller) {
+				caller.keys = g.keys
 				for ctx.Err() == nil {
 					g.live(caller, ctx)
 				}
 			})
-		}
+		})
 	}
 	wg.Wait()
+}
+
+func (c *Crew) newCallers(prefix string, n int) []*caller {
+	all := make([]*caller, n)
+	for i := range all {
+		id := c.callers.Add(1)
+		all[i] = &caller{rand: rand.New(rand.NewPCG(c.Seed, uint64(1000+id))), prefix: prefix, number: i}
+		all[i].line = &line{crew: c, name: fmt.Sprintf("%s#%d", prefix, id), conns: make([]*connection, len(c.Proxies))}
+	}
+	return all
+}
+
+// together runs callers concurrently, and then closes their connections.
+func together(callers []*caller, run func(i int, c *caller)) {
+	var wg sync.WaitGroup
+	for i, c := range callers {
+		wg.Go(func() { run(i, c) })
+	}
+	wg.Wait()
+	closeAll(callers)
+}
+
+func closeAll(callers []*caller) {
+	for _, c := range callers {
+		c.close()
+	}
 }
 
 func (c *Crew) count(command, what string) {
@@ -94,6 +142,9 @@ func (c *Crew) count(command, what string) {
 	word := strings.TrimSuffix(strings.Fields(what)[0], ":")
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.replies == nil {
+		c.replies = make(map[string]map[string]int)
+	}
 	if c.replies[command] == nil {
 		c.replies[command] = make(map[string]int)
 	}
@@ -108,11 +159,23 @@ func (c *Crew) Replies() map[string]map[string]int {
 	return c.replies
 }
 
-// Checked is what came of checking histories.
-func (c *Crew) Checked() Histories {
+// Checked returns how often each check ran, and how often each exemption was used.
+func (c *Crew) Checked() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.histories
+	return c.checked
+}
+
+// Exempt counts a deviation that is no violation.
+func (c *Crew) Exempt(reason string) { c.tally("exempt: " + reason) }
+
+func (c *Crew) tally(what string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checked == nil {
+		c.checked = make(map[string]int)
+	}
+	c.checked[what]++
 }
 
 // token is one that nobody has used before.

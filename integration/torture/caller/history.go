@@ -13,9 +13,6 @@ import (
 	"redlock-proxy/integration/torture/linear"
 )
 
-// Histories are what came of checking the short histories of single locks.
-type Histories struct{ Fine, Impossible, Undecided int }
-
 const (
 	historyTTL     = 30 * time.Second // nothing expires
 	historyLength  = 1200 * time.Millisecond
@@ -27,7 +24,7 @@ const (
 // again, and checks what they saw.
 func (c *Crew) runHistories(ctx context.Context) {
 	for number := 0; ctx.Err() == nil; number++ {
-		key := fmt.Sprintf("history:%d", number)
+		key := fmt.Sprintf("%s:%d", Locks, number)
 		var mu sync.Mutex
 		var ops []linear.Op
 		var wg sync.WaitGroup
@@ -42,20 +39,26 @@ func (c *Crew) runHistories(ctx context.Context) {
 			wg.Go(func() { w.live(ctx) })
 		}
 		wg.Wait()
-		result := linear.Check(ops, checkTimeout)
-		if result == linear.Impossible {
-			c.Ledger.Violate(key, "no order of these operations explains their replies")
-		}
-		c.mu.Lock()
-		switch result {
-		case linear.Fine:
-			c.histories.Fine++
-		case linear.Impossible:
-			c.histories.Impossible++
-		default:
-			c.histories.Undecided++
-		}
-		c.mu.Unlock()
+		result, limit := linear.CheckLock(ops, c.copiesOf(key), checkTimeout)
+		c.judge(Locks, key, result, limit)
+	}
+}
+
+func (c *Crew) copiesOf(key string) linear.Copied {
+	return func(token string, after time.Duration) bool { return c.Copied(key, token, c.Ledger.Start().Add(after)) }
+}
+
+// judge records the result of checking a history.
+func (c *Crew) judge(workload, key string, result linear.Result, limit linear.Limit) {
+	switch {
+	case result == linear.Impossible:
+		c.Ledger.Violate(key, "no order of these operations explains their replies")
+	case result == linear.Undecided:
+		c.tally(workload + " histories undecided")
+	case limit != linear.None:
+		c.Exempt(limit.String())
+	default:
+		c.tally(workload + " histories linearizable")
 	}
 }
 

@@ -26,7 +26,7 @@ func (c *caller) unique(ctx context.Context) {
 	}
 	ttl := c.ttl()
 	args := acquire(key, token, ttl)
-	if c.chance(5) {
+	if c.crew.AnyLoss && c.chance(5) {
 		args, ttl = []string{"SETNX", key, token}, DefaultTTL
 	}
 	if h := c.try(proxy, key, token, ttl, args); h != nil {

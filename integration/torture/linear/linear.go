@@ -12,9 +12,12 @@
 // a split vote, or the leftover of a failed attempt, give way as well. And a read
 // that saw the token of such a contender while that was still trying says nothing
 // either: a majority had its copies, which it did not know yet when it gave way.
+//
+// [CheckMixed] does the same for a key that is also overwritten and incremented.
 package linear
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -78,7 +81,7 @@ func Check(history []Op, timeout time.Duration) Result {
 		if op.Kind == Acquire {
 			open++
 			ops = append(ops, operation(op, math.MaxInt64))
-			op.Kind = Release
+			op.Kind, released[op.Token] = Release, false // each attempt has its own rollback
 		}
 		if !released[op.Token] {
 			open++
@@ -94,7 +97,28 @@ func Check(history []Op, timeout time.Duration) Result {
 	for i := range ops {
 		ops[i].ClientId = i
 	}
-	switch porcupine.CheckOperationsTimeout(lock.ToModel(), ops, timeout) {
+	return search(lock.ToModel(), ops, timeout)
+}
+
+// CheckLock is [Check] that allows [Reappeared], and reports whether it had to.
+func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limit) {
+	if result := Check(history, timeout); result != Impossible {
+		return result, None
+	}
+	returns := make(map[string]Op)
+	for _, op := range history {
+		if _, found := returns[op.Token]; !found && op.Kind == Release && copied(op.Token, op.Sent) {
+			returns[op.Token] = Op{Kind: Acquire, Token: op.Token, Sent: op.Sent}
+		}
+	}
+	if result := Check(slices.AppendSeq(slices.Clone(history), maps.Values(returns)), timeout); result != Impossible {
+		return result, Reappeared
+	}
+	return Impossible, None
+}
+
+func search(model porcupine.Model, ops []porcupine.Operation, timeout time.Duration) Result {
+	switch porcupine.CheckOperationsTimeout(model, ops, timeout) {
 	case porcupine.Ok:
 		return Fine
 	case porcupine.Illegal:

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/torture/caller"
 )
 
 // Bug is a change of one place in one file.
@@ -19,7 +20,8 @@ type Bug struct {
 	File    string // below the product's root
 	Old     string // is there exactly once
 	New     string
-	AnyLoss bool // shows only if a majority of masters may lose its memory
+	AnyLoss bool   // shows only if a majority of masters may lose its memory
+	Finder  string // the workload whose check must find it; empty for any
 }
 
 // Bugs are faults that have to be found.
@@ -69,6 +71,24 @@ var Bugs = []Bug{{
 	Old:     "if r.settled && reached(now, r.until) {",
 	New:     "if true {",
 	AnyLoss: true,
+}, {
+	Name:   "the register ignores the lock that it takes over",
+	File:   "internal/keystore/adopt.go",
+	Old:    "if grant.Held {",
+	New:    "if false {",
+	Finder: caller.Mixed,
+}, {
+	Name:   "an interrupted transaction is completed only in its primary",
+	File:   "internal/keystore/intent.go",
+	Old:    "s.release(c.ID, c.Patches, func(",
+	New:    "if !s.runs(&intent{ID: c.ID, Primary: primary}) { c.Patches = c.Patches[:1] }; s.release(c.ID, c.Patches, func(",
+	Finder: caller.Transactions,
+}, {
+	Name:   "a transaction fails instead of waiting for another",
+	File:   "internal/keystore/transaction.go",
+	Old:    "x.s.await(group, other, x.acquire)",
+	New:    "x.abort(errContended)",
+	Finder: caller.Contention,
 }}
 
 // Matches reports whether the name contains a text.

@@ -17,9 +17,10 @@ import (
 // violation. The server itself says it (MONITOR), when it says it is noted
 // here: its own clock may be wrong.
 type monitor struct {
-	mu    sync.Mutex
-	lines []executed
-	ended bool
+	mu     sync.Mutex
+	lines  []executed
+	copies []executed // the lines that store a string, which are thus kept for longer
+	ended  bool
 }
 
 type executed struct {
@@ -28,7 +29,7 @@ type executed struct {
 }
 
 // remembered is how many commands are kept.
-const remembered = 30000
+const remembered = 100_000
 
 func (m *monitor) run(addr string) {
 	for !m.over() {
@@ -58,10 +59,32 @@ func (m *monitor) read(c *harness.Conn) {
 func (m *monitor) note(line string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.lines) == remembered {
-		m.lines = slices.Delete(m.lines, 0, remembered/4)
+	e := executed{time.Now(), line}
+	m.lines = remember(m.lines, e)
+	if _, command, _ := strings.Cut(line, "] "); strings.HasPrefix(command, `"SET" `) || strings.HasPrefix(command, `"MSETNX" `) {
+		m.copies = remember(m.copies, e)
 	}
-	m.lines = append(m.lines, executed{time.Now(), line})
+}
+
+func remember(lines []executed, e executed) []executed {
+	if len(lines) == remembered {
+		lines = slices.Delete(lines, 0, remembered/4)
+	}
+	return append(lines, e)
+}
+
+// Copied reports whether any server was seen to be sent a copy of a lock after some time: by a
+// late acquire, a repair or a resync.
+func (s *Stage) Copied(key, token string, after time.Time) bool {
+	pair := fmt.Sprintf("%q %q", key, token)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.spares, func(server *Server) bool {
+		m := server.monitor
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return slices.ContainsFunc(m.copies, func(e executed) bool { return e.at.After(after) && strings.Contains(e.line, pair) })
+	})
 }
 
 func (m *monitor) over() bool {

@@ -26,8 +26,9 @@ type Admission struct {
 // Admission is the newest admission of this master in the records of all that
 // answer, and whether its own record says the same.
 func (m *Master) Admission() (newest Admission, own bool) {
+	identity, _ := m.identity() // without one, the address decides
 	for _, other := range m.stage.Masters {
-		a, err := other.admissionOf(m)
+		a, err := other.admissionOf(m, identity)
 		if err != nil {
 			continue
 		}
@@ -40,8 +41,8 @@ func (m *Master) Admission() (newest Admission, own bool) {
 }
 
 // admissionOf is what the record on m says of another master, which it knows by
-// the address that one of the proxies has for it.
-func (m *Master) admissionOf(of *Master) (a Admission, err error) {
+// its identity, or else the address that one of the proxies has for it.
+func (m *Master) admissionOf(of *Master, current string) (a Admission, err error) {
 	reply, err := harness.Do(m.Server().Addr(), "GET", recordKey)
 	if err != nil {
 		return a, err
@@ -57,6 +58,10 @@ func (m *Master) admissionOf(of *Master) (a Admission, err error) {
 	place := slices.IndexFunc(record.Masters, func(name string) bool {
 		return slices.ContainsFunc(of.stage.Proxies, func(p *Proxy) bool { return p.Networks[of.Place].Addr() == name })
 	})
+	// Two masters that were empty together may have exchanged places.
+	if i := slices.IndexFunc(record.Admitted, func(a string) bool { return strings.HasSuffix(a, " "+current) }); i >= 0 && current != "" {
+		place = i
+	}
 	if place < 0 || place >= len(record.Admitted) {
 		return a, fmt.Errorf("the record does not know master %d", of.Place+1)
 	}
@@ -98,7 +103,7 @@ func (m *Master) Readmitted(since Admission) error {
 	switch {
 	case err != nil:
 		return err
-	case now.Serial <= since.Serial || now.Identity != identity || !own:
+	case now.Serial <= since.Serial && now.Identity == since.Identity || now.Identity != identity || !own:
 		return fmt.Errorf("master %d is not admitted again: it is %s, its admission %v, since %v", m.Place+1, identity, now, since)
 	}
 	return m.Votes()

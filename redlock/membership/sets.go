@@ -120,12 +120,16 @@ func (m *evaluation) findPlaces() {
 		return r != nil && set.follows(r) && r.Place == set.From[i]
 	})
 	place(admitted)
+	// A claim may be another proxy's guess, see fillLastPlaces. All must follow the same one.
+	place(func(i, k int) bool { return m.all[k].Open && set.Admitted[i].Identity == claimFor(m.all[k].ID) })
 	place(func(i, k int) bool { return i < len(set.Masters) && set.Masters[i] == m.all[k].Name })
 	place(func(i, k int) bool {
 		return m.Voters != nil && m.Voters.Set == set.SetName() && m.Voters.Masters[i] == k
 	})
 	if !m.knowsNames() {
 		m.fillLastPlaces(free)
+	} else if m.knowsAllNames() { // such a guess may have given a member's place to another
+		m.fillLastPlaces(func(k int) bool { return free(k) && slices.Contains(set.Masters, m.all[k].Name) })
 	}
 	m.sortByPlace()
 }
@@ -161,6 +165,11 @@ func (m *evaluation) fillLastPlaces(free func(int) bool) {
 // knowsNames reports whether any name in the records is among this proxy's.
 func (m *evaluation) knowsNames() bool {
 	return slices.ContainsFunc(m.all, func(v View) bool { return slices.Contains(m.merged.Masters, v.Name) })
+}
+
+func (m *evaluation) knowsAllNames() bool {
+	names := namesOf(m.all)
+	return !slices.ContainsFunc(m.merged.Masters, func(name string) bool { return !slices.Contains(names, name) })
 }
 
 // orderByIdentity gives the places of a first start, the same at every proxy.

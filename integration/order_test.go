@@ -117,7 +117,7 @@ func TestPipelineOrder(t *testing.T) {
 				want := runPipeline(t, plain.Addr(), commands)
 				got := runPipeline(t, p.Addr, commands)
 				compareReplies(t, commands, got, want)
-				compareState(t, plain, m, keys)
+				compareState(t, plain, p, m, keys)
 			}
 		})
 	}
@@ -140,15 +140,18 @@ func compareReplies(t *testing.T, commands [][]string, got, want []string) {
 }
 
 // compareState waits until every master holds what the plain server holds: all
-// answer, so the stragglers must get everything too.
-func compareState(t *testing.T, plain *harness.Redis, m masters, keys int) {
+// answer, so the stragglers must get everything too. The value of a frozen key is visible only
+// through the proxy.
+func compareState(t *testing.T, plain *harness.Redis, p *harness.Proxy, m masters, keys int) {
 	t.Helper()
+	c := dial(t, p.Addr)
 	for k := range keys {
 		key := fmt.Sprintf("k%d", k)
 		want := do(t, plain.Addr(), "GET", key)
+		expect(t, c, want, "GET", key)
 		for _, r := range m {
 			eventually(t, repairTime, func() error {
-				if got := do(t, r.Addr(), "GET", key); got != want {
+				if got := do(t, r.Addr(), "GET", key); got != want && do(t, r.Addr(), "HEXISTS", key, "promised") != ":1" {
 					return fmt.Errorf("master %s holds %s at %s, want %s", r.Addr(), got, key, want)
 				}
 				return nil
@@ -170,6 +173,6 @@ func TestPipelineOrderWithAStoppedMaster(t *testing.T) {
 		got := runPipeline(t, p.Addr, commands)
 		m[seed%3].Thaw()
 		compareReplies(t, commands, got, want)
-		compareState(t, plain, m, 10)
+		compareState(t, plain, p, m, 10)
 	}
 }

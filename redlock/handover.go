@@ -146,8 +146,11 @@ func (r *round) isFrozen(i int) bool {
 
 // yields handles a round that met frozen keys. It reports false if the other votes decide it.
 func (o *operation) yields(r *round, t *tally, do *actions) bool {
-	if t.frozen == 0 || t.applied >= t.need || t.answered+t.frozen < t.need || o.op == nil {
+	if t.frozen == 0 || t.applied >= t.need || o.op == nil {
 		return false
+	}
+	if heard := t.answered + t.frozen; heard < t.need {
+		return heard+t.pending >= t.need // the register may still have a quorum
 	}
 	if r.class == classRead || r.class == classAcquire && !r.aimed {
 		if ruling := decide(r.class, t); ruling == applied || ruling == denied || ruling == split && o.followed.Load() {

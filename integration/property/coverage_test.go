@@ -129,13 +129,23 @@ func (s *servers) checkRemainingForms(t *testing.T, types []string) {
 	}
 }
 
+// minFocusedRuns is how many sequences a form gets even if the first one covers it.
+const minFocusedRuns = 4
+
 func (s *servers) checkForm(t *testing.T, kind, form string, m mode) {
 	name, _ := keywords(form)
 	if !slices.Contains(allTypes, kind) {
 		kind = "hash"
 	}
 	t.Run(name+"/"+string(m), func(t *testing.T) {
-		rapid.Check(t, s.property(mixed, focusOn(syntax[kind][0], form, m)))
+		property, started, passed := s.property(mixed, focusOn(syntax[kind][0], form, m)), 0, 0
+		rapid.Check(t, func(t *rapid.T) {
+			if shrinking := started > passed; shrinking || passed < minFocusedRuns || len(s.uncovered(form, m)) > 0 {
+				started++
+				property(t)
+				passed++
+			}
+		})
 		if missing := s.uncovered(form, m); len(missing) > 0 {
 			t.Errorf("%v never succeeded; raise -rapid.checks", missing)
 		}

@@ -74,7 +74,7 @@ var Bugs = []Bug{{
 }, {
 	Name:   "the register ignores the lock that it takes over",
 	File:   "internal/keystore/adopt.go",
-	Old:    "if grant.Held {",
+	Old:    "if held {",
 	New:    "if false {",
 	Finder: caller.Mixed,
 }, {

@@ -77,6 +77,9 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 	if last != nil {
 		g.allowForDistance(results, len(value))
 		last.Value, last.Life, last.Freezes = g.encode(make([]byte, 0, len(value)+len(value)/16+128)), g.Life(), g.freezes()
+		if last.KeyLife = last.Life; g.Pending() {
+			last.KeyLife = g.Keys.Life()
+		}
 	}
 	return results
 }

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -124,5 +125,20 @@ func thawing(workload func(*episode)) func(*episode) {
 			m.store.put(m.wall(), []byte(e.key), new(entry).withRecord(m.wall(), bareFreeze, e.rand.Int64N(5), false))
 		}
 		workload(e)
+	}
+}
+
+// TestSimulatedWatermarkOfTransactions checks that a delayed restart waits for the keys of a
+// transaction, and not for its intents, which have no TTL.
+func TestSimulatedWatermarkOfTransactions(t *testing.T) {
+	for _, ttl := range []int64{30_000, 24 * hourMillis} {
+		checkSeeds(t, 1, keyspaceScene(func(e *episode) {
+			e.masters[2].vanish()
+			e.script([]string{fmt.Sprint("SET a 1 PX ", ttl), fmt.Sprint("SET b 1 PX ", ttl)}, func([]keyspace.Reply, bool) {
+				if got := e.masters[0].horizonTTL(); got < ttl || got > 2*ttl {
+					e.fault("the watermark is %d ms after a TTL of %d ms", got, ttl)
+				}
+			})
+		}))
 	}
 }

@@ -67,6 +67,18 @@ func (r *Register) valueLife(value []byte, age time.Duration) int64 {
 	return r.Life(value, age)
 }
 
+// watermark is for how long a delayed restart must wait for the keys of a proposed value. An
+// infinite horizon does not tell: every transaction leaves one, whatever its TTLs.
+func (t *turn) watermark(a *attempt, st *state, age time.Duration) int64 {
+	switch {
+	case !redlock.IsForever(st.horizon) || !t.freezes || t.r.KeyLife == nil:
+		return left(st.horizon, age)
+	case a.value == st:
+		return t.r.counted(a.keyLife)
+	}
+	return t.r.counted(t.r.KeyLife(st.value, age))
+}
+
 // lingers reports whether a record would be kept much longer than its keys.
 func (r *Register) lingers(st *state) bool {
 	age := r.Clock.Now() - st.birth

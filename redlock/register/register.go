@@ -62,6 +62,8 @@ type Result struct {
 	// The masters then count the time that the write spends in transit.
 	Carries bool
 
+	// KeyLife is Life without transaction state. It counts only if [Register.KeyLife] is set.
+	KeyLife int64
 	// Needs are keys that the view lacks. If there are any, all operations run again.
 	Needs [][]byte
 	// Freezes are the tagged keys that a write keeps frozen.
@@ -100,6 +102,8 @@ type Register struct {
 	// [Result]. Set it before the first operation. If it is nil, only the records of empty
 	// values are collected.
 	Life func(value []byte, age time.Duration) int64
+	// KeyLife, if set, is Life without transaction state, which never expires.
+	KeyLife func(value []byte, age time.Duration) int64
 	// Stage reports whether keys are frozen. Set it before the first operation; the default
 	// is record format 3, which freezes none.
 	Stage func() stage.Stage

@@ -44,6 +44,7 @@ type attempt struct {
 	validity time.Duration   // the shortest of its results
 	began    time.Duration   // since when TTLs count
 	value    *state          // what it has made
+	keyLife  int64           // of value, see [Result.KeyLife]
 	needs    [][]byte        // see [Result.Needs]
 }
 
@@ -340,7 +341,7 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 	age := max(t.r.Clock.Now()-st.birth, 0)
 	locks := left(st.horizon, age)
 	next := newRound(t, rd.poll, acceptor.Step{
-		Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: st.stored, Age: age, Locks: locks, Life: t.r.lifeOf(locks), Ahead: rd.ahead,
+		Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: st.stored, Age: age, Locks: t.watermark(a, st, age), Life: t.r.lifeOf(locks), Ahead: rd.ahead,
 		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0, Carry: st.carry,
 	})
 	if t.freezes {

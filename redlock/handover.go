@@ -27,8 +27,6 @@ type Handover struct {
 	// leftovers, so it holds only if no key has their token now.
 	Unadopted Outcome
 	Certain   bool
-	// Minority replaces Deleted if the targets had too few copies to hold the lock.
-	Minority []Grant
 	// Unconditional says that the operation deletes its only key without reading the value.
 	Unconditional bool
 }
@@ -187,7 +185,6 @@ func (r *round) noteDeleted(t *tally, h *Handover) {
 		}
 	}
 	h.Unadopted, h.Certain = r.released(), true
-	targets := &h.Deleted
 	switch {
 	case o.look != nil && deleted+silent == 0:
 		h.Unadopted = Outcome{}
@@ -200,14 +197,12 @@ func (r *round) noteDeleted(t *tally, h *Handover) {
 		}
 	case deleted+silent >= t.need, t.several && deleted > 0: // frozen masters skip several keys
 		h.Certain = deleted >= t.need
-	case deleted > 0, silent > 0 && r.table.ID != anonymous:
-		targets = &h.Minority
 	default:
 		return
 	}
 	for k := range r.table.Keys() {
 		if p := r.table.Part(k); p.Mine.Effect == Delete {
-			*targets = append(*targets, Grant{p.Key, p.Token, p.ID})
+			h.Deleted = append(h.Deleted, Grant{p.Key, p.Token, p.ID})
 		}
 	}
 }

@@ -22,8 +22,6 @@ type note struct {
 	Adopted bool  // otherwise it had no quorum
 	Age     int64 // milliseconds since the decision
 	Life    int64 // the age at which it is dropped
-
-	Placeholder bool
 }
 
 func (n *note) left() int64 {
@@ -88,7 +86,7 @@ func (g *group) exclude(key []byte, err error) {
 func (g *group) decide(grant *register.Grant, held bool) {
 	s, life := g.s, min(grant.TTL, redlock.Forever)
 	g.meta.Notes = addNote(g.meta.Notes, note{
-		Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: held, Placeholder: grant.Placeholder,
+		Key: grant.Key, Token: xxh3.Hash(grant.Token), ID: grant.ID, Adopted: held,
 		Life: min(life+s.noteMargin(), redlock.Forever),
 	})
 	if held {
@@ -108,6 +106,17 @@ func (g *group) decide(grant *register.Grant, held bool) {
 // write, so that an unfinished adoption of them cannot be completed later.
 func (t *Task) unsettled() bool {
 	return t.Handover != nil && len(t.Handover.Deleted)+len(t.Handover.Revoked) > 0
+}
+
+// finishRelease deletes the remaining copies of a release's targets. A master skips a release
+// of several keys if one is frozen, which can leave too few copies to adopt but too many to ignore.
+func (s *Store) finishRelease(t *Task) {
+	if t.Handover == nil || s.r.Off.Skipped {
+		return
+	}
+	for _, target := range t.Handover.Deleted {
+		s.q.Discard(target)
+	}
 }
 
 // settle completes what Redlock began. It returns an outcome or an error if the command must

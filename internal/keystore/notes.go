@@ -39,18 +39,12 @@ func sortNotes(notes []note) {
 // as unsigned varints, and then its key.
 const noteMarker = 3
 
-const (
-	noteAdopted = 1 << iota
-	notePlaceholder
-)
+const noteAdopted = 1 // flag
 
 func (n *note) encode(dst []byte) []byte {
 	var flags uint64
 	if n.Adopted {
 		flags |= noteAdopted
-	}
-	if n.Placeholder {
-		flags |= notePlaceholder
 	}
 	dst = append(dst, noteMarker)
 	for _, v := range [...]uint64{flags, n.Token, uint64(n.ID), uint64(n.Age), uint64(n.Life), uint64(len(n.Key))} {
@@ -76,7 +70,7 @@ func decodeNotes(value []byte) (notes []note, rest []byte, err error) {
 		}
 		notes = append(notes, note{
 			Key: value[:size:size], Token: token, ID: redlock.GrantID(id), Age: int64(age), Life: int64(life),
-			Adopted: flags&noteAdopted != 0, Placeholder: flags&notePlaceholder != 0,
+			Adopted: flags&noteAdopted != 0,
 		})
 		value = value[size:]
 	}

@@ -14,7 +14,7 @@ import (
 func TestNotesSurviveEncoding(t *testing.T) {
 	added := []note{
 		{Key: []byte("b"), Token: 1<<64 - 1, ID: 1 << 62, Adopted: true, Age: 5, Life: redlock.Forever},
-		{Key: []byte("b"), Placeholder: true, Life: 9},
+		{Key: []byte("b"), Life: 9},
 		{Key: []byte("c"), Life: 9},
 		{Key: []byte{}, Life: 9},
 	}

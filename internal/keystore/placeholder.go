@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
 )
 
@@ -50,15 +49,4 @@ func (g *group) decideForDelete(t *Task) {
 		g.decide(grant, true)
 		delete(g.excluded, string(key))
 	}
-}
-
-// countPlaceholders returns the handover of a release as if Redlock had counted masters with a
-// placeholder as silent. It cannot tell them from other frozen keys.
-func countPlaceholders(h *redlock.Handover, notes []note) *redlock.Handover {
-	for _, target := range h.Minority {
-		if slices.ContainsFunc(notes, func(n note) bool { return n.Placeholder && bytes.Equal(n.Key, target.Key) }) {
-			return &redlock.Handover{Revoked: h.Revoked, Deleted: h.Minority, Unadopted: h.Unadopted}
-		}
-	}
-	return h
 }

@@ -75,11 +75,8 @@ func (w *workspace) run(t *Task) *run {
 }
 
 func (w *workspace) execute(r *run, t *Task) error {
-	if h := t.Handover; h != nil {
-		if !w.s.r.Off.Minority {
-			h = countPlaceholders(h, w.notes)
-		}
-		switch out, err := settle(h, w.keys, w.notes); {
+	if t.unsettled() {
+		switch out, err := settle(t.Handover, w.keys, w.notes); {
 		case err != nil:
 			return err
 		case out != nil:

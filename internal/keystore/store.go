@@ -128,6 +128,7 @@ func (s *Store) retry(t *Task, timeouts time.Duration, err error) {
 // fail ends a task that had no effect, unless the error may pass.
 func (s *Store) fail(t *Task, err error) {
 	if errors.Is(err, errUndecided) {
+		s.finishRelease(t)
 		s.retry(t, 2, err)
 	} else {
 		t.Done(Result{}, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -141,6 +142,20 @@ func TestResyncCopiesFrozenKeys(t *testing.T) {
 		if got := heldAt(t, c.databases[0].reconciler.ups[2], key); got != want {
 			t.Errorf("%s: got %s, want %s", key, got, want)
 		}
+	}
+}
+
+func TestResyncAbstainsOnADisputedKey(t *testing.T) {
+	t.Parallel()
+	c, _, m := openUnscrubbed(t)
+	do(t, m[0], "SET", "lock", "a", "EX", "3600")
+	do(t, m[1], "SET", "lock", "b", "EX", "7200")
+	do(t, m[2], "FLUSHALL")
+	realredis.Await(t, "the master is readmitted", func() bool {
+		return do(t, m[2], "GET", "redlock-proxy:{redlock}:record").Error() == nil
+	})
+	if got := heldAt(t, c.databases[0].reconciler.ups[2], "lock"); !strings.HasSuffix(got, fmt.Sprintf("/%v 2h", placeholderTag)) {
+		t.Errorf("got %s, want a placeholder for two hours", got)
 	}
 }
 

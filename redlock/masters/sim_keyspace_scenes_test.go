@@ -76,6 +76,19 @@ func releaseBesideAdoption(e *episode) {
 	}
 }
 
+// pairReleasedBesideFreeze releases two keys, with one master down and one key frozen on another.
+func pairReleasedBesideFreeze(e *episode) {
+	e.masters[2].vanish()
+	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(10, func() {
+		m := e.masters[0]
+		held := m.store.entries[e.key]
+		m.store.put(m.wall(), []byte(e.key), held.withRecord(m.wall(), bareFreeze, 10_000, false))
+	})
+	e.mustApply(20, e.onPair(unlockSwap(e.key, "1")))
+	e.mustApply(300, e.onPair(lockSwap(e.key, "2")))
+}
+
 // writeCompletedByAnotherKey has a turn on {t}y complete a write of {t}x, and then waits
 // until the freezes of all Prepares have expired.
 func writeCompletedByAnotherKey(e *episode) {

@@ -106,7 +106,7 @@ func (s *keyspaceSim) losses() {
 }
 
 // keyspaceSeeds is the number of schedules for each workload and kind of fault.
-func keyspaceSeeds() uint64 { return uint64(max(*simSchedules/250, 1)) }
+func keyspaceSeeds() uint64 { return uint64(max(*simSchedules/500, 1)) }
 
 // checkSeeds reports the violations of n schedules, or prints the one of -sim.seed.
 func checkSeeds(t *testing.T, n uint64, run keyspaceSchedule) {
@@ -123,10 +123,17 @@ func checkSeeds(t *testing.T, n uint64, run keyspaceSchedule) {
 
 // TestSimulationOfKeyspace checks that Redlock and the register act as one store.
 func TestSimulationOfKeyspace(t *testing.T) {
-	for name, workload := range map[string]func(*episode){"lock": lockWorkload, "lease": leaseWorkload, "counter": counterWorkload, "exchange": exchangeWorkload, "transfer": transferWorkload} {
+	for name, workload := range map[string]func(*episode){"lock": lockWorkload, "pair": pairWorkload, "lease": leaseWorkload, "counter": counterWorkload, "exchange": exchangeWorkload, "transfer": transferWorkload} {
 		for network, faults := range map[string]func(*keyspaceSim){"calm": nil, "delays": (*keyspaceSim).delays, "outages": (*keyspaceSim).outages, "losses": (*keyspaceSim).losses} {
 			t.Run(name+"/"+network, func(t *testing.T) { checkSeeds(t, keyspaceSeeds(), keyspaceRaces(workload, faults)) })
 		}
+		t.Run(name+"/master down", func(t *testing.T) {
+			checkSeeds(t, keyspaceSeeds(), func(seed uint64, off rules.Off) *sim {
+				s := startRaces(seed, off, workload, nil)
+				s.masters[seed%3].vanish()
+				return s.finish(s.cfg.length + calmDown)
+			})
+		})
 	}
 }
 
@@ -142,6 +149,7 @@ func TestSimulatedKeyspaceRules(t *testing.T) {
 		"Noted":       {rules.Off{Noted: true}, keyspaceRaces(lockWorkload, nil)},
 		"Undecided":   {rules.Off{Undecided: true}, keyspaceRaces(counterWorkload, (*keyspaceSim).delays)},
 		"Supersede":   {rules.Off{Supersede: true}, keyspaceScene(releaseBesideAdoption)},
+		"Skipped":     {rules.Off{Skipped: true}, keyspaceScene(pairReleasedBesideFreeze)},
 		"Intent":      {rules.Off{Intent: true}, keyspaceRaces(transferWorkload, nil)},
 		"Aborted":     {rules.Off{Aborted: true}, keyspaceScene(stalledTransfer(2, 220, 0))},
 		"Applied":     {rules.Off{Applied: true}, keyspaceScene(stalledTransfer(3, 300, 500))},

@@ -10,11 +10,25 @@ import (
 )
 
 // lockWorkload locks with a constant token, unless tokens must be unique, while a script adopts the key.
-func lockWorkload(e *episode) {
+func lockWorkload(e *episode) { e.contend(func(s redlock.Swap) redlock.Swap { return s }) }
+
+// pairWorkload is lockWorkload for a lock on two keys, of which the script adopts one.
+func pairWorkload(e *episode) {
+	e.contend(e.onPair)
+	e.verify = func() { e.checkFree(e.key); e.checkFree(e.key + "b") }
+}
+
+func (e *episode) onPair(s redlock.Swap) redlock.Swap {
+	s.Other.Effect = redlock.Learn
+	s.And = []redlock.Part{{Key: []byte(e.key + "b"), Token: s.Token, HasToken: s.HasToken, Absent: s.Absent, Mine: s.Mine}}
+	return s
+}
+
+func (e *episode) contend(widen func(redlock.Swap) redlock.Swap) {
 	held := false
 	release := func(token string, next func()) {
 		held = false
-		e.swap("release", unlockSwap(e.key, token), func(out redlock.Outcome, ok bool) {
+		e.swap("release", widen(unlockSwap(e.key, token)), func(out redlock.Outcome, ok bool) {
 			if ok && !out.Applied {
 				e.fault("%s: the holder's release answered 0", e.key)
 			}
@@ -26,7 +40,7 @@ func lockWorkload(e *episode) {
 		if e.cfg.unique {
 			token = e.freshToken()
 		}
-		e.swap("acquire", lockSwap(e.key, token), func(out redlock.Outcome, ok bool) {
+		e.swap("acquire", widen(lockSwap(e.key, token)), func(out redlock.Outcome, ok bool) {
 			switch {
 			case !ok || !out.Applied:
 				next()
@@ -39,13 +53,15 @@ func lockWorkload(e *episode) {
 		})
 	})
 	e.AfterFunc(e.between(0, 4), func() { e.script([]string{"STRLEN " + e.key}, func([]keyspace.Reply, bool) {}) })
-	e.verify = func() {
-		e.get(e.key, func(value string) {
-			if value != "" && e.unknown == 0 {
-				e.fault("%s is locked without a holder", e.key)
-			}
-		})
-	}
+	e.verify = func() { e.checkFree(e.key) }
+}
+
+func (e *episode) checkFree(key string) {
+	e.get(key, func(value string) {
+		if value != "" && e.unknown == 0 {
+			e.fault("%s is locked without a holder", key)
+		}
+	})
 }
 
 // counterWorkload races SETNX with INCR. Each SETNX has its own multiple of 100.

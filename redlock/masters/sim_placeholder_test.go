@@ -2,6 +2,7 @@ package masters
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"redlock-proxy/redlock"
@@ -23,11 +24,13 @@ func (e *episode) loseThird(then func()) {
 	})
 }
 
-// disputed reports whether a master abstains on the key.
+// disputed reports whether a master abstains on one of the episode's keys.
 func (e *episode) disputed() bool {
 	return slices.ContainsFunc(e.masters, func(m *simMaster) bool {
-		held := storeReader{m.store, m.wall()}.copyAt(e.key, 0)
-		return held.frozen != nil && held.frozen.tag.isPlaceholder()
+		return slices.ContainsFunc(m.names(), func(key string) bool {
+			held := storeReader{m.store, m.wall()}.copyAt(key, 0)
+			return strings.HasPrefix(key, e.key) && held.frozen != nil && held.frozen.tag.isPlaceholder()
+		})
 	})
 }
 

@@ -29,6 +29,7 @@ type Off struct {
 	Noted     bool // adopt a grant only once
 	Undecided bool // do not use a key while a grant there may have a quorum
 	Supersede bool // write after a handover, so that an unfinished adoption cannot complete
+	Skipped   bool // delete the copies that frozen masters kept in a release of several keys
 	Intent    bool // wait for a transaction that has reserved the group
 	Aborted   bool // commit only while the primary has the intent
 	Applied   bool // keep a commit record until all patches are applied
@@ -36,7 +37,6 @@ type Off struct {
 
 	Placeholder bool // count a master with a placeholder as silent
 	Unrivalled  bool // adopt a grant that needs a placeholder only if the key has no other value
-	Minority    bool // do not repeat a release whose target may have needed a placeholder
 
 	// Of package register.
 	Inherit bool // complete the freezes of a value that may not be chosen

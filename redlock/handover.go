@@ -32,7 +32,10 @@ type Handover struct {
 }
 
 // Replaces reports whether the swap has a case that only the register may apply.
-func (s *Swap) Replaces() bool { return s.replaces(CaseMine) || s.replaces(CaseOther) }
+func (s *Swap) Replaces() bool {
+	simple := s.Mine.Effect != Set && s.Other.Effect != Set && !s.Shows && len(s.And) == 0
+	return !simple && (s.replaces(CaseMine) || s.replaces(CaseOther))
+}
 
 // replaces reports whether a case overwrites a value, or consumes one that the client sees.
 // On several keys it also reports mixed effects, which a rollback could not undo together.

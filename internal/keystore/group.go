@@ -55,6 +55,7 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 		return []register.Result{unchanged(err)}
 	}
 	g.adopt()
+	reserved := g.meta.Intent != nil
 	results := make([]register.Result, len(steps))
 	var last *register.Result
 	for i, run := range steps {
@@ -76,6 +77,11 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 	}
 	if last != nil {
 		g.allowForDistance(results, len(value))
+		// Adoptions and intents bring TTLs that no result accounts for.
+		carries := !g.adopted && !reserved && g.Keys.HasRunningTTL()
+		for i := range results {
+			results[i].Carries = carries
+		}
 		last.Value, last.Life, last.Freezes = g.encode(make([]byte, 0, len(value)+len(value)/16+128)), g.Life(), g.freezes()
 		if last.KeyLife = last.Life; g.Pending() {
 			last.KeyLife = g.Keys.Life()

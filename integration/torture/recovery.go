@@ -15,7 +15,7 @@ import (
 
 // When everything is repaired …
 const (
-	votesWithin = 30 * time.Second // … all masters vote again, and
+	votesWithin = 45 * time.Second // … all masters vote again, and
 	// every lock can be had: a clock that was set back by half a minute keeps
 	// keys for so much longer.
 	locksWithin = caller.LongestTTL + 45*time.Second

@@ -8,9 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
+	"redlock-proxy/redlock/register"
 )
 
 // Every master holds a horizon: a key that lives at least as long as any lock
@@ -112,9 +114,23 @@ func longestTTL(s *redlock.Swap) int64 {
 func horizonOver(keys []found) int64 {
 	longest := int64(0)
 	for _, f := range keys {
-		longest = max(longest, awaited(f.ttl))
+		longest = max(longest, awaited(f.life()))
 	}
 	return longest
+}
+
+// life is the key's TTL. For a record that is kept without an end, it is that of the contents.
+func (f *found) life() int64 {
+	if !redlock.IsForever(f.ttl) || !f.isAccepted() {
+		return f.ttl
+	}
+	value, ok := register.Value(f.record)
+	// An eighth and the margins of raiseHorizon exceed the padding of any TTL.
+	contents, err := keystore.Inspect(value, 0, func(ttl int64) int64 { return ttl / 8 })
+	if !ok || err != nil {
+		return f.ttl
+	}
+	return max(contents.Life(), f.lockTTL, 1)
 }
 
 // readHorizon asks the master for its horizon and remembers it.

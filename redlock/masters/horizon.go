@@ -119,7 +119,7 @@ func horizonOver(keys []found) int64 {
 	return longest
 }
 
-// life is the key's TTL. For a record that is kept without an end, it is that of the contents.
+// life is the key's TTL. For a record that is kept without an end, it is that of its keys.
 func (f *found) life() int64 {
 	if !redlock.IsForever(f.ttl) || !f.isAccepted() {
 		return f.ttl
@@ -130,7 +130,7 @@ func (f *found) life() int64 {
 	if !ok || err != nil {
 		return f.ttl
 	}
-	return max(contents.Life(), f.lockTTL, 1)
+	return max(contents.Keys.Life(), f.lockTTL, 1)
 }
 
 // readHorizon asks the master for its horizon and remembers it.

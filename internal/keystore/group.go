@@ -83,8 +83,8 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 			results[i].Carries = carries
 		}
 		last.Value, last.Life, last.Freezes = g.encode(make([]byte, 0, len(value)+len(value)/16+128)), g.Life(), g.freezes()
-		if last.KeyLife = last.Life; g.Pending() {
-			last.KeyLife = g.Keys.Life()
+		if g.Pending() {
+			last.KeyLife = max(g.Keys.Life(), 1)
 		}
 	}
 	return results

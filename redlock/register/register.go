@@ -62,7 +62,8 @@ type Result struct {
 	// The masters then count the time that the write spends in transit.
 	Carries bool
 
-	// KeyLife is Life without transaction state. It counts only if [Register.KeyLife] is set.
+	// KeyLife is Life without transaction state; 0 means Life. It counts only if
+	// [Register.KeyLife] is set.
 	KeyLife int64
 	// Needs are keys that the view lacks. If there are any, all operations run again.
 	Needs [][]byte

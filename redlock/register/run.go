@@ -60,7 +60,9 @@ func (t *turn) run(st *state, first int, view *View) (a *attempt, next *state) {
 	if !last.Write {
 		return a, nil
 	}
-	a.keyLife = last.KeyLife
+	if a.keyLife = last.KeyLife; a.keyLife == 0 {
+		a.keyLife = last.Life
+	}
 	next = &state{value: last.Value, birth: min(st.birth+age, now), life: t.r.counted(last.Life), carry: carry}
 	next.header = header{max(next.life, horizon), st.changes, t.r.nextFreezes(st, age, results)}
 	return a, next

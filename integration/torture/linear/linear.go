@@ -100,10 +100,14 @@ func Check(history []Op, timeout time.Duration) Result {
 	return search(lock.ToModel(), ops, timeout)
 }
 
-// CheckLock is [Check] that allows [Reappeared], and reports whether it had to.
+// CheckLock is [Check] that allows [RolledBack] and [Reappeared], and reports the last that it needed.
 func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limit) {
 	if result := Check(history, timeout); result != Impossible {
 		return result, None
+	}
+	history = withoutRetried(history, copied)
+	if result := Check(history, timeout); result != Impossible {
+		return result, RolledBack
 	}
 	returns := make(map[string]Op)
 	for _, op := range history {
@@ -115,6 +119,16 @@ func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limi
 		return result, Reappeared
 	}
 	return Impossible, None
+}
+
+// withoutRetried leaves out reads that saw the token of an unanswered acquire, if a master was
+// sent that token again afterwards: a grant that is too late is rolled back and retried.
+func withoutRetried(history []Op, copied Copied) []Op {
+	return slices.DeleteFunc(slices.Clone(history), func(read Op) bool {
+		return read.Kind == Read && slices.ContainsFunc(history, func(op Op) bool {
+			return op.Kind == Acquire && op.Token == read.Value && read.Sent < op.Arrived && copied(op.Token, read.Sent)
+		})
+	})
 }
 
 func search(model porcupine.Model, ops []porcupine.Operation, timeout time.Duration) Result {

@@ -74,3 +74,16 @@ func TestReleasedLockMayReappearOnlyAfterALateCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestAttemptMayVanishOnlyBeforeItsReply(t *testing.T) {
+	for answered, want := range map[time.Duration]Result{2: Impossible, 9: Fine} {
+		history := []Op{
+			{Kind: Acquire, Token: "a", Sent: 1, Arrived: answered, Known: true, Yes: true},
+			{Kind: Read, Value: "a", Sent: 3, Arrived: 4, Known: true},
+			{Kind: Read, Sent: 5, Arrived: 6, Known: true},
+		}
+		if got, limit := CheckLock(history, copiedAt("a", 7), time.Minute); got != want || (limit == RolledBack) != (got == Fine) {
+			t.Errorf("answered at %d: got %v with %q, want %v", answered, got, limit, want)
+		}
+	}
+}

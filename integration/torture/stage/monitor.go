@@ -107,7 +107,7 @@ func (m *Master) WriteExecuted(w io.Writer, key string, start time.Time) {
 	defer s.monitor.mu.Unlock()
 	fmt.Fprintf(w, "executed by master %d (since it is at its place)\n", m.Place+1)
 	for _, e := range s.monitor.lines {
-		for _, word := range [...]string{`"` + key + `"`, "---", "FLUSH", "REPLICAOF", "maxmemory", `"restoring`} {
+		for _, word := range [...]string{`"` + key + `"`, "--- ", "FLUSH", "REPLICAOF", "maxmemory", `"restoring`} {
 			if strings.Contains(e.line, word) {
 				fmt.Fprintf(w, "  %.4f %s\n", e.at.Sub(start).Seconds(), e.line)
 				break

@@ -105,7 +105,7 @@ func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limi
 	if result := Check(history, timeout); result != Impossible {
 		return result, None
 	}
-	history = withoutRetried(history, copied)
+	history = withoutRetried(history)
 	if result := Check(history, timeout); result != Impossible {
 		return result, RolledBack
 	}
@@ -121,12 +121,12 @@ func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limi
 	return Impossible, None
 }
 
-// withoutRetried leaves out reads that saw the token of an unanswered acquire, if a master was
-// sent that token again afterwards: a grant that is too late is rolled back and retried.
-func withoutRetried(history []Op, copied Copied) []Op {
+// withoutRetried leaves out reads that saw the token of an unanswered acquire. A grant that is too
+// late is rolled back, and retried in Redlock or in the register.
+func withoutRetried(history []Op) []Op {
 	return slices.DeleteFunc(slices.Clone(history), func(read Op) bool {
 		return read.Kind == Read && slices.ContainsFunc(history, func(op Op) bool {
-			return op.Kind == Acquire && op.Token == read.Value && read.Sent < op.Arrived && copied(op.Token, read.Sent)
+			return op.Kind == Acquire && op.Token == read.Value && read.Sent < op.Arrived && op.Sent < read.Arrived
 		})
 	})
 }

@@ -82,7 +82,7 @@ func TestAttemptMayVanishOnlyBeforeItsReply(t *testing.T) {
 			{Kind: Read, Value: "a", Sent: 3, Arrived: 4, Known: true},
 			{Kind: Read, Sent: 5, Arrived: 6, Known: true},
 		}
-		if got, limit := CheckLock(history, copiedAt("a", 7), time.Minute); got != want || (limit == RolledBack) != (got == Fine) {
+		if got, limit := CheckLock(history, copiedAt("a", 1), time.Minute); got != want || (limit == RolledBack) != (got == Fine) {
 			t.Errorf("answered at %d: got %v with %q, want %v", answered, got, limit, want)
 		}
 	}

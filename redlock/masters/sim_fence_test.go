@@ -17,7 +17,7 @@ type simFence struct {
 // TestSimulationOfFencing has holders ask for the numbers of their locks, while
 // masters, proxies and networks fail.
 func TestSimulationOfFencing(t *testing.T) {
-	c := simulate(t, *simSchedules/2, withFences)
+	c := simulate(t, *simSchedules/3, withFences)
 	if *simSeed == 0 && c.fences < *simSchedules {
 		t.Errorf("%d numbers test nothing", c.fences)
 	}

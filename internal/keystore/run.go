@@ -38,6 +38,7 @@ type run struct {
 	Result
 	missing [][]byte
 	err     error
+	readTTL bool // so a second run may set other TTLs
 
 	index map[string]int // into Accessed, once that is long
 }
@@ -45,13 +46,15 @@ type run struct {
 // run executes a task. The caller must then call Next on the keys.
 func (w *workspace) run(t *Task) *run {
 	r := new(run)
-	w.keys.SetScope(&keyspace.Scope{
+	scope := &keyspace.Scope{
 		Use:   func(key []byte) { w.use(r, t, key) },
 		Write: func(key []byte) { r.Accessed[w.use(r, t, key)].Written = true },
 		Locks: t.Locks && w.unified, Now: t.now,
-	})
+	}
+	w.keys.SetScope(scope)
 	err := w.execute(r, t)
 	w.keys.SetScope(nil)
+	r.readTTL = scope.ShowedTTL
 	if r.err = cmp.Or(r.err, err); len(r.missing) > 0 {
 		r.err = nil
 		t.missed(w.s)

@@ -18,8 +18,8 @@ import (
 //   - If they are in one group, it runs there.
 //   - If it wrote nothing, its reply holds if a second read finds every group unchanged.
 //   - If it only set TTLs, as Redisson's watchdog does for all of a client's locks, each group
-//     stores them if its keys are unchanged. That is harmless to do group by group, or twice.
-//     Its reply holds only if its other groups are unchanged too.
+//     stores them if its keys are unchanged. That is harmless to do group by group, or twice,
+//     unless it read a TTL. Its reply holds only if its other groups are unchanged too.
 type spread struct {
 	s       *Store
 	t       *Task
@@ -116,7 +116,7 @@ func (p *spread) run() {
 		p.t.Done(r.Result, nil)
 	case len(groups) == 1 && (!p.strayed || !w.unified):
 		p.s.runInGroup(p.t, []byte(groups[0]), keys.keys(groups[0]))
-	case p.t.unsettled(), r.Changed && !p.onlyRenews(w, r), mayLock && (locked >= 0 || p.tries >= maxTries):
+	case p.t.unsettled(), r.Changed && !p.onlyRenews(w, r), mayLock && (locked >= 0 || p.tries >= maxTries || r.Changed && r.readTTL):
 		p.transact(keys)
 	case locked >= 0:
 		p.s.await(groups[locked], p.read[groups[locked]].intent, func() { p.s.spread(p.t) })

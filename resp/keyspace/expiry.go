@@ -124,6 +124,9 @@ func ttlIn(u Unit) func(*Keys, [][]byte) Reply {
 		case e.ttl == 0:
 			return integer(-1)
 		}
+		if k.scope != nil {
+			k.scope.ShowedTTL = true
+		}
 		ends := e.shown()
 		if u.Absolute() {
 			ends += k.now.UnixMilli()

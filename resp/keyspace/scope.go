@@ -9,6 +9,8 @@ type Scope struct {
 	Write func(name []byte) // called for each write, including one that stores the same value
 	Locks bool              // the commands store plain locks, which have a larger size limit
 	Now   time.Time         // what scripts see as the time; zero for the wall clock
+
+	ShowedTTL bool // set by a command that returns a remaining TTL
 }
 
 // maxLockSize bounds a group including its plain locks, which have no limit outside the register.

@@ -39,9 +39,17 @@ func (j *job) Defer() {
 func (j *job) Unblock(earlier pipeline.Job, completed bool) {
 	switch e := earlier.(*job); {
 	case j.deadline == 0:
-	case completed && len(e.outs) > 0 && e.outs[0].Err == nil:
+	case completed && e.reachedQuorum():
 		j.resetDeadline()
 	default:
 		j.deadline = max(j.deadline, e.deadline)
 	}
+}
+
+// reachedQuorum reports whether the masters answered a completed job, on either engine.
+func (j *job) reachedQuorum() bool {
+	if len(j.outs) > 0 {
+		return j.outs[0].Err == nil
+	}
+	return j.group != nil && j.group.err == nil
 }

@@ -151,7 +151,7 @@ func compareState(t *testing.T, plain *harness.Redis, p *harness.Proxy, m master
 		expect(t, c, want, "GET", key)
 		for _, r := range m {
 			eventually(t, repairTime, func() error {
-				if got := do(t, r.Addr(), "GET", key); got != want && do(t, r.Addr(), "HEXISTS", key, "promised") != ":1" {
+				if got := do(t, r.Addr(), "GET", key); got != want && !isFrozen(t, r, key) {
 					return fmt.Errorf("master %s holds %s at %s, want %s", r.Addr(), got, key, want)
 				}
 				return nil

@@ -108,12 +108,13 @@ func TestAMasterThatLostItsLocksGetsThemBack(t *testing.T) {
 			// From the first moment on.
 			noRival(t, c, 3)
 			eventually(t, soon, func() error {
-				if got := do(t, m[2].Addr(), "GET", "held"); got != `"mine"` {
+				if got := do(t, m[2].Addr(), "GET", "held"); got != `"mine"` && !isFrozen(t, m[2], "held") {
 					return fmt.Errorf("master 3 holds %s", got)
 				}
 				return nil
 			})
 			waitStanding(t, p.Addr, m[2], "votes")
+			expect(t, c, `"mine"`, "GET", "held") // a rival's undecided attempt may have frozen the key
 			m[0].Kill()
 			noRival(t, c, 3)
 			expect(t, c, "+OK", acquire("new", "mine", lockTTL)...)

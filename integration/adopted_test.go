@@ -1,0 +1,84 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+func isFrozen(t *testing.T, r *harness.Redis, key string) bool {
+	t.Helper()
+	return do(t, r.Addr(), "HEXISTS", key, "promised") == ":1"
+}
+
+// adoptedState holds keys that the register has taken over from Redlock.
+func adoptedState() []storedState {
+	overwritten := func(name string, db int) storedState {
+		s := storedLock(name, db, "mine")
+		s.store = []string{"SET @ first NX PX 600000 -> +OK", "SET @ mine PX 600000 -> +OK"}
+		return s
+	}
+	return []storedState{
+		overwritten("lock:overwritten", 0),
+		overwritten("{tag}:lock:overwritten", 0),
+		overwritten("lock:overwritten", 3),
+		storedValue("lock:counter", 0, []string{"SETNX @ 10 -> :1", "DECR @ -> :9"}, "INCR @ -> :10", "DECR @ -> :9", "SETNX @ 0 -> :0"),
+		storedValue("lock:moved", 0, []string{"RPUSH @:from a -> :1", `RPOPLPUSH @:from @ -> "a"`}, "LLEN @ -> :1", "EXISTS @:from -> :0"),
+		{name: "lock:consumed", store: []string{"SETNX @ once -> :1", `GETDEL @ -> "once"`}, verify: []string{"EXISTS @ -> :0"}},
+	}
+}
+
+func TestAdoptedKeysSurviveReplacingAllMasters(t *testing.T) {
+	t.Parallel()
+	m, stored := startMasters(t, 6), inventory{kinds: adoptedState()}
+	first := startProxy(t, m[:3])
+	stored.store(t, first)
+	first.Kill()
+	p := startProxy(t, m)
+	for i, old := range m[:3] {
+		change(t, p.Addr, "REPLACE", old.Addr(), m[3+i].Addr())
+		waitVoting(t, p, m[3+i])
+		old.Kill()
+	}
+	p.Kill()
+	last := startReady(t, binary, m[3:])
+	waitUpgrade(t, last, "done")
+	stored.verify(t, last)
+	stored.removeLast(t, last)
+}
+
+func TestAdoptedKeysDelayAMigrationUntilTheyAreDeleted(t *testing.T) {
+	t.Parallel()
+	backend, stored := startRedis(t), inventory{kinds: adoptedState()}
+	p := startReady(t, binary, startMasters(t, 3), dataBackendFlags(backend)...)
+	stored.store(t, p)
+	if moved(t, p.Addr, "DATA") == nil {
+		t.Fatal("the migration finished although locks are held on the masters")
+	}
+	stored.verify(t, p)
+	expect(t, dial(t, backend.Addr()), "[]", "KEYS", "*")
+	stored.removeLast(t, p)
+	if err := moved(t, p.Addr, "DATA"); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAdoptedLockIsListedWithItsHolder(t *testing.T) {
+	t.Parallel()
+	p := startProxy(t, startMasters(t, 3))
+	c := dial(t, p.Addr)
+	for _, key := range []string{"{tag}reused", "consumed"} {
+		expect(t, c, ":1", "SETNX", key, "once")
+		expect(t, c, `"once"`, "GETDEL", key)
+	}
+	fence := strings.TrimPrefix(on(t, c, "REDLOCK", "LOCK", "{tag}reused", "secret-token", lockTTL), ":")
+	locks := do(t, p.Addr, "REDLOCK", "LOCKS")
+	for text, want := range map[string]bool{
+		"{tag}reused": true, c.LocalAddr().String(): true, fence: true, "consumed": false, "secret-token": false,
+	} {
+		if strings.Contains(locks, text) != want {
+			t.Errorf("got %s, want it to contain %q: %v", locks, text, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,8 +20,11 @@ func redisCLI(t *testing.T, addr, typed string, flags ...string) string {
 	if err != nil {
 		t.Fatalf("redis-cli %q: %v\n%s", flags, err, out)
 	}
-	return string(out)
+	return slowReplyNote.ReplaceAllString(string(out), "")
 }
+
+// slowReplyNote is the duration that redis-cli prints after a reply that took 0.5 s or more.
+var slowReplyNote = regexp.MustCompile(`(?m)^\(\d+\.\d+s\)\n`)
 
 // session is what somebody tries first. PTTL is asked of absent keys only, the
 // rest is in TestRedisCLIShowsTheRemainingTime.

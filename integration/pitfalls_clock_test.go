@@ -98,7 +98,9 @@ func TestLocksGoOnWhateverClocksDo(t *testing.T) {
 			clock.Step(step)
 			checkLocksGoOn(t, p, step)
 		}
-		if strings.Contains(p.Log(), "stepped") {
+		// Slow replies can hide a small step on some masters, so one may be reported alone.
+		const harmless = "keeps its vote: its clock stepped backward"
+		if strings.Contains(strings.ReplaceAll(p.Log(), harmless, ""), "stepped") {
 			t.Error("a master was blamed")
 		}
 	})

@@ -28,6 +28,9 @@ func (e *episode) addHour(names []string, then func(ok bool)) {
 func additiveWorkload(e *episode) {
 	names, hours := []string{fmt.Sprint("a", len(e.episodes)), fmt.Sprint("b", len(e.episodes))}, time.Hour
 	e.script([]string{"SET " + names[0] + " 1 EX 3600", "SET " + names[1] + " 1 EX 3600"}, func([]keyspace.Reply, bool) {
+		e.clients(1, 2, func(next func()) {
+			e.script([]string{"INCR " + names[0], "INCR " + names[1]}, func([]keyspace.Reply, bool) { next() })
+		})
 		e.clients(3, 2, func(next func()) {
 			hours += time.Hour
 			e.addHour(names, func(bool) { next() })

@@ -45,9 +45,13 @@ func beginUpgrade(t *testing.T, p *harness.Proxy, options ...string) {
 	}
 }
 
+func stateByRelease() map[string][]storedState {
+	return map[string][]storedState{harness.FirstRelease: firstReleaseState(), harness.LastRelease: lastReleaseState()}
+}
+
 func TestFormatUpgradeOfReleasedData(t *testing.T) {
 	t.Parallel()
-	for release, kinds := range map[string][]storedState{harness.FirstRelease: firstReleaseState(), harness.LastRelease: lastReleaseState()} {
+	for release, kinds := range stateByRelease() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			old := releasedBinary(t, release)
@@ -83,39 +87,72 @@ func TestFormatUpgradeOfReleasedData(t *testing.T) {
 	}
 }
 
-// Each case leaves the records as an upgrade does whose proxies all die at some step.
+// setStages leaves the records of database 0 as an upgrade does whose proxies all die.
+func setStages(t *testing.T, m masters, stages ...int) {
+	t.Helper()
+	const script = `local record = redis.call('GET', KEYS[1])
+		record = record:gsub('"format":%d,', ''):gsub(',"stage":%d', ''):gsub('"quorum":', '"name":')
+		return redis.call('SET', KEYS[1], '{"format":4,"stage":' .. ARGV[1] .. ',' .. record:sub(2))`
+	for i, at := range stages {
+		expect(t, dial(t, m[i].Addr()), "+OK", "EVAL", script, "1", membershipRecordKey, fmt.Sprint(at))
+	}
+}
+
 func TestFormatUpgradeResumes(t *testing.T) {
 	t.Parallel()
-	for name, stages := range map[string][]int{
-		"draining on one master": {1}, "draining": {1, 1, 1}, "converting on one master": {1, 1, 2}, "converting": {2, 2, 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m := startMasters(t, 3)
-			old := startReady(t, releasedBinary(t, harness.LastRelease), m)
-			states := []storedState{{name: "{t}"}, {name: "{t}", db: 3}}
-			for _, s := range states {
-				s.run(t, old, 0, "INCR {t}n -> :1", "HSET {t}both f v -> :1")
-			}
-			old.Kill()
-			for _, r := range m {
-				expect(t, dial(t, r.Addr()), "+OK", "SET", "{t}both", "lock", "EX", "600")
-			}
-			for i, at := range stages {
-				expect(t, dial(t, m[i].Addr()), "+OK", "EVAL", `return redis.call('SET', KEYS[1],
-					(redis.call('GET', KEYS[1]):gsub('"format":%d,"quorum"', '"format":4,"stage":' .. ARGV[1] .. ',"name"')))`,
-					"1", membershipRecordKey, fmt.Sprint(at))
-			}
-			p := startReady(t, binary, m)
-			waitUpgrade(t, p, "done")
-			for _, s := range states {
-				s.run(t, p, 0, "SET {t}n rival NX PX 1000 -> $-1", "INCR {t}n -> :2")
-			}
-			states[0].run(t, p, 0, `GET {t}both -> "lock"`, "DBSIZE -> :2")
-			if !strings.Contains(p.Log(), "a key had two values") {
-				t.Error("the replaced value is not logged")
-			}
-		})
+	for release, kinds := range stateByRelease() {
+		for step, interruptions := range map[string][][]int{
+			"draining on one master":                    {{1}},
+			"draining":                                  {{1, 1, 1}},
+			"converting on one master":                  {{1, 1, 2}},
+			"converting, converted, done on one master": {{2, 2, 2}, {2, 2, 2}, {2, 3, 2}},
+		} {
+			t.Run(release+"/"+step, func(t *testing.T) {
+				t.Parallel()
+				resumeUpgrade(t, releasedBinary(t, release), kinds, interruptions)
+			})
+		}
+	}
+}
+
+// resumeUpgrade stores data with an old proxy, and lets a new one finish the upgrade from each
+// of the given stages in turn.
+func resumeUpgrade(t *testing.T, old string, kinds []storedState, interruptions [][]int) {
+	m, stored := startMasters(t, 3), inventory{kinds: kinds}
+	p := startReady(t, old, m)
+	stored.store(t, p)
+	for _, stages := range interruptions {
+		p.Kill()
+		setStages(t, m, stages...)
+		p = startReady(t, binary, m)
+		waitUpgrade(t, p, "done")
+		waitRecords(t, m, `"stage":3`)
+	}
+	stored.verify(t, p)
+	stored.removeLast(t, p)
+}
+
+func TestFormatUpgradeGivesEachTaggedKeyOneValue(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	old := startReady(t, releasedBinary(t, harness.LastRelease), m)
+	states := []storedState{{name: "{t}"}, {name: "{t}", db: 3}}
+	for _, s := range states {
+		s.run(t, old, 0, "INCR {t}n -> :1", "HSET {t}both f v -> :1")
+	}
+	old.Kill()
+	for _, r := range m {
+		expect(t, dial(t, r.Addr()), "+OK", "SET", "{t}both", "lock", "EX", "600")
+	}
+	setStages(t, m, 1)
+	p := startReady(t, binary, m)
+	waitUpgrade(t, p, "done")
+	for _, s := range states {
+		s.run(t, p, 0, "SET {t}n rival NX PX 1000 -> $-1", "INCR {t}n -> :2")
+	}
+	states[0].run(t, p, 0, `GET {t}both -> "lock"`, "DBSIZE -> :2")
+	if !strings.Contains(p.Log(), "a key had two values") {
+		t.Error("the replaced value is not logged")
 	}
 }
 

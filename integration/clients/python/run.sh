@@ -23,7 +23,7 @@ install() {
 	"$python" -m venv "$venv"
 	local pip=("$venv/bin/pip" install --quiet --disable-pip-version-check --require-hashes)
 	"${pip[@]}" --requirement requirements/build.txt
-	# Two libraries come as source only; with this they are built by the pinned setuptools.
+	# Some libraries come as source only; with this they are built by the pinned setuptools.
 	"${pip[@]}" --no-build-isolation --requirement "$want"
 	cp "$want" "$venv/installed.txt"
 }
@@ -37,6 +37,6 @@ if [ -n "${INSTALL_ONLY:-}" ]; then
 fi
 .venv-redis4/bin/python -m suite redis_py aioredlock
 .venv-redis5/bin/python -m suite redis_py
-.venv-redis8/bin/python -m suite redis_py django_redis pottery redlock_py python_redis_lock celery_once
+.venv-redis8/bin/python -m suite redis_py django_redis pottery redlock_py python_redis_lock celery_once walrus redis_semaphore
 
 REDIS_URL=redis://$PROXY_HOST:$PROXY_PORT .venv-redis8/bin/python fencing.py >&2

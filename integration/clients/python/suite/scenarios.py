@@ -107,6 +107,8 @@ class Rounds:
     """Callers that take turns with one lock, and whether two were ever inside."""
 
     def __init__(self, world, rounds):
+        if not world.kind.atomic:
+            raise NotOffered("not atomic")
         self.world = world
         self.rounds = rounds
         self.end = time.monotonic() + DEADLINE

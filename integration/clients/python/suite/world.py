@@ -100,6 +100,9 @@ class World:
 
     def lapse(self, lock):
         """Wait until the lock is over."""
+        if not lock.key_expires:
+            time.sleep(lock.ttl + 0.05)
+            return
         end = time.monotonic() + lock.ttl + 2
         while self.server.raw.exists(lock.key) and time.monotonic() < end:
             time.sleep(0.01)

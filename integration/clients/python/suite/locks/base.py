@@ -25,6 +25,8 @@ class Lock:
     package = ""  # whose version is told
     short_ttl = SHORT_TTL  # the library's smallest unit may be larger
     one_server = False  # the library speaks to one at a time
+    key_expires = True  # the key ends with the lock
+    atomic = True  # concurrent clients exclude each other, at least on Redis
     held_by_another = ()  # exceptions by which acquire says so
 
     def __init__(self, server, name, ttl):

@@ -77,7 +77,8 @@ func TestStatusPageShowsLocksAndFailures(t *testing.T) {
 	}
 	b.awaits("failures", "Unsupported command", soon)
 	b.awaits("failures", "Invalid lock command", soon)
-	b.do(chromedp.Click("#why-invalid summary"))
+	// In one step: a page update may replace the element between a lookup and a click.
+	eval[bool](b, `(s => (s.focus(), s.click(), true))(document.querySelector("#why-invalid summary"))`)
 	b.awaits("failures", "invalid expire time", soon)
 	since := b.text("failures")
 	eventually(t, soon, func() error {

@@ -154,10 +154,19 @@ func compareState(t *testing.T, plain *harness.Redis, p *harness.Proxy, m master
 				if got := do(t, r.Addr(), "GET", key); got != want && !isFrozen(t, r, key) {
 					return fmt.Errorf("master %s holds %s at %s, want %s", r.Addr(), got, key, want)
 				}
+				if got, first := frozenCopy(t, r, key), frozenCopy(t, m[0], key); got != first {
+					return fmt.Errorf("master %s has the frozen copy %s at %s, the first master has %s", r.Addr(), got, key, first)
+				}
 				return nil
 			})
 		}
 	}
+}
+
+// frozenCopy returns the token and grant ID of the string lock that a frozen key holds.
+func frozenCopy(t *testing.T, r *harness.Redis, key string) string {
+	t.Helper()
+	return do(t, r.Addr(), "HMGET", key, "copy", "tag")
 }
 
 // TestPipelineOrderWithAStoppedMaster: the same with one master that stalls in

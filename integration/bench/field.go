@@ -46,17 +46,17 @@ func (b *bench) startFieldVia(via func(*field, *harness.Redis) (string, error), 
 	if err == nil {
 		f.one, err = b.startRedis(redisArgs)
 	}
+	if err == nil && b.other != "" { // first, because an older release cannot open a newer record format
+		f.other, err = harness.StartProxy(b.other, f.at, b.flags...)
+	}
+	if err == nil && f.other != nil {
+		err = f.other.WaitReady(10 * time.Second)
+	}
 	if err == nil {
 		f.proxy, err = harness.StartProxy(b.binary, f.at, b.flags...)
 	}
 	if err == nil {
 		err = f.proxy.WaitReady(10 * time.Second)
-	}
-	if err == nil && b.other != "" {
-		f.other, err = harness.StartProxy(b.other, f.at, b.flags...)
-	}
-	if err == nil && f.other != nil {
-		err = f.other.WaitReady(10 * time.Second)
 	}
 	if err != nil {
 		f.close()

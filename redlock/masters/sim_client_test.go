@@ -39,6 +39,8 @@ func (c *simClient) over(s redlock.Swap) redlock.Swap {
 // until is the end of what it believes to hold, counted as the design
 // promises: from the reply on its socket.
 type simClient struct {
+	releaseBy time.Duration // when the lock expires whose release is in flight, or 0
+
 	s         *sim
 	index     int
 	name      string
@@ -262,6 +264,9 @@ func (c *simClient) entitle(now, from time.Duration, ttl int64, how string) {
 	c.held = c.attempt
 	c.s.count.grants++
 	c.until = from + time.Duration(ttl)*time.Millisecond
+	if c.awaitsLateRelease() {
+		c.until = now
+	}
 	c.s.note("%s holds until %v by %s", c.name, c.until, how)
 }
 
@@ -305,8 +310,9 @@ func (c *simClient) release() {
 	if s.cfg.lock == byGetSet || (s.cfg.tokens == uniqueTokens || s.cfg.tokens.shared()) && !late && !s.cfg.several && s.chance(0.3) {
 		swap = redlock.Swap{Key: simKey, Other: redlock.Leaf{Effect: redlock.Delete}, Wrong: redlock.Leaf{Effect: redlock.Delete}} // DEL
 	}
+	c.releaseBy = until
 	c.send("release", swap, func(out *redlock.Outcome, replied bool) {
-		c.releasing = !replied || out.Err != nil
+		c.releasing, c.releaseBy = !replied || out.Err != nil, 0
 		if replied && out.Err == nil && out.Applied && known {
 			s.end.released(c)
 		}

@@ -88,6 +88,18 @@ func (s *sim) registerTime() time.Duration {
 	return 7 * simTimeout
 }
 
+// awaitsLateRelease reports whether another client's release of the same token is still in
+// flight after its lock expired. It may release this client's lock, as on a stalled Redis.
+// Only a transaction takes longer than the time that clients leave for a release.
+func (c *simClient) awaitsLateRelease() bool {
+	for _, o := range c.s.clients {
+		if o != c && 0 < o.releaseBy && o.releaseBy < c.s.now && string(o.token) == string(c.token) {
+			return c.s.cfg.several && c.s.cfg.format != format3
+		}
+	}
+	return false
+}
+
 // maybeAdopt sometimes races a client's command with a script that moves a lock into the register.
 func (s *sim) maybeAdopt() {
 	if s.cfg.format == format3 || !s.chance(0.03/float64(s.cfg.clients)) {

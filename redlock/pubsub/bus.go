@@ -3,6 +3,7 @@ package pubsub
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,11 +150,31 @@ func (b *Bus) arrived(l *link, m *Message) {
 	if s == nil {
 		return
 	}
-	first := b.copies.isFirst(b.now(), l.place, l.acked[m.Topic], m)
+	first := b.copies.isFirst(b.now(), l.place, b.expectedSince(l, m.Topic), m)
 	b.count(m.Topic, first)
 	if first {
 		s.receive(m)
 	}
+}
+
+// expectedSince returns the time from which a master is expected to send a copy of each
+// message: its own acknowledgement of the topic or a quorum's, whichever came first.
+// Clients publish once a quorum has acknowledged, so a slower master can have their
+// messages before its acknowledgement arrives. If it missed one instead, its next equal
+// message is dropped, but a master of that quorum delivers it. The lock is held.
+func (b *Bus) expectedSince(l *link, topic Topic) time.Duration {
+	own := l.acked[topic]
+	earlier := make([]time.Duration, 0, 8)
+	for _, other := range b.links {
+		if at, asked := other.acked[topic]; asked && at >= 0 && at < own {
+			earlier = append(earlier, at)
+		}
+	}
+	if len(earlier) < b.need {
+		return own
+	}
+	slices.Sort(earlier)
+	return earlier[b.need-1]
 }
 
 // deliver passes a message of this process to its subscribers.

@@ -10,7 +10,7 @@ import (
 // the clients, and other publishers do not know of proxies.
 //
 // The rule: what a master sends is a copy of the oldest equal message that was
-// passed on within the window, while this master had the topic, and that it has
+// passed on within the window, while this master or a quorum had the topic, and that it has
 // not sent yet; if there is none it is new. So of n equal messages in a row n are passed on, whatever
 // the order in which the masters' copies arrive.
 //
@@ -44,7 +44,7 @@ func (c *copies) init(window time.Duration) {
 // forget makes every copy count as new.
 func (c *copies) forget() { c.byText, c.all = make(map[uint64][]*passed), nil }
 
-// isFirst reports whether what the master of that place, which has had the topic
+// isFirst reports whether what the master of that place, whose copies are expected
 // since a time, sends is to be passed on.
 func (c *copies) isFirst(now time.Duration, place int, since time.Duration, m *Message) bool {
 	c.expire(now - c.window)

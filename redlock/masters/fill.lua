@@ -13,5 +13,7 @@ end
 local entries, ends = {cmsgpack.unpack(ARGV[1])}, {cmsgpack.unpack(ARGV[2])}
 if redis.pcall('MSETNX', unpack(entries)) ~= 1 then return 0 end
 for i = 1, #ends do call('PEXPIREAT', entries[2 * i - 1], ends[i]) end
-if ARGV[3] ~= '' then call('DEL', cmsgpack.unpack(ARGV[3])) end
+-- Stale companions are rare, and EXISTS needs a third of the lookups of DEL.
+local stale = {cmsgpack.unpack(ARGV[3])}
+if stale[1] and call('EXISTS', unpack(stale)) > 0 then call('DEL', unpack(stale)) end
 return 1

@@ -31,9 +31,7 @@ func (b *bench) runBaseline() (s section, err error) {
 		return s, err
 	}
 	for _, v := range variants {
-		setup := *b
-		setup.binary, setup.other, setup.flags = v.binary, "", slices.Concat(b.flags, v.flags)
-		if v.field, err = setup.startField(baselineMasters); err != nil {
+		if err := b.start(v); err != nil {
 			return s, fmt.Errorf("%s: %w", v.name, err)
 		}
 		defer v.field.close()
@@ -57,6 +55,14 @@ func (b *bench) runBaseline() (s section, err error) {
 		}
 	}
 	return s, nil
+}
+
+// start starts the variant's proxy and masters.
+func (b *bench) start(v *variant) (err error) {
+	setup := *b
+	setup.binary, setup.other, setup.flags = v.binary, "", slices.Concat(b.flags, v.flags)
+	v.field, err = setup.startField(baselineMasters)
+	return err
 }
 
 // variants returns the baseline and then the current build. Both are compiled without

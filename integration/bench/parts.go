@@ -30,6 +30,7 @@ func allParts() []part {
 		{"stopped", "One master stopped", (*bench).runStopped},
 		{"idle", "Idle connections", (*bench).runIdle},
 		{"growth", "Many live locks", (*bench).runGrowth},
+		{"resync", "Resync", (*bench).runResync},
 	}
 }
 

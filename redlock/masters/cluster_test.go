@@ -329,7 +329,7 @@ func TestStoppedMasterDelaysNobodyAndComesBack(t *testing.T) {
 	mustCycle(t, c)
 	realredis.Await(t, "the old connection is gone", func() bool {
 		list, _ := do(t, clientOf(t, servers[0]), "CLIENT", "LIST").ToString()
-		return strings.Count(list, "name=redlock-proxy") == 1
+		return strings.Count(list, "name="+clientName+" ") == 1 // the scrub keeps one under another name
 	})
 }
 

@@ -28,6 +28,8 @@ type movement struct {
 	least, most time.Duration // by how much, as the last batch shows
 	peak        time.Duration // the most that it had gained before it moved again
 
+	explainedAt time.Duration // when a comparison last changed the known offset
+
 	known  time.Duration // since when the clock is known without a break
 	readAt time.Duration // when the last batch was sent that showed a TIME
 	asked  bool          // the reconciler waits for the next one
@@ -73,8 +75,9 @@ func (d stood) back(m *movement) bool    { return m.open && m.most < 0 }
 
 // explain ends the movement, if there is one, by how long our clock has stood
 // still. It returns by how much the master's was set, 0 if it was not.
-func (v *voteCheck) explain(d stood) (set time.Duration) {
+func (v *voteCheck) explain(d stood, at time.Duration) (set time.Duration) {
 	m, now := &v.movement, v.clock
+	m.explainedAt = at
 	if m.open {
 		v.clock = m.was
 	}
@@ -224,7 +227,7 @@ func (u *upstream) explainClock(d stood, agreed bool) {
 		u.conn.horizon.forget() // it ends with the clock
 	}
 	most := max(m.peak, u.check.clock.hi-m.was.lo) - d.least
-	switch set := u.check.explain(d); {
+	switch set := u.check.explain(d, u.clock.Now()); {
 	case set > 0:
 		u.steppedForward(set, most)
 	case set < 0:

@@ -83,7 +83,7 @@ func TestAClockThatCreepsIsNotTakenForOurs(t *testing.T) {
 		}
 		c := compare(clocks, 2)
 		for _, v := range checks {
-			if v.explain(c.stood) > 0 {
+			if v.explain(c.stood, v.clock.at) > 0 {
 				if crept > 4*clockTolerance {
 					t.Errorf("noticed after %v only", crept)
 				}

@@ -113,9 +113,10 @@ func (v *voteCheck) counts(started time.Duration) (bool, abstain.Reason) {
 }
 
 // early reports whether a copy ends too early, as its end was named when it was not known
-// yet that our clock had stood still.
+// yet that our clock had stood still. Without a comparison since the call began, the bound
+// has grown only by drift, which the expiry already allowed for.
 func (v *voteCheck) early(c *redlock.Call) bool {
-	return v.clock.latest(c.Begun, v.drift).Milliseconds() > c.Wall && longestTTL(c.Table) > 0
+	return c.Begun <= v.movement.explainedAt && v.clock.latest(c.Begun, v.drift).Milliseconds() > c.Wall && longestTTL(c.Table) > 0
 }
 
 // expect changes the record that the end of a batch must show.

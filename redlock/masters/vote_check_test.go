@@ -125,7 +125,7 @@ func TestLinkAfterAStepOnlyANewerAdmissionHelps(t *testing.T) {
 	v, g := openedCheck()
 	at := 2 * time.Second
 	v.judge(g, at, at, ends(at+time.Hour))
-	if set := v.explain(stood{}); set.Round(10*time.Millisecond) != time.Hour {
+	if set := v.explain(stood{}, v.clock.at); set.Round(10*time.Millisecond) != time.Hour {
 		t.Errorf("set by %v, want an hour", set)
 	}
 	(&upstream{check: v}).forget("its clock was set", at, 0)
@@ -176,7 +176,7 @@ func TestLinkOfARestartedMasterNeedsAnAdmission(t *testing.T) {
 		if votes, _ := v.judge(g, at, at, ends(at+step)); votes || v.movement.open != (step != 0) {
 			t.Errorf("restarted, clock off by %v: votes %v, moved %v", step, votes, v.movement.open)
 		}
-		v.explain(stood{})
+		v.explain(stood{}, v.clock.at)
 		v.admit(g, 2, abstain.Reason{}, 0)
 		shown := time.Duration(ends(at+step).timeMicros) * time.Microsecond
 		if late := v.clock.latest(at, 0); !v.clock.known || late < shown || late > shown+2*clockTolerance {

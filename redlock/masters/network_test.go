@@ -78,7 +78,7 @@ func TestConnectionThatIsReplacedIsKilledFirst(t *testing.T) {
 	ours := func() (ids []string) {
 		list, _ := do(t, clientOf(t, s), "CLIENT", "LIST").ToString()
 		for line := range strings.Lines(list) {
-			if id, _, _ := strings.Cut(line, " "); strings.Contains(line, "name=redlock-proxy") {
+			if id, _, _ := strings.Cut(line, " "); strings.Contains(line, "name="+clientName+" ") {
 				ids = append(ids, id)
 			}
 		}

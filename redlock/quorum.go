@@ -32,6 +32,7 @@ type Config struct {
 	RoundsEnd   func() time.Duration // how long rounds may still be under way at any proxy (OpTimeout)
 	Wall        func() int64         // the time of day in microseconds
 	Stood       func() time.Duration // the Clock time at which Clock was last found to have stood still (never)
+	Paused      func() time.Duration // the total time that Clock was found to have missed, at most (none)
 
 	Grants grants.DB // shared within this module; the default is a private table
 	Off    rules.Off // the zero value, but for the simulation
@@ -63,6 +64,7 @@ type Quorum struct {
 	roundsEnd   func() time.Duration
 	wall        func() int64
 	stood       func() time.Duration
+	paused      func() time.Duration
 
 	_ cacheLinePad
 
@@ -97,6 +99,7 @@ func New(cfg Config) *Quorum {
 		roundsEnd:   cfg.RoundsEnd,
 		wall:        cfg.Wall,
 		stood:       cfg.Stood,
+		paused:      cfg.Paused,
 	}
 	q.healing.keys = make(map[string]*doubt)
 	q.handoffs = make([]handoff, len(q.masters))
@@ -122,6 +125,9 @@ func New(cfg Config) *Quorum {
 	if q.stood == nil {
 		q.stood = func() time.Duration { return 0 }
 	}
+	if q.paused == nil {
+		q.paused = func() time.Duration { return 0 }
+	}
 	q.gate = admission.New(q.Now, cfg.OpTimeout/2)
 	q.lastID.Store(uint64(randomID()))
 	q.unanswered.seed = maphash.MakeSeed()
@@ -135,7 +141,7 @@ func New(cfg Config) *Quorum {
 func (q *Quorum) Config() Config {
 	return Config{
 		Masters: q.masters, OpTimeout: q.opTimeout, DriftPPM: int(q.pad.ppm), Clock: q.clock, Rand: q.rand,
-		Revocations: q.revocations, RoundsEnd: q.roundsEnd, Wall: q.wall, Stood: q.stood, Off: q.off, UniqueTokens: q.unique,
+		Revocations: q.revocations, RoundsEnd: q.roundsEnd, Wall: q.wall, Stood: q.stood, Paused: q.paused, Off: q.off, UniqueTokens: q.unique,
 	}
 }
 

@@ -124,6 +124,7 @@ func (s *reconciler) compareClocks() {
 	s.comparing = c.moved && (len(there) < need || now < c.since+patience && (!c.sure || c.set > 0 && c.steady < need))
 	if c.moved && !s.comparing && c.most > 0 {
 		s.stoodAt.Store(int64(now)) // before any master votes again
+		s.pausedFor.Add(int64(c.most))
 	}
 	for _, u := range s.ups {
 		switch {
@@ -141,6 +142,9 @@ func (s *reconciler) compareClocks() {
 // lastStood is the Clock time at which our own clock was last found to have stood still,
 // perhaps.
 func (s *reconciler) lastStood() time.Duration { return time.Duration(s.stoodAt.Load()) }
+
+// paused is the total time for which our own clock may have stood still.
+func (s *reconciler) paused() time.Duration { return time.Duration(s.pausedFor.Load()) }
 
 // comparison is what the movements of several masters' clocks say together.
 type comparison struct {

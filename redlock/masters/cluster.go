@@ -187,7 +187,7 @@ func (c *Cluster) open(n int) *database {
 		cfg.Masters = append(cfg.Masters, m)
 	}
 	if r := d.reconciler; r != nil {
-		cfg.Revocations, cfg.RoundsEnd, cfg.Wall, cfg.Stood = r.revocations, r.roundsEnd, r.wall, r.lastStood
+		cfg.Revocations, cfg.RoundsEnd, cfg.Wall, cfg.Stood, cfg.Paused = r.revocations, r.roundsEnd, r.wall, r.lastStood, r.paused
 	}
 	cfg.Grants = grants.DB{Table: c.grants, Index: n}
 	d.quorum = redlock.New(cfg)

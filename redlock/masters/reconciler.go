@@ -49,6 +49,7 @@ type reconciler struct {
 	free        membership.Bitset
 	slowest     atomic.Int64    // the largest op timeout in any record, milliseconds
 	stoodAt     atomic.Int64    // Clock time, see lastStood
+	pausedFor   atomic.Int64    // see paused
 	ctx         context.Context // of run
 
 	settles time.Duration // see horizonSettles

@@ -33,6 +33,19 @@ func TestSimulationOfSharedTokensCatches(t *testing.T) {
 	})
 }
 
+// TestReleaseDoesNotRunAfterAProxyPause replays a schedule in which a proxy pauses while the
+// register has a release. The lock expires, and is granted again with the same token.
+func TestReleaseDoesNotRunAfterAProxyPause(t *testing.T) {
+	const seed = 16068
+	run := func(off bool) *sim {
+		return runSeed(seed, func(c *simConfig) { c.format = formatOf(seed); sharing(constantToken)(c); c.off.Paused = off })
+	}
+	report(t, seed, run(false))
+	if len(run(true).faults) == 0 {
+		t.Error("the schedule passes without the rule, so it no longer tests it")
+	}
+}
+
 // legacy reports whether the proxy stands for a release without grant IDs.
 func (p *simProxy) legacy() bool { return p.s.cfg.legacy && p.slot == 0 }
 

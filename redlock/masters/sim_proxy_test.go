@@ -75,7 +75,7 @@ func newSimProxy(s *sim, slot int) *simProxy {
 	p.quorum = redlock.New(redlock.Config{
 		Masters: masters, OpTimeout: timeout, DriftPPM: simDrift, Clock: p,
 		Rand: s.rand.Int64N, Off: s.cfg.off, UniqueTokens: func([]byte) bool { return s.cfg.unique || p.legacy() },
-		Revocations: revocations, RoundsEnd: p.reconciler.roundsEnd, Wall: p.reconciler.wall, Stood: p.reconciler.lastStood,
+		Revocations: revocations, RoundsEnd: p.reconciler.roundsEnd, Wall: p.reconciler.wall, Stood: p.reconciler.lastStood, Paused: p.reconciler.paused,
 	})
 	p.reconciler.setVoters = p.quorum.SetVoters
 	p.openRegister()

@@ -40,9 +40,10 @@ type Op struct {
 	// [ErrForeign], or a [*redlock.NoQuorumError]: then nothing is known.
 	Done func(r Result, err error)
 
-	due   time.Duration
-	heals bool     // see debts.go
-	late  *attempt // see [Register.Renew]
+	due    time.Duration
+	paused time.Duration // [redlock.Config.Paused] when it began
+	heals  bool          // see debts.go
+	late   *attempt      // see [Register.Renew]
 }
 
 // isAlone reports whether an operation shares its turn with no other.
@@ -162,7 +163,7 @@ func (r *Register) Renew(op *Op, late Result) {
 
 // Do runs an operation. What waits for the same group is run in the order of the calls.
 func (r *Register) Do(op *Op) {
-	op.due = r.Clock.Now() + patience*r.OpTimeout
+	op.due, op.paused = r.Clock.Now()+patience*r.OpTimeout, r.Paused()
 	r.mu.Lock()
 	if g := r.groups[string(op.Group)]; g != nil {
 		g.waiting = append(g.waiting, op)

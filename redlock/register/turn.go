@@ -199,12 +199,23 @@ func (t *turn) learned(rd *round) func() {
 	case a != nil:
 		t.r.Stats.Found.Add(1)
 		return t.found(rd, a, &st)
+	case t.overdueAfterPause():
+		return t.end(nil, t.noQuorum())
 	}
 	if t.heals() && st.ballot == (acceptor.Ballot{}) {
 		t.r.forget(t.group) // nothing is left of it
 	}
 	t.outlive(&st)
 	return t.runDetached(rd, &st)
+}
+
+// overdueAfterPause reports whether a write has passed its deadline in a pause of the proxy's
+// machine, which Clock does not count. Its client may have moved on: a release could then
+// delete the next holder of a shared token.
+func (t *turn) overdueAfterPause() bool {
+	op := t.ops[t.told]
+	paused := t.r.Paused() - op.paused
+	return paused > 0 && t.r.Clock.Now()+paused >= op.due && !t.onlyReads() && !t.r.Off.Paused
 }
 
 // ran continues after the operations have made next of st, or nil if they did not write.

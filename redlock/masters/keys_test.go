@@ -18,6 +18,7 @@ func TestKeysAreThoseThatAQuorumHolds(t *testing.T) {
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
+	pauseScrub(s...)
 	for key, on := range map[string][]int{"all": {0, 1, 2}, "two": {0, 2}, "one": {1}, "lock:a": {0, 1}, "gone": {0, 1, 2}} {
 		for _, i := range on {
 			s[i].Must("SET " + key + " v PX 60000")

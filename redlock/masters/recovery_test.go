@@ -104,8 +104,8 @@ func TestResyncCopiesTheUnionOfItsSourcesOnce(t *testing.T) {
 	first := openCluster(t, servers...)
 	awaitVoters(t, first, "123", "")
 	first.Close()
+	pauseScrub(servers[:2]...)
 	for i, s := range servers[:2] {
-		s.Must("SET " + membership.OwnKey("redlock", "scrub") + " another PX 600000") // or it removes them as orphans
 		do(t, clientOf(t, s), "EVAL", "for k = 1, ARGV[1] do if k % 3 ~= 0 + ARGV[2] then redis.call('SET', 'k' .. k, k, 'EX', 600) end end return 1", "0", fmt.Sprint(keys), fmt.Sprint(i))
 	}
 	servers[2].Must("FLUSHALL")

@@ -244,9 +244,7 @@ func TestNothingIsRemovedFromAMasterThatWasAdmittedMeanwhile(t *testing.T) {
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	for _, s := range servers {
-		s.Must("SET " + membership.OwnKey("redlock", "scrub") + " another PX 60000") // which would heal it
-	}
+	pauseScrub(servers...)
 	change(t, c, "counter", "5")
 	for _, s := range servers[:2] {
 		s.Must("DEL counter")

@@ -116,9 +116,9 @@ func openUnscrubbed(t *testing.T) (c *Cluster, servers []*realredis.Server, dire
 	servers = startServers(t, 3)
 	c = openAt(t, stage.Unified, servers...)
 	awaitVoters(t, c, "123", "")
+	pauseScrub(servers...)
 	for _, s := range servers {
 		direct = append(direct, clientOf(t, s))
-		do(t, direct[len(direct)-1], "SET", "redlock-proxy:{redlock}:scrub", "other", "EX", "600")
 	}
 	return c, servers, direct
 }

@@ -5,8 +5,17 @@ import (
 	"syscall"
 	"testing"
 
+	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
+
+// pauseScrub gives the scrub's lease to another proxy. A test that makes masters differ needs
+// it, or the scrub repairs the difference within seconds.
+func pauseScrub(servers ...*realredis.Server) {
+	for _, s := range servers {
+		s.Must("SET " + membership.OwnKey("redlock", "scrub") + " another PX 600000")
+	}
+}
 
 // TestWhatNobodyKnowsOfIsHealed: a lock that a master has lost unnoticed, and what a
 // proxy left that is dead.

@@ -45,6 +45,7 @@ func TestSurveyShowsCopiesOfMajoritiesAndOthers(t *testing.T) {
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
+	pauseScrub(s...)
 	if out := decideOn(t, c, lockSwap("granted", "token")); !out.Applied {
 		t.Fatalf("acquire: %+v", out)
 	}
@@ -82,6 +83,7 @@ func TestSurveyOfFewShowsTheFirst(t *testing.T) {
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
+	pauseScrub(s...)
 	for i, server := range s {
 		server.Must(`EVAL "for i = 1, 5000 do redis.call('SET', 'k' .. i, 1, 'EX', 60) end" 0`)
 		server.Must(fmt.Sprintf("SET k0%d v PX 60000", i))
@@ -111,6 +113,7 @@ func TestSurveyOfFewerMasters(t *testing.T) {
 	s := startServers(t, 3)
 	c := openCluster(t, s...)
 	awaitVoters(t, c, "123", "")
+	pauseScrub(s...)
 	for _, server := range s {
 		server.Must("SET all v PX 60000")
 	}

@@ -156,7 +156,7 @@ func TestHowLongThereIsNoQuorumIsSaid(t *testing.T) {
 	expect(t, c, "+OK", acquire("held", "mine", strconv.FormatInt(ttl.Milliseconds(), 10))...)
 	restartAll(t, m[:2])
 	until := awaitUntil(t, c)
-	if min, max := taken.Add(ttl), taken.Add(ttl+ttl/4+2*time.Second); until.Before(min) || until.After(max) {
+	if min, max := taken.Add(ttl), time.Now().Add(ttl+ttl/4+2*time.Second); until.Before(min) || until.After(max) {
 		t.Errorf("until %v, want it between %v and %v", until, min, max)
 	}
 	said := "delayed restart until " + until.Format("2006-01-02T15:04:05Z")

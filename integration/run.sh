@@ -122,7 +122,7 @@ step_core() { # integration tests of ordering, contention, lost masters and repl
 step_race() { # the unit tests that use several goroutines, with the race detector
 	without_pgo
 	local sequential='^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestHandoff$|^TestAReleasedLockIsNotBack$'
-	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns'
+	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns|^TestTheLongestValue$'
 	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
 }
 

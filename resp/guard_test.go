@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -251,9 +252,14 @@ func TestWaitingHoldsNoBuffer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g, client := pair(t, Limits{})
-			go io.WriteString(client, c.in)
+			var written atomic.Bool
+			go func() {
+				_, _ = io.WriteString(client, c.in)
+				written.Store(true)
+			}()
 			var err error
-			for err == nil {
+			for complete := false; err == nil || !complete; {
+				complete = written.Load()
 				g.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 				_, err = g.ReadCommands()
 			}

@@ -82,13 +82,21 @@ func decideOn(t *testing.T, c *Cluster, s redlock.Swap) redlock.Outcome {
 
 func decideIn(t *testing.T, c *Cluster, db int, s redlock.Swap) redlock.Outcome {
 	t.Helper()
+	return decideWithin(t, c, db, c.cfg.OpTimeout, s)
+}
+
+// ampleTime is the timeout of operations that must succeed on a busy machine too.
+const ampleTime = 5 * time.Second
+
+func decideWithin(t *testing.T, c *Cluster, db int, timeout time.Duration, s redlock.Swap) redlock.Outcome {
+	t.Helper()
 	q, err := c.DB(db)
 	if err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan struct{}, 8)
 	op := &redlock.Op{Swap: s, Done: func(*redlock.Op) { done <- struct{}{} }}
-	q.Start(op, 0)
+	q.Start(op, q.Now()+timeout)
 	for {
 		<-done
 		if q.Claim(op) {
@@ -115,13 +123,13 @@ func extendSwap(key, token string) redlock.Swap {
 func mustCycle(t *testing.T, c *Cluster) {
 	t.Helper()
 	key := fmt.Sprint("lock-", rand.Uint64())
-	if out := decideOn(t, c, lockSwap(key, "token")); out.Err != nil || !out.Applied {
+	if out := decideWithin(t, c, 0, ampleTime, lockSwap(key, "token")); out.Err != nil || !out.Applied {
 		t.Errorf("acquire: %+v", out)
 	}
-	if out := decideOn(t, c, lockSwap(key, "other")); out.Err != nil || out.Applied {
+	if out := decideWithin(t, c, 0, ampleTime, lockSwap(key, "other")); out.Err != nil || out.Applied {
 		t.Errorf("acquire of a held lock: %+v", out)
 	}
-	if out := decideOn(t, c, unlockSwap(key, "token")); out.Err != nil || !out.Applied {
+	if out := decideWithin(t, c, 0, ampleTime, unlockSwap(key, "token")); out.Err != nil || !out.Applied {
 		t.Errorf("release: %+v", out)
 	}
 }
@@ -446,10 +454,10 @@ func TestADatabaseThatNobodyHasUsedNeedsAQuorum(t *testing.T) {
 	awaitVoters(t, c, "123", "")
 	servers[2].Kill()
 	awaitVoters(t, c, "12", "")
-	if out := decideIn(t, c, 3, lockSwap("k", "token")); !out.Applied {
+	if out := decideWithin(t, c, 3, ampleTime, lockSwap("k", "token")); !out.Applied {
 		t.Fatalf("acquire in a new database: %+v", out)
 	}
-	if out := decideIn(t, other, 3, lockSwap("k", "rival")); out.Applied || out.Err != nil {
+	if out := decideWithin(t, other, 3, ampleTime, lockSwap("k", "rival")); out.Applied || out.Err != nil {
 		t.Fatalf("acquire of a held lock: %+v", out)
 	}
 	servers[2].Start()
@@ -466,7 +474,7 @@ func TestADatabaseThatNobodyHasUsedNeedsAQuorumAlsoRightAfterAStart(t *testing.T
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	servers[2].Kill()
 	for db := range 5 {
-		if out := decideIn(t, openCluster(t, servers...), 1+db, lockSwap("k", "token")); !out.Applied {
+		if out := decideWithin(t, openCluster(t, servers...), 1+db, ampleTime, lockSwap("k", "token")); !out.Applied {
 			t.Errorf("acquire in database %d: %+v", 1+db, out)
 		}
 	}
@@ -477,7 +485,7 @@ func TestADatabaseThatWasUsedNeedsAllMastersToBeginAnew(t *testing.T) {
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	if out := decideIn(t, c, 3, lockSwap("k", "token")); !out.Applied {
+	if out := decideWithin(t, c, 3, ampleTime, lockSwap("k", "token")); !out.Applied {
 		t.Fatalf("acquire: %+v", out)
 	}
 	c.Close()

@@ -12,7 +12,7 @@ import (
 func TestMain(m *testing.M) {
 	// Parallel tests mostly wait for their own servers, so the default of one per core
 	// is too low. Tests that saturate a core stay serial. -parallel overrides this.
-	if err := flag.Set("test.parallel", "12"); err != nil {
+	if err := flag.Set("test.parallel", "6"); err != nil {
 		log.Fatal(err)
 	}
 	goleak.VerifyTestMain(m)

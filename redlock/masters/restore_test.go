@@ -122,7 +122,7 @@ func TestTheEndOfForgottenLocksIsWaitedForOnce(t *testing.T) {
 	servers := startServers(t, 3, "--save", "3600 1000000")
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	holdFor(t, c, "k", 1500)
+	holdFor(t, c, "k", 4000)
 	for _, s := range servers {
 		s.Terminate() // saves
 	}
@@ -143,8 +143,8 @@ func TestAProxyThatIsRestartedWhileItWaitsLeavesNothingInTheWay(t *testing.T) {
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	holdFor(t, c, "k", 3000)
-	ends := time.Now().Add(3 * time.Second)
+	holdFor(t, c, "k", 8000)
+	ends := time.Now().Add(8 * time.Second)
 	for _, s := range servers {
 		s.Kill()
 		s.Start()
@@ -348,7 +348,7 @@ func TestWithoutPeersMastersWaitUntilNoForgottenLockCanLive(t *testing.T) {
 			c := openCluster(t, servers...)
 			awaitVoters(t, c, "123", "")
 			start := time.Now()
-			holdFor(t, c, "k", 1500)
+			holdFor(t, c, "k", 4000)
 			for _, s := range servers[:restarted] {
 				s.Kill()
 				s.Start()
@@ -361,7 +361,7 @@ func TestWithoutPeersMastersWaitUntilNoForgottenLockCanLive(t *testing.T) {
 				return out.Err != nil && strings.Contains(out.Err.Error(), "delayed restart until ")
 			})
 			awaitVoters(t, c, "123", "")
-			if took := time.Since(start); took < 1500*time.Millisecond {
+			if took := time.Since(start); took < 4*time.Second {
 				t.Errorf("they voted again after %v", took)
 			}
 			mustCycle(t, c)

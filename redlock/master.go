@@ -3,6 +3,7 @@ package redlock
 import (
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/register/acceptor"
 )
@@ -130,6 +131,9 @@ func (c *Call) Bounded() bool {
 
 // EndOf is when a key ends, on the master's clock, that the call gives a TTL.
 func (c *Call) EndOf(ttl int64) int64 { return c.Wall + min(ttl, MaxTTL) }
+
+// Prefetch prepares the CPU cache for Deliver. It is for use within this module.
+func (c *Call) Prefetch() { prefetch.Value(c.round) }
 
 // Deliver hands the answer to the round. It is called exactly once, not from
 // within Send, must not be called with a lock held that Send takes, and does

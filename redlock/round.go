@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -171,6 +172,7 @@ func (r *round) wanted() bool { return !r.unwanted.Load() }
 // vote records the answer of master i and does what follows from it.
 func (r *round) vote(i int, a Answer) {
 	o := r.o
+	prefetch.Value(o)
 	if !r.voters.ValidUnder(o.q.voters.Load()) {
 		a.Votes, a.Reason, a.Moved = false, membership.ReasonVotersChanged, true
 	}
@@ -228,6 +230,7 @@ func (r *round) evaluate(do *actions) {
 	if r == r.o.cur && len(r.table.And) == 0 && tooFew(len(r.votes), r.voters.Need(), r.pending) {
 		return
 	}
+	prefetch.Value(r.o.op)
 	t := r.count(false)
 	r.decided(t, false, do)
 }

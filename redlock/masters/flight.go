@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 )
@@ -102,6 +103,9 @@ func (f *flight) deliver(end suffix, received time.Duration) {
 	w, u := f.w, f.w.up
 	u.judge(f.conn, f.calls, f.voted && u.gate.counts(f.alone), f.answers, f.sent, received, end)
 	for i, c := range f.calls {
+		if i+1 < len(f.calls) {
+			f.calls[i+1].Prefetch()
+		}
 		c.Deliver(f.answers[i])
 	}
 	clear(f.calls)
@@ -160,6 +164,7 @@ func correct(s *redlock.State, late int64) {
 // decode reads the replies to the calls of the batch.
 func (f *flight) decode(replies string) {
 	conn := f.conn
+	prefetch.Each(f.calls)
 	for _, n := range f.sizes {
 		add := func(a redlock.Answer) {
 			switch {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/redlock"
 )
 
@@ -67,13 +68,25 @@ func (q *callQueue) take(buffer []*redlock.Call) []*redlock.Call {
 func (q *callQueue) takeBatch(buffer []*redlock.Call, answer int) (batch []*redlock.Call, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := 0
-	for ; n < len(q.calls) && n < batchLimit && bytes < batchBytes; n++ {
-		bytes += sizeOfCall(q.calls[n]) + answer
+	n, calls := 0, q.calls[:min(len(q.calls), batchLimit)]
+	prefetchForEncoding(calls)
+	for ; n < len(calls) && bytes < batchBytes; n++ {
+		bytes += sizeOfCall(calls[n]) + answer
 	}
 	buffer = append(buffer, q.calls[:n]...)
 	q.calls = slices.Delete(q.calls, 0, n)
 	return buffer, bytes
+}
+
+// prefetchForEncoding follows one pointer per pass, so that the misses of a pass overlap.
+func prefetchForEncoding(calls []*redlock.Call) {
+	prefetch.Each(calls)
+	for _, c := range calls {
+		prefetch.Value(c.Table)
+	}
+	for _, c := range calls {
+		prefetch.Bytes(c.Table.Key)
+	}
 }
 
 func sizeOfCall(c *redlock.Call) int {

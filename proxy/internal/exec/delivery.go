@@ -3,11 +3,14 @@ package exec
 import (
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
 )
 
 // This file implements the methods of [pipeline.Job] that surround the write of a reply.
+
+func (j *job) Prefetch() { prefetch.Value(j) }
 
 func (j *job) Claim() bool {
 	n := len(j.ops)

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
@@ -72,7 +73,10 @@ type execution struct {
 
 func allocateJob() *job {
 	j := new(job)
-	j.onDone = func(*redlock.Op) { j.finishOne() }
+	j.onDone = func(*redlock.Op) {
+		prefetch.Value(j)
+		j.finishOne()
+	}
 	return j
 }
 
@@ -82,6 +86,7 @@ func (c *Conn) newJob(cmd *Command) *job {
 		j = allocateJob()
 		cmd.Slot.Spare = j
 	}
+	prefetch.Value(j)
 	j.origin, j.read, j.defaultTTL = c.origin(cmd.Slot), cmd.Read, cmd.Env.DefaultTTL
 	return j
 }
@@ -135,6 +140,7 @@ func (j *job) finishOne() {
 
 // step advances a job whose operations have all finished.
 func (j *job) step() {
+	prefetch.Value(j.slot)
 	if j.stored != nil && len(j.ops) == 1 && j.ops[0].Outcome.Handover != nil && !j.applied() {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
@@ -132,6 +133,7 @@ func (p *Pipeline) Append(size, proto int) *Slot {
 	if !ok {
 		s = new(Slot)
 	}
+	prefetch.Value(s)
 	s.p, s.seq, s.Proto, s.size, s.held, s.keys = p, p.tail, proto, size, size+p.expected, s.oneKey[:0]
 	p.uncommitted += int64(s.held)
 	*p.at(p.tail), p.accessed = s, false

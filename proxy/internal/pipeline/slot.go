@@ -14,6 +14,8 @@ type Job interface {
 	// Started ends a deferred start, [Slot.Restart] or [Slot.RestartInRegister]. The job
 	// must not advance before this call, even if its operations have finished.
 	Started()
+	// Prefetch prepares the CPU cache for Claim.
+	Prefetch()
 	// Claim reports whether the reply may be written now. If not, the job must complete
 	// its slot again.
 	Claim() bool

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"redlock-proxy/internal/prefetch"
 )
 
 const allBatches = -1
@@ -109,6 +111,7 @@ func (p *Pipeline) takeSlots() {
 		if !s.ready {
 			break
 		}
+		prefetch.Value(s)
 		s.ready = false
 		size += len(s.Reply)
 		if p.batch = append(p.batch, s); s.partial {
@@ -120,6 +123,9 @@ func (p *Pipeline) takeSlots() {
 // claim copies replies to the output buffer. The first failed claim ends the batch.
 func (p *Pipeline) claim() {
 	for i, s := range p.batch {
+		if i+1 < len(p.batch) && p.batch[i+1].job != nil {
+			p.batch[i+1].job.Prefetch()
+		}
 		if s.outlivedTerm() {
 			p.Kill()
 			p.batch = p.batch[:i]

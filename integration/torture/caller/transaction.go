@@ -64,7 +64,7 @@ func (c *caller) observe(proxy int, set *counters, script string, least int64) b
 
 // runTransactions uses one set of counters through every proxy until the context ends.
 func (c *Crew) runTransactions(ctx context.Context) {
-	_ = c.Audit() // after an interruption; counters that cannot be read now must be after recovery
+	_ = c.auditWith(interrupted) // after an interruption; counters that cannot be read now must be after recovery
 	set := c.newCounters(Transactions)
 	together(c.newCallers(Transactions, len(c.Proxies)), func(proxy int, client *caller) {
 		for ctx.Err() == nil {
@@ -105,19 +105,25 @@ func (c *Crew) Interrupt(kill func() error) (err error) {
 	return err
 }
 
-// Audit checks all counters. It returns an error if some cannot be read.
-func (c *Crew) Audit() error {
+// Audit checks all counters. It returns an error if some cannot be read. It reads one set at a
+// time, because a burst of transactions can exceed the timeout on a busy machine.
+func (c *Crew) Audit() error { return c.auditWith(1) }
+
+// auditWith is Audit with n concurrent callers.
+func (c *Crew) auditWith(n int) error {
 	c.mu.Lock()
 	sets := c.counters
 	c.mu.Unlock()
 	var unread atomic.Int64
-	together(c.newCallers("audit", len(sets)), func(i int, client *caller) {
-		if !client.audit(client.proxy(), sets[i]) {
-			unread.Add(1)
+	together(c.newCallers("audit", n), func(first int, client *caller) {
+		for i := first; i < len(sets); i += n {
+			if !client.audit(client.proxy(), sets[i]) {
+				unread.Add(1)
+			}
 		}
 	})
-	if n := unread.Load(); n > 0 {
-		return fmt.Errorf("%d sets of counters cannot be read", n)
+	if unread.Load() > 0 {
+		return fmt.Errorf("%d sets of counters cannot be read", unread.Load())
 	}
 	return nil
 }

@@ -246,6 +246,7 @@ func TestNothingIsRemovedFromAMasterThatWasAdmittedMeanwhile(t *testing.T) {
 	awaitVoters(t, c, "123", "")
 	pauseScrub(servers...)
 	change(t, c, "counter", "5")
+	c.Drain(t.Context())
 	for _, s := range servers[:2] {
 		s.Must("DEL counter")
 	}

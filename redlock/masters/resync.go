@@ -46,15 +46,16 @@ const (
 
 // resyncer is one attempt to resynchronize a master.
 type resyncer struct {
-	s        *reconciler
-	r        *restoration
-	to       peer
-	bare     bool // to had no membership record at the start
-	sources  []peer
-	scanners []scanner // by source
-	seen     *nameSet
-	meter    *meter
-	unchosen groupSet // see copyLateFreezes
+	s         *reconciler
+	r         *restoration
+	to        peer
+	bare      bool // to had no membership record at the start
+	sources   []peer
+	scanners  []scanner // by source
+	seen      *nameSet
+	meter     *meter
+	unchosen  groupSet // see copyLateFreezes
+	unchecked uncheckedLocks
 }
 
 // resync copies all keys of the sources to a master and returns how many.
@@ -79,6 +80,9 @@ func (x *resyncer) run(ctx context.Context) error {
 		return err
 	}
 	if err := x.copyLateFreezes(ctx); err != nil {
+		return err
+	}
+	if err := x.dropReleased(ctx, 0); err != nil {
 		return err
 	}
 	if err := x.raiseFence(ctx); err != nil {
@@ -192,19 +196,8 @@ func (x *resyncer) store(ctx context.Context, first int, keys []found, mode copy
 	if !x.bare {
 		return conflicts, nil
 	}
-	return conflicts, x.dropReleased(ctx, first, locksAmong(keys))
-}
-
-// dropReleased removes the locks whose release reached the master before their copy did.
-func (x *resyncer) dropReleased(ctx context.Context, first int, locks []found) error {
-	locks, err := x.scanners[first].changed(locks)
-	if err != nil {
-		return x.sources[first].blame(err)
-	}
-	if locks, err = x.orphans(first, locks); err != nil || len(locks) == 0 {
-		return err
-	}
-	return x.to.io().dropLocks(ctx, locks)
+	x.unchecked.add(copiedLocks{locksAmong(keys), first, x.s.clock.Now() + x.s.roundsEnd()/releaseLagShare})
+	return conflicts, x.dropReleased(ctx, maxUnchecked)
 }
 
 // orphans reduces keys, in place, to those that no source holds.

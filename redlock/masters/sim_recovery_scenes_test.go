@@ -36,6 +36,32 @@ func TestSimulatedScrubRepairsSilentDamage(t *testing.T) {
 	}
 }
 
+// A release has reached m0 and m2, and reaches m1 only after the resync has copied the lock to m2.
+func TestSimulatedResyncDropsALockWhoseReleaseIsInFlight(t *testing.T) {
+	copied := false
+	s := runSeed(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			s.masters[1].raiseHorizon(lastTTL)
+			s.masters[1].set("k", []byte("a"), lastTTL)
+			s.masters[2].restartEmpty()
+			var watch func()
+			watch = func() {
+				if _, _, copied = s.masters[2].get("k"); copied {
+					s.AfterFunc(simTimeout/5, func() { s.masters[1].del("k") })
+				} else if s.now < time.Second {
+					s.AfterFunc(100*time.Microsecond, watch)
+				}
+			}
+			watch()
+		})
+		c.skip.scrub = true
+	})
+	report(t, 1, s)
+	if token, _, _ := s.masters[2].get("k"); !copied || string(token) == "a" || !s.masters[2].votes() {
+		t.Errorf("copied: %v, token: %q, votes: %v; want a voting master that has dropped its copy", copied, token, s.masters[2].votes())
+	}
+}
+
 // Only m2, m3 and m4 hold a lock when m4 is to be removed.
 func TestSimulatedRemovalFromFiveMasters(t *testing.T) {
 	for _, tt := range []struct {

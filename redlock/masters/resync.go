@@ -119,13 +119,28 @@ func (x *resyncer) work(ctx context.Context, worker int) (err error) {
 	return x.retry(ctx, source, unresolved)
 }
 
+const (
+	// An unresolved key is read again for disputeTime, and at least disputeTries times, before the
+	// master abstains on it. By then a running proxy has rolled back its failed attempts.
+	disputeTime  = time.Second
+	disputeTries = 8
+	// A key that changes hands quickly looks disputed in most reads, so it needs many of them.
+	earlyRetryPause = 10 * time.Millisecond
+	lateRetryPause  = 160 * time.Millisecond
+)
+
 // retry copies unresolved keys again until none is left.
 func (x *resyncer) retry(ctx context.Context, source int, names []string) (err error) {
+	began := x.s.clock.Now()
 	for try := 0; len(names) > 0 && err == nil && !x.s.off.Disputed; try++ {
 		x.meter.differ(names)
-		switch err = x.s.tasks.sleep(ctx, 20*time.Millisecond<<min(try, 3)); {
+		pause, lasting := earlyRetryPause, try >= disputeTries && x.s.clock.Now()-began >= disputeTime
+		if lasting {
+			pause = lateRetryPause
+		}
+		switch err = x.s.tasks.sleep(ctx, pause); {
 		case err != nil:
-		case x.mayAbstain(try):
+		case lasting && x.mayAbstain():
 			names, err = x.abstain(ctx, source, names)
 		default:
 			names, err = x.copyKeys(ctx, source, names, overwrite)

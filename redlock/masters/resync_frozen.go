@@ -83,16 +83,12 @@ func (x *resyncer) write(ctx context.Context, mode copyMode, keys []found) ([]st
 	return x.to.io().store(ctx, mode, again)
 }
 
-// disputeTries is how often an unresolved key is read again, for about a second in all, before
-// the master abstains on it. By then a running proxy has rolled back its failed attempts.
-const disputeTries = 8
-
 var placeholderTag = tag{id: abstain.PlaceholderID}
 
 func (t tag) isPlaceholder() bool { return t == placeholderTag }
 
-func (x *resyncer) mayAbstain(try int) bool {
-	return try >= disputeTries && x.s.stage() >= stage.Converting && !x.s.off.Abstain
+func (x *resyncer) mayAbstain() bool {
+	return x.s.stage() >= stage.Converting && !x.s.off.Abstain
 }
 
 // abstain is copyKeys for keys that stay unresolved, because only the master's lost vote could

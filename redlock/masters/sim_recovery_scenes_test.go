@@ -62,6 +62,39 @@ func TestSimulatedResyncDropsALockWhoseReleaseIsInFlight(t *testing.T) {
 	}
 }
 
+// m1 lags behind m0 on a contended key, so they hold different grants nine tenths of the time.
+func TestSimulatedResyncLeavesNoPlaceholderOnAContendedKey(t *testing.T) {
+	for seed := range uint64(20) {
+		admitted, frozen := false, false
+		s := runSeed(seed+1, func(c *simConfig) {
+			c.stage(func(s *sim) {
+				s.masters[0].raiseHorizon(lastTTL)
+				s.masters[1].raiseHorizon(lastTTL)
+				s.masters[2].restartEmpty()
+				var churn func()
+				churn = func() {
+					frozen = frozen || s.masters[2].recordAt("k") != nil
+					if admitted = s.now > 100*time.Millisecond && s.masters[2].votes(); admitted || s.now > s.cfg.length {
+						return
+					}
+					lead, lag := fmt.Sprint(s.now), "earlier"
+					if s.chance(0.1) {
+						lag = lead
+					}
+					s.masters[0].set("k", []byte(lead), 100)
+					s.masters[1].set("k", []byte(lag), 100)
+					s.AfterFunc(5*time.Millisecond, churn)
+				}
+				churn()
+			})
+			c.format, c.length, c.skip.scrub = format4, 3*time.Second, true
+		})
+		if report(t, seed+1, s); !admitted || frozen {
+			t.Errorf("seed %d: admitted: %v, placeholder: %v; want true, false", seed+1, admitted, frozen)
+		}
+	}
+}
+
 // Only m2, m3 and m4 hold a lock when m4 is to be removed.
 func TestSimulatedRemovalFromFiveMasters(t *testing.T) {
 	for _, tt := range []struct {

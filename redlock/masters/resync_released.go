@@ -14,8 +14,10 @@ import (
 const (
 	// releaseLagShare is the fraction of a round's longest duration that a release gets for that.
 	releaseLagShare = 4
-	// maxUnchecked bounds the chunks that wait in memory. Beyond it, the workers wait.
-	maxUnchecked = 2 * resyncWorkers
+	// maxUnchecked bounds the bytes of the chunks that wait. Beyond it, the workers wait too.
+	maxUnchecked = 8 << 20
+	// lockOverhead is about the memory of a lock beyond its key and value.
+	lockOverhead = 200
 )
 
 // copiedLocks is a chunk of locks that the master has received.
@@ -25,33 +27,41 @@ type copiedLocks struct {
 	due    time.Duration // Clock time
 }
 
+func (c *copiedLocks) size() (bytes int) {
+	for i := range c.locks {
+		bytes += len(c.locks[i].key) + len(c.locks[i].value) + lockOverhead
+	}
+	return bytes
+}
+
 // uncheckedLocks is a FIFO queue of chunks. It is safe for concurrent use.
 type uncheckedLocks struct {
 	mu     sync.Mutex
 	chunks []copiedLocks
+	bytes  int
 }
 
 func (q *uncheckedLocks) add(c copiedLocks) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(c.locks) > 0 {
-		q.chunks = append(q.chunks, c)
+		q.chunks, q.bytes = append(q.chunks, c), q.bytes+c.size()
 	}
 }
 
-// next removes the oldest chunk if it is due, or if there are more than limit.
+// next removes the oldest chunk if it is due, or if the queue holds more than limit bytes.
 func (q *uncheckedLocks) next(now time.Duration, limit int) (c copiedLocks, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if ok = len(q.chunks) > limit || len(q.chunks) > 0 && q.chunks[0].due <= now; ok {
+	if ok = q.bytes > limit || len(q.chunks) > 0 && q.chunks[0].due <= now; ok {
 		c = q.chunks[0]
-		q.chunks = slices.Delete(q.chunks, 0, 1)
+		q.chunks, q.bytes = slices.Delete(q.chunks, 0, 1), q.bytes-c.size()
 	}
 	return c, ok
 }
 
 // dropReleased removes the copied locks that no source holds any more. It checks the chunks that
-// are due, and waits for others until at most limit are left.
+// are due, and waits for others until at most limit bytes are left.
 func (x *resyncer) dropReleased(ctx context.Context, limit int) error {
 	for {
 		now := x.s.clock.Now()

@@ -20,11 +20,12 @@ func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
 		t.Run(fmt.Sprintf("masters stalled for %v", stalled), func(t *testing.T) {
 			m := startMasters(t, 3)
 			p := startProxy(t, m, "--op-timeout", timeout.String())
+			conns := dialAccepted(t, p.Addr, 100) // first, or it would prolong the stall
 			if stalled > 0 {
 				m[0].Freeze()
 				m[1].Freeze()
 			}
-			conns := sendAcquires(t, p.Addr, 100)
+			sendAcquires(t, conns)
 			p.Signal(syscall.SIGTERM)
 			time.Sleep(stalled)
 			m[0].Thaw()
@@ -39,22 +40,26 @@ func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
 	}
 }
 
-// sendAcquires sends one acquire on each of n connections, that the proxy has
-// certainly accepted.
-func sendAcquires(t *testing.T, addr string, n int) []*harness.Conn {
+// dialAccepted returns n connections that the proxy has accepted.
+func dialAccepted(t *testing.T, addr string, n int) []*harness.Conn {
 	t.Helper()
 	conns := make([]*harness.Conn, n)
 	for i := range conns {
 		conns[i] = dial(t, addr)
 		expect(t, conns[i], "+PONG", "PING")
 	}
+	return conns
+}
+
+// sendAcquires sends one acquire on each connection.
+func sendAcquires(t *testing.T, conns []*harness.Conn) {
+	t.Helper()
 	for i, c := range conns {
 		c.Queue(acquire(fmt.Sprint("shutdown:", i), "t", lockTTL)...)
 		if err := c.Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return conns
 }
 
 // readGrants reads the reply of each acquire, if there is one.
@@ -127,9 +132,11 @@ func TestAnotherProxyServesTheSameLocks(t *testing.T) {
 func TestAClientThatLeavesWithoutItsReplyHoldsNothing(t *testing.T) {
 	m := startMasters(t, 3)
 	p := startProxy(t, m)
+	conns := dialAccepted(t, p.Addr, 20)
 	m[0].Freeze()
 	m[1].Freeze()
-	for i, c := range sendAcquires(t, p.Addr, 20) {
+	sendAcquires(t, conns)
+	for i, c := range conns {
 		if i%2 == 0 {
 			reset(t, c)
 		}

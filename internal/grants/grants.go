@@ -10,6 +10,7 @@ package grants
 
 import (
 	"hash/maphash"
+	"math"
 	"time"
 )
 
@@ -37,9 +38,18 @@ type Grant struct {
 	Granted time.Duration // see [Table.Time]
 	Client  int64         // ID of the connection that acquired it
 	Server  uint32        // identifies the server of that connection
+	TTL     uint16        // the milliseconds that led to Expiry, saturated
 
 	Superseded bool // another token has held the key since
 	Deleted    bool // the key has been deleted since
+}
+
+// maxTTL, in milliseconds, keeps an expiry within the range of a Duration.
+const maxTTL = 1 << 40
+
+// SetTTL makes the grant expire ttl milliseconds after a time.
+func (g *Grant) SetTTL(from time.Duration, ttl int64) {
+	g.Expiry, g.TTL = from+time.Duration(min(ttl, maxTTL))*time.Millisecond, uint16(min(ttl, math.MaxUint16))
 }
 
 // Table is safe for concurrent use. Callbacks run under its mutex.

@@ -4,10 +4,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/redlock"
 )
-
-// maxTTL, in milliseconds, keeps an expiry within the range of a Duration.
-const maxTTL = 1 << 40
 
 // grantsOf returns the table that the quorums of locks use, or a new one.
 func grantsOf(locks Locks) *grants.Table {
@@ -17,6 +15,83 @@ func grantsOf(locks Locks) *grants.Table {
 	return grants.New()
 }
 
-func expiry(from time.Duration, ttl int64) time.Duration {
-	return from + time.Duration(min(ttl, maxTTL))*time.Millisecond
+// Replying records the expiries and holders that a lock command has changed. Call it before
+// the reply is written, because the client's next command reads them. It may be repeated.
+func (j *Journal) Replying(c *Command, now time.Time) {
+	for i := range c.Ops {
+		j.noteReturn(c, &c.Ops[i].Swap, &c.Outs[i])
+	}
+	if resultOf(c.Kind, c.Outs) == resultApplied {
+		c.eachChange(func(ch change) { j.noteChange(c, ch, now) })
+	}
+}
+
+// Lease returns the time until a known lock expires, which may be negative, and the TTL
+// that it last got, in milliseconds up to 65,535.
+func (j *Journal) Lease(db int, key, token []byte) (left time.Duration, ttl int64, known bool) {
+	g := j.grants.Get(grants.LockOf(db, key, token))
+	return g.Expiry - j.grants.Now(), int64(g.TTL), g.Expiry != 0
+}
+
+// change is what an applied command did to one key.
+type change struct {
+	key    []byte
+	leaf   *redlock.Leaf
+	before *redlock.State
+	fresh  bool // the command did not find its own token there
+}
+
+func (ch change) acquired() bool { return ch.fresh && ch.leaf.Effect == redlock.Set }
+
+func (c *Command) eachChange(f func(change)) {
+	for i := range c.Ops {
+		swap, out := &c.Ops[i].Swap, &c.Outs[i]
+		if !out.Applied {
+			continue
+		}
+		f(change{swap.Key, swap.Leaf(out.Case), &out.State, out.Case != redlock.CaseMine})
+		for k := range out.Parts {
+			p, found := &swap.And[k], &out.Parts[k]
+			leaf := &p.Mine
+			if found.Kind == redlock.Absent {
+				leaf = &p.Absent
+			}
+			f(change{p.Key, leaf, found, found.Kind == redlock.Absent})
+		}
+	}
+}
+
+// noteChange updates the table of grants. A lock that is extended keeps its age.
+func (j *Journal) noteChange(c *Command, ch change, now time.Time) {
+	token := ch.leaf.Value
+	switch ch.leaf.Effect {
+	case redlock.Set:
+	case redlock.Expire:
+		token = ch.before.Value
+	case redlock.Delete:
+		if ch.fresh {
+			j.grants.MarkDeleted(grants.HashKey(c.DB, ch.key))
+		}
+		return
+	default:
+		return
+	}
+	at := j.grants.Time(now)
+	j.grants.Put(grants.LockOf(c.DB, ch.key, token), func(g *grants.Grant) {
+		if ch.leaf.TTL != redlock.KeepTTL {
+			g.SetTTL(at, ch.leaf.TTL)
+		}
+		if ch.acquired() {
+			g.Granted, g.Server, g.Client = at, j.server, c.Client.ID()
+		}
+	})
+}
+
+func (j *Journal) logChange(c *Command, ch change) {
+	switch {
+	case ch.acquired():
+		j.logLock(c, ch.key, "lock taken")
+	case ch.leaf.Effect == redlock.Delete:
+		j.logLock(c, ch.key, "lock released")
+	}
 }

@@ -145,8 +145,14 @@ type Command struct {
 	Outs   []redlock.Outcome
 }
 
-// Answered notes a lock command whose reply is in the client's socket.
+// Answered is [Journal.Replying] followed by [Journal.Replied].
 func (j *Journal) Answered(c *Command, now time.Time) {
+	j.Replying(c, now)
+	j.Replied(c, now)
+}
+
+// Replied counts and logs a lock command whose reply is in the client's socket.
+func (j *Journal) Replied(c *Command, now time.Time) {
 	r := resultOf(c.Kind, c.Outs)
 	j.operation(c.Kind, r, now.Sub(c.Read))
 	if r == resultRead {
@@ -155,12 +161,9 @@ func (j *Journal) Answered(c *Command, now time.Time) {
 	if took := now.Sub(c.Read); took >= SlowerThan {
 		j.slow.add(SlowCommand{At: now, Took: took, Kind: c.Kind.String(), Key: string(shown(c.Ops[0].Swap.Key)), Client: c.Client.Addr()})
 	}
-	for i := range c.Ops {
-		j.noteReturn(c, &c.Ops[i].Swap, &c.Outs[i])
-	}
 	switch {
-	case r == resultApplied:
-		j.noteGrants(c, now)
+	case r == resultApplied && (j.cfg.LogLocks != "" || len(j.cfg.LogLockPatterns) > 0):
+		c.eachChange(func(ch change) { j.logChange(c, ch) })
 	case r == resultNoQuorum:
 		j.noteNoQuorum(c, now)
 	case r == resultHeld && (c.Kind == commands.KindAcquire || c.Kind == commands.KindRenew):
@@ -183,56 +186,6 @@ func (j *Journal) Ran(c *Command, group []byte, changed bool, err error, now tim
 	took := now.Sub(c.Read)
 	if j.operation(c.Kind, r, took); took >= SlowerThan {
 		j.slow.add(SlowCommand{At: now, Took: took, Kind: c.Kind.String(), Key: string(shown(group)), Client: c.Client.Addr()})
-	}
-}
-
-// noteGrants notes when locks were granted, and when they end. A lock that is
-// extended keeps its age.
-func (j *Journal) noteGrants(c *Command, now time.Time) {
-	for i := range c.Ops {
-		swap, out := &c.Ops[i].Swap, &c.Outs[i]
-		if !out.Applied {
-			continue
-		}
-		j.noteGrant(c, swap.Key, swap.Leaf(out.Case), &out.State, out.Case != redlock.CaseMine, now)
-		for k := range out.Parts {
-			p, found := &swap.And[k], &out.Parts[k]
-			leaf := &p.Mine
-			if found.Kind == redlock.Absent {
-				leaf = &p.Absent
-			}
-			j.noteGrant(c, p.Key, leaf, found, found.Kind == redlock.Absent, now)
-		}
-	}
-}
-
-// noteGrant notes what a leaf has given to whoever holds the key now, if anybody.
-func (j *Journal) noteGrant(c *Command, key []byte, leaf *redlock.Leaf, before *redlock.State, fresh bool, now time.Time) {
-	token := leaf.Value
-	switch leaf.Effect {
-	case redlock.Set:
-	case redlock.Expire:
-		token = before.Value
-	case redlock.Delete:
-		if fresh {
-			j.grants.MarkDeleted(grants.HashKey(c.DB, key))
-		}
-		j.logLock(c, key, "lock released")
-		return
-	default:
-		return
-	}
-	at, acquired := j.grants.Time(now), fresh && leaf.Effect == redlock.Set
-	j.grants.Put(grants.LockOf(c.DB, key, token), func(g *grants.Grant) {
-		if leaf.TTL != redlock.KeepTTL {
-			g.Expiry = expiry(at, leaf.TTL)
-		}
-		if acquired {
-			g.Granted, g.Server, g.Client = at, j.server, c.Client.ID()
-		}
-	})
-	if acquired {
-		j.logLock(c, key, "lock taken")
 	}
 }
 

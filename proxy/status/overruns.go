@@ -24,14 +24,14 @@ func (o overrun) String() string { return [...]string{"lapsed", "taken"}[o] }
 
 // Left is how long a lock still lasts that was granted here, or was over 0 if it does not.
 func (j *Journal) Left(db int, key, token []byte) (left time.Duration, known bool) {
-	end := j.grants.Get(grants.LockOf(db, key, token)).Expiry
-	return end - j.grants.Now(), end != 0
+	left, _, known = j.Lease(db, key, token)
+	return left, known
 }
 
 // NoteEnd notes that a lock that another proxy may have granted lasts for so many
 // milliseconds from a time on.
 func (j *Journal) NoteEnd(db int, key, token []byte, from time.Time, ttl int64) {
-	j.grants.Put(grants.LockOf(db, key, token), func(g *grants.Grant) { g.Expiry = expiry(j.grants.Time(from), ttl) })
+	j.grants.Put(grants.LockOf(db, key, token), func(g *grants.Grant) { g.SetTTL(j.grants.Time(from), ttl) })
 }
 
 // noteReturn notes a release or an extend that only the holder of a lock can make.

@@ -15,9 +15,9 @@ def write(text, fence):
     changed = db.execute("UPDATE report SET text = ?, fence = ? WHERE fence <= ?", (text, fence, fence))
     return changed.rowcount == 1
 
-paused = lock(200)
-assert paused and lock(200) is None  # it is held
-time.sleep(0.5)                      # the first client is paused for longer than its lock lives
+paused = lock(2000)
+assert paused and lock(2000) is None  # it is held
+time.sleep(2.5)                       # the first client is paused for longer than its lock lives
 second = lock(5000)
 assert second > paused
 assert write("by the second", second)

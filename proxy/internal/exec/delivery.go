@@ -56,6 +56,13 @@ func (j *job) Changed() bool {
 	return changed
 }
 
+func (j *job) Announce(at time.Time) {
+	if j.group == nil && len(j.ops) > 0 {
+		c := j.record()
+		j.engine.Journal.Replying(&c, at)
+	}
+}
+
 func (j *job) Settle(at time.Time) {
 	for i := range j.ops {
 		j.q.Settle(&j.ops[i])
@@ -63,7 +70,7 @@ func (j *job) Settle(at time.Time) {
 	if c, g := j.record(), j.group; g != nil {
 		j.engine.Journal.Ran(&c, g.name(), g.ran.Changed, g.err, at)
 	} else if len(j.ops) > 0 {
-		j.engine.Journal.Answered(&c, at)
+		j.engine.Journal.Replied(&c, at)
 	}
 }
 

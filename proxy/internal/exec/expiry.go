@@ -26,14 +26,14 @@ type probe struct {
 const maxWaits = 5
 
 // probeIfExpired makes the job start with a read if it presents the token of an expired
-// grant. The lock may have been extended through another proxy.
+// grant. The lock may have been extended or acquired again since; then it outlasts the padding.
 func (j *job) probeIfExpired() {
 	swap := &j.ops[0].Swap
 	if len(j.ops) != 1 || len(swap.And) > 0 || !swap.HasToken || swap.Absent.Effect != redlock.Keep {
 		return
 	}
-	if left, known := j.engine.Journal.Left(j.cmd.DB, swap.Key, swap.Token); known && left <= 0 {
-		j.state, j.probe = probing, &probe{swap: *swap, holder: true, padding: j.q.Grace(redlock.Forever) + left.Milliseconds()}
+	if left, ttl, known := j.engine.Journal.Lease(j.cmd.DB, swap.Key, swap.Token); known && left <= 0 {
+		j.state, j.probe = probing, &probe{swap: *swap, holder: true, padding: j.q.Grace(ttl) + left.Milliseconds()}
 		*swap = redlock.Swap{Key: swap.Key}
 	}
 }

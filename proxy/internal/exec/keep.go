@@ -69,7 +69,9 @@ func (j *job) renewed() {
 	j.restart(func() {
 		if settled = j.claimOps(); settled { // otherwise it was late, and is being retried
 			out = j.outs[0]
-			j.Settle(time.Now())
+			now := time.Now()
+			j.Announce(now)
+			j.Settle(now)
 			j.ops, j.outs, j.stored = nil, nil, nil
 		}
 	})

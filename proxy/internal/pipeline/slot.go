@@ -23,6 +23,8 @@ type Job interface {
 	Valid() bool
 	// Changed reports whether the completed job wrote to the masters.
 	Changed() bool
+	// Announce reports that the reply is about to be written. It is repeated for each attempt.
+	Announce(at time.Time)
 	// Settle reports that the reply entered the socket at or after the given time.
 	Settle(at time.Time)
 	// Release clears a settled job for reuse.

@@ -35,7 +35,7 @@ func (p *Pipeline) write(batches int) {
 			go p.writeBlocking()
 			return
 		}
-		now := time.Now()
+		now := p.announce()
 		err := p.out.Try()
 		p.settle(now)
 		switch {
@@ -57,7 +57,7 @@ func (p *Pipeline) writeBlocking() {
 	p.account()
 	p.mu.Unlock()
 	for !p.out.Empty() {
-		now := time.Now()
+		now := p.announce()
 		err := p.out.Wait(p.cfg.WriteTimeout, p.stillValid)
 		p.settle(now)
 		if err != nil {
@@ -180,8 +180,19 @@ func (p *Pipeline) stillValid() bool {
 	return !slices.ContainsFunc(p.batch[p.settled:], func(s *Slot) bool { return s.job != nil && !s.job.Valid() })
 }
 
-// settle settles the delivered replies. The time is taken before the write, because a
-// client that sleeps for its TTL may be back before this runs.
+// announce precedes a write and returns its time. A client may act on a reply before the
+// write returns, so whatever its next command depends on must be recorded here.
+func (p *Pipeline) announce() time.Time {
+	now := time.Now()
+	for _, s := range p.batch[p.settled:] {
+		if s.job != nil {
+			s.job.Announce(now)
+		}
+	}
+	return now
+}
+
+// settle settles the delivered replies.
 func (p *Pipeline) settle(at time.Time) {
 	for ; p.settled < len(p.batch) && p.batch[p.settled].end <= p.out.Written(); p.settled++ {
 		if job := p.batch[p.settled].job; job != nil {

@@ -118,9 +118,9 @@ func (o *operation) jitter(d time.Duration) time.Duration {
 	return time.Duration(o.q.rand(int64(d) + 1))
 }
 
-// undecided is a round without enough votes: a read is repeated while there is
-// time, and so is what may be repeated if the set of masters has changed under
-// it. Everything else is an error.
+// undecided handles a round without enough votes. A read or extend on which a quorum
+// disagrees is retried while there is time, because a master may only lag. So is any repeatable
+// operation if the membership has changed under it. Everything else is an error.
 func (o *operation) undecided(r *round, t *tally, over bool, do *actions) {
 	if !over && o.deleteHinted(r, t, do) {
 		return
@@ -129,16 +129,13 @@ func (o *operation) undecided(r *round, t *tally, over bool, do *actions) {
 	// Longer each time: where thousands of operations wait, they would keep the masters busy.
 	delay := max((now-o.began)/2, time.Millisecond)
 	delay += o.jitter(delay)
-	if r.class == classRead && t.answered >= t.need && !over && o.op != nil &&
-		!o.followed.Load() && now+delay < o.deadline {
-		r.phase = closed
-		o.q.Stats.ReadRetries.Add(1)
-		do.retry(r, delay)
-		return
-	}
-	again := r.moved() && !over && o.op != nil && r.repeatable() && !o.followed.Load() && now+delay < r.voteBy
+	lags := t.answered >= t.need && (r.class == classRead || r.class == classModify)
+	again := (lags || r.moved()) && !over && o.op != nil && r.repeatable() && !o.followed.Load() && now+delay < r.voteBy
 	r.close(do)
 	if again {
+		if lags && r.class == classRead {
+			o.q.Stats.ReadRetries.Add(1)
+		}
 		do.retry(r, delay)
 		return
 	}

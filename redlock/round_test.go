@@ -524,6 +524,9 @@ func TestExtendMergesAnswers(t *testing.T) {
 				break
 			}
 		}
+		if tt.votes == "mau" { // nobody answers its retry
+			h.pass(time.Second)
+		}
 		out := op.Outcome
 		if h.done != 1 || out.Applied != tt.applied || (out.Err != nil) != tt.fail || out.Err == nil && out.Case != tt.want {
 			t.Errorf("%s: done %d, outcome %+v", tt.name, h.done, out)
@@ -568,6 +571,23 @@ func TestReadIsRepeatedWhileTheAnswersDoNotDecide(t *testing.T) {
 	h.wantDone(1)
 	if op.Outcome.Case != CaseMine || string(op.Outcome.State.Value) != "a" {
 		t.Errorf("outcome %+v", op.Outcome)
+	}
+}
+
+// The acquire went through another proxy, to a master that has failed since and one that lags.
+func TestExtendIsRetriedIfItOvertakesTheAcquire(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(Swap{Key: []byte("k"), Token: []byte("a"), HasToken: true, Mine: Leaf{Effect: Expire, TTL: 5000}})
+	h.mine(0, 1000, true)
+	h.absent(1)
+	h.take(2).Deliver(Answer{Status: Lost})
+	h.wantDone(0)
+	h.pass(3 * time.Millisecond)
+	h.mine(0, 5000, true)
+	h.mine(1, 1000, true)
+	h.wantDone(1)
+	if out := op.Outcome; !out.Applied || out.Err != nil {
+		t.Errorf("outcome %+v", out)
 	}
 }
 

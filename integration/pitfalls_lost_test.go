@@ -38,7 +38,8 @@ func TestALostReplyIsUnknown(t *testing.T) {
 			m := startMasters(t, 3)
 			relays, addrs := relayed(t, m)
 			// Without grant IDs each acquire is one SET on a master, which can be counted.
-			c := dial(t, startProxyOn(t, addrs, "--unique-tokens", "*").Addr)
+			p := startProxyOn(t, addrs, "--unique-tokens", "*")
+			c := dial(t, p.Addr)
 			const locks = 20
 			expect(t, c, "+OK", acquire("before", "mine", lockTTL)...)
 			expect(t, c, ":1", release("before", "mine")...)
@@ -70,6 +71,9 @@ func TestALostReplyIsUnknown(t *testing.T) {
 			}
 			if n := executed(t, m[1], "set") - second; n > tries {
 				t.Errorf("the second master executed %d SETs of acquires that had failed", n)
+			}
+			for _, addr := range addrs {
+				waitVotes(t, p, addr, 1, soon)
 			}
 			expect(t, c, "+OK", acquire("after", "mine", lockTTL)...)
 			expect(t, c, ":1", release("after", "mine")...)

@@ -214,3 +214,14 @@ func setsOf(r *harness.Redis) (float64, error) {
 	calls, _, _ := strings.Cut(rest, ",")
 	return strconv.ParseFloat(calls, 64)
 }
+
+// relay returns an address that reaches a server with an added round trip.
+func (f *field) relay(r *harness.Redis, roundTrip time.Duration) (string, error) {
+	relay, err := harness.StartRelay(r.Addr())
+	if err != nil {
+		return "", err
+	}
+	relay.Delay(roundTrip / 2)
+	f.relays = append(f.relays, relay)
+	return relay.Addr(), nil
+}

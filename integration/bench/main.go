@@ -103,10 +103,10 @@ func readFlags() (*bench, error) {
 	flag.StringVar(&b.plot, "plot", "", "draw the part cycles, or else delay, into this file, as SVG")
 	flag.StringVar(&b.profile, "profile", "", "write a CPU profile of the proxy (default.pgo) to this file instead of measuring")
 	flag.StringVar(&b.update, "update", "", "run the manual's selection (a few minutes) and write the results into this page")
-	delayPage := flag.String("update-delay", "", "run only the part delay (a minute), and write the results into this page and the plot beside it")
+	delayPage := flag.String("update-delay", "", "run only the part delay (three minutes), and write the results into this page and the plot beside it")
 	flag.Parse()
 	if *delayPage != "" {
-		*seconds, *parts = 0.3, "delay"
+		*seconds, b.rounds, *parts = 0.3, 7, "delay"
 	}
 	if b.quick {
 		*seconds, b.rounds, *parts = 0.3, 15, "cycles"

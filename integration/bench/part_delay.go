@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/integration/internal/delayline"
 	"redlock-proxy/integration/internal/harness"
 )
 
@@ -67,7 +69,13 @@ func (b *bench) runDelay() (s section, err error) {
 }
 
 func (b *bench) atDistance(roundTrip time.Duration, callers []int) (rows []delayRow, err error) {
-	delayed := func(f *field, r *harness.Redis) (string, error) { return f.relay(r, roundTrip) }
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // one for the line, one for the callers
+	line, err := delayline.Start(roundTrip / 2)
+	if err != nil {
+		return nil, fmt.Errorf("delay line: %w", err)
+	}
+	defer line.Close()
+	delayed := func(_ *field, r *harness.Redis) (string, error) { return line.Add(r.Addr()) }
 	f, err := b.startFieldVia(delayed, delayMasters)
 	if err != nil {
 		return nil, err
@@ -92,23 +100,12 @@ func (b *bench) atDistance(roundTrip time.Duration, callers []int) (rows []delay
 	return rows, nil
 }
 
-// relay returns an address that reaches a server with an added round trip.
-func (f *field) relay(r *harness.Redis, roundTrip time.Duration) (string, error) {
-	relay, err := harness.StartRelay(r.Addr())
-	if err != nil {
-		return "", err
-	}
-	relay.Delay(roundTrip / 2)
-	f.relays = append(f.relays, relay)
-	return relay.Addr(), nil
-}
-
 func delayTable(rows []delayRow) table {
 	t := table{
 		title: fmt.Sprintf("Acquire p50 in ms, %d masters", delayMasters),
 		head:  []string{"Added round trip", "callers", "redlock-proxy", "redsync", "one Redis", "proxy ÷ one Redis", "redsync ÷ one Redis", "proxy errors"},
 	}
-	ms := func(r *result) string { return fmt.Sprintf("%.1f", r.median(p50Of)/1000) }
+	ms := func(r *result) string { return fmt.Sprintf("%.2f", r.median(p50Of)/1000) }
 	for _, r := range rows {
 		failed, _ := r.proxy.failed()
 		t.rows = append(t.rows, []string{

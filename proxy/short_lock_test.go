@@ -12,7 +12,7 @@ import (
 func TestShortLockDeniesAsSoonAsItsReplyIsWritten(t *testing.T) {
 	keepStory(t, func(t *testing.T, s *Server) {
 		client, server := net.Pipe()
-		defer client.Close()
+		defer func() { _ = client.Close() }()
 		serveSession(s, busyConn{server})
 		sent(t, client, bufio.NewReader(client), "SET lock a NX PX 30", "+OK")
 		other := newKeeper(t, s)

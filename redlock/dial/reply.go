@@ -186,8 +186,12 @@ func (r Reply) Int() int64 {
 	return n
 }
 
-// parseInt is strconv.ParseInt in base 10, but faster for unsigned numbers that cannot overflow.
+// parseInt is strconv.ParseInt in base 10, but faster for unsigned numbers that cannot overflow,
+// and for -1, the length of a nil reply.
 func parseInt[T string | []byte](text T) (n int64, err error) {
+	if string(text) == "-1" {
+		return -1, nil
+	}
 	i := 0
 	for ; i < min(len(text), 18) && text[i]-'0' <= 9; i++ {
 		n = 10*n + int64(text[i]-'0')

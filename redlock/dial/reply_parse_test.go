@@ -6,7 +6,7 @@ import (
 )
 
 func TestParseIntMatchesStrconv(t *testing.T) {
-	for _, text := range []string{"", "0", "007", "-1", "+1", "1:", "/", "1 ", "999999999999999999", "9223372036854775807", "9223372036854775808"} {
+	for _, text := range []string{"", "0", "007", "-1", "-12", "+1", "1:", "/", "1 ", "999999999999999999", "9223372036854775807", "9223372036854775808"} {
 		want, wantErr := strconv.ParseInt(text, 10, 64)
 		if got, err := parseInt(text); got != want || (err == nil) != (wantErr == nil) {
 			t.Errorf("%q: got %d, %v; want %d, %v", text, got, err, want, wantErr)

@@ -1,8 +1,10 @@
 -- The fast path of copy.lua: creates string locks on a master that has no membership record.
 --
 -- KEYS[1] the membership record
--- ARGV    three MessagePack streams: the name and value of each lock and companion; the expiry
---         of each; the companions of the locks that have no tag
+-- ARGV    two MessagePack streams: the name and value of each lock and companion; the expiry
+--         of each
+--
+-- Like an acquire without a grant ID, it leaves a stale companion to expire.
 --
 -- Returns 1, or 0 if it changed nothing because a key exists or the ACL forbids a command.
 local call, record = redis.call, KEYS[1]
@@ -13,7 +15,4 @@ end
 local entries, ends = {cmsgpack.unpack(ARGV[1])}, {cmsgpack.unpack(ARGV[2])}
 if redis.pcall('MSETNX', unpack(entries)) ~= 1 then return 0 end
 for i = 1, #ends do call('PEXPIREAT', entries[2 * i - 1], ends[i]) end
--- Stale companions are rare, and EXISTS needs a third of the lookups of DEL.
-local stale = {cmsgpack.unpack(ARGV[3])}
-if stale[1] and call('EXISTS', unpack(stale)) > 0 then call('DEL', unpack(stale)) end
 return 1

@@ -2,8 +2,9 @@ package masters
 
 import (
 	"hash/maphash"
-	"slices"
 	"sync"
+
+	"redlock-proxy/internal/prefetch"
 )
 
 // maxNameSlots limits a nameSet to 16 MB, or 1.8 million names.
@@ -34,9 +35,20 @@ func (s *nameSet) close() {
 
 // filter removes the names that the set contains, and adds the others to it.
 func (s *nameSet) filter(names []string) []string {
+	hashes := make([]uint64, len(names))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(names, func(name string) bool { return !s.add(max(maphash.String(s.seed, name), 1)) })
+	for i, name := range names {
+		hashes[i] = max(maphash.String(s.seed, name), 1)
+		prefetch.Value(s.slot(hashes[i]))
+	}
+	fresh := names[:0]
+	for i, hash := range hashes {
+		if s.add(hash) {
+			fresh = append(fresh, names[i])
+		}
+	}
+	return fresh
 }
 
 // add reports whether a hash is new, and stores it if there is room.
@@ -68,10 +80,12 @@ func (s *nameSet) grow() {
 	}
 }
 
+func (s *nameSet) slot(i uint64) *uint64 { return &s.slots[i&uint64(len(s.slots)-1)] }
+
 // find returns the slot that holds a hash, or else the free slot for it.
 func (s *nameSet) find(hash uint64) *uint64 {
 	for i := hash; ; i++ {
-		if slot := &s.slots[i&uint64(len(s.slots)-1)]; *slot == hash || *slot == 0 {
+		if slot := s.slot(i); *slot == hash || *slot == 0 {
 			return slot
 		}
 	}

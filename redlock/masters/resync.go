@@ -38,8 +38,8 @@ import (
 // resync_frozen.go adds the rules of record format 4.
 
 const (
-	// resyncWorkers keep the proxy and all masters busy at the same time.
-	resyncWorkers = 6
+	// resyncWorkers keep the proxy and all masters busy, even while many wait for the same master.
+	resyncWorkers = 8
 	// chunkBytes bounds the values that a worker holds, and the names of its unresolved keys.
 	chunkBytes = 256 << 10
 )

@@ -92,14 +92,11 @@ func TestFillEmptyMaster(t *testing.T) {
 		{"ACL SETUSER default -msetnx", "a/0 1h, b/7 9 2h, []"},
 	} {
 		do(t, direct, "DEL", "plain", "tagged", companionKey(oddQuorum, "tagged"))
-		do(t, direct, "SET", companionKey(oddQuorum, "plain"), "8")
+		do(t, direct, "SET", companionKey(oddQuorum, "plain"), "8") // stale, so it must not count
 		servers[0].Must(tt[0])
 		conflicts, err := serverIO{&peer{bare, conn}}.store(t.Context(), fillEmpty, locks)
 		if got := fmt.Sprintf("%s, %s, %v", heldAt(t, bare, "plain"), heldAt(t, bare, "tagged"), conflicts); err != nil || got != tt[1] {
 			t.Errorf("after %s: got %s, %v; want %s", tt[0], got, err, tt[1])
-		}
-		if stale, _ := do(t, direct, "EXISTS", companionKey(oddQuorum, "plain")).AsBool(); stale && len(conflicts) == 0 {
-			t.Errorf("after %s: a stale companion remains", tt[0])
 		}
 	}
 }

@@ -15,24 +15,22 @@ import (
 var fillScript string
 
 // fillBatch holds the arguments of fill.lua.
-type fillBatch struct{ entries, ends, untagged msgpack }
+type fillBatch struct{ entries, ends msgpack }
 
 // pack replaces the batch with the string locks in a prefix of keys, whose length it returns.
 // now is the master's time in milliseconds.
 func (b *fillBatch) pack(keys []found, companion string, now int64) (n int) {
-	*b = fillBatch{b.entries[:0], b.ends[:0], b.untagged[:0]}
+	*b = fillBatch{b.entries[:0], b.ends[:0]}
 	var name, ends []byte
 	for ; n < min(len(keys), readBatch) && len(b.entries) < readBytes; n++ {
 		f := &keys[n]
 		if f.record != nil {
 			continue
 		}
-		name = append(append(name[:0], companion...), f.key...)
 		ends = strconv.AppendInt(ends[:0], now+min(f.ttl, redlock.MaxTTL), 10)
 		b.entries, b.ends = b.entries.text(f.key).text(f.value), b.ends.text(share(ends))
-		if f.tag == (tag{}) {
-			b.untagged = b.untagged.text(share(name))
-		} else {
+		if f.tag != (tag{}) {
+			name = append(append(name[:0], companion...), f.key...)
 			b.entries, b.ends = b.entries.text(share(name)).text(f.tag.String()), b.ends.text(share(ends))
 		}
 	}
@@ -51,7 +49,7 @@ func (s serverIO) fill(ctx context.Context, keys []found) (left []found, err err
 		if n = b.pack(keys, companionKey(name, ""), clock[0]*1000+clock[1]/1000); len(b.entries) == 0 {
 			continue
 		}
-		created, err := s.do(ctx, "EVAL", fillScript, "1", membership.RecordKey(name), share(b.entries), share(b.ends), share(b.untagged)).AsBool()
+		created, err := s.do(ctx, "EVAL", fillScript, "1", membership.RecordKey(name), share(b.entries), share(b.ends)).AsBool()
 		if err != nil {
 			return nil, err
 		}

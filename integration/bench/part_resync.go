@@ -16,36 +16,51 @@ type resyncCost struct {
 }
 
 // runResync compares how the last release and the current build refill an empty master.
+// The variants take turns, because a shared machine's speed changes within minutes.
 func (b *bench) runResync() (s section, err error) {
-	locks := 1_000_000
+	locks, rounds := 1_000_000, 3
 	if b.smoke {
-		locks = 2000
+		locks, rounds = 2000, 1
 	}
 	variants, err := b.variants()
 	if err != nil {
 		return s, err
 	}
+	costs := make([][]resyncCost, len(variants))
+	for range rounds {
+		for i, v := range variants {
+			say("resync: %s", v.name)
+			cost, err := b.resyncOf(v, locks)
+			if err != nil {
+				return s, fmt.Errorf("%s: %w", v.name, err)
+			}
+			costs[i] = append(costs[i], cost)
+		}
+	}
 	t := table{
 		title: fmt.Sprintf("One of %d masters restarts empty and receives %d locks", baselineMasters, locks),
-		head:  []string{"", "speed ÷ first row", "seconds", "proxy CPU, s", "extra proxy memory, MB"},
+		head:  []string{"", "speed ÷ first row", "seconds", "proxy CPU, s", "most extra proxy memory, MB"},
 	}
-	var first time.Duration
 	for i, v := range variants {
-		say("resync: %s", v.name)
-		cost, err := b.resyncOf(v, locks)
-		if err != nil {
-			return s, fmt.Errorf("%s: %w", v.name, err)
-		}
-		if i == 0 {
-			first = cost.took
-		}
-		t.rows = append(t.rows, []string{
-			v.name, fmt.Sprintf("%.2f×", first.Seconds()/cost.took.Seconds()),
-			fmt.Sprintf("%.1f", cost.took.Seconds()), fmt.Sprintf("%.1f", cost.cpu.Seconds()), fmt.Sprint(cost.memory >> 20),
-		})
+		t.rows = append(t.rows, resyncRow(v.name, costs[i], costs[0]))
 	}
 	s.tables = []table{t}
 	return s, nil
+}
+
+// resyncRow summarizes the rounds of a variant beside those of the baseline.
+func resyncRow(name string, rounds, baseline []resyncCost) []string {
+	var speeds, seconds, cpu []float64
+	var memory int64
+	for i, c := range rounds {
+		speeds = append(speeds, baseline[i].took.Seconds()/c.took.Seconds())
+		seconds, cpu, memory = append(seconds, c.took.Seconds()), append(cpu, c.cpu.Seconds()), max(memory, c.memory)
+	}
+	speed := spreadOf(speeds)
+	return []string{
+		name, fmt.Sprintf("%.2f× (%.2f–%.2f)", speed.median, speed.least, speed.most),
+		fmt.Sprintf("%.1f", spreadOf(seconds).median), fmt.Sprintf("%.1f", spreadOf(cpu).median), fmt.Sprint(memory >> 20),
+	}
 }
 
 func (b *bench) resyncOf(v *variant, locks int) (resyncCost, error) {

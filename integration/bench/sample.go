@@ -108,6 +108,11 @@ func (r *result) of(number func(sample) float64) spread {
 	for i, s := range r.Samples {
 		all[i] = number(s)
 	}
+	return spreadOf(all)
+}
+
+// spreadOf sorts some numbers and returns their spread.
+func spreadOf(all []float64) spread {
 	slices.Sort(all)
 	return spread{(all[(len(all)-1)/2] + all[len(all)/2]) / 2, all[0], all[len(all)-1]}
 }

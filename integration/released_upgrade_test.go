@@ -115,6 +115,20 @@ func (f *fleet) wipe(t *testing.T, r *harness.Redis) {
 	}
 }
 
+// removeOrphans checks that the contended locks are free, and deletes their minority copies.
+// A released proxy can stop before it has removed one from a lagging master, and resyncs of the
+// other masters would then spread it (docs/guarantees.md).
+func (f *fleet) removeOrphans(t *testing.T) {
+	t.Helper()
+	var rivals rivalry
+	for i := range len(rivals.holders) {
+		expect(t, dial(t, f.proxies[0].Addr), ":0", "EXISTS", rivals.name(i))
+		for _, r := range f.masters {
+			do(t, r.Addr(), "DEL", rivals.name(i))
+		}
+	}
+}
+
 // inventory is the state that a test has stored, one generation per call of store.
 type inventory struct {
 	kinds       []storedState
@@ -158,6 +172,7 @@ func TestUpgradeFromFirstRelease(t *testing.T) {
 	f.underLoad(t, func() {
 		f.roll(t, binary, func(p *harness.Proxy) { stored.verify(t, p) })
 	})
+	f.removeOrphans(t)
 	for _, r := range f.masters[:2] {
 		f.wipe(t, r)
 	}

@@ -1,17 +1,9 @@
 package masters
 
 import (
-	"testing"
-
 	"redlock-proxy/redlock"
+	"testing"
 )
-
-// twoKeys is a change of a and b where neither exists, or both hold a token.
-func twoKeys(token string, absent, mine redlock.Leaf) redlock.Swap {
-	look := redlock.Leaf{Effect: redlock.Learn}
-	return redlock.Swap{Key: []byte("a"), Token: []byte(token), HasToken: true, Absent: absent, Mine: mine, Other: look, Wrong: look,
-		And: []redlock.Part{{Key: []byte("b"), Token: []byte(token), HasToken: true, Absent: absent, Mine: mine}}}
-}
 
 func TestSeveralKeysOverMasters(t *testing.T) {
 	t.Parallel()

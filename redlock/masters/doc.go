@@ -13,8 +13,42 @@
 //   - Whenever something changes about a master, package membership decides anew who
 //     may vote, and the records that follow are written (reconciler.go).
 //   - A master that may have lost locks gets those of the others first (restore.go,
-//     resync.go), or waits until none of them can be alive (horizon.go).
-//   - What a master executes is in the .lua files.
+//     package resync), or waits until none of them can be alive (horizon.go).
+//
+// This package decides who votes. The packages under internal/ handle keys, and never import
+// it: codec encodes calls, replica reads and writes one master, resync fills a master, and
+// keyscan lists keys.
+//
+// # Goroutines
+//
+// For each master in each database:
+//
+//	upstream.supervise   dials, and watches the connection; starts upstream.inspect every second
+//	worker.run           encodes and sends batches, unless a lone caller sends its own
+//	the reader           of the connection: judges replies, and delivers answers
+//
+// For each database, and one goroutine per embedded master:
+//
+//	reconciler.run       decides who votes, and writes the membership records
+//	reconciler.restore   one task per master that may have lost locks, with the resync's workers
+//	reconciler.measure   lowers the max-expiry watermark to the last lock
+//	upgrader.follow      drives the upgrade to record format 4
+//	database.scrub       compares the masters, if this proxy holds the lease
+//
+// For each cluster, health.Log reports changes of health. Background work waits only in a
+// task.Scheduler and reaches masters only through replica.IO, so the simulation runs it unchanged.
+//
+// # Lock order
+//
+//  1. reconciler.mu of a database other than 0
+//  2. reconciler.mu of database 0
+//  3. stageCache.mu; worker.sending
+//  4. upstream.mu, which only the methods of upstream take. The exception is
+//     reconciler.compareClocks, which holds those of all masters, in their order.
+//
+// Cluster.mu and the mutexes of meter, stallWatch, the worker's queue and a connection's
+// pipeline guard only their own fields. Records are written under reconciler.mu; no I/O happens
+// under upstream.mu.
 //
 // How votes are counted is package redlock's business. The simulation of all of it,
 // with masters and proxies that fail, is in simulation_test.go.

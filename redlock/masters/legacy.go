@@ -64,9 +64,8 @@ func (u *upstream) hasLegacyProxy() bool {
 }
 
 // withLegacyWarning adds the old proxy to a summary while it interferes with a migration.
-func (c *Cluster) withLegacyWarning(h health.Summary) health.Summary {
-	root := c.inUse()[0].reconciler
-	if root == nil || !slices.ContainsFunc(root.ups, (*upstream).hasLegacyProxy) {
+func withLegacyWarning(h health.Summary, masters []*upstream) health.Summary {
+	if !slices.ContainsFunc(masters, (*upstream).hasLegacyProxy) {
 		return h
 	}
 	step := legacyRemedy

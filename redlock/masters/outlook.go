@@ -39,11 +39,9 @@ func outlook(expiry, limit time.Duration) (time.Duration, string) {
 // durableMembers counts the members that persisted every write when they were last connected.
 func (s *reconciler) durableMembers() (n int) {
 	for _, u := range s.ups {
-		u.mu.Lock()
-		if u.member && u.facts != nil && u.facts.durable {
+		if state := u.snapshot(); state.member && state.durable {
 			n++
 		}
-		u.mu.Unlock()
 	}
 	return n
 }

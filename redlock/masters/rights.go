@@ -36,24 +36,15 @@ func (u *upstream) checkRights(conn *masterConn) {
 }
 
 // withRightsWarning adds the permissions that masters deny to a summary.
-func (c *Cluster) withRightsWarning(h health.Summary) health.Summary {
-	root := c.inUse()[0].reconciler
-	if root == nil {
-		return h
-	}
+func withRightsWarning(h health.Summary, masters []*upstream) health.Summary {
 	var denials []string
-	for _, u := range root.ups {
-		u.mu.Lock()
-		if u.conn != nil && u.facts.denied != "" {
-			denials = append(denials, u.Name()+" denies "+u.facts.denied)
+	for _, u := range masters {
+		if state := u.snapshot(); state.conn != nil && state.denied != "" {
+			denials = append(denials, u.Name()+" denies "+state.denied)
 		}
-		u.mu.Unlock()
 	}
 	if len(denials) == 0 {
 		return h
 	}
-	h.Tone = max(h.Tone, health.Act)
-	h.Sentence += " Required permissions are missing: " + strings.Join(denials, "; ") + "."
-	h.Step = strings.TrimSpace(strings.TrimPrefix(h.Step, "Nothing to do.") + " Grant the permissions in docs/deployment.md.")
-	return h
+	return withWarning(h, "Required permissions are missing: "+strings.Join(denials, "; ")+".", "Grant the permissions in docs/deployment.md.")
 }

@@ -58,8 +58,8 @@ var Bugs = []Bug{{
 }, {
 	Name: "clocks may step",
 	File: "redlock/masters/clocks.go",
-	Old:  "if !v.clock.observe(lo, hi, received, v.drift) {",
-	New:  "if fits := v.clock.observe(lo, hi, received, v.drift); !fits && false {",
+	Old:  "if !v.clock.Observe(lo, hi, received, v.drift) {",
+	New:  "if fits := v.clock.Observe(lo, hi, received, v.drift); !fits && false {",
 }, {
 	Name: "an emptied master's record is put back at once",
 	File: "redlock/membership/rules.go",

@@ -1,10 +1,9 @@
 package pipeline
 
 import (
-	"time"
-
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/resp"
+	"time"
 )
 
 // Job executes a command on the masters, as one or more operations.
@@ -142,12 +141,6 @@ func (s *Slot) Access(cacheable bool) {
 	s.p.accessed, s.tracked.cacheable = true, s.tracked.cacheable || cacheable
 }
 
-// IsFirst reports whether all earlier replies are delivered.
-func (s *Slot) IsFirst() bool {
-	s.p.mu.Lock()
-	defer s.p.mu.Unlock()
-	return s.p.head == s.seq
-}
 
 // Remove takes the last, uncommitted slot out of the pipeline. Reader only.
 func (s *Slot) Remove() {

@@ -1,0 +1,26 @@
+package codec
+
+import (
+	"redlock-proxy/redlock/membership"
+)
+
+// CompanionKey is where a master stores the [Tag] of a lock.
+func CompanionKey(quorum, key string) string { return membership.OwnKey(quorum, "g:"+key) }
+
+// FenceKeys are the KEYS of fenceScript behind the lock.
+func FenceKeys(quorum string, key []byte) [3]string {
+	return [...]string{membership.OwnKey(quorum, "fence:"+string(key)), membership.OwnKey(quorum, "fence"), membership.OwnKey(quorum, "fence floor")}
+}
+
+// HorizonKey lives as long as any lock may, see above.
+func HorizonKey(quorum string) string { return membership.OwnKey(quorum, "horizon") }
+
+// MeasuredKey is there while horizons are measured, see measure.go.
+func MeasuredKey(quorum string) string { return membership.OwnKey(quorum, "measured") }
+
+// OffsetsKey holds the masters' clock offsets. It has no TTL, which a step could end, and is separate
+// from the membership record, where older releases remove unknown fields.
+func OffsetsKey(quorum string) string { return membership.OwnKey(quorum, "clocks") }
+
+// ShiftKey holds the progress of the pass.
+func ShiftKey(quorum string) string { return membership.OwnKey(quorum, "shift") }

@@ -1,0 +1,95 @@
+package keyscan
+
+import (
+	"context"
+	"errors"
+	"redlock-proxy/redlock/masters/internal/replica"
+	"redlock-proxy/redlock/membership"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// source lets read ask one master, until ctx ends. After an error nothing counts that
+// was read.
+type source func(ctx context.Context, read func(replica.Reader) error) error
+
+// readAll reads all masters at the same time, and returns by place why what one of
+// them has said does not count. When enough have answered, the others have as long
+// again, and a little more.
+func readAll(ctx context.Context, masters []source, enough int, read func(place int, r replica.Reader) error) []error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		began    = time.Now()
+		why      = make([]error, len(masters))
+		answered atomic.Int32
+		all      sync.WaitGroup
+	)
+	for place, master := range masters {
+		all.Go(func() {
+			err := master(ctx, func(r replica.Reader) error { return read(place, r) })
+			switch {
+			case err == nil && int(answered.Add(1)) == enough:
+				time.AfterFunc(time.Since(began)+readPatience, cancel)
+			case err != nil && ctx.Err() != nil:
+				err = errors.New("no answer in time")
+			}
+			why[place] = err
+		})
+	}
+	all.Wait()
+	return why
+}
+
+// readPatience is how long a master may take more than twice the time of the others.
+const readPatience = 100 * time.Millisecond
+
+// sources are the masters of a quorum by place: those that vote, or all.
+func (d *Directory) sources(v *membership.Voters, votes bool) (all []source) {
+	for _, k := range v.Masters {
+		all = append(all, func(ctx context.Context, read func(replica.Reader) error) error {
+			if k == membership.Nobody {
+				return errors.New(membership.ReasonUnknownMember)
+			}
+			return d.Members[k].Read(ctx, votes, read)
+		})
+	}
+	return all
+}
+
+// errEnough ends the reading of names. It is no fault.
+var errEnough = errors.New("enough names")
+
+// firstNames returns the first n names of a master that match, in alphabetical order and
+// each once, and whether there are more. If more than most match, only as many are
+// looked at: reading all of a million takes seconds of a processor.
+func firstNames(r replica.Reader, f replica.KeyFilter, n, most int) (names []string, more bool, err error) {
+	taken, size := 0, 0
+	cut := func() error {
+		slices.Sort(names)
+		if names = slices.Compact(names); len(names) > n {
+			names, more = names[:n], true
+		}
+		if size = replica.SizeOf(names); size > maxKeysSize {
+			return ErrTooManyKeys
+		}
+		return nil
+	}
+	err = r.Names(f, func(page []string) error {
+		names, taken, size = append(names, page...), taken+len(page), size+replica.SizeOf(page)
+		switch {
+		case taken > most:
+			more = true
+			return errEnough
+		case len(names) > 2*n || size > maxKeysSize:
+			return cut()
+		}
+		return nil
+	})
+	if err == nil || err == errEnough {
+		err = cut()
+	}
+	return names, more, err
+}

@@ -1,0 +1,50 @@
+// Package mastertest holds the test helpers that masters and its inner packages share.
+package mastertest
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/resp/realredis"
+)
+
+// Client is a plain rueidis client of a server, and a connection that shows its
+// replies as they come.
+type Client struct {
+	rueidis.Client
+	Raw *dial.Conn
+}
+
+// ClientOf connects to a server until the test ends.
+func ClientOf(t *testing.T, s *realredis.Server) Client {
+	t.Helper()
+	c, err := rueidis.NewClient(rueidis.ClientOption{
+		InitAddress: []string{s.Addr}, ForceSingleClient: true, DisableCache: true, AlwaysRESP2: true, DisableRetry: true,
+		Dialer: net.Dialer{Timeout: time.Second},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	conn, err := net.Dial("tcp", s.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return Client{c, &dial.Conn{Conn: conn}}
+}
+
+// Do runs a command, which may answer an error but must answer.
+func Do(t *testing.T, c rueidis.Client, args ...string) rueidis.RedisResult {
+	t.Helper()
+	r := c.Do(context.Background(), c.B().Arbitrary(args...).Build())
+	if err := r.NonRedisError(); err != nil {
+		t.Fatalf("%v: %v", args, err)
+	}
+	return r
+}

@@ -1,0 +1,9 @@
+// Package replica reads, merges and writes the keys of one master outside the batch path.
+//
+//   - Reading must not delay locks. A [Scanner] has a connection of its own, occupies the
+//     master for a fraction of a millisecond per request, and keeps one reply in memory.
+//   - What was read counts only after [IO.Vouch]. Package masters decides that.
+//   - A write that can remove or replace a lock checks the membership record in the same
+//     script, and returns [ErrAdmitted] if the master may be voting again.
+//   - TTLs are in milliseconds, and a copy never expires before its source.
+package replica

@@ -1,0 +1,49 @@
+package replica
+
+import (
+	"redlock-proxy/redlock/glob"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp/keyspace"
+	"slices"
+	"strings"
+)
+
+// KeyFilter says which keys are asked for.
+type KeyFilter struct {
+	Pattern []byte // as in KEYS; nil: any
+	Type    string // as in SCAN … TYPE; empty: any
+}
+
+// SizeOf is the number of bytes of some keys.
+func SizeOf(keys []string) (n int) {
+	for _, key := range keys {
+		n += len(key)
+	}
+	return n
+}
+
+// Accepts reports whether a key of a type is asked for.
+func (f *KeyFilter) Accepts(key, typ string) bool {
+	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, typ))
+}
+
+// Matches reports whether an embedded master lists a string at this key.
+func (f *KeyFilter) Matches(key string) bool { return f.Accepts(key, TypeString) }
+
+// GroupOf returns the name of a key's group.
+func GroupOf(key string) string { return string(keyspace.Group([]byte(key))) }
+
+// The types that TYPE answers for the keys of a proxy.
+const (
+	TypeNone   = "none"
+	TypeString = "string"
+	TypeHash   = "hash"
+)
+
+// InlineBytes is the size of the largest group that is decoded from a master's copy. A larger
+// one is read through the register.
+const InlineBytes = 4 << 10
+
+func WithoutOwn(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool { return strings.HasPrefix(key, membership.OwnKeys) })
+}

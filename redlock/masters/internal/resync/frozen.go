@@ -1,0 +1,139 @@
+package resync
+
+import (
+	"cmp"
+	"context"
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock/masters/internal/codec"
+	"redlock-proxy/redlock/masters/internal/replica"
+	"redlock-proxy/redlock/masters/internal/task"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// In record format 4 a resync copies freezes like any record, with the locks frozen in them.
+
+// groupSet is a set of group names that is safe for concurrent use.
+type groupSet struct {
+	names  sync.Map
+	filled atomic.Bool
+}
+
+func (s *groupSet) add(group string) {
+	s.names.Store(strings.Clone(group), nil)
+	s.filled.Store(true)
+}
+
+// hasTagOf reports whether key is a tagged key of a group in the set.
+func (s *groupSet) hasTagOf(key string) bool {
+	group := replica.GroupOf(key)
+	_, ok := s.names.Load(group)
+	return ok && group != key
+}
+
+// noteFreezes applies format 4 to keys that were just read, and has the register resolve
+// those in dispute. The sources showed their records after the keys and overlap every
+// majority, so no key was frozen if none of them has that format.
+func (x *resyncer) noteFreezes(merged []replica.Merged) {
+	if !slices.ContainsFunc(x.Sources, Source.HasFormat4) {
+		return
+	}
+	need := x.To.Need()
+	for i := range merged {
+		f := &merged[i]
+		f.Freezes = true
+		if f.IsAccepted() && f.Acceptors < need {
+			x.unchosen.add(f.Key)
+		}
+		if f.Record != nil && f.InDispute() && x.Tidy != nil {
+			x.Tidy([]byte(f.Key))
+		}
+	}
+}
+
+// write stores keys on the master. Where only that master has frozen the key of a string
+// lock, it gets a frozen copy: the freeze could last as long as the lock.
+func (x *resyncer) write(ctx context.Context, mode replica.CopyMode, keys []replica.Merged) ([]string, error) {
+	conflicts, err := x.To.IO().Store(ctx, mode, keys)
+	if err != nil || len(conflicts) == 0 || x.bare || !keys[0].Freezes {
+		return conflicts, err
+	}
+	var again []replica.Merged
+	for _, f := range keys {
+		if slices.Contains(conflicts, f.Key) {
+			if f.Record == nil {
+				f.Record = replica.BareFreeze
+			}
+			again = append(again, f)
+		}
+	}
+	return x.To.IO().Store(ctx, mode, again)
+}
+
+func (x *resyncer) mayAbstain() bool {
+	return x.Stage() >= stage.Converting && !x.Off.Abstain
+}
+
+// abstain is copyKeys for keys that stay unresolved, because only the master's lost vote could
+// tell a lock from an orphan. It freezes each with a placeholder that lasts as long as any of
+// its copies. The master then counts as silent for that key, and votes on all others.
+func (x *resyncer) abstain(ctx context.Context, first int, names []string) (unresolved []string, err error) {
+	mode := replica.KeepExisting
+	if x.bare {
+		mode = replica.Overwrite
+	}
+	for len(names) > 0 {
+		keys, err := x.read(first, names)
+		if err != nil {
+			return nil, err
+		}
+		names = names[len(keys):]
+		x.noteFreezes(keys)
+		keys = withPlaceholders(keys, x.Marker)
+		if err := x.To.RaiseHorizon(ctx, replica.HorizonOver(keys)); err != nil {
+			return nil, err
+		}
+		conflicts, err := x.To.IO().Store(ctx, mode, keys)
+		if err != nil {
+			return nil, err
+		}
+		x.Meter.Add(len(keys) - len(conflicts))
+		unresolved = append(unresolved, conflicts...)
+	}
+	return unresolved, nil
+}
+
+// withPlaceholders replaces the locks among keys, in place, and drops absent keys. The token
+// must be new, or a decision about an earlier placeholder would void this one.
+func withPlaceholders(keys []replica.Merged, token string) []replica.Merged {
+	for i := range keys {
+		if f := &keys[i]; f.Copies > 0 {
+			f.Value, f.Tag, f.Record, f.Freezes = token, codec.PlaceholderTag, cmp.Or(f.Record, replica.BareFreeze), true
+		}
+	}
+	return slices.DeleteFunc(keys, func(f replica.Merged) bool { return f.Record == nil })
+}
+
+// copyLateFreezes copies the freezes of values that the resync may have given a quorum. A
+// source may have accepted such a value after its scan had passed the value's tagged keys,
+// which would then be frozen only on a minority.
+func (x *resyncer) copyLateFreezes(ctx context.Context) error {
+	if !x.unchosen.filled.Load() {
+		return nil
+	}
+	return task.InParallel(ctx, x.Tasks, len(x.Sources), func(ctx context.Context, source int) error {
+		return x.scanners[source].Names(replica.KeyFilter{Type: replica.TypeHash}, func(page []string) error {
+			page = slices.DeleteFunc(page, func(key string) bool { return !x.unchosen.hasTagOf(key) })
+			unresolved, err := x.copyKeys(ctx, source, page, replica.FillEmpty)
+			if err != nil {
+				return err
+			}
+			if err := x.retry(ctx, source, unresolved); err != nil {
+				return err
+			}
+			return x.Meter.Scanned(ctx)
+		})
+	})
+}

@@ -1,0 +1,117 @@
+package masters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"redlock-proxy/redlock/masters/internal/keyscan"
+	"redlock-proxy/redlock/masters/internal/replica"
+)
+
+// errListing answers those for whom there was no room in Cluster.listing.
+var errListing = errors.New("other clients are listing keys; try again")
+
+// errPattern refuses a pattern before a master is asked.
+var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", keyscan.ErrTooManyKeys, keyscan.MaxPattern)
+
+// Keys lists the clients' keys in a database, sorted: the plain locks that a quorum of
+// masters holds, with whatever value, and the keys in groups.
+//
+// A master that takes more than twice as long to connect as a quorum is left out. A lock
+// that a quorum may hold, because masters that were not read could have it, is listed too:
+// a list without it would call a lock free that may be held. An error that is no
+// [ErrTooManyKeys] says that fewer than a quorum were read.
+func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) ([]string, error) {
+	var keys []string
+	err := c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *database) (err error) {
+		keys, err = d.directory().List(ctx, f)
+		return err
+	})
+	return keys, err
+}
+
+// Scan returns some of the keys that [Cluster.Keys] would list, with the guarantees of
+// Redis's SCAN: start and end at cursor 0; a key that exists throughout is returned, perhaps
+// more than once; a page may be empty. Any proxy on the same masters accepts the cursor.
+func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (keys []string, next uint64, err error) {
+	err = c.listIn(ctx, c.scanning, db, f, func(ctx context.Context, d *database) (err error) {
+		keys, next, err = d.directory().ScanFrom(ctx, from, f)
+		return err
+	})
+	return keys, next, err
+}
+
+// Count returns for how many keys of a database counts is true. It needs time in proportion
+// to the number of keys, and bounded memory. If a master fails, it starts over.
+func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
+	err = c.listIn(ctx, c.listing, db, KeyFilter{}, func(ctx context.Context, d *database) (err error) {
+		n, err = d.directory().Count(ctx, counts)
+		return err
+	})
+	return n, err
+}
+
+// listIn calls read for a database, when there is room for another list.
+func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyFilter, read func(context.Context, *database) error) error {
+	if len(f.Pattern) > keyscan.MaxPattern {
+		return errPattern
+	}
+	d, err := c.database(db)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, keyscan.ListTimeout)
+	defer cancel()
+	select {
+	case room <- struct{}{}:
+		defer func() { <-room }()
+		return read(ctx, d)
+	case <-ctx.Done():
+		return errListing
+	}
+}
+
+func (d *database) directory() *keyscan.Directory {
+	dir := &keyscan.Directory{Quorum: d.quorum, Register: d.register}
+	for _, m := range d.masters {
+		dir.Members = append(dir.Members, m)
+	}
+	return dir
+}
+
+// Survey reads what the masters hold in a database: the first limit keys that
+// match, at most [SurveyLimit], or the first of some if there are very many;
+// those of the proxies are left out. mark tells values apart, which themselves are not
+// kept; it is called from several goroutines.
+//
+// The masters are read one moment after the other, so a lock that changes hands
+// meanwhile may be shown with less copies than it had at any time. A master that
+// takes more than twice as long as a quorum is left out. Masters that do not vote
+// are not read, unless there is no quorum of those that do. The error says that
+// none was read, or that the filter is too long.
+func (c *Cluster) Survey(ctx context.Context, db int, f KeyFilter, limit int, mark func(value []byte) uint64) (result Survey, err error) {
+	err = c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *database) (err error) {
+		result, err = d.directory().Survey(ctx, f, limit, mark)
+		return err
+	})
+	return result, err
+}
+
+// Types of the listing methods of [Cluster].
+type (
+	KeyFilter    = replica.KeyFilter
+	Survey       = keyscan.Survey
+	SurveyedLock = keyscan.SurveyedLock
+	Agreement    = keyscan.Agreement
+)
+
+// The agreements, and the largest number of locks that one survey shows.
+const (
+	Majority    = keyscan.Majority
+	Undecided   = keyscan.Undecided
+	Minority    = keyscan.Minority
+	SurveyLimit = keyscan.SurveyLimit
+)
+
+// ErrTooManyKeys is wrapped by the error of [Cluster.Keys] if the list is too long.
+var ErrTooManyKeys = keyscan.ErrTooManyKeys

@@ -1,0 +1,28 @@
+package masters
+
+// upstreamState is a consistent copy of what other types may read of an upstream.
+type upstreamState struct {
+	conn   *masterConn // nil without a connection
+	votes  bool
+	member bool
+	taken  bool   // another server has its member index
+	record []byte // as last seen; never modified
+	keys   int64  // an estimate of the client keys
+
+	// Of the last connection:
+	durable bool
+	offsets string // the clock offsets that the master had stored
+	denied  string // the permissions that it lacks
+	evicts  bool   // its settings let it evict locks
+}
+
+func (u *upstream) snapshot() upstreamState {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	s := upstreamState{conn: u.conn, member: u.member, taken: u.taken, record: u.raw, keys: u.keys, evicts: u.warned != ""}
+	s.votes, _ = u.check.votes()
+	if f := u.facts; f != nil {
+		s.durable, s.offsets, s.denied = f.durable, f.offsets, f.denied
+	}
+	return s
+}

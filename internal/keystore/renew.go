@@ -30,13 +30,24 @@ func (s *Store) deliver(t *Task, done func(Result, error)) func(Result, error) {
 		case s.overdue(t):
 			done(Result{}, ErrTooLate)
 		default:
-			s.Renew(r, s.deliver(t, done))
+			s.renew(r, s.deliver(t, done))
 		}
 	}
 }
 
+// maxRenewals is how often the TTLs of a late reply are restarted.
+const maxRenewals = 8
+
+// Renewable reports whether a late result may be renewed once more. If not, the reply is [ErrTooLate].
+func (r *Result) Renewable() bool { return r.renewals < maxRenewals }
+
 // Renew restarts the TTLs of a late result. The new result may be late again.
 func (s *Store) Renew(late Result, done func(Result, error)) {
+	late.renewals++
+	s.renew(late, done)
+}
+
+func (s *Store) renew(late Result, done func(Result, error)) {
 	before := late.writes
 	late.writes = make([]written, len(before))
 	errs := make([]error, len(before))

@@ -21,27 +21,25 @@ func (j *job) fence() bool {
 		j.slot.Reply = resp.AppendError(j.slot.Reply[:0], noQuorum(j.fenceErr))
 	case !held:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
-	case j.stored != nil:
-		j.fenceInRegister(token)
-		return true
 	default:
-		j.q.Fence(j.ops[0].Swap.Key, token, j.ops[0].Swap.Absent.Effect == redlock.Set, func(n int64, err error) {
-			if n == 0 && err == nil && j.ops[0].Unified { // the key may have been frozen since
-				j.fenceInRegister(token)
-			} else {
-				j.fenced(n, err)
-			}
-		})
+		j.requestFence(token)
 		return true
 	}
 	return false
 }
 
-func (j *job) fenceInRegister(token []byte) {
-	if s, err := j.engine.store(j.cmd.DB); err != nil {
+func (j *job) requestFence(token []byte) {
+	op := &j.ops[0]
+	key, granted := op.Swap.Key, op.Swap.Absent.Effect == redlock.Set
+	switch s, err := j.engine.store(j.cmd.DB); {
+	case j.stored == nil && !op.Unified:
+		j.q.Fence(key, token, granted, j.fenced)
+	case err != nil:
 		j.fenced(0, err)
-	} else {
-		s.Fence(j.ops[0].Swap.Key, token, j.fenced)
+	case j.stored == nil:
+		s.FenceString(key, token, granted, j.fenced)
+	default:
+		s.Fence(key, token, j.fenced)
 	}
 }
 

@@ -2,6 +2,8 @@ package rules
 
 // Recovery has true for the rules of resync and delayed restart that are switched off.
 type Recovery struct {
+	Reach bool // lower the watermark only after no batch relies on its old value
+
 	Rounds   bool // wait for the rounds that counted the master's old votes
 	Sources  bool // read enough masters to overlap every majority
 	Voting   bool // read only masters that vote

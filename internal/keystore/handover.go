@@ -1,0 +1,33 @@
+package keystore
+
+import (
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// HandoverTask returns the task that decides a swap which Redlock has handed over. It replies
+// with a [redlock.Outcome]. The caller sets Done.
+func HandoverTask(swap *redlock.Swap, h *redlock.Handover) *Task {
+	t := &Task{Handover: h, Locks: true, Renews: true, ReadOnly: keeps(&swap.Other) && keeps(&swap.Wrong)}
+	t.Run = func(keys *keyspace.Keys) any { return Apply(keys, swap) }
+	for k := range swap.Keys() {
+		p := swap.Part(k)
+		t.Keys, t.ReadOnly = append(t.Keys, p.Key), t.ReadOnly && keeps(&p.Absent) && keeps(&p.Mine)
+	}
+	return t
+}
+
+// keeps reports whether a leaf is known to leave its key unchanged.
+func keeps(l *redlock.Leaf) bool { return l.Effect == redlock.Keep }
+
+// FenceString gets the fencing token of a lock that Redlock has granted or read. It continues
+// in the register if the key has been frozen since. The token is 0 if the lock is not held.
+func (s *Store) FenceString(key, token []byte, granted bool, done func(int64, error)) {
+	s.q.Fence(key, token, granted, func(n int64, err error) {
+		if n == 0 && err == nil {
+			s.Fence(key, token, done)
+		} else {
+			done(n, err)
+		}
+	})
+}

@@ -5,104 +5,103 @@ import (
 	"time"
 )
 
-const (
-	lastTTL = 60_000
-	// calmDown is long enough to connect again and to heal.
-	calmDown = 3 * time.Second
-)
+// lastTTL is the TTL of locks that outlive the convergence check, in milliseconds.
+const lastTTL = 60_000
 
-// simEnd looks at what the masters hold when all have been back for a while: all the
-// same, that is, the lock of who holds it, or nothing.
+// simEnd is the history of the unique tokens that may outlive a schedule.
 type simEnd struct {
-	began   bool
-	failed  map[string]bool // tokens of acquires in the last phase that nobody got
+	began   bool            // the clients of the contended lock use such tokens
+	dead    map[string]bool // tokens that were released, or that nobody was granted
 	excused map[string]bool // see isBack
-	freed   map[string]bool // tokens of locks that were released since
-	lost    bool            // a proxy died, and with it what it knew; or the set of masters changed
-
-	abstained bool // a resync left a placeholder, so a key may be undecided or an orphan adopted
 }
 
 func (e *simEnd) begin(s *sim) {
-	if s.cfg.tokens != uniqueTokens || s.cfg.calm || s.cfg.lock != bySetNX {
-		return // copies of one token may look like a lock, and others may give one another TTL
-	}
-	*e = simEnd{began: true, failed: make(map[string]bool), excused: make(map[string]bool), freed: make(map[string]bool)}
+	// Copies of a reused token may look like a lock, and other commands may give one another TTL.
+	e.began = s.cfg.converges && s.cfg.tokens == uniqueTokens && s.cfg.lock == bySetNX
 }
 
-// votes reports whether the master does at every proxy, and has for long enough to be healed.
-func (m *simMaster) votes() bool {
-	for _, l := range m.links {
-		if votes, _ := l.u.check.votes(); !votes || m.s.now < l.u.check.since+time.Second {
-			return false
-		}
-	}
-	return true
-}
-
-// isBack excuses what was left on one master when another one lost its last data, and got the
-// same from its disk or by a resynchronisation: then it is a majority (see
-// docs/guarantees.md).
+// isBack notes that a token was copied to a master. If the token is dead, the copy was made from
+// a leftover, and the two can be a majority: see the known limits in docs/guarantees.md.
 func (e *simEnd) isBack(token string) {
-	if e.began {
+	if e.dead[token] {
 		e.excused[token] = true
 	}
 }
 
+// kill notes that no copy of a token may remain from now on. revive takes that back.
+func (e *simEnd) kill(token string) {
+	if e.dead == nil {
+		e.dead, e.excused = map[string]bool{}, map[string]bool{}
+	}
+	e.dead[token] = true
+}
+
+func (e *simEnd) revive(token string) {
+	delete(e.dead, token)
+	delete(e.excused, token)
+}
+
+// sent notes an acquire, which must leave nothing unless it is granted, or a release.
 func (e *simEnd) sent(c *simClient) {
-	if e.began && !c.got {
-		e.failed[string(c.token)] = true
-	}
-}
-
-func (e *simEnd) got(c *simClient) {
-	c.got = true
 	if e.began {
-		delete(e.failed, string(c.token))
+		e.kill(string(c.token))
 	}
 }
 
-// released is a lock of which no copy must be left either.
-func (e *simEnd) released(c *simClient) {
-	if e.began {
-		e.freed[string(c.token)] = true
-	}
-}
+// got notes that the client's token was granted, or that its release has an unknown outcome.
+func (e *simEnd) got(c *simClient) { e.revive(string(c.token)) }
 
-func (e *simEnd) check(s *sim) {
-	members := s.members()
-	if !e.began || e.lost || e.abstained || slices.ContainsFunc(members, func(m *simMaster) bool { return m.split() || !m.votes() }) {
-		return // a master may wait for the end of locks that it may have forgotten
-	}
-	s.count.checked++
-	for _, pair := range simPairs {
-		e.checkKey(s, members, pair[0])
-	}
-}
-
-func (e *simEnd) checkKey(s *sim, members []*simMaster, key []byte) {
-	// Earlier locks end at different times.
-	const last = lastTTL / 2 * time.Millisecond
-	var holds []string // by member
+// undecidable reports whether only a lost vote could decide a key: one master has a placeholder,
+// and the others hold different values. No maintenance schedule may come to that.
+func (e *simEnd) undecidable(members []*simMaster, name string) bool {
+	abstains, values := false, []string{}
 	for _, m := range members {
-		value, ttl := m.lockAt(key)
-		if time.Duration(ttl)*time.Millisecond <= last {
-			value = nil
+		held := m.held(name)
+		switch l := held.Lock(); {
+		case l != nil && l.Tag.IsPlaceholder():
+			abstains = true
+		case l != nil:
+			values = append(values, l.Value+l.Tag.String())
 		}
-		holds = append(holds, string(value))
-	}
-	if len(slices.Compact(slices.Clone(holds))) > 1 {
-		s.fault("%v after the last fault the masters hold %q", calmDown, holds)
-		return
-	}
-	for _, c := range s.clients {
-		if c.until > s.now+last && c.locks(key) && holds[0] != string(c.token) {
-			s.fault("%s holds %q, the masters hold %q", c.name, c.token, holds[0])
+		if token, ttl := m.lockAt([]byte(name)); held.Record != nil && held.Frozen == nil && ttl != 0 {
+			values = append(values, string(token))
 		}
 	}
-	if (e.freed[holds[0]] || e.failed[holds[0]]) && !e.excused[holds[0]] && !s.cfg.steps {
-		s.fault("%q is left, which nobody has", holds[0])
+	slices.Sort(values)
+	return abstains && len(slices.Compact(values)) > 1 && !members[0].s.cfg.maintenance()
+}
+
+// check compares the contended keys, on which the members agree, with the clients' history.
+func (e *simEnd) check(s *sim) {
+	for _, pair := range simPairs {
+		holder := ""
+		for _, c := range s.clients {
+			if c.until > s.now && c.locks(pair[0]) {
+				holder = string(c.token)
+			}
+		}
+		e.checkKey(s, string(pair[0]), holder)
 	}
+}
+
+// checkKey checks that a key has its holder's token, if it has a holder, and no dead token.
+// It reports whether the key is decided.
+func (e *simEnd) checkKey(s *sim, key, holder string) bool {
+	members := s.members()
+	if e.undecidable(members, key) {
+		s.count.undecidable++
+		return false
+	}
+	switch token, ttl := members[0].lockAt([]byte(key)); {
+	case holder != "" && string(token) != holder:
+		s.fault("%s is held with %q, but the masters have %q", key, holder, token)
+	case !e.dead[string(token)]:
+	case e.excused[string(token)] && !s.cfg.maintenance():
+		s.count.revived++
+	default:
+		s.fault("%s keeps %q for %v, which nobody holds", key, token, time.Duration(ttl)*time.Millisecond)
+	}
+	return true
 }
 
 // locks reports whether a key is one that the client takes.

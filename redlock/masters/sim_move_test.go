@@ -24,6 +24,7 @@ func (s *sim) move() {
 func (m *simMaster) moveAddress(stale func(*simLink) bool) {
 	s := m.s
 	s.count.moved++
+	s.AfterFunc(s.cfg.length+calmDown/2-s.now, m.settle)
 	m.lose(func() {
 		links, old := m.links, *m
 		old.before, m.before = nil, &old

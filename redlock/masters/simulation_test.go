@@ -13,6 +13,7 @@ var (
 	simSchedules = flag.Int("sim.schedules", 100, "number of random schedules of the simulation")
 	simSeed      = flag.Uint64("sim.seed", 0, "run only this schedule, and print it")
 	simFirst     = flag.Uint64("sim.first", 1, "number of the first schedule")
+	simAll       = flag.Bool("sim.all", false, "continue after a schedule has failed")
 	simParallel  = flag.Int("sim.parallel", 1, "schedules that run at once")
 )
 
@@ -21,10 +22,10 @@ var (
 func TestSimulation(t *testing.T) {
 	n := *simSchedules
 	c := simulate(t, n, func(*simConfig) {})
+	t.Logf("%d schedules: %+v", n, c)
 	if *simSeed != 0 || t.Failed() {
 		return
 	}
-	t.Logf("%d schedules: %+v", n, c)
 	for what, enough := range map[string]bool{
 		"grants":                               c.grants >= 5*n,
 		"copies undone":                        c.undone >= n,
@@ -49,7 +50,8 @@ func TestSimulation(t *testing.T) {
 		"steps of clocks":                      c.steps > 0,
 		"proxies that stood still":             c.stops > 0,
 		"proxies that died":                    c.deaths > 0,
-		"looks for copies that are left":       c.checked > 0,
+		"convergence checks":                   c.checked+c.endless == n && c.endless <= n/50,
+		"rolling restarts":                     c.rolled > 0,
 	} {
 		if !enough {
 			t.Errorf("too few %s to test anything", what)
@@ -96,7 +98,7 @@ func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
 	var next atomic.Uint64
 	for range max(*simParallel, 1) {
 		wg.Go(func() {
-			for i := next.Add(1); i <= uint64(n) && !t.Failed(); i = next.Add(1) {
+			for i := next.Add(1); i <= uint64(n) && (*simAll || !t.Failed()); i = next.Add(1) {
 				seed := *simFirst + i - 1
 				s := runSeed(seed, func(c *simConfig) { c.format = formatOf(seed); fix(c) })
 				mu.Lock()
@@ -112,7 +114,7 @@ func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
 
 func report(t *testing.T, seed uint64, s *sim) {
 	for _, f := range s.faults {
-		t.Errorf("seed %d (%+v): %s\nreplay: go test ./redlock/masters -run '%s$' -sim.seed=%d -v", seed, s.cfg, f, t.Name(), seed)
+		t.Errorf("seed %d (%v): %s\nreplay: go test ./redlock/masters -run '%s$' -sim.seed=%d -v", seed, &s.cfg, f, t.Name(), seed)
 	}
 }
 

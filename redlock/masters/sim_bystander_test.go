@@ -1,0 +1,134 @@
+package masters
+
+import (
+	"fmt"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// bystander is a client with a key of its own, which it changes rarely and locks for long. No
+// later command hides what a master missed there, so only repair makes the masters agree.
+type bystander struct {
+	*episode
+	token string        // of the lock that it holds, or empty
+	until time.Duration // when that expires
+}
+
+const bystanders = 4
+
+// startBystanders starts them late in most schedules, because a delayed restart waits for their locks.
+func (s *sim) startBystanders() {
+	from := s.between(0, float64((s.cfg.length - s.cfg.last).Milliseconds()))
+	switch {
+	case !s.cfg.converges:
+		return
+	case s.cfg.calamities:
+		from = s.cfg.length - s.cfg.last
+	case s.cfg.rolling != nil:
+		from = 0
+	}
+	for i := range bystanders {
+		e := &episode{keyspaceSim: &keyspaceSim{sim: s, healthyFrom: millis(never)}, key: fmt.Sprint("b", i)}
+		if i%2 == 1 {
+			e.key = "{b}" + e.key
+		}
+		b := &bystander{episode: e}
+		s.bystanders = append(s.bystanders, b)
+		s.AfterFunc(from+s.between(0, 100), b.step)
+	}
+}
+
+func (b *bystander) next() { b.AfterFunc(b.between(20, 900), b.step) }
+
+func (b *bystander) step() {
+	switch x := b.rand.Float64(); {
+	case b.now > b.cfg.length:
+	case b.token == "":
+		b.acquire()
+	case x < 0.15:
+		b.extend(func(bool) { b.next() })
+	case x < 0.25:
+		b.acquire()
+	case x < 0.3 && b.cfg.format == format4:
+		b.script([]string{"STRLEN " + b.key}, func([]keyspace.Reply, bool) { b.next() })
+	case x < 0.4 && b.cfg.format == format4:
+		b.release("GETDEL", redlock.Swap{Key: []byte(b.key), Other: redlock.Leaf{Effect: redlock.Delete}, Shows: true})
+	case x < 0.5:
+		b.release("DEL", redlock.Swap{Key: []byte(b.key), Other: redlock.Leaf{Effect: redlock.Delete}, Wrong: redlock.Leaf{Effect: redlock.Delete}})
+	default:
+		b.release("release", unlockSwap(b.key, b.token))
+	}
+}
+
+func (b *bystander) acquire() {
+	token := b.freshToken()
+	swap := lockSwap(b.key, token)
+	swap.Absent.TTL = lastTTL
+	b.end.kill(token)
+	b.swap("acquire "+token, swap, func(out redlock.Outcome, ok bool) {
+		if !ok || out.Applied {
+			b.end.revive(token)
+		}
+		if ok && out.Applied {
+			if b.token != "" {
+				b.fault("%s has two holders", b.key)
+			}
+			b.token, b.until = token, b.now+millis(lastTTL)
+		}
+		b.next()
+	})
+}
+
+func (b *bystander) extend(then func(ok bool)) {
+	swap := extendSwap(b.key, b.token)
+	swap.Mine.TTL = lastTTL
+	b.swap("extend", swap, func(out redlock.Outcome, ok bool) {
+		if ok && !out.Applied {
+			b.fault("%s: the holder's extend answered 0", b.key)
+		}
+		then(ok)
+	})
+}
+
+// release gives the lock up. If the outcome is unknown, the key is not used again: the command
+// may still take effect.
+func (b *bystander) release(what string, swap redlock.Swap) {
+	token := b.token
+	b.token = ""
+	b.end.kill(token)
+	b.swap(what, swap, func(out redlock.Outcome, ok bool) {
+		if !ok {
+			b.end.revive(token)
+			return
+		}
+		if !out.Applied {
+			b.fault("%s: the holder's %s answered 0", b.key, what)
+		}
+		b.next()
+	})
+}
+
+// checkBystanders compares their keys with their history. Each holder then extends and
+// releases its lock, which must leave nothing.
+func (s *sim) checkBystanders() {
+	var released []*bystander
+	for _, b := range s.bystanders {
+		if s.now+time.Second > b.until {
+			b.token = "" // a delayed restart has outlasted the lock
+		}
+		if s.end.checkKey(s, b.key, b.token) && b.token != "" {
+			b.healthyFrom, released = s.now, append(released, b)
+			b.extend(func(bool) { b.release("release", unlockSwap(b.key, b.token)) })
+		}
+	}
+	s.runFor(convergePoll)
+	for _, b := range released {
+		for _, m := range s.members() {
+			if token, ttl := m.lockAt([]byte(b.key)); ttl != 0 && len(s.faults) == 0 {
+				s.fault("m%d keeps %q at %s after its release on healthy masters", m.index, token, b.key)
+			}
+		}
+	}
+}

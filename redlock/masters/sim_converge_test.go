@@ -1,0 +1,174 @@
+package masters
+
+import (
+	"fmt"
+	"redlock-proxy/redlock/membership"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/keyscan"
+	"redlock-proxy/redlock/masters/internal/replica"
+)
+
+// Every random schedule ends with a convergence check. Without help from clients, all masters
+// must vote again and hold the same keys, and those keys must agree with what clients were told.
+
+const (
+	// calmDown is long enough to connect again and to finish all commands.
+	calmDown = 3 * time.Second
+	// repairBound is how long masters may differ once all vote. It covers a takeover of the
+	// scrub's lease, two passes, and the repair of what they find.
+	repairBound = 8 * time.Second
+	// recoveryBound is how long a delayed restart can take if every key has a TTL.
+	recoveryBound = 2 * lastTTL * time.Millisecond
+
+	convergePoll = 250 * time.Millisecond
+)
+
+// converge runs the check, unless the schedule has already failed.
+func (s *sim) converge() {
+	for _, m := range s.masters {
+		m.stopped = min(m.stopped, s.now)
+	}
+	if !s.cfg.converges || !s.awaitVotes() {
+		return
+	}
+	if s.await(repairBound, s.divergence) {
+		s.count.checked++
+		s.end.check(s)
+		s.checkBystanders()
+	}
+}
+
+// await runs the schedule until problem returns nothing, and reports whether it did in time.
+func (s *sim) await(bound time.Duration, problem func() string) bool {
+	for deadline := s.now + bound; len(s.faults) == 0; s.runFor(convergePoll) {
+		switch what := problem(); {
+		case what == "":
+			return true
+		case s.now >= deadline:
+			s.fault("%v after the faults: %s", s.now-s.cfg.length, what)
+		}
+	}
+	return false
+}
+
+func (s *sim) runFor(d time.Duration) {
+	s.AfterFunc(d, func() {})
+	s.run(s.now + d)
+}
+
+// awaitVotes waits until every member votes at every proxy. It gives up on a delayed restart
+// that has no end or takes an hour, for a key without a TTL: no key survives that.
+func (s *sim) awaitVotes() bool {
+	endless := false
+	return s.await(recoveryBound, func() string {
+		for _, m := range s.members() {
+			i := slices.IndexFunc(s.proxies, func(p *simProxy) bool { return !p.reaches(m) })
+			if i < 0 {
+				continue
+			}
+			u := s.proxies[i].links[m.index].u
+			if u.claim.Leaves() { // a removal has failed, and its error tells the operator to do this
+				s.proxies[i].Start(func() { s.proxies[i].reconciler.give(m.index, membership.Admit) })
+			}
+			if endless = u.barred == membership.Uncertain || time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound; !endless {
+				return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, u.Down())
+			}
+			s.count.endless++
+			break
+		}
+		return ""
+	}) && !endless
+}
+
+// reaches reports whether the proxy counts the votes of this very server.
+func (p *simProxy) reaches(m *simMaster) bool {
+	return !p.away() && p.links[m.index].master == m && p.votes().Has(m.index)
+}
+
+// divergence describes a key that the members hold differently, or that needs cleaning up.
+func (s *sim) divergence() string {
+	members := s.members()
+	for _, m := range members {
+		for _, name := range m.names() {
+			if s.end.undecidable(members, name) {
+				continue
+			}
+			if litter := m.litterAt(name); litter != "" {
+				return fmt.Sprintf("m%d keeps %s at %s", m.index, litter, name)
+			}
+			for _, o := range members {
+				if a, b := m.describe(name), o.describe(name); a != b {
+					return fmt.Sprintf("%s is %s on m%d, but %s on m%d", name, a, m.index, b, o.index)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// describe spells what must be equal on all masters at a key.
+func (m *simMaster) describe(name string) string {
+	token, ttl := m.lockAt([]byte(name))
+	text := "absent"
+	if ttl != 0 {
+		text = fmt.Sprintf("%q", token)
+	}
+	if held := m.held(name); held.IsAccepted() {
+		text += fmt.Sprintf(" (ballot %v)", held.Accepted())
+	}
+	return text
+}
+
+func (m *simMaster) held(name string) replica.Copy {
+	return storeReader{m.store, m.wall()}.copyAt(name, replica.WholeValue)
+}
+
+// litterAt names a placeholder, a frozen copy, an unfinished transaction, or a record without
+// an expiry that no key needs.
+func (m *simMaster) litterAt(name string) string {
+	held := m.held(name)
+	if held.Record == nil || m.s.cfg.format == format3 {
+		return ""
+	}
+	d := &keyscan.Directory{Quorum: m.s.proxies[0].quorum}
+	group := d.ContentsOf(&replica.Copy{Record: m.recordAt(replica.GroupOf(name))})
+	need := group.Keys.LifeOf([]byte(name))
+	if name == replica.GroupOf(name) {
+		need = group.Keys.Life()
+	}
+	switch {
+	case held.Frozen != nil && held.Frozen.Tag.IsPlaceholder():
+		return "a placeholder"
+	case held.Frozen != nil:
+		return "a frozen copy"
+	case group.Pending():
+		return "an unfinished transaction"
+	case redlock.IsForever(held.TTL) && !redlock.IsForever(need):
+		return "an endless record"
+	}
+	return ""
+}
+
+// checkTidy checks that no master keeps litter.
+func (s *sim) checkTidy() {
+	for _, m := range s.masters {
+		for _, name := range m.names() {
+			if litter := m.litterAt(name); litter != "" {
+				s.fault("m%d keeps %s at %s", m.index, litter, name)
+			}
+		}
+	}
+}
+
+// votes reports whether the master does at every proxy, and has for long enough to be healed.
+func (m *simMaster) votes() bool {
+	for _, l := range m.links {
+		if votes, _ := l.u.check.votes(); !votes || m.s.now < l.u.check.since+time.Second {
+			return false
+		}
+	}
+	return true
+}

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/internal/invariant"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
 )
@@ -60,6 +61,7 @@ type Quorum struct {
 	pad         padding
 	gate        *admission.Gate
 	off         rules.Off
+	invariants  invariant.Checker // nil if they are not checked
 	revocations *Revocations
 	roundsEnd   func() time.Duration
 	wall        func() int64
@@ -95,6 +97,7 @@ func New(cfg Config) *Quorum {
 		grants:      cfg.Grants,
 		pad:         padding{ppm: int64(cfg.DriftPPM), maxSlack: cfg.OpTimeout.Milliseconds() / slackShare, off: cfg.Off.Slack},
 		off:         cfg.Off,
+		invariants:  invariant.For(cfg.Clock),
 		revocations: cfg.Revocations,
 		roundsEnd:   cfg.RoundsEnd,
 		wall:        cfg.Wall,

@@ -119,6 +119,9 @@ func (s *sim) checkBystanders() {
 			b.token = "" // a delayed restart has outlasted the lock
 		}
 		if s.end.checkKey(s, b.key, b.token) && b.token != "" {
+			if s.cfg.distance > 0 {
+				b.on(0) // the others are too far away for a command of two rounds
+			}
 			b.healthyFrom, released = s.now, append(released, b)
 			b.extend(func(bool) { b.release("release", unlockSwap(b.key, b.token)) })
 		}

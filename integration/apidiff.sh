@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 export LC_ALL=C
 export GOFLAGS="${GOFLAGS:-} -pgo=off -buildvcs=false"
 
-releases=(9b7504e e2ac49e)
+releases=(9b7504e e2ac49e 8f5a896)
 module=$(go list -m)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -45,13 +45,13 @@ func beginUpgrade(t *testing.T, p *harness.Proxy, options ...string) {
 	}
 }
 
-func stateByRelease() map[string][]storedState {
-	return map[string][]storedState{harness.FirstRelease: firstReleaseState(), harness.LastRelease: lastReleaseState()}
+func format3StateByRelease() map[string][]storedState {
+	return map[string][]storedState{harness.FirstRelease: firstReleaseState(), harness.Format3Release: format3State()}
 }
 
 func TestFormatUpgradeOfReleasedData(t *testing.T) {
 	t.Parallel()
-	for release, kinds := range stateByRelease() {
+	for release, kinds := range format3StateByRelease() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			old := releasedBinary(t, release)
@@ -100,7 +100,7 @@ func setStages(t *testing.T, m masters, stages ...int) {
 
 func TestFormatUpgradeResumes(t *testing.T) {
 	t.Parallel()
-	for release, kinds := range stateByRelease() {
+	for release, kinds := range format3StateByRelease() {
 		for step, interruptions := range map[string][][]int{
 			"draining on one master":                    {{1}},
 			"draining":                                  {{1, 1, 1}},
@@ -135,7 +135,7 @@ func resumeUpgrade(t *testing.T, old string, kinds []storedState, interruptions 
 func TestFormatUpgradeGivesEachTaggedKeyOneValue(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	old := startReady(t, releasedBinary(t, harness.LastRelease), m)
+	old := startReady(t, releasedBinary(t, harness.Format3Release), m)
 	states := []storedState{{name: "{t}"}, {name: "{t}", db: 3}}
 	for _, s := range states {
 		s.run(t, old, 0, "INCR {t}n -> :1", "HSET {t}both f v -> :1")

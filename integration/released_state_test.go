@@ -51,7 +51,7 @@ func firstReleaseState() []storedState {
 		`GET @ -> "mine"`, "SETNX @ rival -> :0", "ttl-within @ 86000 87000 -> :1"))
 }
 
-func lastReleaseState() []storedState {
+func format3State() []storedState {
 	return append(storedLocks(),
 		storedValue("no-ttl", 0, []string{"SETNX @ mine -> :1"}, `GET @ -> "mine"`, "SETNX @ rival -> :0", "TTL @ -> :-1"),
 		storedValue("hash", 0, []string{"HSET @ owner 1 mode write -> :2", "EXPIRE @ 600 -> :1"},
@@ -66,6 +66,9 @@ func lastReleaseState() []storedState {
 		storedState{name: "deleted", store: []string{"INCR @ -> :1", "DEL @ -> :1"}, verify: []string{"EXISTS @ -> :0"}},
 	)
 }
+
+// lastReleaseState needs record format 4.
+func lastReleaseState() []storedState { return append(format3State(), adoptedState()...) }
 
 // run sends steps to a proxy. Each generation has its own key.
 func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps ...string) {

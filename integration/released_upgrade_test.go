@@ -181,14 +181,28 @@ func TestUpgradeFromFirstRelease(t *testing.T) {
 	expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
 }
 
-// TestUpgradeFromLastReleaseAndRollback lets each version read, change, remove and
-// resynchronise what the other one stored.
-func TestUpgradeFromLastReleaseAndRollback(t *testing.T) {
+// forEachRollbackTarget runs a test for each release to which a rollback is supported.
+// kinds is the state that the release can store on masters that it has bootstrapped.
+func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
+	for release, kinds := range map[string][]storedState{harness.Format3Release: format3State(), harness.LastRelease: lastReleaseState()} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			test(t, releasedBinary(t, release), kinds)
+		})
+	}
+}
+
+// TestUpgradeAndRollback lets each version read, change, remove and resynchronise what the
+// other one stored.
+func TestUpgradeAndRollback(t *testing.T) {
 	t.Parallel()
-	last := releasedBinary(t, harness.LastRelease)
-	f := startFleet(t, last)
-	stored, fenced := inventory{kinds: lastReleaseState()}, regrantedLock{key: "fenced"}
-	for i, program := range []string{binary, last, binary} {
+	forEachRollbackTarget(t, upgradeAndRollBack)
+}
+
+func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
+	f := startFleet(t, old)
+	stored, fenced := inventory{kinds: kinds}, regrantedLock{key: "fenced"}
+	for i, program := range []string{binary, old, binary} {
 		t.Logf("rolling to %s", program)
 		stored.store(t, f.proxies[0]) // stays until the end
 		stored.store(t, f.proxies[1])
@@ -211,8 +225,12 @@ func TestUpgradeFromLastReleaseAndRollback(t *testing.T) {
 
 func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
 	t.Parallel()
-	last, backend := releasedBinary(t, harness.LastRelease), startRedis(t)
-	f := startFleet(t, last, dataBackendFlags(backend)...)
+	forEachRollbackTarget(t, upgradeAndRollBackDuringMigration)
+}
+
+func upgradeAndRollBackDuringMigration(t *testing.T, old string, _ []storedState) {
+	backend := startRedis(t)
+	f := startFleet(t, old, dataBackendFlags(backend)...)
 	before, after := storedLock("lock:before", 0, "mine"), storedLock("lock:after", 0, "mine")
 	first, direct := f.proxies[0], dial(t, backend.Addr())
 	if err := moved(t, first.Addr, "DATA"); err != nil {
@@ -224,7 +242,7 @@ func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
 	}
 	after.run(t, first, 0, after.store...)
 	f.underLoad(t, func() {
-		for _, program := range []string{binary, last, binary} {
+		for _, program := range []string{binary, old, binary} {
 			f.roll(t, program, func(p *harness.Proxy) {
 				before.run(t, p, 0, before.verify...)
 				after.run(t, p, 0, after.verify...)

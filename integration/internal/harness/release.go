@@ -10,8 +10,9 @@ import (
 
 // Commits of the releases that the current build must stay compatible with.
 const (
-	FirstRelease = "9b7504e"
-	LastRelease  = "e2ac49e"
+	FirstRelease   = "9b7504e"
+	Format3Release = "e2ac49e" // the last without record format 4
+	LastRelease    = "8f5a896"
 )
 
 // BuildRelease builds a commit of the git repository at root, without PGO, and returns the

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock/membership"
 	"slices"
 	"time"
@@ -59,28 +60,41 @@ func (s *sim) runFor(d time.Duration) {
 	s.run(s.now + d)
 }
 
-// awaitVotes waits until every member votes at every proxy. It gives up on a delayed restart
-// that has no end or takes an hour, for a key without a TTL: no key survives that.
+// awaitVotes waits until every member votes at every proxy, unless that is hopeless.
 func (s *sim) awaitVotes() bool {
 	endless := false
-	return s.await(recoveryBound, func() string {
+	voted := s.await(recoveryBound, func() string {
 		for _, m := range s.members() {
 			i := slices.IndexFunc(s.proxies, func(p *simProxy) bool { return !p.reaches(m) })
 			if i < 0 {
 				continue
 			}
-			u := s.proxies[i].links[m.index].u
-			if u.claim.Leaves() { // a removal has failed, and its error tells the operator to do this
-				s.proxies[i].Start(func() { s.proxies[i].reconciler.give(m.index, membership.Admit) })
+			l := s.proxies[i].links[m.index]
+			if endless = l.waitsForEver(); endless {
+				s.count.endless++
+				break
 			}
-			if endless = u.barred == membership.Uncertain || time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound; !endless {
-				return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, u.Down())
-			}
-			s.count.endless++
-			break
+			l.followAdvice()
+			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down())
 		}
 		return ""
-	}) && !endless
+	})
+	return voted && !endless
+}
+
+// waitsForEver reports whether a majority has lost its data and no key is worth waiting for: the
+// delayed restart takes an hour for a key without a TTL, or nothing survives to tell its length.
+func (l *simLink) waitsForEver() bool {
+	u, forgotten := l.u, !l.proxy.reconciler.config.Seen && l.s.majorityLost()
+	return l.up() && (forgotten || u.barred == membership.Uncertain || time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound)
+}
+
+// followAdvice runs REDLOCK ADMIT, without FORCE, where the proxy asks the operator to: after a
+// removal has failed, or when another server had taken the master's address.
+func (l *simLink) followAdvice() {
+	if p := l.proxy; l.u.claim.Leaves() || l.u.taken {
+		p.Start(func() { p.reconciler.give(l.index, membership.Admit) })
+	}
 }
 
 // reaches reports whether the proxy counts the votes of this very server.
@@ -126,6 +140,12 @@ func (m *simMaster) held(name string) replica.Copy {
 	return storeReader{m.store, m.wall()}.copyAt(name, replica.WholeValue)
 }
 
+// groupOf decodes the master's value of a key's group.
+func (m *simMaster) groupOf(name string) *keystore.Contents {
+	d := &keyscan.Directory{Quorum: m.s.proxies[0].quorum}
+	return d.ContentsOf(&replica.Copy{Record: m.recordAt(replica.GroupOf(name))})
+}
+
 // litterAt names a placeholder, a frozen copy, an unfinished transaction, or a record without
 // an expiry that no key needs.
 func (m *simMaster) litterAt(name string) string {
@@ -133,8 +153,7 @@ func (m *simMaster) litterAt(name string) string {
 	if held.Record == nil || m.s.cfg.format == format3 {
 		return ""
 	}
-	d := &keyscan.Directory{Quorum: m.s.proxies[0].quorum}
-	group := d.ContentsOf(&replica.Copy{Record: m.recordAt(replica.GroupOf(name))})
+	group := m.groupOf(name)
 	need := group.Keys.LifeOf([]byte(name))
 	if name == replica.GroupOf(name) {
 		need = group.Keys.Life()

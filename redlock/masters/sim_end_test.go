@@ -28,6 +28,15 @@ func (e *simEnd) isBack(token string) {
 	}
 }
 
+// abstains notes a placeholder, which counts as a copy of every lock at its key.
+func (e *simEnd) abstains(s *sim, key string) {
+	for _, m := range s.masters {
+		if held := m.held(key); held.Lock() != nil {
+			e.isBack(held.Lock().Value)
+		}
+	}
+}
+
 // kill notes that no copy of a token may remain from now on. revive takes that back.
 func (e *simEnd) kill(token string) {
 	if e.dead == nil {
@@ -54,21 +63,21 @@ func (e *simEnd) got(c *simClient) { e.revive(string(c.token)) }
 // undecidable reports whether only a lost vote could decide a key: one master has a placeholder,
 // and the others hold different values. No maintenance schedule may come to that.
 func (e *simEnd) undecidable(members []*simMaster, name string) bool {
-	abstains, values := false, []string{}
+	abstained, values := false, []string{}
 	for _, m := range members {
 		held := m.held(name)
 		switch l := held.Lock(); {
 		case l != nil && l.Tag.IsPlaceholder():
-			abstains = true
+			abstained = true
 		case l != nil:
 			values = append(values, l.Value+l.Tag.String())
 		}
-		if token, ttl := m.lockAt([]byte(name)); held.Record != nil && held.Frozen == nil && ttl != 0 {
-			values = append(values, string(token))
+		if m.groupOf(name).Keys.LifeOf([]byte(name)) > 0 {
+			values = append(values, "a register value")
 		}
 	}
 	slices.Sort(values)
-	return abstains && len(slices.Compact(values)) > 1 && !members[0].s.cfg.maintenance()
+	return abstained && len(slices.Compact(values)) > 1 && !members[0].s.cfg.maintenance()
 }
 
 // check compares the contended keys, on which the members agree, with the clients' history.

@@ -11,4 +11,9 @@ type Recovery struct {
 	Abstain  bool // leave a placeholder at a key that stays unresolved
 	Orphans  bool // remove a copy only if no source holds it
 	Outwait  bool // wait for the max-expiry watermark
+
+	Sweep     bool // remove the leftovers that the master had before its resync
+	Stands    bool // let a placeholder and a lock keep each other from being removed
+	FirstRead bool // ignore grants that the first read of an unresolved key did not show
+	Tidy      bool // have the register decide placeholders after the resync
 }

@@ -2,8 +2,8 @@
 -- The expiry `only` and the TTL range are optional conditions. It returns true or an error
 -- if the copy matched. The key stays frozen.
 --
--- A placeholder (tag 2, see ../resync/frozen.go) may stand for the grant. It answers with an error,
--- so that the release counts this master as silent.
+-- A placeholder (tag 2, see ../resync/placeholder.go) may stand for the grant. It answers with an
+-- error, so that the release counts this master as silent.
 local function dropFrozen(key, token, id, now, only, range) -- luacheck: ignore 211
   local f = try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
   local ends = tonumber(f[4] or nil)

@@ -1,7 +1,7 @@
 -- Gives the master each key with value and TTL.
 --
 -- KEYS[1] the record, then the keys
--- ARGV[1] 'bare' if the master must have no record, 'again' if another value is to
+-- ARGV[1] 'bare' if the master has no record, 'again' if another value is to
 --         be overwritten, too, or nothing; then value, TTL and tag of each key
 --
 -- Answers the places of the keys that it holds with another value or grant.
@@ -9,7 +9,6 @@
 -- What holds the value already may be the copy of a failed attempt that used
 -- the same token, with its undo under way: two seconds more than needed, longer
 -- than any answer is waited for, make it another copy than the one to be undone.
-if ARGV[1] ~= '' and redis.call('EXISTS', KEYS[1]) == 1 then return redis.error_reply('ADMITTED') end
 local disputed, time = {}, call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 

@@ -1,7 +1,6 @@
--- Removes the keys that hold these grants from a master that has no record.
+-- Removes these grants, frozen or not, from a master that has no vote.
 --
 -- KEYS and ARGV as in copy.lua
-if redis.call('EXISTS', KEYS[1]) == 1 then return redis.error_reply('ADMITTED') end
 for i = 2, #KEYS do
   local key, token, id = KEYS[i], ARGV[3 * i - 4], string.match(ARGV[3 * i - 2], '^%d+')
   if try('GET', key) == token and matches(grantOf(key), id) then

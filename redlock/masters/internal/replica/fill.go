@@ -7,7 +7,6 @@ import (
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
-	"redlock-proxy/redlock/membership"
 	"strconv"
 )
 
@@ -39,7 +38,7 @@ func (b *fillBatch) pack(keys []Merged, companion string, now int64) (n int) {
 
 // fill creates the string locks among keys on a master without a membership record. It returns
 // the batches that need copy.lua.
-func (s RedisWriter) fill(ctx context.Context, keys []Merged) (left []Merged, err error) {
+func (s RedisWriter) fill(ctx context.Context, g Guard, keys []Merged) (left []Merged, err error) {
 	clock, err := s.do(ctx, "TIME").AsIntSlice() // read after the TTLs, so no copy expires early
 	if err != nil || len(clock) != 2 {
 		return nil, cmp.Or[error](err, dial.ErrOutOfStep)
@@ -49,9 +48,9 @@ func (s RedisWriter) fill(ctx context.Context, keys []Merged) (left []Merged, er
 		if n = b.pack(keys, codec.CompanionKey(name, ""), clock[0]*1000+clock[1]/1000); len(b.entries) == 0 {
 			continue
 		}
-		created, err := s.do(ctx, "EVAL", fillScript, "1", membership.RecordKey(name), codec.Share(b.entries), codec.Share(b.ends)).AsBool()
+		created, err := s.guarded(ctx, g, fillScript, nil, []string{codec.Share(b.entries), codec.Share(b.ends)}).AsBool()
 		if err != nil {
-			return nil, err
+			return nil, refusal(err)
 		}
 		if !created {
 			left = append(left, keys[:n]...)

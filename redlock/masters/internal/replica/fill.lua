@@ -8,8 +8,7 @@
 --
 -- Returns 1, or 0 if it changed nothing because a key exists or the ACL forbids a command.
 local call, record = redis.call, KEYS[1]
-if call('EXISTS', record) == 1 or
-    not (redis.acl_check_cmd('MSETNX', record, '') and redis.acl_check_cmd('PEXPIREAT', record, '0')) then
+if not (redis.acl_check_cmd('MSETNX', record, '') and redis.acl_check_cmd('PEXPIREAT', record, '0')) then
   return 0
 end
 local entries, ends = {cmsgpack.unpack(ARGV[1])}, {cmsgpack.unpack(ARGV[2])}

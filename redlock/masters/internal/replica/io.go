@@ -25,16 +25,21 @@ type IO interface {
 	FenceFloor(ctx context.Context) (int64, error)
 	SetFenceFloor(ctx context.Context, floor int64) error
 
+	// TakeLease sets g.Marker as the master's lease, unless another attempt has renewed its own
+	// within idle: then it returns ErrLeased. In both cases it returns that attempt's progress.
+	TakeLease(ctx context.Context, g Guard, idle time.Duration) (Progress, error)
+	// RenewLease and ReleaseLease return ErrUnmarked if the marker is not the lease.
+	RenewLease(ctx context.Context, marker string, p Progress) error
+	ReleaseLease(ctx context.Context, marker string) error
+
 	// Store copies keys to the master and returns those where it holds something else.
-	// Unless the mode is KeepExisting, it returns ErrAdmitted if there is a membership record.
-	Store(ctx context.Context, mode CopyMode, keys []Merged) (conflicts []string, err error)
-	// DropLocks deletes these grants. It returns ErrAdmitted if there is a membership record.
-	DropLocks(ctx context.Context, locks []Merged) error
-	// DropValues deletes these register values. It returns ErrAdmitted if the membership
-	// record is not the given one.
-	DropValues(ctx context.Context, record string, values []Merged) error
-	// Replace is store, but overwrites conflicts. It checks the record as dropValues does.
-	Replace(ctx context.Context, record string, keys []Merged) error
+	Store(ctx context.Context, g Guard, mode CopyMode, keys []Merged) (conflicts []string, err error)
+	// DropLocks deletes these grants, frozen or not.
+	DropLocks(ctx context.Context, g Guard, locks []Merged) error
+	// DropValues deletes these register values.
+	DropValues(ctx context.Context, g Guard, values []Merged) error
+	// Replace is Store, but overwrites conflicts on any master.
+	Replace(ctx context.Context, g Guard, keys []Merged) error
 
 	// Shift runs one page of shift.lua. It returns 0 until the pass is complete.
 	Shift(ctx context.Context, need Shift) (added time.Duration, err error)
@@ -67,9 +72,6 @@ type Scanner interface {
 	Changed(locks []Merged) ([]Merged, error)
 	Release()
 }
-
-// ErrAdmitted says that another proxy has restored the master meanwhile.
-var ErrAdmitted = errors.New("the master was admitted during the resync")
 
 // ErrMoved says that a connection or a vote changed while it was needed.
 var ErrMoved = errors.New("a connection was lost during the resync")

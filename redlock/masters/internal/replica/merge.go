@@ -31,6 +31,8 @@ type Merged struct {
 	Acceptors int              // sources that hold its value
 	Owned     bool
 	Freezes   bool // the record freezes a string that is in its way
+
+	JoinsFreeze bool // it is stored only where the master has a record already
 }
 
 // Add merges one source's copy, which was received at a Clock time.

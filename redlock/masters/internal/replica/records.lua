@@ -5,11 +5,10 @@
 -- KEYS[1] the record of the quorum, then the keys of the groups
 -- ARGV[1] as in copy.lua; then for each the ballots promised and accepted, the age of the
 --         value in microseconds, the value, and how many milliseconds it lives at least;
---         in record format 4 'frozen' or 'owned', otherwise ''; and the token, TTL (0 for
---         none) and tag of its frozen copy
+--         in record format 4 'frozen', 'owned' or 'joins' (needs a record there), otherwise '';
+--         and the token, TTL (0 for none) and tag of its frozen copy
 --
 -- Answers the places of the keys that hold something else.
-if ARGV[1] ~= '' and redis.call('EXISTS', KEYS[1]) == 1 then return redis.error_reply('ADMITTED') end
 local disputed, time = {}, redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 local millis, bare = math.floor(now / 1000), ARGV[1] ~= ''
@@ -28,7 +27,7 @@ local function ownCopy(key, kind)
 end
 
 -- mergeCopies follows the rules of copy.lua. It returns false for different grants.
--- A placeholder (tag 2, see ../resync/frozen.go) stands for any grant, so it replaces each.
+-- A placeholder (tag 2, see ../resync/placeholder.go) stands for any grant, so it replaces each.
 local function mergeCopies(mine, token, ttl, tag)
   if ttl == '0' then return mine end
   if not mine then return {token = token, tag = tag, ends = millis + ttl} end
@@ -40,6 +39,7 @@ end
 local function give(key, promised, accepted, age, value, life, freeze, ...)
   local kind, born = call('TYPE', key).ok, now - age
   local held = kind == 'hash' and call('HMGET', key, 'promised', 'accepted', 'value', 'ends') or {}
+  if freeze == 'joins' and not held[1] then return false end
   if not (held[1] or kind == 'none' or kind == 'string' and (bare or freeze ~= '')) then return false end
   local copy = mergeCopies(ownCopy(key, kind), ...)
   if copy == false then return false end

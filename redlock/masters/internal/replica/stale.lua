@@ -3,8 +3,7 @@
 -- has a vote it may have given that to such a value, which its peers are still to accept.
 --
 -- KEYS[1] the record of the quorum, then the keys of the groups
--- ARGV[1] the record by which the master has no vote; then for each the ballot
-if redis.call('GET', KEYS[1]) ~= ARGV[1] then return redis.error_reply('ADMITTED') end
+-- ARGV[1] is unused; then for each the ballot
 for i = 2, #KEYS do
   if redis.pcall('HGET', KEYS[i], 'accepted') == ARGV[i] then
     redis.call('HDEL', KEYS[i], 'accepted', 'born', 'value')

@@ -8,19 +8,28 @@ import (
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/membership"
 	"strconv"
-	"strings"
 
 	"github.com/redis/rueidis"
 )
 
-// CopyMode is the first argument of copy.lua and records.lua.
-type CopyMode string
+// CopyMode says what [IO.Store] does where the master holds another lock.
+type CopyMode bool
 
 const (
-	KeepExisting CopyMode = ""      // the master has a membership record
-	FillEmpty    CopyMode = "bare"  // it has none
-	Overwrite    CopyMode = "again" // it has none, and a conflicting lock is replaced
+	KeepExisting CopyMode = false // the key is a conflict
+	Overwrite    CopyMode = true  // the lock is replaced if the master is bare
 )
+
+// argument is the first argument of copy.lua and records.lua.
+func (mode CopyMode) argument(g Guard) string {
+	switch {
+	case !g.Bare():
+		return ""
+	case mode == Overwrite:
+		return "again"
+	}
+	return "bare"
+}
 
 var (
 	//go:embed copy.lua
@@ -73,28 +82,28 @@ func (s RedisWriter) SetFenceFloor(ctx context.Context, floor int64) error {
 	return s.do(ctx, "SET", codec.FenceKeys(s.Quorum, nil)[2], strconv.FormatInt(floor, 10)).Error()
 }
 
-func (s RedisWriter) Store(ctx context.Context, mode CopyMode, keys []Merged) (conflicts []string, err error) {
+func (s RedisWriter) Store(ctx context.Context, g Guard, mode CopyMode, keys []Merged) (conflicts []string, err error) {
 	left := keys
-	if mode == FillEmpty {
-		if left, err = s.fill(ctx, keys); err != nil {
+	if g.Bare() && mode == KeepExisting {
+		if left, err = s.fill(ctx, g, keys); err != nil {
 			return nil, err
 		}
 	}
-	locks, err := s.each(ctx, codec.WithGrants(s.Quorum, copyScript), string(mode), left, appendLock)
+	locks, err := s.each(ctx, g, codec.WithGrants(s.Quorum, copyScript), mode.argument(g), left, appendLock)
 	if err != nil {
 		return nil, err
 	}
-	records, err := s.each(ctx, codec.WithGrants(s.Quorum, RecordsScript), string(mode), keys, s.AppendRecord)
+	records, err := s.each(ctx, g, codec.WithGrants(s.Quorum, RecordsScript), mode.argument(g), keys, s.AppendRecord)
 	return append(locks, records...), err
 }
 
-func (s RedisWriter) DropLocks(ctx context.Context, locks []Merged) error {
-	_, err := s.each(ctx, codec.WithGrants(s.Quorum, codec.FrozenHelpers+dropScript), "", locks, appendLock)
+func (s RedisWriter) DropLocks(ctx context.Context, g Guard, locks []Merged) error {
+	_, err := s.each(ctx, g, codec.WithGrants(s.Quorum, codec.FrozenHelpers+dropScript), "", locks, appendLock)
 	return err
 }
 
-func (s RedisWriter) DropValues(ctx context.Context, record string, values []Merged) error {
-	_, err := s.each(ctx, staleScript, record, values, func(args []string, f *Merged) []string {
+func (s RedisWriter) DropValues(ctx context.Context, g Guard, values []Merged) error {
+	_, err := s.each(ctx, g, staleScript, "", values, func(args []string, f *Merged) []string {
 		return append(args, f.Record.Accepted.String())
 	})
 	return err
@@ -117,59 +126,59 @@ func (s RedisWriter) AppendRecord(args []string, f *Merged) []string {
 	age := s.Clock.Now().Microseconds() - r.Born
 	args = append(args, r.Promised.String(), r.Accepted.String(), strconv.FormatInt(age, 10), string(r.Value), strconv.FormatInt(min(f.TTL, redlock.Forever), 10))
 	freeze := ""
-	if f.Owned {
+	switch {
+	case f.Owned:
 		freeze = "owned"
-	} else if f.Freezes {
+	case f.JoinsFreeze:
+		freeze = "joins"
+	case f.Freezes:
 		freeze = "frozen"
 	}
 	return append(args, freeze, f.Value, strconv.FormatInt(min(f.LockTTL, redlock.MaxTTL), 10), f.Tag.String())
 }
 
-// each runs a script in batches on the keys for which appendArgs appends anything.
+// each runs a guarded script in batches on the keys for which appendArgs appends anything.
 // It returns the keys whose indexes the script replies with.
-func (s RedisWriter) each(ctx context.Context, script, first string, keys []Merged, appendArgs func([]string, *Merged) []string) (replied []string, err error) {
-	names, args, size := []string{membership.RecordKey(s.Quorum)}, []string{first}, 0
+func (s RedisWriter) each(ctx context.Context, g Guard, script, mode string, keys []Merged, appendArgs func([]string, *Merged) []string) (replied []string, err error) {
+	names, args, size := []string(nil), []string{mode}, 0
 	for i := range keys {
 		before := len(args)
 		if args = appendArgs(args, &keys[i]); len(args) > before {
 			names = append(names, keys[i].Key)
 			size += len(keys[i].Key) + SizeOf(args[before:])
 		}
-		if len(names) > ReadBatch || size > ReadBytes || len(names) > 1 && i == len(keys)-1 {
-			some, err := s.eval(ctx, script, names, args)
+		if len(names) >= ReadBatch || size > ReadBytes || len(names) > 0 && i == len(keys)-1 {
+			some, err := s.eval(ctx, g, script, names, args)
 			if err != nil {
 				return nil, err
 			}
 			replied = append(replied, some...)
-			names, args, size = names[:1], args[:1], 0
+			names, args, size = names[:0], args[:1], 0
 		}
 	}
 	return replied, nil
 }
 
 // eval runs one batch of each.
-func (s RedisWriter) eval(ctx context.Context, script string, names, args []string) (replied []string, err error) {
-	indexes, err := s.Client.Do(ctx, s.Client.B().Arbitrary("EVAL", script, strconv.Itoa(len(names))).Args(names...).Args(args...).Build()).AsIntSlice()
-	if err != nil && strings.HasPrefix(err.Error(), "ADMITTED") {
-		return nil, ErrAdmitted
-	}
+func (s RedisWriter) eval(ctx context.Context, g Guard, script string, names, args []string) (replied []string, err error) {
+	indexes, err := s.guarded(ctx, g, script, names, args).AsIntSlice()
 	for _, i := range indexes {
-		if i < 1 || i >= int64(len(names)) {
+		if i < 1 || i > int64(len(names)) {
 			return nil, dial.ErrOutOfStep
 		}
-		replied = append(replied, names[i])
+		replied = append(replied, names[i-1])
 	}
-	return replied, err
+	return replied, refusal(err)
 }
 
 //go:embed replace.lua
 var replacePrelude string
 
-func (s RedisWriter) Replace(ctx context.Context, record string, keys []Merged) error {
-	if _, err := s.each(ctx, codec.WithGrants(s.Quorum, "local merges = false\n"+replacePrelude+copyScript), record, keys, appendLock); err != nil {
+func (s RedisWriter) Replace(ctx context.Context, g Guard, keys []Merged) error {
+	if _, err := s.each(ctx, g, codec.WithGrants(s.Quorum, "local merges = false\n"+replacePrelude+copyScript), "", keys, appendLock); err != nil {
 		return err
 	}
-	_, err := s.each(ctx, codec.WithGrants(s.Quorum, "local merges = true\n"+replacePrelude+RecordsScript), record, keys, s.AppendRecord)
+	_, err := s.each(ctx, g, codec.WithGrants(s.Quorum, "local merges = true\n"+replacePrelude+RecordsScript), "", keys, s.AppendRecord)
 	return err
 }
 

@@ -1,35 +1,30 @@
-// Package resync copies the keys of voting masters to a master that may have lost locks. The
-// caller waits for old rounds, chooses the sources, and admits the master afterwards.
-// [Salvage] copies what survives when there are too few sources.
+// Package resync makes a master that may have lost locks, the target, hold what the voting
+// masters hold. The caller waits for old rounds, chooses the sources, holds the lease, and admits
+// the target afterwards. [Salvage] copies what survives when there are too few sources.
 //
-// A master that lost its locks gets them back from its peers. Each rule below
-// was found necessary by a model checker; without it a second holder appears
-// (docs/architecture.md#membership-and-resync):
+// [Run] sweeps the target's keys (sweep.go), copies those of the sources (resync.go), and checks
+// the locks of both steps against the sources a little later (check.go). A leftover must not
+// stay, because the next resync would copy it to a majority.
 //
-//  1. First rounds that may have counted the master's old votes must have
-//     ended: the largest op timeout in the records, plus drift.
-//  2. All keys are read from at least N−q+1 other masters that vote here, each
-//     over one connection, and still do when they were read: they see every
-//     lock that a majority held.
-//  3. A key is copied only after it was read from all of them. The same value
-//     everywhere it exists counts, with the largest remaining TTL; otherwise the
-//     key is unresolved.
-//  4. What the master has is never shortened; another value on it leaves the key
-//     unresolved. Unresolved keys are read again: leftovers of failed attempts go
-//     away. Until none is left it does not vote.
-//  5. All of it happens in one generation of the master's connection.
-//  6. Nothing is overwritten or removed on a master that has a record, so that
-//     somebody may have counted it: what is superfluous there dies by its TTL. But
-//     values of a register go that none of the peers has. They may be from an old
-//     snapshot, and have been deleted since: the others forget that after a while,
-//     and the one value would count.
+// Without any one of these rules, redlock/model/resync.pml finds a second holder:
 //
-// A master that came back empty has no record until it is admitted, and what it
-// holds is in nobody's count. There a lock that was released, or taken by
-// somebody else, while it was copied is put right: else the next master to
-// restart would get the copy, too, and a majority hold a lock that nobody has.
+//  1. Rounds that may have counted the target's old vote have ended: the largest op timeout in
+//     the records, plus drift.
+//  2. Keys are read from at least N−q+1 other masters, each over one connection. They vote before
+//     and after the read, so they show every lock that a majority held.
+//  3. A key is copied only after it was read from all sources, with the largest remaining TTL.
+//     If they hold different grants, it is unresolved (dispute.go).
+//  4. A copy never shortens what the target holds, and another grant there leaves the key
+//     unresolved. The target does not vote until each such key is resolved or has a placeholder.
+//  5. All of it happens in one generation of the target's connection.
+//  6. A lock is removed only if no source holds it or a placeholder. The target's placeholder is
+//     removed only if no source holds any lock at its key.
+//  7. Every write carries a [replica.Guard]: the target's membership record is unchanged, and the
+//     attempt's marker exists.
+//
+// No removal touches a held lock, so the target may be admitted in another way after any step.
 //
 // No rule relates two keys, so keys are streamed. All sources are scanned at once, and
 // the worker that finds a name first copies that key. Copying a key twice is harmless.
-// frozen.go adds the rules of record format 4.
+// frozen.go and placeholder.go add the rules of record format 4.
 package resync

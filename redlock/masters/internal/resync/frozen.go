@@ -1,10 +1,7 @@
 package resync
 
 import (
-	"cmp"
 	"context"
-	"redlock-proxy/internal/stage"
-	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/masters/internal/task"
 	"slices"
@@ -53,67 +50,25 @@ func (x *resyncer) noteFreezes(merged []replica.Merged) {
 	}
 }
 
-// write stores keys on the master. Where only that master has frozen the key of a string
-// lock, it gets a frozen copy: the freeze could last as long as the lock.
+// write stores keys on the target. Where only the target has frozen the key of a string lock, it
+// gets a frozen copy: the freeze could last as long as the lock. A bare target's freeze is
+// overwritten at the next try instead.
 func (x *resyncer) write(ctx context.Context, mode replica.CopyMode, keys []replica.Merged) ([]string, error) {
-	conflicts, err := x.To.IO().Store(ctx, mode, keys)
-	if err != nil || len(conflicts) == 0 || x.bare || !keys[0].Freezes {
+	guard := x.guard()
+	conflicts, err := x.To.IO().Store(ctx, guard, mode, keys)
+	if err != nil || len(conflicts) == 0 || guard.Bare() || !keys[0].Freezes {
 		return conflicts, err
 	}
 	var again []replica.Merged
 	for _, f := range keys {
 		if slices.Contains(conflicts, f.Key) {
 			if f.Record == nil {
-				f.Record = replica.BareFreeze
+				f.Record, f.JoinsFreeze = replica.BareFreeze, true
 			}
 			again = append(again, f)
 		}
 	}
-	return x.To.IO().Store(ctx, mode, again)
-}
-
-func (x *resyncer) mayAbstain() bool {
-	return x.Stage() >= stage.Converting && !x.Off.Abstain
-}
-
-// abstain is copyKeys for keys that stay unresolved, because only the master's lost vote could
-// tell a lock from an orphan. It freezes each with a placeholder that lasts as long as any of
-// its copies. The master then counts as silent for that key, and votes on all others.
-func (x *resyncer) abstain(ctx context.Context, first int, names []string) (unresolved []string, err error) {
-	mode := replica.KeepExisting
-	if x.bare {
-		mode = replica.Overwrite
-	}
-	for len(names) > 0 {
-		keys, err := x.read(first, names)
-		if err != nil {
-			return nil, err
-		}
-		names = names[len(keys):]
-		x.noteFreezes(keys)
-		keys = withPlaceholders(keys, x.Marker)
-		if err := x.To.RaiseHorizon(ctx, replica.HorizonOver(keys)); err != nil {
-			return nil, err
-		}
-		conflicts, err := x.To.IO().Store(ctx, mode, keys)
-		if err != nil {
-			return nil, err
-		}
-		x.Meter.Add(len(keys) - len(conflicts))
-		unresolved = append(unresolved, conflicts...)
-	}
-	return unresolved, nil
-}
-
-// withPlaceholders replaces the locks among keys, in place, and drops absent keys. The token
-// must be new, or a decision about an earlier placeholder would void this one.
-func withPlaceholders(keys []replica.Merged, token string) []replica.Merged {
-	for i := range keys {
-		if f := &keys[i]; f.Copies > 0 {
-			f.Value, f.Tag, f.Record, f.Freezes = token, codec.PlaceholderTag, cmp.Or(f.Record, replica.BareFreeze), true
-		}
-	}
-	return slices.DeleteFunc(keys, func(f replica.Merged) bool { return f.Record == nil })
+	return x.To.IO().Store(ctx, guard, mode, again)
 }
 
 // copyLateFreezes copies the freezes of values that the resync may have given a quorum. A
@@ -126,7 +81,7 @@ func (x *resyncer) copyLateFreezes(ctx context.Context) error {
 	return task.InParallel(ctx, x.Tasks, len(x.Sources), func(ctx context.Context, source int) error {
 		return x.scanners[source].Names(replica.KeyFilter{Type: replica.TypeHash}, func(page []string) error {
 			page = slices.DeleteFunc(page, func(key string) bool { return !x.unchosen.hasTagOf(key) })
-			unresolved, err := x.copyKeys(ctx, source, page, replica.FillEmpty)
+			unresolved, err := x.copyKeys(ctx, pass{source: source}, page)
 			if err != nil {
 				return err
 			}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/register/acceptor"
 	"sync"
 	"testing"
@@ -23,13 +22,12 @@ func TestResyncOfAMasterThatKeptFrozenKeys(t *testing.T) {
 	mastertest.PlantFreeze(t, m[0].client, "minority", "accepted", ballot, "value", "")
 	mastertest.PlantFreeze(t, m[0].client, "{minority}late", "owned", "1")
 	mastertest.PlantFreeze(t, m[2].client, "stale", append(mastertest.FrozenCopy("c", "0"), "accepted", ballot)...)
-	mastertest.Do(t, m[2].client, "SET", membership.RecordKey(quorum), "r")
 	stale := replica.Merged{Key: "stale", Record: &acceptor.Record{Accepted: replica.BareFreeze.Promised}}
-	if err := m[2].DropValues(t.Context(), "r", []replica.Merged{stale}); err != nil {
+	if err := m[2].DropValues(t.Context(), x.guard(), []replica.Merged{stale}); err != nil {
 		t.Fatal(err)
 	}
 
-	unresolved, err := x.copyKeys(t.Context(), 0, []string{"{g}orphan", "lock", "minority"}, replica.FillEmpty)
+	unresolved, err := x.copyKeys(t.Context(), pass{}, []string{"{g}orphan", "lock", "minority"})
 	if _, ok := tidied.Load("{g}orphan"); fmt.Sprint(unresolved) != "[{g}orphan]" || !ok {
 		t.Errorf("unresolved: %v, %v; tidied: %v; want the orphan", unresolved, err, ok)
 	}

@@ -11,10 +11,15 @@ import (
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/masters/internal/task"
+	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
 
-const quorum = "redlock"
+const (
+	quorum = "redlock"
+	record = "by which the target has no vote"
+	marker = "redlock-proxy:{redlock}:restoring:1"
+)
 
 // master is a real server in record format 4 whose reads always count.
 type master struct {
@@ -42,7 +47,6 @@ func (m *master) IO() replica.IO     { return m }
 func (m *master) Vouch() error       { return nil }
 func (m *master) ReadHorizon() error { return nil }
 func (m *master) HasFormat4() bool   { return true }
-func (m *master) Bare() bool         { return false }
 func (m *master) Steady() bool       { return true }
 func (m *master) Need() int          { return 2 }
 
@@ -54,7 +58,9 @@ func (unobserved) Scanned(context.Context) error { return nil }
 func (unobserved) Differ([]string)               {}
 
 func jobFor(to *master, sources []*master) Job {
+	mastertest.Do(to.t, to.client, "MSET", membership.RecordKey(quorum), record, marker, "0")
 	j := Job{
+		Record: func() string { return record }, Marker: marker,
 		To: to, Meter: unobserved{}, Tasks: task.Goroutines{Running: new(sync.WaitGroup)}, Clock: to.Clock,
 		RoundsEnd: func() time.Duration { return 200 * time.Millisecond }, Stage: func() stage.Stage { return stage.Unified },
 	}

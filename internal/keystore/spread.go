@@ -148,7 +148,7 @@ func (p *spread) verify(r *run, keys keyMap, mayLock bool) {
 	before, groups := maps.Clone(p.read), keys.groups()
 	p.visit(groups, p.snapshot, nil, func() {
 		switch {
-		case !slices.ContainsFunc(groups, func(g string) bool { return p.read[g].differs(before[g]) }):
+		case !slices.ContainsFunc(groups, func(g string) bool { return p.read[g].differs(before[g]) }) && !slices.ContainsFunc(r.Accessed, p.restarted):
 			p.t.Done(r.Result, nil)
 		case mayLock:
 			p.transact(keys)
@@ -163,6 +163,12 @@ func (p *spread) verify(r *run, keys keyMap, mayLock bool) {
 func (snap *snapshot) differs(before *snapshot) bool {
 	return snap.version != before.version || len(snap.excluded) > len(before.excluded) ||
 		slices.ContainsFunc(snap.notes, func(n note) bool { return n.Adopted && n.Age == 0 })
+}
+
+// restarted reports whether a key that a run found expired exists in the latest read. A late
+// reply restarts TTLs without changing the group's version.
+func (p *spread) restarted(a Access) bool {
+	return a.life == 0 && len(p.read[string(keyspace.Group(a.Key))].dumps[string(a.Key)]) > 0
 }
 
 func (p *spread) onlyRenews(w *workspace, r *run) bool {

@@ -40,7 +40,7 @@ type decision struct {
 // missedKey is what one master has missed of one key.
 type missedKey struct {
 	last     *decision
-	released []GrantID // grants that it may still hold
+	released []*decision // of grants that it may still hold
 }
 
 // handoff is the backlog of one master.
@@ -86,7 +86,7 @@ func (r *round) missedDecision() *decision {
 // decidedGrant is the grant that the round acquired, extended or released, or the zero value.
 func (r *round) decidedGrant() held {
 	t := r.count(true)
-	if r.class == classDelete && decideDelete(&t) == applied {
+	if r.class == classDelete && decideDelete(&t) == applied && (r.final || r.o.q.off.Final) {
 		return held{id: r.table.ID}
 	}
 	if r.phase != settled && r.phase != granted || t.applied < t.need {
@@ -132,7 +132,7 @@ func (h *handoff) add(d *decision, place int) (start bool) {
 	}
 	neverHeld := known && k.last.grant.id == d.grant.id && k.last.unsent.Has(place)
 	if d.grant.kind == Absent && !neverHeld && len(k.released) < handoffReleases {
-		k.released = append(k.released, d.grant.id)
+		k.released = append(k.released, d)
 	}
 	if !known || d.began >= k.last.began {
 		k.last = d

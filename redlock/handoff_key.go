@@ -26,6 +26,7 @@ func startCatchUp(k missedKey, master int, next func()) {
 		next()
 		return
 	}
+	k.released = slices.DeleteFunc(k.released, func(release *decision) bool { return !release.current() })
 	c := &catchUp{missedKey: k, place: slices.Index(d.voters.Masters, master), next: next}
 	c.repair.Poll, c.repair.d = d.Next(), &doubt{key: []byte(d.key)}
 	c.read(c.answer)
@@ -48,7 +49,7 @@ func (c *catchUp) read(then func(place int, s held)) {
 func (c *catchUp) answer(place int, s held) {
 	if place == c.place {
 		defer c.next()
-		if s.end > 0 && slices.Contains(c.released, s.id) {
+		if s.end > 0 && slices.ContainsFunc(c.released, func(d *decision) bool { return d.grant.id == s.id }) {
 			c.repair.remove(place, &s)
 			s = held{heard: true}
 		}
@@ -81,7 +82,7 @@ func (c *catchUp) restore(until int64) {
 	case c.own.id == g.id && c.own.end > 0 && c.own.until < until:
 		r.prolong(c.place, &c.own, until)
 	case c.own.kind == Absent:
-		call := &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}}
+		call := r.copyOf(&g, ttl)
 		r.change(c.place, call, &r.q.Stats.Repairs, func() {
 			g.end = call.EndOf(ttl)
 			r.q.clock.AfterFunc(0, func() { c.verify(&g) }) // the repair backlog is locked

@@ -449,10 +449,16 @@ func (r *repair) give(place int, chosen *held) {
 	if ttl <= 0 {
 		return
 	}
-	c := &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(chosen.token), TTL: ttl, ID: chosen.id}}}
+	c := r.copyOf(chosen, ttl)
 	r.change(place, c, &r.q.Stats.Repairs, func() {
 		r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, id: chosen.id, end: c.EndOf(ttl)})
 	})
+}
+
+// copyOf returns the call that copies a grant to a master. The grant may be released by the time
+// that it arrives: see released.go.
+func (r *repair) copyOf(g *held, ttl int64) *Call {
+	return &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}, Probation: r.q.probation(g.id)}
 }
 
 func (r *repair) prolong(place int, s *held, until int64) {

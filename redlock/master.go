@@ -78,6 +78,9 @@ type Answer struct {
 // deadline and was not applied.
 const ReasonTooLate = "executed too late"
 
+// ReasonProbation is the Reason of a call that met a copy during its [Call.Probation].
+const ReasonProbation = "abstains on this key because its copy was just repaired"
+
 // Call is one table on its way to one master. The master reads the exported
 // fields and owes one Deliver.
 type Call struct {
@@ -99,9 +102,13 @@ type Call struct {
 	// more. A call that is Bounded must not be applied after it either, however
 	// long it was on its way: the master answers Failed with ReasonTooLate.
 	Deadline time.Duration
+	// Probation, if not 0, is for how many milliseconds the copy that the call creates must not
+	// be renewed by a table that would also create the key. The master answers such a table
+	// Failed, with ReasonProbation. It applies only to a table of one key.
+	Probation int32
 
-	round *round
 	index int32
+	round *round
 	// side, if set, gets the answer: the call is no vote but an undo, or heals.
 	side func(Answer)
 	q    *Quorum // of a side call

@@ -102,7 +102,7 @@ func (r *round) sawExpected(i int) bool {
 	return r.counts(i) && r.voteCase(i) == CaseMine || r.aimed && len(r.table.And) == 0 && r.sawToken(i, 0, r.table.Token)
 }
 
-// resend asks the masters again that were in a keeper's way, or awaited a handoff.
+// resend asks the masters again that were in a keeper's way, or awaited a handoff or a late copy.
 func (r *round) resend() {
 	o, q := r.o, r.o.q
 	var refused membership.Bitset
@@ -143,7 +143,7 @@ func (r *round) inTheWay() membership.Bitset {
 	wasAnswered := r.pending == 0
 	for i := range r.votes {
 		a := &r.votes[i]
-		done := r.created(i) || r.class == classModify && a.Applied
+		done := r.created(i) || r.class != classAcquire && a.Applied
 		if r.voted[i] && !done && (a.Status == Answered || a.Status == Unsent) {
 			r.voted[i] = false
 			r.pending++

@@ -17,6 +17,8 @@ type Off struct {
 	Stood       bool // give only what a quorum has held since the look before
 	Justified   bool // take back what was given if no other quorum holds it
 	Released    bool // remove what is left of locks that were released
+	Final       bool // finish a release after its reply only if nothing but repair can revive the grant
+	Probation   bool // do not acquire a lock again by a copy that repair has just made
 	Late        bool // look at keys of which an answer came after the deadline
 	States      bool // count votes together only if the masters did the same
 	Target      bool // name one grant in a release or an extend

@@ -6,11 +6,12 @@
 -- empty ID. withGrants defines `own` and `companion`, the two key prefixes, and `call` and
 -- `try` for redis.call and redis.pcall.
 
--- grantOf returns the ID of an existing key and, if it has a valid companion, the tag.
-local function grantOf(key)
+-- grantOf returns the ID of an existing key and, if it has a valid companion, the tag. ends is
+-- the key's expiry, if the caller has read it.
+local function grantOf(key, ends)
   local name = companion .. key
   local tag = call('GET', name)
-  if not tag or call('PEXPIRETIME', name) ~= call('PEXPIRETIME', key) then return '0' end
+  if not tag or call('PEXPIRETIME', name) ~= (ends or call('PEXPIRETIME', key)) then return '0' end
   return string.match(tag, '^%d*'), tag
 end
 

@@ -32,7 +32,7 @@ local function read(key)
   if not held then return {ttl = 0, ends = 0, id = '0'} end
   if type(held) == 'table' and string.sub(held.err, 1, 9) ~= 'WRONGTYPE' then return held end
   local s = {exists = true, ttl = call('PTTL', key), ends = call('PEXPIRETIME', key), id = '0'}
-  if type(held) == 'string' then s.value, s.id, s.tag = held, grantOf(key) end
+  if type(held) == 'string' then s.value, s.id, s.tag = held, grantOf(key, s.ends) end
   return s
 end
 
@@ -42,6 +42,16 @@ local function ttlRange() return {least = tonumber(argument()), most = tonumber(
 -- holds reports whether a state is the expected grant, with a TTL in the range, if any.
 local function holds(s, token, id, range)
   return s.value == token and matches(id, s.id) and (not range or s.ttl >= range.least and s.ttl <= range.most)
+end
+
+local repaired = own .. 'repaired:'
+local abstention = {err = 'ERR abstains on this key because its copy was just repaired'}
+
+-- onProbation reports whether a table with these two leaves must not renew the copy in state s:
+-- see Call.Probation.
+local function onProbation(key, s, absent, mine)
+  local id = absent.effect == 's' and mine.effect ~= 'k' and call('GET', repaired .. key)
+  return id and matches(id, s.id)
 end
 
 -- apply applies a leaf to a key in state s, and returns 1 if it did anything. Setting the

@@ -22,7 +22,7 @@ if #KEYS > 1 then
   if letter(1) == 'b' and now() > tonumber(ARGV[#ARGV]) then return {0} end
 
   local answer, states, leaves = {0}, {}, {{}, {}}
-  local absent, expected = true, true
+  local absent, expected, abstains = true, true, false
   for i, key in ipairs(KEYS) do
     local expects, token, id, range = letter(3 * i - 1)
     if expects ~= '-' then token, id = argument(), argument() end
@@ -34,10 +34,12 @@ if #KEYS > 1 then
     if s.err then return s end
     states[i], absent = s, absent and not s.exists
     expected = expected and (token and holds(s, token, id, range) or not token and not s.exists)
+    abstains = abstains or expected and token and onProbation(key, s, leaves[1][i], leaves[2][i])
     local kind = not s.exists and 0 or not s.value and 2 or s.value == token and 3 or 1
     answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''
   end
 
+  if expected and abstains then return abstention end
   local case, applied = absent and 1 or expected and 2 or 3, 0
   for i, l in ipairs(leaves[case] or {}) do
     applied = math.max(applied, apply(KEYS[i], states[i], l, case == 2, letter(3 * i - 1) == '<'))

@@ -7,10 +7,11 @@
 --          then '=' if there is a token, '<' if it only counts on a key with
 --          a remaining TTL in a range, '-' if there is none,
 --          'p' if it is only changed if it ends at a certain time, '-' if not,
---          'b' if nothing is to be done after a certain time, '-' if not
+--          'b' if nothing is to be done after a certain time, '-' if not,
+--          and 'q' if a copy that is created is on probation
 -- ARGV[2]  the token  ARGV[3] the grant ID that is expected with it
 -- ARGV[4]… what the letters need
--- at last  that range, the time for p, the time for b
+-- at last  that range, the time for p, the time for b, the milliseconds for q
 --
 -- Answers 0 if it is too late, else the case (1 to 4) times two, plus one if the effect was applied, the
 -- remaining TTL, when it ends, the grant ID, and the value if it is another string.
@@ -23,6 +24,7 @@ if letter(7) == 'b' and now() > tonumber(argument()) then return {0, 0} end
 local s = read(KEYS[1])
 if s.err then return s end
 local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, range) and 2 or 3
+if case == 2 and onProbation(KEYS[1], s, leaves[1], leaves[2]) then return abstention end
 local applied = 0
 local dropped = case == 4 and letter(2) == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
 if dropped then
@@ -31,4 +33,5 @@ if dropped then
 elseif case ~= 2 or not only or s.ends == only then
   applied = apply(KEYS[1], s, leaves[case], case == 2, only or range)
 end
+if case == 1 and letter(8) == 'q' then call('SET', repaired .. KEYS[1], leaves[1].id, 'PX', argument()) end
 return {case * 2 + applied, s.ttl, s.ends, s.id, case == 3 and s.value or nil}

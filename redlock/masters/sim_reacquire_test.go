@@ -1,0 +1,97 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/redlock"
+)
+
+// In these scenes a client releases a lock through proxy 0, and then takes it again through
+// another proxy with the same token. What is left of the release must not free that lock.
+
+// reacquire sends a swap that cannot reach one master. If that gets the lock, a rival comes later.
+func (s *sim) reacquire(ms int, swap redlock.Swap, without, rivalAfter int) {
+	s.at(ms, func() {
+		s.block(1, without, never)
+		s.block(2, without, never)
+		s.try(0, 2, swap, func() { s.rival(rivalAfter, 0) })
+	})
+}
+
+// revivedByRepair has two proxies copy a lock to m0, one before its release and one after it.
+// The release reaches m1 after a delay.
+func revivedByRepair(delay int) func(*sim) {
+	return func(s *sim) {
+		lock := s.acquire("a")
+		heal := func(proxy int) {
+			for k := range lock.Keys() {
+				s.proxies[proxy].quorum.Heal(lock.Part(k).Key)
+			}
+		}
+		s.try(0, 0, lock)
+		s.at(10, func() { s.masters[0].miss(); heal(2) })
+		s.at(15, func() { heal(1) })
+		s.at(100, func() { s.proxies[2].links[2].back = s.now + millis(38) }) // delays its second read
+		s.at(134, func() {
+			s.block(0, 1, delay)
+			s.try(0, 0, s.release("a"))
+		})
+		s.reacquire(141, s.acquireOrRenew("a"), 2, delay)
+	}
+}
+
+// revivedByLateAcquire has the acquire reach m2 after the reply to a release that m1 has missed.
+func revivedByLateAcquire(s *sim) {
+	s.block(1, 2, 57)
+	s.try(0, 1, s.acquire("a"))
+	s.at(5, func() {
+		s.block(0, 1, 75)
+		s.try(0, 0, s.release("a"))
+	})
+	s.reacquire(62, s.acquireOrRenew("a"), 0, 30)
+}
+
+// extendAfterFailedRelease has a release fail, because it reaches m1 and m2 too late.
+func extendAfterFailedRelease(s *sim) {
+	s.try(0, 0, s.acquire("a"))
+	s.at(5, func() {
+		s.block(0, 1, 70)
+		s.block(0, 2, 70)
+		s.try(0, 0, s.release("a"))
+	})
+	s.reacquire(62, s.onLock(extendSwap("", "a")), 0, 30)
+}
+
+func TestSimulationOfReacquiresCatches(t *testing.T) {
+	stage := func(c *simConfig, scene func(*sim)) { c.stage(scene); c.proxies, c.unique = 3, false }
+	catches(t, map[string]func(*simConfig){
+		"slow release after repair":     func(c *simConfig) { stage(c, revivedByRepair(30)); c.off.Probation = true },
+		"repeated release after repair": func(c *simConfig) { stage(c, revivedByRepair(60)); c.off.Probation = true },
+		"handoff after repair":          func(c *simConfig) { stage(c, revivedByRepair(120)); c.off.Probation = true },
+		"two keys after repair":         func(c *simConfig) { stage(c, revivedByRepair(30)); c.off.Probation, c.several = true, true },
+		"repeated after a late acquire": func(c *simConfig) { stage(c, revivedByLateAcquire); c.off.Final = true },
+		"repeated after an error":       func(c *simConfig) { stage(c, extendAfterFailedRelease); c.off.Final = true },
+	})
+}
+
+// TestRepairedCopyCountsAfterItsProbation renews a lock whose quorum depends on a repaired copy.
+func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
+	simulate(t, 2, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			renews := func(ms int, swap redlock.Swap, want bool) {
+				s.ask(millis(ms), 0, swap, func(out *redlock.Outcome) {
+					if out.Applied != want || !want && out.Err == nil {
+						s.fault("got %+v, want success %v or else an error", out, want)
+					}
+				})
+			}
+			s.try(0, 0, s.acquire("a"))
+			s.at(10, func() { s.masters[0].miss(); s.proxies[1].quorum.Heal(simKey) })
+			s.at(200, s.masters[1].vanish)
+			renews(300, s.acquireOrRenew("a"), false)
+			renews(400, s.onLock(extendSwap("", "a")), true)
+			renews(1700, s.acquireOrRenew("a"), true)
+		})
+		c.unique, c.legacy = false, false
+	})
+}

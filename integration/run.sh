@@ -160,7 +160,7 @@ step_torture() { # fault injection and planted bugs
 
 step_simulation() { # 5,000 schedules, also with each rule disabled
 	go test -vet=off -timeout 45m -parallel "$(nproc)" -run '^TestSimulation' -v ./redlock/masters \
-		-sim.schedules=5000 -sim.parallel="$(nproc)" | grep -v '^=== '
+		-sim.schedules=5000 -sim.keyspace=40 -sim.parallel="$(nproc)" | grep -v '^=== '
 }
 
 step_integration() { # all tests of the integration module, with real servers

@@ -95,3 +95,24 @@ func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
 		c.unique, c.legacy = false, false
 	})
 }
+
+// TestRetryDoesNotRenewItsOwnAttempt has a grant come too late, so that it is rolled back and
+// retried. Both attempts reach m1 before the rollback, which is bound to the copy's expiry.
+func TestRetryDoesNotRenewItsOwnAttempt(t *testing.T) {
+	simulate(t, 2, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			for _, l := range s.proxies[0].links {
+				l.back = s.now + millis(15)
+			}
+			s.block(0, 1, 20)
+			s.try(0, 0, s.acquireOrRenew("a"))
+			s.wantQuorum(30, "a")
+			s.at(30, func() {
+				if m := s.masters[1]; m.holds("a") && m.tagOf(string(simKey)) != s.masters[0].tagOf(string(simKey)) {
+					s.fault("m1 keeps the attempt that was rolled back")
+				}
+			})
+		})
+		c.unique, c.legacy = false, false
+	})
+}

@@ -105,7 +105,7 @@ func locks(p *parser) []*option {
 	const g = "Locks"
 	return []*option{
 		{group: g, name: "op-timeout", arg: "duration", def: "200ms", set: duration(&p.OpTimeout, time.Millisecond, maxOpTimeout),
-			usage: "time limit for a lock operation, after which it fails with NOQUORUM"},
+			usage: "time limit for a lock operation; a release is retried for up to 1.2 s if masters stall"},
 		{group: g, name: "clock-drift", arg: "ppm", def: "500ppm", set: ppm(&p.ClockDriftPPM),
 			usage: "maximum clock rate difference between machines, in parts per million"},
 		{group: g, name: "max-recovery-wait", arg: "duration", def: "0s", set: orNever(&p.MaxRecoveryWait, time.Second),

@@ -19,7 +19,7 @@ const rereadShare = 32
 
 // deleteHinted continues a DEL after an undecided read. It reports false if no hint helps.
 func (o *operation) deleteHinted(r *round, t *tally, do *actions) bool {
-	if o.op == nil || o.look == nil || !o.look.looking || o.swap().Shows || o.followed.Load() {
+	if o.op == nil || o.retry != nil || o.look == nil || !o.look.looking || o.swap().Shows || o.followed.Load() {
 		return false
 	}
 	own := r.hintedVote(t)

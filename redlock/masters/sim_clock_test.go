@@ -30,10 +30,16 @@ func (p *simProxy) stop(d time.Duration) {
 	s.note("p%d stands still for %v", p.slot, d)
 	s.count.stops++
 	p.hangUp()
+	p.suspend(d, d)
+}
+
+// suspend holds up everything that happens to the proxy. Its clock misses some of that time.
+func (p *simProxy) suspend(d, missed time.Duration) {
+	s := p.s
 	p.stopped = true
 	s.AfterFunc(d, func() {
 		s.note("p%d goes on", p.slot)
-		p.stopped, p.behind = false, p.behind+d
+		p.stopped, p.behind, p.awake = false, p.behind+missed, s.now
 		missed := p.missed
 		p.missed = nil
 		for _, f := range missed {

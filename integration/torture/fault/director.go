@@ -222,14 +222,8 @@ func (d *Director) weaken(t *turn, m *stage.Master) error {
 	if t.rand.IntN(4) == 0 {
 		return nil
 	}
-	var others []*stage.Master
-	for _, i := range t.rand.Perm(len(d.stage.Masters)) {
-		other := d.stage.Masters[i]
-		if len(others) < (len(d.stage.Masters)-1)/2 && other != m && d.take(other) {
-			defer d.give(other)
-			others = append(others, other)
-		}
-	}
+	others, give := d.takeOthers(t, m, (len(d.stage.Masters)-1)/2)
+	defer give()
 	var failed []error
 	for _, other := range others {
 		failed = append(failed, expect(other.Server(), "+OK", "CONFIG", "SET", "maxmemory", "1"))
@@ -239,6 +233,20 @@ func (d *Director) weaken(t *turn, m *stage.Master) error {
 		failed = append(failed, expect(other.Server(), "+OK", "CONFIG", "SET", "maxmemory", "0"))
 	}
 	return errors.Join(failed...)
+}
+
+// takeOthers reserves up to n idle masters besides m, until give is called.
+func (d *Director) takeOthers(t *turn, m *stage.Master, n int) (others []*stage.Master, give func()) {
+	for _, i := range t.rand.Perm(len(d.stage.Masters)) {
+		if other := d.stage.Masters[i]; len(others) < n && other != m && d.take(other) {
+			others = append(others, other)
+		}
+	}
+	return others, func() {
+		for _, other := range others {
+			d.give(other)
+		}
+	}
 }
 
 func (d *Director) take(what any) bool {

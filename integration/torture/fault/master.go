@@ -19,6 +19,7 @@ func (d *Director) masterFaults() []fault {
 	volatile := func(on *target) bool { return !on.master.Durable }
 	faults := []fault{
 		{name: "master stopped", run: stopped},
+		{name: "majority stopped", run: d.majorityStopped},
 		{name: "killed, restarted empty", lossy: true, run: server(restartedEmpty)},
 		{name: "emptied (FLUSHALL)", lossy: true, run: server(emptied("FLUSHALL"))},
 		{name: "emptied (FLUSHDB)", lossy: true, run: server(emptied("FLUSHDB"))},
@@ -65,6 +66,22 @@ func stopped(t *turn, on *target) error {
 		t.pause(10*time.Millisecond, 100*time.Millisecond)
 	}
 	return nil
+}
+
+func (d *Director) majorityStopped(t *turn, on *target) error {
+	others, give := d.takeOthers(t, on.master, len(d.stage.Masters)/2)
+	defer give()
+	for _, m := range append(others, on.master) {
+		m.Server().Freeze()
+		defer m.Server().Thaw()
+	}
+	t.stall()
+	return nil
+}
+
+// stall waits for 100 ms to 3 s, and mostly for less than a second.
+func (t *turn) stall() {
+	t.pause(100*time.Millisecond, []time.Duration{time.Second, time.Second, 3 * time.Second}[t.rand.IntN(3)])
 }
 
 func emptied(command string) func(*turn, *stage.Server) error {

@@ -10,7 +10,7 @@ func (d *Director) proxyFaults() []fault {
 		if !on.proxy.Freeze() {
 			return nil // too busy for it
 		}
-		t.pause(30*time.Millisecond, 1200*time.Millisecond)
+		t.stall()
 		on.proxy.Thaw()
 		return nil
 	}}, {name: "proxy stopped for a moment", run: func(t *turn, on *target) error {

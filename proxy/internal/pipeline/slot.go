@@ -141,7 +141,6 @@ func (s *Slot) Access(cacheable bool) {
 	s.p.accessed, s.tracked.cacheable = true, s.tracked.cacheable || cacheable
 }
 
-
 // Remove takes the last, uncommitted slot out of the pipeline. Reader only.
 func (s *Slot) Remove() {
 	p := s.p

@@ -1,0 +1,214 @@
+package redlock
+
+import (
+	"math/bits"
+	"slices"
+	"time"
+
+	"redlock-proxy/redlock/membership"
+)
+
+// Lock libraries do not send a release twice, so the proxy retries one that meets a stall:
+//
+//   - It retries only while the client waits. After an error, a client may read its own token
+//     and keep the lock.
+//   - Each try is a round of at most one op timeout. Resync waits no longer for old rounds.
+//   - Every try names the grant that was known within the first op timeout. A later read may
+//     show the next holder of the same token.
+//   - A try that finds nothing proves nothing, because an earlier one may have succeeded.
+//   - A try is sent only while a quorum votes, and not after a pause of the proxy's machine.
+//     Its client may have given up long ago, and acquired the same grant again.
+
+// releasePatience is for how long a release is retried. It must end before forgetsRelease:
+// a copy without an ID matches every grant, and its token may be reused then.
+const releasePatience = 1200 * time.Millisecond
+
+// releaseRetry is a release or DEL whose first try was undecided.
+type releaseRetry struct {
+	table   Swap    // of every further try
+	success Outcome // if the grant turns out to be deleted
+	failure error   // of the last undecided try
+
+	deleted membership.Bitset // the places that have deleted the grant, in any try
+}
+
+// opener is a [Master] that knows when a connection is about to be ready.
+type opener interface {
+	// Opening reports whether the master is being connected or verified, and not known to be down.
+	Opening() bool
+}
+
+// ExpectsQuorum reports whether a quorum of masters votes, or may as soon as its connections
+// are ready. A stalled master counts until its connection is given up. It is for use within this module.
+func (q *Quorum) ExpectsQuorum() bool {
+	return q.expects(q.voters.Load(), func(int) bool { return true })
+}
+
+func (q *Quorum) expects(v *membership.Voters, eligible func(place int) bool) bool {
+	n := 0
+	for place := range v.Masters {
+		m, opens := q.at(v, place).(opener)
+		if eligible(place) && (q.down(v, place) == "" || opens && m.Opening()) {
+			n++
+		}
+	}
+	return n >= v.Need()
+}
+
+// metOpening reports whether the round lacks votes only because connections were not ready.
+func (r *round) metOpening(t *tally) bool {
+	return t.answered+t.frozen < t.need && r.o.q.expects(r.voters, func(i int) bool {
+		_, opens := r.o.q.at(r.voters, i).(opener)
+		return !r.voted[i] || r.counts(i) || opens && (r.votes[i].Status == Answered || r.votes[i].Status == Unsent)
+	})
+}
+
+// metStall reports whether the round lacks votes only because masters were late or not ready.
+func (r *round) metStall(t *tally) bool {
+	return t.answered+t.frozen < t.need && r.o.q.expects(r.voters, func(i int) bool {
+		return !r.voted[i] || r.votes[i].Status != Failed || r.votes[i].Reason == ReasonTooLate
+	})
+}
+
+// changedNothing reports whether it is known that no master has applied the round.
+func (r *round) changedNothing() bool {
+	return r.pending == 0 && !slices.ContainsFunc(r.votes, func(a Answer) bool { return a.Applied || a.Status == Lost })
+}
+
+// retriesRelease reports whether an undecided release or DEL gets another try, and prepares that.
+func (o *operation) retriesRelease(r *round, t *tally) bool {
+	q := o.q
+	if o.op == nil || o.followed.Load() || q.off.Retried || q.clock.Now()+q.opTimeout/4 > o.began+releasePatience || o.hasPaused() || !r.metStall(t) {
+		return false
+	}
+	if o.retry == nil {
+		if o.retry = r.nameRelease(); o.retry == nil {
+			return false
+		}
+	}
+	o.retry.failure = r.noQuorum(t)
+	return true
+}
+
+func (o *operation) hasPaused() bool { return o.began < o.q.stood() && !o.q.off.Paused }
+
+// nameRelease returns the retry of a round, or nil if it is no release or its grant is unknown.
+func (r *round) nameRelease() *releaseRetry {
+	o := r.o
+	switch {
+	case classify(o.swap()) != classDelete || o.swap().Shows || o.swap().timed():
+		return nil
+	case o.look != nil && o.look.looking:
+		return r.nameOwnGrant()
+	}
+	retry := &releaseRetry{table: r.table, success: r.released()}
+	if retry.table.And = slices.Clone(r.table.And); !r.table.HasToken || !r.nameTargets(&retry.table) {
+		return nil
+	}
+	if o.look != nil {
+		retry.success = o.look.seen
+		retry.success.Applied = true
+	}
+	for i := range r.votes {
+		if r.voted[i] {
+			retry.note(r, i)
+		}
+	}
+	return retry
+}
+
+// nameOwnGrant is nameRelease for the read of a DEL. The key's value is known only if one
+// master has shown a grant of this proxy.
+func (r *round) nameOwnGrant() *releaseRetry {
+	for i := range r.votes {
+		if id := r.saw(i, 0).ID; r.counts(i) && id != 0 && id == r.o.q.hint(r.table.Key, r.value(i), false) && r.o.swap().Leaf(r.voteCase(i)).Effect == Delete {
+			seen := Outcome{Case: r.voteCase(i), State: State{Kind: Text, Value: r.value(i), TTL: 1, ID: id}, Applied: true}
+			return &releaseRetry{table: aimAt(r.table.Key, &seen), success: seen}
+		}
+	}
+	return nil
+}
+
+// nameTargets replaces the anonymous targets of a table by the grants that the votes have shown.
+// It reports false if a key has none, or several.
+func (r *round) nameTargets(table *Swap) bool {
+	for k := range table.Keys() {
+		target := &table.ID
+		if k > 0 {
+			target = &table.And[k-1].ID
+		}
+		if *target != anonymous {
+			continue
+		}
+		if *target = 0; r.o.q.off.Named {
+			continue
+		}
+		shown := r.grantsOf(k, table.Part(k).Token)
+		if len(shown) != 1 {
+			return false
+		}
+		*target = shown[0].only()
+	}
+	return true
+}
+
+// grantsOf returns the distinct IDs with which the votes saw a token at key k.
+func (r *round) grantsOf(k int, token []byte) (ids []GrantID) {
+	for i := range r.votes {
+		if r.sawToken(i, k, token) && !slices.Contains(ids, r.saw(i, k).ID) {
+			ids = append(ids, r.saw(i, k).ID)
+		}
+	}
+	return ids
+}
+
+// note records the answer of master i to any try, however late.
+func (x *releaseRetry) note(r *round, i int) {
+	if r.class == classDelete && r.votes[i].Applied && r.table.ID == x.table.ID {
+		x.deleted.Set(i)
+	}
+}
+
+// certain reports whether a quorum has deleted the grant.
+func (x *releaseRetry) certain(r *round) bool {
+	return bits.OnesCount64(uint64(x.deleted)) >= r.voters.Need()
+}
+
+// outcome is the reply after a try that a quorum has answered.
+func (x *releaseRetry) outcome(r *round) Outcome {
+	if t := r.count(true); x.certain(r) || x.deleted != 0 && r.rulesOutToken(&t) {
+		return x.success
+	}
+	return Outcome{Err: x.failure}
+}
+
+// rulesOutToken reports whether no grant can hold the released key after this round, but for one
+// with another token. The named grant may have been a leftover beside the real lock.
+func (r *round) rulesOutToken(t *tally) bool {
+	left := t.n - t.answered
+	for i := range r.votes {
+		if r.counts(i) && !r.votes[i].Applied && !r.sawNothing(i) && (r.o.look != nil || len(r.table.And) > 0 || r.sawToken(i, 0, r.table.Token)) {
+			left++
+		}
+	}
+	return left < t.need
+}
+
+// handOver lets the register finish the release. It must touch only the named grants.
+func (x *releaseRetry) handOver(r *round, h *Handover) {
+	h.Named, h.Unadopted = true, Outcome{Err: x.failure}
+	if x.certain(r) {
+		h.Unadopted = x.success
+	}
+	for k := range x.table.Keys() {
+		if p := x.table.Part(k); p.Mine.Effect == Delete {
+			h.Deleted = append(h.Deleted, Grant{p.Key, p.Token, p.ID})
+		}
+	}
+}
+
+// mayFollowPause reports whether a further try must not be sent. A pause of the proxy's machine
+// is ruled out only while a quorum votes.
+func (r *round) mayFollowPause() bool {
+	return r.retried && !r.o.q.off.Paused && (!r.o.q.Ready() || r.o.hasPaused())
+}

@@ -1,10 +1,12 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,11 +19,7 @@ import (
 func TestManyLocksAreResynchronisedWithoutAStall(t *testing.T) {
 	const held = 30_000
 	m := startMasters(t, 3)
-	t.Cleanup(func() { // or each key is looked at once more
-		for _, r := range m {
-			do(t, r.Addr(), "FLUSHALL")
-		}
-	})
+	m.flushAtEnd(t)
 	p := startProxy(t, m)
 	takeMany(t, p.Addr, held)
 	load := startHolding(t, p.Addr, 4, nothingElse, 10*time.Millisecond)
@@ -35,6 +33,76 @@ func TestManyLocksAreResynchronisedWithoutAStall(t *testing.T) {
 	t.Logf("the master votes again after %v", time.Since(up))
 	load.finish(t)
 	checkHeld(t, m, held)
+}
+
+// flushAtEnd spares a test with many keys the final check of each one's expiry.
+func (m masters) flushAtEnd(t *testing.T) {
+	t.Cleanup(func() {
+		for _, r := range m {
+			if r.Alive() {
+				do(t, r.Addr(), "FLUSHALL")
+			}
+		}
+	})
+}
+
+// TestASecondProxyTakesOverAResync, but only once the first has stopped working on it.
+func TestASecondProxyTakesOverAResync(t *testing.T) {
+	for name, signal := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "paused": syscall.SIGSTOP} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			takeOverResync(t, signal)
+		})
+	}
+}
+
+func takeOverResync(t *testing.T, signal syscall.Signal) {
+	const locks, kept = 20_000, 19_000
+	m := startMasters(t, 3)
+	m.flushAtEnd(t)
+	second := startReady(t, binary, m)
+	takeMany(t, second.Addr, locks)
+	waitOnAll(t, m, locks)
+	relays, addrs := relayed(t, m)
+	first := startProxyOn(t, addrs)
+	for _, r := range relays[:2] {
+		r.Delay(opTimeout / 5) // its resync outlasts the period observed
+	}
+	second.Signal(syscall.SIGSTOP)
+	restartAll(t, m[2:])
+	markers := func() string { return do(t, m[2].Addr(), "KEYS", "redlock-proxy:{redlock}:restoring:*") }
+	eventually(t, soon, func() error {
+		if do(t, m[2].Addr(), "KEYS", "many:*") == "[]" {
+			return errors.New("the first proxy has copied no lock")
+		}
+		return nil
+	})
+	lease := markers()
+	second.Thaw()
+	waitStanding(t, second.Addr, m[2], "restarted without its data")
+	for end := time.Now().Add(2 * opTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if got := markers(); got != lease || got == "[]" {
+			t.Fatalf("got the markers %s, want only the first proxy's %s", got, lease)
+		}
+	}
+
+	first.Signal(signal)
+	waitVoting(t, second, m[2]) // long before the marker expires
+	checkHeld(t, m, locks)
+	if signal == syscall.SIGKILL {
+		return
+	}
+	c := dial(t, second.Addr)
+	for i := kept; i < locks; i++ {
+		expect(t, c, ":1", release(lockName(i), lockToken(i))...)
+	}
+	first.Thaw()
+	waitVotes(t, first, addrs[2], 1, soon)
+	for i, c := range copiesOf(t, m[2], locks)[kept:] {
+		if c.value != "$-1" {
+			t.Fatalf("the master holds the released lock %s after the first proxy has resumed", lockName(kept+i))
+		}
+	}
 }
 
 // lockName and lockToken belong to one of many locks.

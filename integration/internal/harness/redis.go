@@ -105,5 +105,15 @@ func (r *Redis) Restart() error {
 	return r.Start()
 }
 
+// Stop shuts the server down cleanly, so that it saves what it was told to persist.
+func (r *Redis) Stop() error {
+	r.Signal(syscall.SIGTERM)
+	code, err := r.Wait(startTimeout)
+	if err == nil && code != 0 {
+		err = fmt.Errorf("redis-server on port %d: exit code %d\n%s", r.Port, code, r.Log())
+	}
+	return err
+}
+
 // Freeze stops the server with SIGSTOP: its port accepts and answers nothing.
 func (r *Redis) Freeze() { r.Signal(syscall.SIGSTOP) }

@@ -5,6 +5,7 @@
 //
 //	go run ./torture -seconds 600 -masters 5 -proxies 3
 //	go run ./torture -seconds 300 -any-loss   # a majority may lose its memory
+//	go run ./torture -maintenance             # rolling restarts as the manual describes them
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything, for CI
 //
@@ -24,6 +25,9 @@
 //   - fifty clients that contend on healthy masters get no errors;
 //   - when all is repaired, all masters vote again by themselves, every lock can
 //     be had, no key is left for ever, and the proxies are no larger than before.
+//
+// With -maintenance there are no faults. Masters and proxies restart in turn, while clients
+// use locks with a TTL of an hour. No lock may be lost or revived, without any exemption.
 //
 // The seed decides the order of faults. Processes run as they please, so a seed
 // does not give the same run again; the report of a violation has what is

@@ -30,6 +30,7 @@ type options struct {
 	verbose   bool
 	bug       bool // one was planted: nothing is to be seen after the first violation
 	workload  string
+	hasty     bool // maintenance waits only for votes
 }
 
 // defaultOpTimeout is that of the proxy.
@@ -61,10 +62,12 @@ func run() error {
 	flag.DurationVar(&o.opTimeout, "op-timeout", defaultOpTimeout, "--op-timeout of the proxies")
 	flag.StringVar(&o.binary, "binary", "", "redlock-proxy program; empty: build it from the parent directory")
 	flag.StringVar(&o.reports, "reports", filepath.Join(os.TempDir(), "redlock-torture-reports"), "where to write what led to a violation")
-	flag.BoolVar(&o.verbose, "v", false, "show each fault as it happens")
+	flag.BoolVar(&o.verbose, "v", false, "show each fault as it happens; with -maintenance, also record the masters' commands for the report")
+	maintenance := flag.Bool("maintenance", false, "instead of faults: rolling restarts of empty, snapshot and durable masters, each for -seconds, and of the proxies")
+	flag.BoolVar(&o.hasty, "hasty", false, "with -maintenance: stop the next master as soon as all vote, without healthcheck --ok-to-stop")
 	planted := flag.Bool("planted", false, "plant bugs in the product, one after the other, and see whether each is noticed")
 	only := flag.String("bug", "", "with -planted: only bugs whose name contains this")
-	quick := flag.Bool("quick", false, "for CI: about a minute and a half in all, each kind of fault, and a few planted bugs")
+	quick := flag.Bool("quick", false, "for CI: about two minutes in all, each kind of fault, a rolling restart, and a few planted bugs")
 	flag.Parse()
 	o.length = time.Duration(*seconds * float64(time.Second))
 
@@ -84,6 +87,9 @@ func run() error {
 	if *quick {
 		return o.quick(dir)
 	}
+	if *maintenance {
+		return o.maintainEachKind()
+	}
 	return o.honest()
 }
 
@@ -93,6 +99,11 @@ func (o options) honest() error {
 	if err != nil {
 		return err
 	}
+	return r.judge()
+}
+
+// judge prints the result of a trial that must have no violation.
+func (r *result) judge() error {
 	r.print(os.Stdout)
 	if len(r.violations) > 0 {
 		return errFound
@@ -122,6 +133,9 @@ func (o options) quick(dir string) error {
 		return err
 	}
 	o.anyLoss = false
+	if err := o.maintain(empty, snapshot, durable); err != nil {
+		return err
+	}
 	for _, b := range plant.Bugs[:3] {
 		if err := o.plant(dir, b); err != nil {
 			return err

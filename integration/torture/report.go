@@ -24,11 +24,12 @@ type result struct {
 	checked    map[string]int
 	violations []ledger.Violation
 	notRun     string
+	errorRate  string // of a maintenance run
 	report     string // file, empty if there was nothing to write
 }
 
-func (t *trial) result() *result {
-	r := &result{options: t.options, grants: t.ledger.Grants(), faults: t.director.Counts(), replies: t.crew.Replies(), checked: t.crew.Checked(), violations: t.ledger.Violations()}
+func (t *trial) result(faults map[string]int) *result {
+	r := &result{options: t.options, grants: t.ledger.Grants(), faults: faults, replies: t.crew.Replies(), checked: t.crew.Checked(), violations: t.ledger.Violations()}
 	if t.noNamespaces != "" {
 		r.notRun = "partitions: " + t.noNamespaces
 	}
@@ -53,6 +54,9 @@ func (r *result) print(w io.Writer) {
 		for _, kind := range slices.Sorted(maps.Keys(r.replies[command])) {
 			fmt.Fprintf(w, " %s=%d", kind, r.replies[command][kind])
 		}
+	}
+	if r.errorRate != "" {
+		fmt.Fprintf(w, "\nerror rate: %s", r.errorRate)
 	}
 	fmt.Fprintf(w, "\nchecks:\n  %5d locks granted or extended\n", r.grants)
 	for _, what := range slices.Sorted(maps.Keys(r.checked)) {

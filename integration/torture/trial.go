@@ -50,19 +50,10 @@ func newTrial(o options) (*trial, error) {
 
 // run is the whole trial. The error is of the harness, not of what it tests.
 func (t *trial) run() (_ *result, err error) {
-	t.stage, err = stage.Start(stage.Config{
-		Binary: t.binary, Masters: t.masters, Proxies: t.proxies, Namespaces: t.noNamespaces == "",
-		Flags: t.flags(),
-	})
-	if err != nil {
+	if err := t.start(stage.Config{Monitor: true, Namespaces: t.noNamespaces == "", Durable: func(place int) bool { return place%2 == 1 }}); err != nil {
 		return nil, err
 	}
 	defer t.stage.Close()
-	t.ledger = ledger.New()
-	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.opTimeout, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
-	for _, p := range t.stage.Proxies {
-		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
-	}
 	t.director = fault.New(t.stage, fault.Config{Seed: t.seed, AnyLoss: t.anyLoss, Only: t.only, Events: t.event})
 
 	if err := t.useHealthyMasters(); err != nil {
@@ -72,17 +63,31 @@ func (t *trial) run() (_ *result, err error) {
 		return nil, err
 	}
 	if t.bug && len(t.ledger.Violations()) > 0 {
-		return t.result(), nil
+		return t.result(t.director.Counts()), nil
 	}
 	t.checkRecovery()
 	if missing := t.director.Missing(); t.complete && len(missing) > 0 && len(t.ledger.Violations()) == 0 {
 		return nil, fmt.Errorf("faults that never happened in %v: %s", t.length+mostPatience, strings.Join(missing, ", "))
 	}
-	r := t.result()
+	r := t.result(t.director.Counts())
 	if len(r.violations) > 0 {
 		err = t.writeReport(r)
 	}
 	return r, err
+}
+
+// start completes the configuration from the options, and starts the servers.
+func (t *trial) start(cfg stage.Config) (err error) {
+	cfg.Binary, cfg.Masters, cfg.Proxies, cfg.Flags = t.binary, t.masters, t.proxies, t.flags()
+	if t.stage, err = stage.Start(cfg); err != nil {
+		return err
+	}
+	t.ledger = ledger.New()
+	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.opTimeout, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
+	for _, p := range t.stage.Proxies {
+		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
+	}
+	return nil
 }
 
 // flags returns the proxies' flags that differ from the defaults.

@@ -221,6 +221,13 @@ func (l *Ledger) Violations() []Violation {
 	return append([]Violation(nil), l.violations...)
 }
 
+// Count notes a grant or extension that its caller checks itself.
+func (l *Ledger) Count() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.grants++
+}
+
 // Grants is how many locks were granted or extended.
 func (l *Ledger) Grants() int {
 	l.mu.Lock()

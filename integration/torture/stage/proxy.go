@@ -4,10 +4,12 @@ package stage
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
@@ -104,6 +106,18 @@ func (p *Proxy) Restart(pause func()) error {
 	return nil
 }
 
+// RestartCleanly stops the proxy with SIGTERM, starts it again and waits until it is ready.
+func (p *Proxy) RestartCleanly() error {
+	p.process.Signal(syscall.SIGTERM)
+	if code, err := p.process.Wait(readyTimeout); err != nil || code != 0 {
+		return errors.Join(fmt.Errorf("proxy %d did not stop cleanly: exit code %d", p.Number+1, code), err)
+	}
+	if err := p.Restart(func() {}); err != nil {
+		return err
+	}
+	return p.process.WaitReady(readyTimeout)
+}
+
 // Freeze stops the process; it reports false if that was not possible.
 func (p *Proxy) Freeze() bool {
 	p.mu.Lock()
@@ -131,7 +145,7 @@ func (p *Proxy) Answers() bool {
 func (p *Proxy) Log() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return strings.Join(append(p.logs, p.process.Log()), "\n--- killed and started again ---\n")
+	return strings.Join(append(p.logs, p.process.Log()), "\n--- stopped and started again ---\n")
 }
 
 // Partition loses all packets to one master; it takes a namespace.

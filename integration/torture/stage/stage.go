@@ -18,8 +18,10 @@ import (
 type Config struct {
 	Binary           string
 	Masters, Proxies int
-	Flags            []string // of the proxies
-	Namespaces       bool     // each proxy has a network of its own
+	Flags            []string             // of the proxies
+	Durable          func(place int) bool // whether a master persists every write
+	Monitor          bool                 // record what the masters execute, which slows them down
+	Namespaces       bool                 // each proxy has a network of its own
 }
 
 // Stage is what runs.
@@ -53,8 +55,7 @@ func (s *Stage) start() (err error) {
 		return err
 	}
 	for i := range s.cfg.Masters {
-		// Some persist every write, others nothing.
-		m := &Master{Place: i, Durable: i%2 == 1, stage: s}
+		m := &Master{Place: i, Durable: s.cfg.Durable(i), stage: s}
 		if m.server, err = s.Spare(m.Durable); err != nil {
 			return err
 		}
@@ -93,7 +94,9 @@ func (s *Stage) Spare(durable bool) (*Server, error) {
 		return nil, err
 	}
 	server := &Server{Redis: redis, Clock: clock, dir: dir, monitor: &monitor{}}
-	go server.monitor.run(redis.Addr())
+	if s.cfg.Monitor {
+		go server.monitor.run(redis.Addr())
+	}
 	s.mu.Lock()
 	s.spares = append(s.spares, server)
 	s.mu.Unlock()

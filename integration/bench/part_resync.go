@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
@@ -11,99 +13,173 @@ import (
 
 // resyncCost is what one resync took.
 type resyncCost struct {
-	took, cpu time.Duration
-	memory    int64 // growth of the proxy's resident memory, in bytes
+	took, cpu time.Duration // until the master votes
+	settled   time.Duration // until the next master may be stopped; 0 if the proxy does not say
+	memory    int64         // growth of the proxy's resident memory until then, in bytes
 }
 
-// runResync compares how the last release and the current build refill an empty master.
-// The variants take turns, because a shared machine's speed changes within minutes.
+// resyncCase is one row of a table.
+type resyncCase struct {
+	*variant
+	locks int
+	kept  bool // the master restarts from a snapshot of all locks
+}
+
+// runResync compares how the last release and the current build readmit a restarted master.
 func (b *bench) runResync() (s section, err error) {
-	locks, rounds := 1_000_000, 3
+	locks := 1_000_000
 	if b.smoke {
-		locks, rounds = 2000, 1
+		locks = 2000
 	}
 	variants, err := b.variants()
 	if err != nil {
 		return s, err
 	}
-	costs := make([][]resyncCost, len(variants))
-	for range rounds {
-		for i, v := range variants {
-			say("resync: %s", v.name)
-			cost, err := b.resyncOf(v, locks)
+	fewer := *variants[1] // shows whether memory grows with the keys
+	fewer.name += fmt.Sprintf(", only %d locks", locks/4)
+	for _, part := range []struct {
+		how   string
+		cases []resyncCase
+	}{
+		{"empty and receives", []resyncCase{{variants[0], locks, false}, {variants[1], locks, false}, {variants[2], locks, false}}},
+		{"from a snapshot and has kept", []resyncCase{{variants[0], locks, true}, {variants[1], locks, true}, {&fewer, locks / 4, true}}},
+	} {
+		if !strings.Contains(part.how, b.only) {
+			continue
+		}
+		t, err := b.resyncTable(fmt.Sprintf("One of %d masters restarts %s %d locks", baselineMasters, part.how, locks), part.cases)
+		if err != nil {
+			return s, err
+		}
+		s.tables = append(s.tables, t)
+	}
+	return s, nil
+}
+
+// resyncTable lets the cases take turns, because a shared machine's speed changes within minutes.
+func (b *bench) resyncTable(title string, cases []resyncCase) (table, error) {
+	t := table{title: title, head: []string{"", "speed ÷ first row", "seconds", "proxy CPU, s", "seconds until OK to stop", "most extra proxy memory, MB"}}
+	costs := make([][]resyncCost, len(cases))
+	for range min(b.rounds, 3) {
+		for i, c := range cases {
+			say("resync: %s", c.name)
+			cost, err := b.resyncOf(c)
 			if err != nil {
-				return s, fmt.Errorf("%s: %w", v.name, err)
+				return t, fmt.Errorf("%s: %w", c.name, err)
 			}
 			costs[i] = append(costs[i], cost)
 		}
 	}
-	t := table{
-		title: fmt.Sprintf("One of %d masters restarts empty and receives %d locks", baselineMasters, locks),
-		head:  []string{"", "speed ÷ first row", "seconds", "proxy CPU, s", "most extra proxy memory, MB"},
+	for i, c := range cases {
+		t.rows = append(t.rows, resyncRow(c.name, costs[i], costs[0]))
 	}
-	for i, v := range variants {
-		t.rows = append(t.rows, resyncRow(v.name, costs[i], costs[0]))
-	}
-	s.tables = []table{t}
-	return s, nil
+	return t, nil
 }
 
 // resyncRow summarizes the rounds of a variant beside those of the baseline.
 func resyncRow(name string, rounds, baseline []resyncCost) []string {
-	var speeds, seconds, cpu []float64
+	var speeds, seconds, cpu, settled []float64
 	var memory int64
 	for i, c := range rounds {
 		speeds = append(speeds, baseline[i].took.Seconds()/c.took.Seconds())
 		seconds, cpu, memory = append(seconds, c.took.Seconds()), append(cpu, c.cpu.Seconds()), max(memory, c.memory)
+		settled = append(settled, c.settled.Seconds())
 	}
-	speed := spreadOf(speeds)
+	speed, okToStop := spreadOf(speeds), "–"
+	if median := spreadOf(settled).median; median > 0 {
+		okToStop = fmt.Sprintf("%.1f", median)
+	}
 	return []string{
 		name, fmt.Sprintf("%.2f× (%.2f–%.2f)", speed.median, speed.least, speed.most),
-		fmt.Sprintf("%.1f", spreadOf(seconds).median), fmt.Sprintf("%.1f", spreadOf(cpu).median), fmt.Sprint(memory >> 20),
+		fmt.Sprintf("%.1f", spreadOf(seconds).median), fmt.Sprintf("%.1f", spreadOf(cpu).median), okToStop, fmt.Sprint(memory >> 20),
 	}
 }
 
-func (b *bench) resyncOf(v *variant, locks int) (resyncCost, error) {
+func (b *bench) resyncOf(c resyncCase) (resyncCost, error) {
 	patient := *b
 	patient.flags = slices.Concat(b.flags, []string{"--op-timeout", "1s"}) // no lock may be missing
-	if err := patient.start(v); err != nil {
+	if err := patient.start(c.variant); err != nil {
 		return resyncCost{}, err
 	}
-	defer v.field.close()
-	if err := v.field.fill(locks); err != nil {
+	f := c.field
+	defer f.close()
+	if err := f.fill(c.locks); err != nil {
 		return resyncCost{}, err
 	}
-	return v.field.resync(locks)
+	if err := f.stopFirstMaster(c.kept); err != nil {
+		return resyncCost{}, err
+	}
+	return f.resync(c.locks)
 }
 
-// resync restarts a master without its data, and waits until it has the locks and votes.
-func (f *field) resync(locks int) (resyncCost, error) {
+// resyncWithin bounds each wait of a measurement.
+const resyncWithin = 15 * time.Minute
+
+// stopFirstMaster stops a master, and waits until the proxy has noticed.
+func (f *field) stopFirstMaster(save bool) error {
+	if _, err := f.awaitOKToStop(); err != nil {
+		return err
+	}
+	if save {
+		if reply, err := harness.Do(f.masters[0].Addr(), "CONFIG", "SET", "save", "86400 1"); err != nil || reply != "+OK" {
+			return errors.Join(fmt.Errorf("cannot enable the snapshot at shutdown: %s", reply), err)
+		}
+	}
+	if err := f.masters[0].Stop(); err != nil {
+		return err
+	}
+	return harness.Eventually(resyncWithin, func() error { return f.checkVotes(len(f.masters) - 1) })
+}
+
+// resync starts the stopped master, and waits until it has the locks and votes. The time does
+// not include loading a snapshot.
+func (f *field) resync(locks int) (cost resyncCost, err error) {
 	// Writing 5 resets the peak resident memory.
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", f.proxy.PID()), []byte("5"), 0); err != nil {
-		return resyncCost{}, err
+		return cost, err
 	}
 	resident, _, err := f.proxy.Memory()
 	if err != nil {
-		return resyncCost{}, err
+		return cost, err
 	}
 	cpuBefore, err := f.proxy.CPU()
 	if err != nil {
-		return resyncCost{}, err
+		return cost, err
 	}
-	if err := f.masters[0].Restart(); err != nil {
-		return resyncCost{}, err
+	if err := f.masters[0].Start(); err != nil {
+		return cost, err
 	}
 	start := time.Now()
-	if err := harness.Eventually(5*time.Minute, func() error { return f.checkRefilled(locks) }); err != nil {
-		return resyncCost{}, err
+	if err := harness.Eventually(resyncWithin, func() error { return f.checkRefilled(locks) }); err != nil {
+		return cost, err
 	}
-	took := time.Since(start)
+	cost.took = time.Since(start)
 	cpu, err := f.proxy.CPU()
 	if err != nil {
-		return resyncCost{}, err
+		return cost, err
+	}
+	signals, err := f.awaitOKToStop()
+	if err != nil {
+		return cost, err
+	}
+	if signals {
+		cost.settled = time.Since(start)
 	}
 	_, peak, err := f.proxy.Memory()
-	return resyncCost{took, cpu - cpuBefore, peak - resident}, err
+	cost.cpu, cost.memory = cpu-cpuBefore, peak-resident
+	return cost, err
+}
+
+// awaitOKToStop reports false at once for a release without that signal.
+func (f *field) awaitOKToStop() (signals bool, err error) {
+	err = harness.Eventually(resyncWithin, func() error {
+		info, err := harness.Do(f.proxy.Addr, "INFO", "redlock")
+		if signals = strings.Contains(info, "ok_to_stop:"); strings.Contains(info, "ok_to_stop:0") {
+			return fmt.Errorf("no master may be stopped: %s", info)
+		}
+		return err
+	})
+	return signals, err
 }
 
 func (f *field) checkRefilled(locks int) error {
@@ -115,9 +191,13 @@ func (f *field) checkRefilled(locks int) error {
 	if _, err := fmt.Sscanf(size, ":%d", &keys); err != nil || keys < locks {
 		return fmt.Errorf("DBSIZE of the restarted master is %s", size)
 	}
+	return f.checkVotes(len(f.masters))
+}
+
+func (f *field) checkVotes(want int) error {
 	votes, err := f.proxy.Metric("redlock_proxy_master_votes")
-	if err == nil && int(votes) < len(f.masters) {
-		return fmt.Errorf("only %v masters vote", votes)
+	if err == nil && int(votes) != want {
+		return fmt.Errorf("%v masters vote, want %d", votes, want)
 	}
 	return err
 }

@@ -86,6 +86,19 @@ func (s *session) subscribe(slot *pipeline.Slot, command string, names [][]byte)
 	ready()
 }
 
+// dropSubscribers disconnects the clients that may have missed a message from the masters. A
+// lock script can publish to any channel, so this includes those that are not lock keys. The
+// proxy's own waiters need no notice, because they also poll.
+func (s *Server) dropSubscribers() {
+	sessions := s.hub.subscribersOf(func(t pubsub.Topic) bool { return !t.Shard })
+	if len(sessions) > 0 {
+		s.cfg.Logger.Warn("disconnecting subscribers: messages may have been lost while the connections to a quorum of masters were interrupted", "subscriptions", len(sessions))
+	}
+	for _, sess := range sessions {
+		sess.drain()
+	}
+}
+
 // mayListen says why no more topics of these names may be added.
 func (s *session) mayListen(names [][]byte) (fault string) {
 	bytes := 0

@@ -94,6 +94,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		bus = cfg.Locks.Bus()
 	}
 	s.hub = newHub(bus)
+	bus.OnGap(s.dropSubscribers)
 	waiters := exec.NewQueue(bus)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	scripts := commands.NewScripts() // one cache for all connections

@@ -48,6 +48,7 @@ type Bus struct {
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
 	first  sync.Once
+	onGap  atomic.Pointer[func()]
 	// unfinished are publications. None is added when closed is set.
 	unfinished sync.WaitGroup
 
@@ -226,7 +227,7 @@ func (b *Bus) settled(topic Topic) bool {
 	has, may := 0, 0
 	for _, l := range b.links {
 		switch since, asked := l.acked[topic]; {
-		case asked && since >= 0:
+		case asked && since >= 0 && !l.interrupted():
 			has++
 		case since != withheld && !l.down:
 			may++
@@ -235,10 +236,18 @@ func (b *Bus) settled(topic Topic) bool {
 	return has >= b.need || has+may < b.need
 }
 
+// giveUp ends a wait for a quorum. The links that lack the topic count as interrupted, so that
+// the subscriber learns of the gap when they have it.
 func (b *Bus) giveUp(r *readiness) {
 	b.mu.Lock()
 	_, waits := b.waiting[r]
 	delete(b.waiting, r)
+	for _, l := range b.links {
+		if since, asked := l.acked[r.topic]; waits && (!asked || since == notYet) {
+			l.resumedAt = never
+			l.probe()
+		}
+	}
 	b.mu.Unlock()
 	if waits {
 		r.ready()

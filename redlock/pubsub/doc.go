@@ -16,6 +16,8 @@
 //     dropped where they can be told: an equal message that another master sends
 //     within a window is taken for a copy (copies.go). Subscribers must expect a
 //     message twice, as after the loss of a connection to a master.
+//   - While the connections to a quorum are interrupted, a message can be lost.
+//     [Bus.OnGap] reports that (gap.go).
 //   - Nothing here shares a connection, a queue or a mutex with lock operations.
 //
 // It knows nothing of locks, nor of who may vote: every master that is listed carries

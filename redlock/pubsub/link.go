@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -23,11 +22,10 @@ type link struct {
 	topic chan struct{} // there may be changes
 
 	dial    func(context.Context) (net.Conn, error)
-	redial  func(ctx context.Context, serve func() time.Duration)
 	timeout time.Duration // for a reply
-	onGap   atomic.Pointer[func()]
 
 	// Guarded by bus.mu.
+	continuity
 	up   bool // connected
 	down bool // the last try to connect failed
 	// acked is since when the master has a topic that it was asked for on the
@@ -42,6 +40,8 @@ type link struct {
 type question struct {
 	command string
 	topic   Topic
+	sent    time.Duration
+	probe   bool // a ping from [link.probe], which has no time limit of its own
 }
 
 // What acked says of a topic that the master does not have.
@@ -55,8 +55,8 @@ func newLink(b *Bus, place int, addr *dial.Addr) *link {
 		outbox: outbox{wake: make(chan struct{}, 1)},
 		bus:    b, place: place, addr: addr,
 		topic: make(chan struct{}, 1), acked: map[Topic]time.Duration{},
-		dial:   func(ctx context.Context) (net.Conn, error) { return enter(ctx, addr) },
-		redial: dial.Again, timeout: dial.AnswerTimeout,
+		dial:    func(ctx context.Context) (net.Conn, error) { return enter(ctx, addr) },
+		timeout: dial.AnswerTimeout,
 	}
 }
 
@@ -68,16 +68,17 @@ func (l *link) nudge() {
 	}
 }
 
+// redialInterval is short and constant: a restarted master must have the subscriptions again
+// before the next one is stopped.
+const redialInterval = 250 * time.Millisecond
+
 // run keeps a connection until the bus is closed.
 func (l *link) run() {
-	ctx, now := l.bus.ctx, l.bus.now
-	l.redial(ctx, func() time.Duration {
-		since := now()
+	for ctx := l.bus.ctx; ctx.Err() == nil; dial.Pause(ctx, redialInterval) {
 		if err := l.serve(ctx); err != nil {
 			l.failed(err.Error())
 		}
-		return now() - since
-	})
+	}
 	l.failed("closed")
 }
 
@@ -91,14 +92,12 @@ func (l *link) serve(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { c.lose("closed") })
 	defer stop()
 	l.opened()
-	l.reportGap()
 	var all sync.WaitGroup
 	all.Go(func() { l.speak(c) })
 	all.Go(func() { l.ask(c) })
 	all.Go(func() { l.listen(c) })
 	all.Wait()
 	l.lost(c.why)
-	l.reportGap()
 	return nil
 }
 
@@ -110,9 +109,9 @@ func (l *link) opened() {
 	for topic := range b.topics {
 		l.changes = append(l.changes, topic)
 	}
+	l.probe()
 	b.mu.Unlock()
 	l.open()
-	l.nudge()
 }
 
 // lost forgets what the connection was asked for. What is published meanwhile
@@ -123,7 +122,11 @@ func (l *link) lost(why string) {
 	clear(l.acked)
 	l.up, l.changes, l.asked = false, nil, nil
 	b.copies.forget()
+	gap := l.interrupt()
 	b.mu.Unlock()
+	if gap {
+		b.reportGap()
+	}
 	if b.ctx.Err() == nil {
 		b.log.Debug("publish/subscribe connection to master lost", "master", l.addr.Address, "reason", why)
 	}
@@ -135,7 +138,11 @@ func (l *link) failed(why string) {
 	b.mu.Lock()
 	news := !l.down
 	l.down = true
+	gap := l.interrupt()
 	b.mu.Unlock()
+	if gap {
+		b.reportGap()
+	}
 	if news && b.ctx.Err() == nil {
 		b.log.Debug("no publish/subscribe connection to master", "master", l.addr.Address, "reason", why)
 	}
@@ -229,11 +236,12 @@ func (l *link) look(ping bool) (commands []byte, err error) {
 	b := l.bus
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	now := b.now()
 	if ping {
-		if slices.ContainsFunc(l.asked, func(q question) bool { return q.command == "ping" }) {
+		if slices.ContainsFunc(l.asked, func(q question) bool { return q.command == "ping" && !q.probe }) {
 			return nil, os.ErrDeadlineExceeded
 		}
-		l.asked = append(l.asked, question{command: "ping"})
+		l.asked = append(l.asked, question{command: "ping", sent: now})
 		return dial.AppendCommand(nil, "ping"), nil
 	}
 	if len(l.asked) > 0 {
@@ -241,7 +249,7 @@ func (l *link) look(ping bool) (commands []byte, err error) {
 	}
 	for _, topic := range l.changes {
 		_, asked := l.acked[topic]
-		q := question{"subscribe", topic}
+		q := question{command: "subscribe", topic: topic, sent: now}
 		switch wanted := b.topics[topic] != nil; {
 		case wanted == asked:
 			continue
@@ -260,7 +268,11 @@ func (l *link) look(ping bool) (commands []byte, err error) {
 		l.asked = append(l.asked, q)
 		commands = dial.AppendCommand(commands, q.command, topic.Name)
 	}
-	l.changes = nil
+	if l.wantsProbe {
+		l.asked = append(l.asked, question{command: "ping", sent: now, probe: true})
+		commands = dial.AppendCommand(commands, "ping")
+	}
+	l.changes, l.wantsProbe = nil, false
 	return commands, nil
 }
 
@@ -322,7 +334,22 @@ func (l *link) answered(r dial.Reply, e []dial.Reply) error {
 	case !strings.HasSuffix(q.command, "unsubscribe"):
 		l.settle(q.topic, b.now())
 	}
+	l.confirmed(q)
 	return nil
+}
+
+// confirmed notes that the master has answered q, and has sent every earlier message.
+func (l *link) confirmed(q question) {
+	b := l.bus
+	b.mu.Lock()
+	gap := l.confirm(q)
+	b.mu.Unlock()
+	if gap {
+		b.reportGap()
+	}
+	if q.probe {
+		b.release() // after the gap, which does not concern the subscriptions that waited
+	}
 }
 
 // settle notes what acked says of a topic, if it is still wanted.

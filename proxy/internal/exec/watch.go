@@ -126,6 +126,7 @@ func (c *Conn) Exec(cmd *Command, queued [][][]byte, authorize func([][][]byte) 
 		slot.Answer(resp.AppendNullArray(slot.Reply, slot.Proto))
 	default:
 		j := c.newJob(cmd)
+		j.explainLarge(queued...)
 		j.submit(nil, cmd.Env.Transaction(&j.cmd, queued, watched, c.client.DB))
 	}
 }

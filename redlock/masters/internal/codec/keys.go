@@ -24,3 +24,8 @@ func OffsetsKey(quorum string) string { return membership.OwnKey(quorum, "clocks
 
 // ShiftKey holds the progress of the pass.
 func ShiftKey(quorum string) string { return membership.OwnKey(quorum, "shift") }
+
+// FenceQueueLength is the number of names whose last fencing token a master keeps although their
+// locks are free. The tokens of older names become the floor for all names. A shorter queue would
+// bring that floor so close to the present that concurrent requests need a second round.
+const FenceQueueLength = 1024

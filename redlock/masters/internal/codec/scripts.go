@@ -34,4 +34,7 @@ func luaString(s string) string {
 }
 
 //go:embed fence.lua
-var FenceScript string
+var fenceScript string
+
+// FenceScript issues and reads fencing tokens. It needs [WithGrants].
+var FenceScript = fmt.Sprintf("local queueLength = %d\n", FenceQueueLength) + fenceScript

@@ -23,6 +23,7 @@ type IO interface {
 	RaiseHorizon(ctx context.Context, ttl int64) error
 	// FenceFloor returns an upper bound of the fencing tokens that the master has issued.
 	FenceFloor(ctx context.Context) (int64, error)
+	// SetFenceFloor makes the master's new fencing tokens exceed floor. It never lowers the floor.
 	SetFenceFloor(ctx context.Context, floor int64) error
 
 	// TakeLease sets g.Marker as the master's lease, unless another attempt has renewed its own

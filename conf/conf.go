@@ -83,6 +83,10 @@ type Config struct {
 	LogLocks        string   // pattern of keys; empty: none
 	LogLockPatterns []string // further patterns
 
+	// OKToStop makes Healthcheck wait until a master may be stopped, for at most OKToStopTimeout.
+	OKToStop        bool
+	OKToStopTimeout time.Duration
+
 	// Settings are all settings, for PrintConfig only.
 	Settings []Setting
 

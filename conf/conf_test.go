@@ -54,6 +54,7 @@ func TestDefaults(t *testing.T) {
 			MaxInFlight: 1024, WriteTimeout: 10 * time.Second, QueryBuffer: 32 << 20, OutputBuffer: 1 << 20, PubSubBuffer: 8 << 20,
 		},
 		MetricsAddr: "127.0.0.1:0", StatusPage: true, LogFormat: "text", LogLevel: slog.LevelInfo,
+		OKToStopTimeout: 5 * time.Minute,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)

@@ -150,6 +150,9 @@ func (p *parser) checkAddresses() {
 	if p.Command == Serve && p.option("address").source == "--address" {
 		p.fault("--address", errors.New("applies to healthcheck only; use --listen to set the listen address"))
 	}
+	if p.Command == Serve && p.option("ok-to-stop").source == "--ok-to-stop" {
+		p.fault("--ok-to-stop", errors.New("applies to healthcheck only; run redlock-proxy healthcheck --ok-to-stop"))
+	}
 	p.differ("metrics-addr", p.MetricsAddr, "listen", p.Listen)
 	p.differ("metrics-addr", p.MetricsAddr, "tls-port", p.TLSListen)
 	p.differ("tls-port", p.TLSListen, "listen", p.Listen)

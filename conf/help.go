@@ -18,6 +18,8 @@ Usage:
   redlock-proxy [flags]               run the proxy
   redlock-proxy redis-server [flags]  the same on port 6379, with Redis's --port and --bind
   redlock-proxy healthcheck [flags]   exit 0 if a running proxy answers, else 1
+  redlock-proxy healthcheck --ok-to-stop
+                                      wait until one master may be stopped
   redlock-proxy advise redis://host   sample a Redis server for 10 s and suggest --lock-keys
 
 Without flags it listens on 127.0.0.1:6380 and keeps locks in memory, for development only.

@@ -61,6 +61,7 @@ func (j *Journal) Redlock() Fields {
 	f := Fields{"redlock_version", j.cfg.Version}
 	if locks := j.cfg.Locks; locks != nil {
 		f.quorum(locks, j.Headline())
+		f.stop(okToStop(locks))
 		for _, t := range engineTotals(locks, locks.Bus().Stats()) {
 			f.add(t.field, t.value)
 		}

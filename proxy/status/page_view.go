@@ -15,6 +15,7 @@ type view struct {
 	QuorumName   string
 	QuorumSize   string
 	Health       health.Summary
+	Stop         []string
 	Outlook      string
 	Failing      string // how many commands fail though locks can be had; empty: next to none
 	Data         string // about the Redis for what is no lock; empty: there is none
@@ -39,7 +40,7 @@ const pageRecent = 10
 func (p *statusPage) look() view {
 	now, j, samples := time.Now(), p.journal, p.history.recent()
 	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Outlook: j.outlook(), Plots: plots(samples, p.limit)}
-	page.Proxy = j.cfg.Name
+	page.Proxy, page.Stop = j.cfg.Name, j.stopLines()
 	page.Several = len(j.cfg.Locks.Databases()) > 1
 	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))
 	page.showCommands(samples)

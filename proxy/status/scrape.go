@@ -43,6 +43,7 @@ func (p present) Collect(ch chan<- prometheus.Metric) {
 	if p.Locks != nil {
 		show.masters(p.Locks)
 		show.quorum(p.Locks)
+		show.stop(okToStop(p.Locks))
 	}
 }
 

@@ -95,6 +95,9 @@ func (j *Journal) MastersTable() []string {
 			row(r.Name, state, dash(r.Server), latency, dash(why))
 		}
 	})...)
+	if stop := j.stopLines(); stop != nil {
+		lines = append(append(lines, ""), stop...)
+	}
 	_, upgrade := upgradeState(j.cfg.Locks)
 	lines = append(lines, upgrade...)
 	lines = append(append(lines, j.dataLines()...), j.misuseLine()...)

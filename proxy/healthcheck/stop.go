@@ -1,0 +1,90 @@
+package healthcheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// pollPeriod is the pause between two questions of [AwaitOKToStop].
+const pollPeriod = 250 * time.Millisecond
+
+// errRefused marks a reply that waiting does not change.
+var errRefused = errors.New("cannot ask whether a master may be stopped")
+
+// AwaitOKToStop returns nil as soon as the proxy says that one master may be stopped. It keeps
+// asking for timeout, also while the proxy is unreachable, and passes each new reason to
+// waiting. A rejected login, or a proxy that does not give the answer, ends the wait at once.
+func AwaitOKToStop(ctx context.Context, proxy dial.Addr, timeout time.Duration, waiting func(reason string)) error {
+	deadline, last := time.Now().Add(timeout), ""
+	for {
+		err := askOKToStop(ctx, &proxy)
+		switch {
+		case err == nil || errors.Is(err, errRefused):
+			return err
+		case ctx.Err() != nil || !time.Now().Before(deadline):
+			return fmt.Errorf("not OK to stop a master: %w", err)
+		case err.Error() != last:
+			last = err.Error()
+			waiting(last)
+		}
+		dial.Pause(ctx, pollPeriod)
+	}
+}
+
+// askOKToStop returns nil for yes, and otherwise the reason.
+func askOKToStop(ctx context.Context, proxy *dial.Addr) error {
+	info, err := readInfo(ctx, proxy)
+	switch answer := field(info, "ok_to_stop"); {
+	case err != nil:
+		return err
+	case answer == "1":
+		return nil
+	case answer == "":
+		return fmt.Errorf("%w: INFO has no field ok_to_stop; upgrade the proxy, or grant the user +redlock|status", errRefused)
+	}
+	return errors.New(field(info, "ok_to_stop_reason"))
+}
+
+func readInfo(ctx context.Context, proxy *dial.Addr) (string, error) {
+	conn, err := dial.Open(ctx, proxy)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	commands := [][]string{{"INFO", "redlock"}}
+	if proxy.Password != "" {
+		commands = [][]string{{"AUTH", proxy.Username, proxy.Password}, commands[0]}
+	}
+	c, text := dial.Conn{Conn: conn}, ""
+	for _, command := range commands {
+		replies, err := c.Do(command)
+		if err != nil {
+			return "", err
+		}
+		if text = replies[0].Text; replies[0].IsError() {
+			return "", replyError(text)
+		}
+	}
+	return text, nil
+}
+
+func replyError(text string) error {
+	switch dial.ErrorCode(text) {
+	case "NOAUTH", "WRONGPASS", "NOPERM", "DENIED":
+		return fmt.Errorf("%w: %s", errRefused, text)
+	}
+	return errors.New(text)
+}
+
+// field returns the value of a field of INFO, or "".
+func field(info, name string) string {
+	_, rest, _ := strings.Cut(info, "\r\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\r\n")
+	return value
+}

@@ -1,0 +1,39 @@
+package status
+
+import "redlock-proxy/redlock/health"
+
+// okToStop asks the masters whether one of them may be stopped now. The method is optional,
+// because [Locks] is a released interface.
+func okToStop(locks Locks) health.Stop {
+	if l, ok := locks.(interface{ OKToStop() health.Stop }); ok {
+		return l.OKToStop()
+	}
+	return health.Stop{}
+}
+
+// stopLines are the sentences about stopping a master, for REDLOCK STATUS and the page.
+func (j *Journal) stopLines() []string {
+	stop := okToStop(j.cfg.Locks)
+	if j.cfg.EmbeddedMasters > 0 || !stop.OK && stop.Reason == "" {
+		return nil
+	}
+	lines := []string{OneLine(stop.Sentence())}
+	if disputes := stop.Disputes(); disputes != "" {
+		lines = append(lines, OneLine(disputes))
+	}
+	return lines
+}
+
+func (f *Fields) stop(stop health.Stop) {
+	f.add("ok_to_stop", oneIf(stop.OK))
+	if !stop.OK {
+		f.add("ok_to_stop_reason", OneLine(stop.Reason), "ok_to_stop_in_seconds", stop.Seconds())
+	}
+	f.add("disputed_keys", stop.Disputed)
+}
+
+func (ch shower) stop(stop health.Stop) {
+	ch.gauge("ok_to_stop", "1 if one master may be stopped now, 0 if not.", oneIf(stop.OK), nil)
+	ch.gauge("ok_to_stop_in_seconds", "Estimated time until a master may be stopped; 0 if it may be now, or the time is unknown.", stop.Wait.Seconds(), nil)
+	ch.gauge("disputed_keys", "Keys that the last comparison of the masters could not decide.", float64(stop.Disputed), nil)
+}

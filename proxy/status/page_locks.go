@@ -114,6 +114,8 @@ func (j *Journal) viewLock(d *databaseLocks, l *masters.SurveyedLock, now time.T
 		row.Left = "never"
 	}
 	switch h := j.holder(d.db, l, d.others); {
+	case l.Disputed:
+		row.rank, row.Holder = rankUndecided, "disputed: a master lost its vote on this key"
 	case l.Agreed == masters.Undecided:
 		row.rank, row.Holder = rankUndecided, "undecided: too few masters could be read"
 	case h == nil:

@@ -160,7 +160,12 @@ func (j *Journal) shown(masters int, l *masters.SurveyedLock) shownLock {
 	if l.TTL >= 0 {
 		shown.TTL = shortTime(l.TTL)
 	}
+	if l.Disputed {
+		shown.State = "disputed"
+	}
 	switch {
+	case l.Copies == 0: // only a placeholder is left
+		shown.Token, shown.TTL = "-", "-"
 	case l.NoString:
 		shown.Token, shown.State = "-", shown.State+", not a string"
 		return shown

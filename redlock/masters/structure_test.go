@@ -16,6 +16,7 @@ import (
 func TestInnerPackagesImportOnlyDownward(t *testing.T) {
 	const self = "redlock-proxy/redlock/masters"
 	allowed := map[string][]string{
+		"converge":   {"keyscan", "replica", "task"},
 		"keyscan":    {"replica", "codec"},
 		"resync":     {"replica", "codec", "task"},
 		"replica":    {"codec"},

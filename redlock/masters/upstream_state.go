@@ -1,13 +1,17 @@
 package masters
 
+import "redlock-proxy/redlock/membership"
+
 // upstreamState is a consistent copy of what other types may read of an upstream.
 type upstreamState struct {
-	conn   *masterConn // nil without a connection
-	votes  bool
-	member bool
-	taken  bool   // another server has its member index
-	record []byte // as last seen; never modified
-	keys   int64  // an estimate of the client keys
+	conn    *masterConn // nil without a connection
+	votes   bool
+	member  bool
+	taken   bool             // another server has its member index
+	record  []byte           // as last seen; never modified
+	barred  membership.Cause // why it has no vote despite a connection
+	refuses bool             // it rejects some writes
+	keys    int64            // an estimate of the client keys
 
 	// Of the last connection:
 	durable bool
@@ -21,6 +25,7 @@ func (u *upstream) snapshot() upstreamState {
 	defer u.mu.Unlock()
 	s := upstreamState{conn: u.conn, member: u.member, taken: u.taken, record: u.raw, keys: u.keys, evicts: u.warned != ""}
 	s.votes, _ = u.check.votes()
+	s.barred, s.refuses = u.barred, u.refuses != writes{}
 	if f := u.facts; f != nil {
 		s.durable, s.offsets, s.denied = f.durable, f.offsets, f.denied
 	}

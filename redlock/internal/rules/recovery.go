@@ -10,6 +10,7 @@ type Recovery struct {
 	Disputed bool // admit a master only when no key is unresolved
 	Abstain  bool // leave a placeholder at a key that stays unresolved
 	Orphans  bool // remove a copy only if no source holds it
+	Compare  bool // compare the masters before one may be stopped
 	Outwait  bool // wait for the max-expiry watermark
 
 	Sweep     bool // remove the leftovers that the master had before its resync

@@ -10,6 +10,8 @@ import (
 // IO is the I/O that recovery does on one incarnation of a master. The simulation has
 // a second implementation. TTLs are in milliseconds.
 type IO interface {
+	Notes
+
 	// Open returns a scanner, which stops working when ctx ends.
 	Open(ctx context.Context) (Scanner, error)
 	// Vouch returns an error if what was read so far does not count.

@@ -1,0 +1,122 @@
+package converge
+
+import (
+	"slices"
+	"strings"
+
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/replica"
+	"redlock-proxy/redlock/register/acceptor"
+)
+
+// key is one read of a key on all masters.
+type key struct {
+	name      string
+	copies    []replica.Copy // by master
+	tolerance int64          // milliseconds by which the TTLs of equal copies may differ
+}
+
+// suspect is what the first read of a key found.
+type suspect struct {
+	name   string
+	grants []grant
+	ballot acceptor.Ballot // the highest that a master had accepted
+}
+
+type grant struct {
+	token string
+	id    redlock.GrantID
+}
+
+// clone detaches a suspect from the replies that it was read from.
+func (s suspect) clone() suspect {
+	s.name = strings.Clone(s.name)
+	for i := range s.grants {
+		s.grants[i].token = strings.Clone(s.grants[i].token)
+	}
+	return s
+}
+
+// lockOf returns the lock that a proxy stored in a copy, or nil.
+func lockOf(c *replica.Copy) *replica.Copy {
+	if l := c.Lock(); l != nil && l.TTL != redlock.NoTTL && !l.Tag.IsPlaceholder() {
+		return l
+	}
+	return nil
+}
+
+func (k key) suspect() suspect {
+	s := suspect{name: k.name}
+	for i := range k.copies {
+		if l := lockOf(&k.copies[i]); l != nil && !slices.Contains(s.grants, grant{l.Value, l.Tag.ID}) {
+			s.grants = append(s.grants, grant{l.Value, l.Tag.ID})
+		}
+		if b := k.copies[i].Accepted(); s.ballot.Less(b) {
+			s.ballot = b
+		}
+	}
+	return s
+}
+
+func (k key) agrees(s suspect) bool { return k.locksAgree(s) && k.valuesAgree(s) }
+
+// locksAgree reports whether there is no placeholder, and each grant is on no master or lasts
+// on all of them. A minority may keep it longer, because repair never shortens a copy.
+func (k key) locksAgree(s suspect) bool {
+	return k.placeholders() == 0 && !slices.ContainsFunc(s.grants, func(g grant) bool {
+		ttls := k.ttls(g)
+		return len(ttls) > 0 && (len(ttls) < len(k.copies) || ttls[0]+k.tolerance < ttls[len(ttls)-k.quorum()])
+	})
+}
+
+// valuesAgree reports whether no master has a register value, or all have caught up.
+func (k key) valuesAgree(s suspect) bool {
+	return k.count((*replica.Copy).IsAccepted) == 0 || k.count(func(c *replica.Copy) bool { return c.Accepted().Less(s.ballot) }) == 0
+}
+
+// ttls returns the TTLs of a grant's copies, shortest first.
+func (k key) ttls(g grant) []int64 {
+	ttls := make([]int64, 0, len(k.copies))
+	for i := range k.copies {
+		if l := lockOf(&k.copies[i]); l != nil && l.Value == g.token && l.Tag.ID.Matches(g.id) {
+			ttls = append(ttls, l.TTL)
+		}
+	}
+	slices.Sort(ttls)
+	return ttls
+}
+
+// possibleValues counts the register's value and the grants that have a quorum together with
+// the placeholders.
+func (k key) possibleValues(group *keystore.Contents) (n int) {
+	name := []byte(k.name)
+	if group.Keys.LifeOf(name) > 0 {
+		n++
+	}
+	for _, g := range k.suspect().grants {
+		if len(k.ttls(g))+k.placeholders() >= k.quorum() && !group.Ignores(name, []byte(g.token), g.id) {
+			n++
+		}
+	}
+	return n
+}
+
+func (k key) quorum() int { return len(k.copies)/2 + 1 }
+
+func (k key) placeholders() int {
+	return k.count(func(c *replica.Copy) bool { return c.Frozen != nil && c.Frozen.Tag.IsPlaceholder() })
+}
+
+func (k key) hasRecord() bool {
+	return k.count(func(c *replica.Copy) bool { return c.Record != nil }) > 0
+}
+
+func (k key) count(matches func(*replica.Copy) bool) (n int) {
+	for i := range k.copies {
+		if matches(&k.copies[i]) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,135 @@
+package masters
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"redlock-proxy/redlock/masters/internal/converge"
+	"redlock-proxy/redlock/masters/internal/replica"
+)
+
+const (
+	exampleKeys  = 3  // disputed keys that a note names
+	exampleRunes = 80 // of each name
+)
+
+// errSuperseded says that the note of a comparison was replaced, or has expired.
+var errSuperseded = errors.New("a member was missing, or another proxy has taken over")
+
+// attempt is one comparison, and the note that is its lease.
+type attempt struct {
+	*verifier
+	roster
+	texts     []string // the note on each member
+	note      note
+	began     time.Duration // Clock times
+	renewedAt time.Duration
+}
+
+// compare compares the masters, if their notes are still these texts.
+func (v *verifier) compare(ctx context.Context, r roster, texts []string) {
+	defer v.comparing.Store(false)
+	s := v.reconciler
+	a := &attempt{verifier: v, roster: r, texts: texts, began: s.clock.Now()}
+	a.note = note{State: noteComparing, Admissions: r.fingerprint(), Attempt: rand.Text()}
+	err := a.renew(ctx, converge.Progress{})
+	if err == nil {
+		err = replica.WithScanners(ctx, r.peers, func(masters []replica.Scanner) error { return a.run(ctx, masters) })
+	}
+	if err != nil && ctx.Err() == nil {
+		s.log.Debug("the comparison of the masters has ended early", "db", s.db, "error", err)
+	}
+}
+
+// run compares all keys, and then follows the disputed ones until there are none.
+func (a *attempt) run(ctx context.Context, masters []replica.Scanner) error {
+	s := a.reconciler
+	job := converge.Job{Masters: masters, Directory: a.directory(), Store: a.keys, Tasks: s.tasks, Clock: s.clock, RoundsEnd: s.roundsEnd}
+	job.Progress = func(p converge.Progress) error {
+		if s.clock.Now() < a.renewedAt+verifyPeriod {
+			return nil
+		}
+		return a.renew(ctx, p)
+	}
+	if s.off.Compare {
+		return a.finish(ctx, nil)
+	}
+	disputed, err := converge.All(ctx, job)
+	for err == nil {
+		if err = a.finish(ctx, disputed); err != nil || len(disputed) == 0 {
+			break
+		}
+		if err = s.tasks.Sleep(ctx, time.Second); err == nil {
+			disputed, err = converge.Keys(ctx, job, disputed)
+		}
+	}
+	return err
+}
+
+// renew extends the lease, and tells the other proxies how far the comparison is.
+func (a *attempt) renew(ctx context.Context, p converge.Progress) error {
+	switch {
+	case a.note.State != noteComparing:
+	case p.Waiting > 0:
+		a.note.Reason, a.note.Wait = fmt.Sprintf("the masters differ (keys: %d, such as %s) and are being repaired", p.Waiting, example(p.Example)), 0
+	default:
+		a.note.Reason, a.note.Wait = "the masters are being compared", a.remaining(p.Read).Milliseconds()
+	}
+	return a.write(ctx)
+}
+
+// remaining estimates how long the comparison will take, from its pace so far.
+func (a *attempt) remaining(read int64) time.Duration {
+	const usualPace = 5 * time.Microsecond
+	pace, left := usualPace, -read
+	if read > 0 {
+		pace = (a.reconciler.clock.Now() - a.began) / time.Duration(read)
+	}
+	for _, p := range a.peers {
+		left += p.u.snapshot().keys
+	}
+	return time.Duration(max(left, 0))*pace + verifyPeriod
+}
+
+// finish stores the note "verified".
+func (a *attempt) finish(ctx context.Context, disputed []string) error {
+	if err := replica.VouchAll(a.peers); err != nil {
+		return err
+	}
+	a.note = note{State: noteVerified, Admissions: a.note.Admissions, Attempt: a.note.Attempt, Disputed: len(disputed)}
+	for _, key := range disputed[:min(len(disputed), exampleKeys)] {
+		a.note.Examples = append(a.note.Examples, example(key))
+	}
+	return a.write(ctx)
+}
+
+// write replaces the note on one member after the other, so that the first member decides
+// between two proxies. A note with disputed keys expires too, so that another proxy takes over.
+func (a *attempt) write(ctx context.Context) error {
+	s, text := a.reconciler, a.note.String()
+	if now := s.roster(); !slices.Equal(now.peers, a.peers) || now.fingerprint() != a.note.Admissions {
+		return replica.ErrMoved
+	}
+	ttl := noteLife + 2*s.roundsEnd()
+	if a.note.State == noteVerified && a.note.Disputed == 0 {
+		ttl = 0
+	}
+	a.renewedAt = s.clock.Now()
+	for i, p := range a.peers {
+		switch swapped, err := p.IO().SwapNote(ctx, verifiedKey(s.config.Name), a.texts[i], text, ttl.Milliseconds()); {
+		case err != nil:
+			return replica.Blame(p, err)
+		case !swapped:
+			return errSuperseded
+		}
+		a.texts[i] = text
+	}
+	return nil
+}
+
+func example(key string) string { return strconv.Quote(fmt.Sprintf("%.*s", exampleRunes, key)) }

@@ -1,0 +1,87 @@
+package masters
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"redlock-proxy/redlock/membership"
+)
+
+// settleTime is about how long the signal takes, with few keys, once no member is missing.
+const settleTime = noteLife + 2*verifyPeriod
+
+// missing returns a note about the members that do not get every write of this proxy, or did
+// not at some time since the last check.
+func (v *verifier) missing(r roster) note {
+	n := note{State: noteMissing, Proxy: v.host}
+	var (
+		reasons []string
+		waits   []time.Duration
+		missed  membership.Bitset
+		backlog = v.lastingBacklogs(r)
+	)
+	for member, admission := range r.admitted {
+		reason, wait := v.trouble(r, member, backlog)
+		switch readmitted := v.admitted != nil && !slices.Contains(v.admitted, admission); {
+		case reason != "":
+			missed.Set(member)
+		case readmitted || v.missed.Has(member):
+			reason, wait = "has just recovered", settleTime
+		default:
+			continue
+		}
+		n.Members.Set(member)
+		reasons, waits = append(reasons, r.voters.Names[member]+" "+reason), append(waits, wait)
+	}
+	v.admitted, v.missed = r.admitted, missed
+	if n.Reason = strings.Join(reasons, ", "); len(waits) > 0 && slices.Min(waits) > 0 {
+		n.Wait = slices.Max(waits).Milliseconds()
+	}
+	return n
+}
+
+// trouble says what is wrong with a member, if anything, and for about how long the signal
+// will then say no. The wait is 0 if that is unknown.
+func (v *verifier) trouble(r roster, member int, backlog map[int]int) (reason string, wait time.Duration) {
+	master := r.voters.Masters[member]
+	if master == membership.Nobody {
+		return "is not in --masters", 0
+	}
+	u := v.reconciler.ups[master]
+	switch state := u.snapshot(); {
+	case state.conn == nil:
+		_, why := u.connection()
+		return fmt.Sprintf("is down (%s)", cmp.Or(why, membership.ReasonConnecting)), 0
+	case !slices.Contains(r.peers, peer{u, state.conn}):
+		if at := time.Duration(u.votesAt.Load()); u.restoring.Load() && at > 0 {
+			wait = max(at-u.clock.Now(), 0) + settleTime
+		}
+		_, _, why := u.stands()
+		return fmt.Sprintf("does not vote (%s)", cmp.Or(why, "its admission is pending")), wait
+	case state.refuses:
+		return "rejects writes", 0
+	case backlog[master] > 0:
+		return fmt.Sprintf("has a repair backlog (keys: %d)", backlog[master]), 0
+	}
+	return "", 0
+}
+
+// lastingBacklogs counts, by master, the keys that have waited longer than a repair takes.
+// It returns nil while a member does not vote, because its backlog can be large.
+func (v *verifier) lastingBacklogs(r roster) map[int]int {
+	if !r.allVote() {
+		return nil
+	}
+	keys, old := map[int]int{}, v.reconciler.clock.Now()-2*time.Second-5*v.reconciler.roundsEnd()
+	count := func(master int, since time.Duration) {
+		if since < old {
+			keys[master]++
+		}
+	}
+	v.quorum.Owed(count)
+	v.register.Owed(count)
+	return keys
+}

@@ -1,0 +1,171 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/membership"
+)
+
+// verifyPeriod is how often a proxy checks the members and reads the notes.
+const verifyPeriod = 500 * time.Millisecond
+
+// verifier finds out whether the masters of one database hold the same locks. Every proxy runs
+// one per database, and they cooperate through a [note].
+type verifier struct {
+	*database
+	host string // of this proxy
+
+	finding   atomic.Pointer[finding] // of the last check
+	comparing atomic.Bool
+
+	// Only run uses these.
+	admitted    []membership.Admission // at the last check
+	missed      membership.Bitset      // the members that were missing then
+	steadySince time.Duration          // Clock time since which none was
+}
+
+// finding is the answer for one database.
+type finding struct {
+	health.Stop
+	blamed membership.Bitset // the masters that are missing, by their index in this proxy
+	used   bool              // this proxy has seen a membership record there
+}
+
+func newVerifier(d *database, host string) *verifier {
+	v := &verifier{database: d, host: host, steadySince: d.reconciler.clock.Now()}
+	v.finding.Store(&finding{Stop: health.Stop{Reason: "the proxy has not checked the masters yet", Wait: verifyPeriod}})
+	return v
+}
+
+// roster is the members of a database as last decided. It is empty before the first record was seen.
+type roster struct {
+	voters   *membership.Voters
+	admitted []membership.Admission // by member index
+	peers    []peer                 // the members that vote
+}
+
+func (s *reconciler) roster() (r roster) {
+	s.mu.Lock()
+	if s.config.Seen {
+		r.voters, r.admitted = s.config.Voters, slices.Clone(s.set.Admitted)
+	}
+	s.mu.Unlock()
+	r.peers, _ = s.voting()
+	return r
+}
+
+func (r roster) allVote() bool { return r.voters != nil && len(r.peers) == len(r.admitted) }
+
+// fingerprint changes with every admission and every change of the set of masters.
+func (r roster) fingerprint() string {
+	h := fnv.New64a()
+	_, _ = fmt.Fprint(h, r.voters.Set, r.admitted) // a hash accepts every write
+	return fmt.Sprintf("%016x", h.Sum64())
+}
+
+func (v *verifier) run(ctx context.Context) {
+	for v.reconciler.tasks.Sleep(ctx, verifyPeriod) == nil {
+		next, last := v.check(ctx), v.finding.Load()
+		if !next.OK {
+			next.Disputed, next.Examples = last.Disputed, last.Examples
+		}
+		v.finding.Store(&next)
+	}
+}
+
+// check reports missing members. If there are none, it reads the notes, and starts a
+// comparison if no other proxy has.
+func (v *verifier) check(ctx context.Context) finding {
+	s := v.reconciler
+	r := s.roster()
+	if r.voters == nil {
+		v.steadySince = s.clock.Now()
+		return finding{Stop: health.Stop{Reason: "the masters have no quorum yet"}}
+	}
+	if n := v.missing(r); n.Members != 0 {
+		v.steadySince = s.clock.Now()
+		s.eachPeer(ctx, r.peers, func(ctx context.Context, i int) error { // repeated by the next check
+			return r.peers[i].IO().SetNote(ctx, verifiedKey(s.config.Name), n.String(), noteLife.Milliseconds())
+		})
+		return r.findingOf(n)
+	}
+	texts, n := v.read(ctx, r)
+	// An older proxy reports nothing. It may take its longest pause to reconnect to a member.
+	if wait := v.steadySince + dial.LongestPause - s.clock.Now(); n.State == "" {
+		n.Reason, n.Wait = "the masters have not been compared yet", (max(wait, 0) + verifyPeriod).Milliseconds()
+		if wait <= 0 && v.comparing.CompareAndSwap(false, true) {
+			s.tasks.Start(func() { v.compare(ctx, r, texts) })
+		}
+	}
+	return r.findingOf(n)
+}
+
+// confirm asks the masters whether a finding of OK still holds. It fails if a master has
+// restarted or lost its vote, even if this proxy had not noticed.
+func (v *verifier) confirm(ctx context.Context) health.Stop {
+	s, changed := v.reconciler, health.Stop{Reason: "a master has just lost its vote"}
+	if last := v.finding.Load(); !last.OK {
+		return last.Stop
+	}
+	r := s.roster()
+	if !r.allVote() {
+		return changed
+	}
+	_, n := v.read(ctx, r)
+	if n.State != noteVerified {
+		n.Reason = cmp.Or(n.Reason, "the masters have not been compared yet")
+		return r.findingOf(n).Stop
+	}
+	errs := s.eachPeer(ctx, r.peers, func(_ context.Context, i int) error { return r.peers[i].IO().Vouch() })
+	if now := s.roster(); cmp.Or(errs...) != nil || !slices.Equal(now.peers, r.peers) || now.fingerprint() != r.fingerprint() {
+		return changed
+	}
+	return r.findingOf(n).Stop
+}
+
+// read returns the members' notes, and the one that decides. It is "verified" only if all are.
+func (v *verifier) read(ctx context.Context, r roster) (texts []string, decisive note) {
+	s, admissions := v.reconciler, r.fingerprint()
+	texts = make([]string, len(r.peers))
+	errs := s.eachPeer(ctx, r.peers, func(ctx context.Context, i int) (err error) {
+		texts[i], err = r.peers[i].IO().Note(ctx, verifiedKey(s.config.Name))
+		return err
+	})
+	notes := make([]note, len(texts))
+	for i, text := range texts {
+		if notes[i] = parseNote(text, admissions); errs[i] != nil {
+			notes[i] = note{State: noteMissing, Reason: r.peers[i].Name() + " does not answer"}
+		}
+	}
+	for _, state := range [...]string{noteMissing, noteComparing} {
+		if i := slices.IndexFunc(notes, func(n note) bool { return n.State == state }); i >= 0 {
+			if notes[i].Proxy != "" && notes[i].Proxy != v.host {
+				notes[i].Reason += ", says the proxy on " + notes[i].Proxy
+			}
+			return texts, notes[i]
+		}
+	}
+	if slices.ContainsFunc(notes, func(n note) bool { return n.State != noteVerified }) {
+		return texts, note{}
+	}
+	return texts, notes[0]
+}
+
+func (r roster) findingOf(n note) finding {
+	v := finding{used: true, Stop: health.Stop{OK: n.State == noteVerified, Reason: n.Reason, Wait: time.Duration(n.Wait) * time.Millisecond}}
+	v.Disputed, v.Examples = n.Disputed, n.Examples
+	for member, master := range r.voters.Masters {
+		if master != membership.Nobody && n.Members.Has(member) {
+			v.blamed.Set(master)
+		}
+	}
+	return v
+}

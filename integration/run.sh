@@ -17,7 +17,7 @@ usage: integration/run.sh [OPTION...] [STEP...]
 
 With CI=1, --install is implied and a test that lacks a program fails.
 
-Steps (default: all except core, which is part of integration):
+Steps (default: all except controllers, and core, which is part of integration):
 EOF
 	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
 }
@@ -185,6 +185,12 @@ step_upstream() { # the lock libraries' own test suites
 step_image() { # build and run the container image, with a private Docker daemon
 	enter_integration
 	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
+}
+
+step_controllers() { # the chart under the Kubernetes controllers (six minutes; only by name)
+	[ -x "$(conda_prefix "$kubernetes")/bin/kube-apiserver" ] || install_conda "$kubernetes"
+	enter_integration
+	PATH=$PATH:$(conda_prefix "$kubernetes")/bin go test -vet=off -timeout 20m ./deploy -run '^TestControllers$' -v -controllers
 }
 
 step_bench() { # a smoke run of the benchmark and of PGO profile collection

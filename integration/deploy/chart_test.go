@@ -77,8 +77,8 @@ func TestChartIsThePlainManifests(t *testing.T) {
 	runIn(t, ".", "helm", "lint", "--strict", "helm")
 }
 
-// An upgrade changes only the proxies' disruption budget and readiness probe: names,
-// selectors, volume claims and the masters' pod template stay the same.
+// An upgrade changes only the proxies' disruption budget and the readiness probes: names,
+// selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	released := releasedChart(t)
 	// With --reuse-values, Helm renders the new templates with the old defaults.
@@ -93,6 +93,11 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 	} {
 		want := render(t, released, values)
 		proxyPod(t, want).Containers[0].ReadinessProbe.HTTPGet.Path += "?any"
+		for _, object := range want {
+			if masters, ok := object.(*appsv1.StatefulSet); ok {
+				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
+			}
+		}
 		budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
 		budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
 		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)

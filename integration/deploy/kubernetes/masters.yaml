@@ -38,9 +38,8 @@ metadata:
 spec:
   serviceName: redlock-redis
   replicas: 3
-  # One after the other, each when the one before has been up for a while and so
-  # votes again. Never delete a pod by force: two servers with one name are what
-  # the proxy cannot see.
+  # A rollout restarts the next master when the one before is ready.
+  # Never delete a pod by force: the proxy cannot see two servers with one name.
   podManagementPolicy: Parallel # only for the first start and for scaling
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
@@ -85,10 +84,28 @@ spec:
             exec: {command: ["redis-cli", "-e", "ping"]}
             periodSeconds: 2
             failureThreshold: 150
-          readinessProbe:
-            exec: {command: ["redis-cli", "-e", "ping"]}
-            periodSeconds: 5
+          readinessProbe: # see "Master readiness" in docs/deployment.md
+            exec:
+              command:
+                - redis-cli
+                - -e
+                - eval
+                - |
+                  local info = redis.call('INFO', 'server', 'commandstats')
+                  local mark = redis.call('GET', KEYS[1])
+                  if mark == info:match('run_id:(%x+)') then return 'ready' end
+                  if mark == 'no' then return redis.error_reply('UNREADY see REDLOCK STATUS on a proxy') end
+                  -- Every proxy loads its scripts when it connects, and writes to every member.
+                  if info:find('cmdstat_script|load', 1, true) and redis.call('DBSIZE') == 0 then return 'not a member' end
+                  if tonumber(info:match('uptime_in_seconds:(%d+)')) >= tonumber(ARGV[1]) then return 'not marked' end
+                  return redis.error_reply('UNREADY waiting for a proxy')
+                - "1"
+                - "redlock-proxy:{}:ready"
+                - "60" # seconds to wait for a proxy
+            periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 3 # gives a proxy that has just connected time to write the mark
+            failureThreshold: 1
           livenessProbe: # slow is no reason for a restart
             tcpSocket: {port: redis}
             periodSeconds: 10

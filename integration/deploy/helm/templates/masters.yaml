@@ -84,10 +84,28 @@ spec:
             exec: {command: ["redis-cli", "-e", "ping"]}
             periodSeconds: 2
             failureThreshold: 150
-          readinessProbe:
-            exec: {command: ["redis-cli", "-e", "ping"]}
-            periodSeconds: 5
+          readinessProbe: # see "Master readiness" in docs/deployment.md
+            exec:
+              command:
+                - redis-cli
+                - -e
+                - eval
+                - |
+                  local info = redis.call('INFO', 'server', 'commandstats')
+                  local mark = redis.call('GET', KEYS[1])
+                  if mark == info:match('run_id:(%x+)') then return 'ready' end
+                  if mark == 'no' then return redis.error_reply('UNREADY see REDLOCK STATUS on a proxy') end
+                  -- Every proxy loads its scripts when it connects, and writes to every member.
+                  if info:find('cmdstat_script|load', 1, true) and redis.call('DBSIZE') == 0 then return 'not a member' end
+                  if tonumber(info:match('uptime_in_seconds:(%d+)')) >= tonumber(ARGV[1]) then return 'not marked' end
+                  return redis.error_reply('UNREADY waiting for a proxy')
+                - "1"
+                - "redlock-proxy:{}:ready"
+                - "60" # seconds to wait for a proxy
+            periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 3 # gives a proxy that has just connected time to write the mark
+            failureThreshold: 1
           livenessProbe:
             tcpSocket: {port: redis}
             periodSeconds: 10

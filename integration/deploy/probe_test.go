@@ -1,0 +1,105 @@
+package deploy
+
+import (
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+func masterProbe(t *testing.T) *corev1.Probe {
+	t.Helper()
+	return of[*appsv1.StatefulSet](t, manifests(t), "redlock-redis").Spec.Template.Spec.Containers[0].ReadinessProbe
+}
+
+// probed runs the masters' readiness probe. If late is set, the wait for a proxy is over.
+func probed(t *testing.T, master *harness.Redis, late bool) (ready bool, reply string) {
+	t.Helper()
+	command := masterProbe(t).Exec.Command
+	if late {
+		command[len(command)-1] = "0"
+	}
+	out, err := exec.Command(command[0], slices.Concat([]string{"-p", fmt.Sprint(master.Port)}, command[1:])...).CombinedOutput()
+	reply = strings.TrimSpace(string(out))
+	if err != nil && !strings.HasPrefix(reply, "UNREADY") {
+		t.Fatalf("the probe failed: %v: %s", err, reply)
+	}
+	return err == nil, reply
+}
+
+func awaitProbe(t *testing.T, master *harness.Redis, want string) {
+	t.Helper()
+	must(t, harness.Eventually(30*time.Second, func() error {
+		if _, got := probed(t, master, false); !regexp.MustCompile(want).MatchString(got) {
+			return fmt.Errorf("the probe of %s: got %q, want %q", master.Addr(), got, want)
+		}
+		return nil
+	}))
+}
+
+func startMasters(t *testing.T, n int) (masters []*harness.Redis, addresses []string) {
+	t.Helper()
+	requireTools(t, "redis-server", "redis-cli")
+	for range n {
+		m, err := harness.StartRedis(t.TempDir(), "--appendonly", "yes")
+		must(t, err)
+		t.Cleanup(func() { m.Kill() })
+		masters, addresses = append(masters, m), append(addresses, m.Addr())
+	}
+	return masters, addresses
+}
+
+func startProxy(t *testing.T, masters []string) *harness.Proxy {
+	t.Helper()
+	p, err := harness.StartProxy(build(t), masters, "--quorum-name", "shop")
+	must(t, err)
+	t.Cleanup(p.Kill)
+	return p
+}
+
+func TestProbeFollowsTheProxies(t *testing.T) {
+	t.Parallel()
+	masters, addresses := startMasters(t, 4)
+	check := func(what string, master int, late, want bool) {
+		t.Helper()
+		if got, reply := probed(t, masters[master], late); got != want {
+			t.Errorf("%s: got ready %v (%s), want %v", what, got, reply, want)
+		}
+	}
+	check("before a proxy has connected", 0, false, false)
+	check("a minute without a proxy", 0, true, true)
+
+	proxy := startProxy(t, addresses[:3])
+	for _, m := range masters[:3] {
+		awaitProbe(t, m, "^ready")
+	}
+	proxy.Kill()
+	masters[1].Kill()
+	must(t, masters[2].Restart())
+	check("restarted with the mark of its last incarnation", 2, false, false)
+
+	proxy = startProxy(t, addresses)
+	awaitProbe(t, masters[2], "REDLOCK STATUS")
+	check("not compared after a minute", 2, true, false)
+	check("untouched", 0, false, true)
+	check("not a member", 3, false, true)
+
+	must(t, masters[1].Start())
+	for _, m := range masters[:3] {
+		awaitProbe(t, m, "^ready")
+	}
+	if reply, err := harness.Do(proxy.Addr, "REDLOCK", "MASTERS", "REPLACE", addresses[0], addresses[3]); err != nil || reply[0] == '-' {
+		t.Fatalf("replace a master: %s, %v", reply, err)
+	}
+	must(t, masters[0].Restart())
+	awaitProbe(t, masters[0], "^ready") // it was removed, and has kept its keys
+	awaitProbe(t, masters[3], "^ready")
+}

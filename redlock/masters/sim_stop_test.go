@@ -1,6 +1,219 @@
 package masters
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock/health"
+)
+
+// signalBound is how long the signal may take once every member votes at every proxy. It covers
+// the lease of a dead proxy, the last report of a missing member, and the repairs.
+const signalBound = 10 * time.Second
+
+// simOperator asks random proxies whether a master may be stopped, all the time.
+type simOperator struct {
+	*sim
+	signals map[*simProxy]signal
+	since   time.Duration // the last yes, or the last time that a member did not vote
+	yes     func()
+}
+
+func (s *sim) operate(yes func()) {
+	o := &simOperator{sim: s, signals: map[*simProxy]signal{}, yes: yes}
+	o.ask()
+}
+
+// signalOf starts the verifier and the readiness marks of a proxy, once.
+func (o *simOperator) signalOf(p *simProxy) signal {
+	g, started := o.signals[p]
+	if !started {
+		p.reconciler.off.Compare, p.reconciler.off.Missing = o.cfg.skip.compare, o.cfg.skip.missing
+		g = signal{newVerifier(p.database(), fmt.Sprint("p", p.slot)), func(context.Context) ([]*verifier, error) { return nil, nil }}
+		o.signals[p] = g
+		p.Start(func() { g.root.run(simContext) })
+		p.Start(func() { g.markReadiness(simContext) })
+	}
+	return g
+}
+
+func (o *simOperator) ask() {
+	if o.now > o.cfg.length {
+		return
+	}
+	for _, p := range o.proxies {
+		o.signalOf(p)
+	}
+	if !o.mayStop() {
+		o.since = o.now
+	}
+	p, waiting := o.proxies[o.rand.IntN(len(o.proxies))], true
+	next := func() {
+		if waiting {
+			waiting = false
+			o.AfterFunc(o.between(0, 40), o.ask)
+		}
+	}
+	o.at(200, next) // the timeout of OKToStop
+	p.Start(func() {
+		if stop := o.signalOf(p).confirm(simContext); waiting {
+			o.hear(p, stop)
+			next()
+		}
+	})
+}
+
+func (o *simOperator) hear(p *simProxy, stop health.Stop) {
+	switch {
+	case stop.OK:
+		o.since = o.now
+		o.yes()
+	case o.now > o.since+signalBound:
+		o.fault("all have voted for %v, and p%d says: %s", signalBound, p.slot, stop.Sentence())
+	}
+}
+
+// simRollout restarts the next master as soon as a signal says yes. Its holders must see no error.
+type simRollout struct {
+	*sim
+	holders []*bystander
+	turn    int
+	image   map[string]entry // of the next master
+}
+
+// rollout configures rolling restarts that follow the answers of proxies, or the readiness marks.
+// The scrub is off, as if its pass over many keys took longer than the schedule.
+func (c *simConfig) rollout(byMarks bool) {
+	*c = simConfig{masters: c.masters, proxies: max(c.proxies, 2), clients: 2, tokens: c.tokens, format: c.format, unique: c.unique, verbose: c.verbose,
+		length: 25 * time.Second, calm: true, skip: skips{scrub: true}}
+	c.scene = func(s *sim) {
+		r := &simRollout{sim: s, image: map[string]entry{}}
+		for i := range 8 {
+			b := &bystander{episode: &episode{keyspaceSim: &keyspaceSim{sim: s}, key: fmt.Sprint("b", i)}}
+			r.holders = append(r.holders, b)
+			b.next()
+		}
+		if byMarks {
+			s.operate(func() {})
+			r.probe()
+		} else {
+			s.operate(r.restartNext)
+		}
+	}
+}
+
+// probe is a disruption budget over readiness probes that have no patience.
+func (r *simRollout) probe() {
+	ready := 0
+	for _, m := range r.masters {
+		if mark, _, _ := m.get(readyKey); string(mark) == m.id.Run {
+			ready++
+		}
+	}
+	if ready == len(r.masters) {
+		r.restartNext()
+	}
+	if r.now < r.cfg.length {
+		r.at(10, r.probe)
+	}
+}
+
+func (r *simRollout) restartNext() {
+	r.checkLeftovers()
+	m := r.masters[r.turn%len(r.masters)]
+	r.turn++
+	r.count.rolled++
+	restartKinds[r.rand.IntN(len(restartKinds))](m, r.image)
+	r.image = maps.Clone(r.masters[r.turn%len(r.masters)].store.entries)
+	m.stopped = r.now + r.between(10, 1500)
+	if r.chance(0.7) {
+		r.keepAway(r.proxies[r.rand.IntN(len(r.proxies))], m)
+	}
+}
+
+// keepAway gives a proxy a stale address of the master. It may end before it has the new one,
+// and its repair backlog with it.
+func (r *simRollout) keepAway(p *simProxy, m *simMaster) {
+	until := m.stopped + r.between(0, 5000)
+	p.links[m.index].blocked = until
+	if r.chance(0.7) {
+		r.AfterFunc(until-r.now, func() { r.once(r.idle, func() { r.replace(p) }) })
+	}
+}
+
+func (r *simRollout) idle() bool {
+	for _, b := range r.holders {
+		if b.pending > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *simRollout) replace(p *simProxy) {
+	if !p.dead {
+		p.die()
+		r.revive(p.slot)
+	}
+}
+
+// checkLeftovers checks that no master has a lock that was released some time ago.
+func (r *simRollout) checkLeftovers() {
+	for _, b := range r.holders {
+		for _, m := range r.masters {
+			token, _ := m.lockAt([]byte(b.key))
+			if !r.end.dead[string(token)] || b.pending > 0 {
+				continue
+			}
+			lives := m.lives
+			r.at(5, func() { // the release may have been on its way
+				if still, _ := m.lockAt([]byte(b.key)); string(still) == string(token) && m.lives == lives {
+					r.fault("a master was stopped while m%d kept the released lock %q", m.index, token)
+				}
+			})
+		}
+	}
+}
+
+// TestSimulationOfOKToStop restarts masters as fast as the signal allows.
+func TestSimulationOfOKToStop(t *testing.T) {
+	for name, byMarks := range map[string]bool{"answers": false, "readiness": true} {
+		t.Run(name, func(t *testing.T) {
+			n := max(*simSchedules/200, 4)
+			c := simulate(t, n, func(c *simConfig) { c.rollout(byMarks) })
+			if *simSeed == 0 && !t.Failed() && (c.rolled < 2*n || c.deaths == 0) {
+				t.Errorf("too little happened in %d schedules: %+v", n, c)
+			}
+		})
+	}
+}
+
+func TestSimulationCatchesAnEarlyOKToStop(t *testing.T) {
+	catches(t, map[string]func(*simConfig){
+		"the masters are not compared":     func(c *simConfig) { c.rollout(false); c.skip.compare = true },
+		"a missing member is not reported": func(c *simConfig) { c.rollout(false); c.skip.missing = true },
+	})
+}
+
+// TestSimulationOfOKToStopAfterFaults checks that the signal comes after random faults.
+func TestSimulationOfOKToStopAfterFaults(t *testing.T) {
+	n := max(*simSchedules/100, 7)
+	c := simulate(t, n, func(c *simConfig) {
+		faults := c.length
+		c.length += signalBound + 2*time.Second
+		c.rolling, c.calm, c.far, c.changes = nil, false, false, false
+		c.scene = func(s *sim) {
+			s.AfterFunc(faults, func() { s.early = true }) // no more faults
+			s.operate(func() { s.count.rolled++ })
+		}
+	})
+	if *simSeed == 0 && !t.Failed() && c.rolled == 0 {
+		t.Errorf("the signal never came in %d schedules", n)
+	}
+}
 
 func (c *simIO) Note(ctx context.Context, key string) (text string, err error) {
 	err = c.do(ctx, func(m *simMaster) {

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +42,17 @@ func (v *verifier) missing(r roster) note {
 		n.Wait = slices.Max(waits).Milliseconds()
 	}
 	return n
+}
+
+// report stores a note about missing members. The next check repeats it, also after an error.
+func (v *verifier) report(ctx context.Context, r roster, n note) {
+	s := v.reconciler
+	if s.off.Missing {
+		return
+	}
+	s.eachPeer(ctx, r.peers, func(ctx context.Context, i int) error {
+		return r.peers[i].IO().SetNote(ctx, verifiedKey(s.config.Name), n.String(), noteLife.Milliseconds())
+	})
 }
 
 // trouble says what is wrong with a member, if anything, and for about how long the signal

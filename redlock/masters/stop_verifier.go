@@ -92,9 +92,7 @@ func (v *verifier) check(ctx context.Context) finding {
 	}
 	if n := v.missing(r); n.Members != 0 {
 		v.steadySince = s.clock.Now()
-		s.eachPeer(ctx, r.peers, func(ctx context.Context, i int) error { // repeated by the next check
-			return r.peers[i].IO().SetNote(ctx, verifiedKey(s.config.Name), n.String(), noteLife.Milliseconds())
-		})
+		v.report(ctx, r, n)
 		return r.findingOf(n)
 	}
 	texts, n := v.read(ctx, r)

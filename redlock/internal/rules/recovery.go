@@ -11,6 +11,7 @@ type Recovery struct {
 	Abstain  bool // leave a placeholder at a key that stays unresolved
 	Orphans  bool // remove a copy only if no source holds it
 	Compare  bool // compare the masters before one may be stopped
+	Missing  bool // tell the other proxies about a member that this one does not reach
 	Outwait  bool // wait for the max-expiry watermark
 
 	Sweep     bool // remove the leftovers that the master had before its resync

@@ -187,7 +187,7 @@ step_image() { # build and run the container image, with a private Docker daemon
 	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
 }
 
-step_controllers() { # the chart under the Kubernetes controllers (six minutes; only by name)
+step_controllers() { # the chart under the Kubernetes controllers (seven minutes; only by name)
 	[ -x "$(conda_prefix "$kubernetes")/bin/kube-apiserver" ] || install_conda "$kubernetes"
 	enter_integration
 	PATH=$PATH:$(conda_prefix "$kubernetes")/bin go test -vet=off -timeout 20m ./deploy -run '^TestControllers$' -v -controllers

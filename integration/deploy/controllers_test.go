@@ -15,7 +15,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-var withControllers = flag.Bool("controllers", false, "run the chart under the Kubernetes controllers; takes about six minutes")
+var withControllers = flag.Bool("controllers", false, "run the chart under the Kubernetes controllers; takes about seven minutes")
 
 // releaseWithoutSignal is the last release whose proxies do not mark the masters.
 const releaseWithoutSignal = "8f5a896"
@@ -106,10 +106,9 @@ func (r *installation) drainsBesideNonMember() {
 }
 
 func (r *installation) waitsForProxy() {
-	began := time.Now()
 	r.deploy("helm", "new", "--set", "replicas=0")
-	if took := time.Since(began); took < time.Minute {
-		r.t.Errorf("masters that no proxy has reached were ready after %v, want a minute", took)
+	if early := r.find(func(p *localPod) bool { return p.firstReady < time.Minute }); len(early) > 0 {
+		r.t.Errorf("%s, which no proxy has reached, was ready within a minute", early[0].Name)
 	}
 	r.deploy("helm", "new")
 	r.awaitOKToStop()
@@ -120,7 +119,7 @@ func (r *installation) deploy(chart, tag string, flags ...string) {
 	r.t.Helper()
 	began := time.Now()
 	// A second of --op-timeout keeps a busy test machine from causing errors.
-	r.helm(r.t, append([]string{"upgrade", "--install", "redlock", chart, "--namespace", r.namespace, "--wait", "--timeout", "6m",
+	r.helm(r.t, append([]string{"upgrade", "--install", "redlock", chart, "--namespace", r.namespace, "--wait", "--timeout", "10m",
 		"--set", "image.tag=" + tag, "--set", "env.REDLOCK_OP_TIMEOUT=1s"}, flags...)...)
 	r.t.Logf("Helm took %v for %s with the %s proxy", time.Since(began).Round(time.Second), chart, tag)
 }

@@ -39,15 +39,18 @@ type kubelet struct {
 	stale time.Duration             // how long a name keeps its old address
 }
 
-// localPod is a pod whose process has started. The kubelet's mutex guards its booleans.
+// localPod is a pod whose process has started.
 type localPod struct {
 	corev1.Pod
-	process        *harness.Process
-	port, status   string
-	env            []string
-	started        time.Time
+	process      *harness.Process
+	port, status string
+	env          []string
+	started      time.Time
+
+	// The kubelet's mutex guards these.
 	ready, deleted bool
-	losesVolume    bool // when it stops
+	firstReady     time.Duration // since the start
+	losesVolume    bool          // when it stops
 }
 
 func (p *localPod) isMaster() bool { return p.Spec.Containers[0].Name == "redis" }
@@ -287,7 +290,9 @@ func (p *localPod) passes(probe *corev1.Probe) bool {
 
 func (k *kubelet) setReady(p *localPod, ready bool) error {
 	k.mu.Lock()
-	p.ready = ready
+	if p.ready = ready; ready && p.firstReady == 0 {
+		p.firstReady = time.Since(p.started)
+	}
 	k.mu.Unlock()
 	status := corev1.ConditionFalse
 	if ready {

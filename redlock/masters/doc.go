@@ -12,12 +12,13 @@
 //     are votes only if both are as expected (vote_check.go, clocks.go).
 //   - Whenever something changes about a master, package membership decides anew who
 //     may vote, and the records that follow are written (reconciler.go).
+//   - A master may be stopped only after all have been compared (stop.go).
 //   - A master that may have lost locks gets those of the others first (restore.go,
 //     package resync), or waits until none of them can be alive (horizon.go).
 //
 // This package decides who votes. The packages under internal/ handle keys, and never import
-// it: codec encodes calls, replica reads and writes one master, resync fills a master, and
-// keyscan lists keys.
+// it: codec encodes calls, replica reads and writes one master, resync fills a master,
+// converge compares the masters, and keyscan lists keys.
 //
 // # Goroutines
 //
@@ -34,8 +35,10 @@
 //	reconciler.measure   lowers the max-expiry watermark to the last lock
 //	upgrader.follow      drives the upgrade to record format 4
 //	database.scrub       compares the masters, if this proxy holds the lease
+//	verifier.run         reports missing members; starts verifier.compare if no other proxy has
 //
-// For each cluster, health.Log reports changes of health. Background work waits only in a
+// For each cluster, health.Log reports changes of health, and signal.markReadiness marks the
+// masters for their readiness probes. Background work waits only in a
 // task.Scheduler and reaches masters only through replica.IO, so the simulation runs it unchanged.
 //
 // # Lock order

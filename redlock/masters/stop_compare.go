@@ -85,15 +85,11 @@ func (a *attempt) renew(ctx context.Context, p converge.Progress) error {
 
 // remaining estimates how long the comparison will take, from its pace so far.
 func (a *attempt) remaining(read int64) time.Duration {
-	const usualPace = 5 * time.Microsecond
-	pace, left := usualPace, -read
+	pace := usualPace
 	if read > 0 {
 		pace = (a.reconciler.clock.Now() - a.began) / time.Duration(read)
 	}
-	for _, p := range a.peers {
-		left += p.u.snapshot().keys
-	}
-	return time.Duration(max(left, 0))*pace + verifyPeriod
+	return time.Duration(max(a.keyCount()-read, 0))*pace + verifyPeriod
 }
 
 // finish stores the note "verified".

@@ -11,8 +11,21 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// settleTime is about how long the signal takes, with few keys, once no member is missing.
-const settleTime = noteLife + 2*verifyPeriod
+// usualPace is about how long a resync or a comparison takes per key.
+const usualPace = 40 * time.Microsecond
+
+// keyCount estimates the client keys of the database.
+func (r roster) keyCount() (keys int64) {
+	for _, p := range r.peers {
+		keys = max(keys, p.u.snapshot().keys)
+	}
+	return keys
+}
+
+// settleTime is about how long the signal takes once no member is missing.
+func (r roster) settleTime() time.Duration {
+	return noteLife + 2*verifyPeriod + time.Duration(r.keyCount())*usualPace
+}
 
 // missing returns a note about the members that do not get every write of this proxy, or did
 // not at some time since the last check.
@@ -30,7 +43,7 @@ func (v *verifier) missing(r roster) note {
 		case reason != "":
 			missed.Set(member)
 		case readmitted || v.missed.Has(member):
-			reason, wait = "has just recovered", settleTime
+			reason, wait = "has just recovered", r.settleTime()
 		default:
 			continue
 		}
@@ -69,7 +82,9 @@ func (v *verifier) trouble(r roster, member int, backlog map[int]int) (reason st
 		return fmt.Sprintf("is down (%s)", cmp.Or(why, membership.ReasonConnecting)), 0
 	case !slices.Contains(r.peers, peer{u, state.conn}):
 		if at := time.Duration(u.votesAt.Load()); u.restoring.Load() && at > 0 {
-			wait = max(at-u.clock.Now(), 0) + settleTime
+			wait = max(at-u.clock.Now(), 0) + r.settleTime()
+		} else if state.barred == membership.Resynchronises {
+			wait = v.reconciler.roundsEnd() + time.Duration(max(r.keyCount()-state.keys, 0))*usualPace + r.settleTime()
 		}
 		_, _, why := u.stands()
 		return fmt.Sprintf("does not vote (%s)", cmp.Or(why, "its admission is pending")), wait

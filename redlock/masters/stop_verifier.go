@@ -98,7 +98,7 @@ func (v *verifier) check(ctx context.Context) finding {
 	texts, n := v.read(ctx, r)
 	// An older proxy reports nothing. It may take its longest pause to reconnect to a member.
 	if wait := v.steadySince + dial.LongestPause - s.clock.Now(); n.State == "" {
-		n.Reason, n.Wait = "the masters have not been compared yet", (max(wait, 0) + verifyPeriod).Milliseconds()
+		n.Reason, n.Wait = "the masters have not been compared yet", (max(wait, 0) + verifyPeriod + time.Duration(r.keyCount())*usualPace).Milliseconds()
 		if wait <= 0 && v.comparing.CompareAndSwap(false, true) {
 			s.tasks.Start(func() { v.compare(ctx, r, texts) })
 		}

@@ -16,9 +16,9 @@ import (
 func TestInnerPackagesImportOnlyDownward(t *testing.T) {
 	const self = "redlock-proxy/redlock/masters"
 	allowed := map[string][]string{
-		"converge":   {"keyscan", "replica", "task"},
+		"converge":   {"keyscan", "nameset", "replica", "task"},
 		"keyscan":    {"replica", "codec"},
-		"resync":     {"replica", "codec", "task"},
+		"resync":     {"nameset", "replica", "codec", "task"},
 		"replica":    {"codec"},
 		"codec":      {"skew"},
 		"mastertest": {"replica", "codec", "skew"},

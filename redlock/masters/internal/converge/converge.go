@@ -19,6 +19,7 @@ import (
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/keyscan"
+	"redlock-proxy/redlock/masters/internal/nameset"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/masters/internal/task"
 )
@@ -52,7 +53,7 @@ type Job struct {
 
 // Progress is how far a comparison has come.
 type Progress struct {
-	Read    int64  // names so far; a key counts once per master that has it
+	Read    int64  // keys so far
 	Waiting int    // keys whose repair it waits for at present
 	Example string // one of them
 }
@@ -61,16 +62,21 @@ type comparison struct {
 	Job
 	progress Progress
 	disputed []string
+	// trusted is the Clock time at which the probation of the last repaired copy has ended.
+	trusted time.Duration
 }
 
-// All returns once every key has agreed or is disputed. It returns the disputed keys, sorted.
+// All returns once every key has agreed or is disputed, and repaired copies count in full. It returns the disputed keys, sorted.
 func All(ctx context.Context, j Job) (disputed []string, err error) {
 	c := &comparison{Job: j}
+	seen := nameset.New()
+	defer seen.Close()
 	var suspects []suspect
 	for _, m := range c.Masters {
 		err := m.Names(replica.KeyFilter{}, func(page []string) (err error) {
+			page = seen.Filter(page)
 			c.progress.Read += int64(len(page))
-			if suspects, err = c.appendSuspects(ctx, suspects, page); err != nil || len(suspects) < maxSuspects {
+			if suspects, err = c.appendSuspects(suspects, page); err != nil || len(suspects) < maxSuspects {
 				return err
 			}
 			err, suspects = c.await(ctx, suspects), nil
@@ -83,6 +89,9 @@ func All(ctx context.Context, j Job) (disputed []string, err error) {
 	if err := c.await(ctx, suspects); err != nil {
 		return nil, err
 	}
+	if err := c.Tasks.Sleep(ctx, c.trusted-c.Clock.Now()); err != nil {
+		return nil, err
+	}
 	return Keys(ctx, j, c.disputed) // the repair of a group may have ended a dispute
 }
 
@@ -91,7 +100,7 @@ func Keys(ctx context.Context, j Job, keys []string) (disputed []string, err err
 	c := &comparison{Job: j}
 	var suspects []suspect
 	for page := range slices.Chunk(keys, pageSize) {
-		if suspects, err = c.appendSuspects(ctx, suspects, page); err != nil {
+		if suspects, err = c.appendSuspects(suspects, page); err != nil {
 			return nil, err
 		}
 	}
@@ -100,8 +109,8 @@ func Keys(ctx context.Context, j Job, keys []string) (disputed []string, err err
 }
 
 // appendSuspects reads keys for the first time, and appends those that do not agree.
-func (c *comparison) appendSuspects(ctx context.Context, suspects []suspect, names []string) ([]suspect, error) {
-	keys, err := c.read(ctx, names)
+func (c *comparison) appendSuspects(suspects []suspect, names []string) ([]suspect, error) {
+	keys, err := c.read(names)
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +142,8 @@ func (c *comparison) await(ctx context.Context, suspects []suspect) error {
 		}
 		if suspects = left; len(left) > 0 {
 			c.progress.Waiting, c.progress.Example = len(left), left[0].name
+		} else if reads > 0 {
+			c.trusted = c.Clock.Now() + c.Directory.Quorum.Probation()
 		}
 	}
 	c.progress.Waiting, c.progress.Example = 0, ""
@@ -145,7 +156,7 @@ func (c *comparison) recheck(ctx context.Context, suspects []suspect) (left []su
 	for i := range suspects {
 		names[i] = suspects[i].name
 	}
-	keys, err := c.read(ctx, names)
+	keys, err := c.read(names)
 	if err != nil {
 		return nil, err
 	}
@@ -210,23 +221,25 @@ func (c *comparison) disputes(keys []key) ([]bool, error) {
 	})
 }
 
-// read reads keys from all masters at the same time.
-func (c *comparison) read(ctx context.Context, names []string) ([]key, error) {
+// read reads keys from one master after the other, so that the others keep answering locks promptly.
+func (c *comparison) read(names []string) ([]key, error) {
 	n, began := len(c.Masters), c.Clock.Now()
 	copies := make([]replica.Copy, n*len(names))
-	err := task.InParallel(ctx, c.Tasks, n, func(_ context.Context, master int) error {
-		next := master
-		return c.Masters[master].Copies(names, valueBytes, func(batch []replica.Copy) {
+	for next, m := range c.Masters {
+		err := m.Copies(names, valueBytes, func(batch []replica.Copy) {
 			for i := range batch {
 				copies[next] = batch[i]
 				next += n
 			}
 		})
-	})
+		if err != nil {
+			return nil, err
+		}
+	}
 	tolerance := (c.RoundsEnd() + c.Clock.Now() - began).Milliseconds()
 	keys := make([]key, len(names))
 	for i, name := range names {
 		keys[i] = key{name, copies[i*n : (i+1)*n], tolerance}
 	}
-	return keys, err
+	return keys, nil
 }

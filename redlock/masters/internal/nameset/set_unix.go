@@ -1,6 +1,6 @@
 //go:build unix
 
-package resync
+package nameset
 
 import (
 	"syscall"

@@ -1,4 +1,5 @@
-package resync
+// Package nameset lets a scan of several masters visit each key once.
+package nameset
 
 import (
 	"hash/maphash"
@@ -6,13 +7,13 @@ import (
 	"sync"
 )
 
-// maxNameSlots limits a nameSet to 16 MB, or 1.8 million names.
-const maxNameSlots = 1 << 21
+// maxSlots limits a Set to 16 MB, or 1.8 million names.
+const maxSlots = 1 << 21
 
-// nameSet filters out repeated key names in bounded memory. Once it is full, new names
+// Set filters out repeated key names in bounded memory. Once it is full, new names
 // pass every time. It stores randomly keyed 64-bit hashes, so it mistakes a new name for a
 // repeat with a probability below 1e-13. It is safe for concurrent use.
-type nameSet struct {
+type Set struct {
 	mu    sync.Mutex
 	seed  maphash.Seed
 	slots []uint64 // open addressing; 0 is free
@@ -20,20 +21,21 @@ type nameSet struct {
 	free  func()
 }
 
-func newNameSet() *nameSet {
-	s := &nameSet{seed: maphash.MakeSeed()}
+// New returns an empty set.
+func New() *Set {
+	s := &Set{seed: maphash.MakeSeed()}
 	s.slots, s.free = allocSlots(32)
 	return s
 }
 
-// close frees the set, which must not be used afterwards.
-func (s *nameSet) close() {
+// Close frees the set, which must not be used afterwards.
+func (s *Set) Close() {
 	s.free()
 	s.slots = nil
 }
 
-// filter removes the names that the set contains, and adds the others to it.
-func (s *nameSet) filter(names []string) []string {
+// Filter removes the names that the set contains, and adds the others to it.
+func (s *Set) Filter(names []string) []string {
 	hashes := make([]uint64, len(names))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,8 +53,8 @@ func (s *nameSet) filter(names []string) []string {
 }
 
 // add reports whether a hash is new, and stores it if there is room.
-func (s *nameSet) add(hash uint64) bool {
-	if s.full() && len(s.slots) < maxNameSlots {
+func (s *Set) add(hash uint64) bool {
+	if s.full() && len(s.slots) < maxSlots {
 		s.grow()
 	}
 	slot := s.find(hash)
@@ -66,12 +68,12 @@ func (s *nameSet) add(hash uint64) bool {
 	return true
 }
 
-func (s *nameSet) full() bool { return s.used >= len(s.slots)/8*7 }
+func (s *Set) full() bool { return s.used >= len(s.slots)/8*7 }
 
-func (s *nameSet) grow() {
+func (s *Set) grow() {
 	old := s.slots
 	defer s.free()
-	s.slots, s.free = allocSlots(min(16*len(old), maxNameSlots))
+	s.slots, s.free = allocSlots(min(16*len(old), maxSlots))
 	for _, hash := range old {
 		if hash != 0 {
 			*s.find(hash) = hash
@@ -79,10 +81,10 @@ func (s *nameSet) grow() {
 	}
 }
 
-func (s *nameSet) slot(i uint64) *uint64 { return &s.slots[i&uint64(len(s.slots)-1)] }
+func (s *Set) slot(i uint64) *uint64 { return &s.slots[i&uint64(len(s.slots)-1)] }
 
 // find returns the slot that holds a hash, or else the free slot for it.
-func (s *nameSet) find(hash uint64) *uint64 {
+func (s *Set) find(hash uint64) *uint64 {
 	for i := hash; ; i++ {
 		if slot := s.slot(i); *slot == hash || *slot == 0 {
 			return slot

@@ -85,7 +85,7 @@ func (b *bystander) extend(then func(ok bool)) {
 	swap := extendSwap(b.key, b.token)
 	swap.Mine.TTL = lastTTL
 	b.swap("extend", swap, func(out redlock.Outcome, ok bool) {
-		if ok && !out.Applied {
+		if ok && !out.Applied && b.token != "" {
 			b.fault("%s: the holder's extend answered 0", b.key)
 		}
 		then(ok)
@@ -133,5 +133,16 @@ func (s *sim) checkBystanders() {
 				s.fault("m%d keeps %q at %s after its release on healthy masters", m.index, token, b.key)
 			}
 		}
+	}
+}
+
+// bootstrapped is a new quorum. If all masters and proxies have lost their state together,
+// nothing can keep a lock: see the assumptions in docs/guarantees.md.
+func (s *sim) bootstrapped() {
+	for _, b := range s.bystanders {
+		b.token = ""
+	}
+	for _, c := range s.clients {
+		c.until = min(c.until, s.now)
 	}
 }

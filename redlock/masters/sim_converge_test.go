@@ -70,7 +70,7 @@ func (s *sim) awaitVotes() bool {
 				continue
 			}
 			l := s.proxies[i].links[m.index]
-			if endless = l.waitsForEver(); endless {
+			if endless = slices.ContainsFunc(s.proxies[i].links, (*simLink).waitsForEver); endless {
 				s.count.endless++
 				break
 			}

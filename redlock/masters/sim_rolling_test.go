@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 )
 
 // restartKind restarts a master. image is what it held some time ago.
@@ -35,13 +36,15 @@ var restartKinds = []restartKind{restartsEmpty, restartsFromSnapshot, restartsDu
 // harm no lock, so the known limits excuse nothing there.
 func (c *simConfig) maintenance() bool { return c.rolling != nil && c.calm }
 
-// roll restarts one master after another, each as soon as the previous one is back.
+// roll restarts one master after another, each as soon as the previous one is back. In
+// maintenance it also waits for the repair of what that one has missed. That is much sooner
+// than the stop signal allows, which sim_stop_test.go follows.
 func (s *sim) roll(turn int) {
 	members := s.members()
 	m := members[turn%len(members)]
 	image, life := maps.Clone(m.store.entries), m.lives
 	s.AfterFunc(s.between(0, 400), func() {
-		s.once(s.mayStop, func() {
+		s.once(func() bool { return s.mayStop() && !(s.cfg.maintenance() && s.hasBacklog()) }, func() {
 			if s.now >= s.cfg.length {
 				return
 			}
@@ -60,6 +63,14 @@ func (s *sim) mayStop() bool {
 	return !slices.ContainsFunc(s.members(), func(m *simMaster) bool {
 		return slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return !p.reaches(m) })
 	})
+}
+
+// hasBacklog reports whether a proxy knows of a write that a master has missed.
+func (s *sim) hasBacklog() (found bool) {
+	for _, p := range s.proxies {
+		p.quorum.Owed(func(int, time.Duration) { found = true })
+	}
+	return found
 }
 
 // TestSimulationOfRollingRestarts restarts healthy masters one at a time.

@@ -10,6 +10,9 @@ import (
 // A resync that cannot tell which grant a master has lost at a key leaves a placeholder there.
 // That master counts as silent for the key, but waiting for it is pointless. The key is decided
 // once it has only one possible value, or when a client deletes it.
+//
+// Placeholders on a majority keep their key undecided until they expire. They may stand for a held
+// lock that has no copy left, so neither they nor a single grant beside them can be decided.
 
 // undecided returns the grants at a key that may or may not hold it.
 func (g *group) undecided(key []byte) (grants []*register.Grant) {
@@ -37,6 +40,7 @@ func (g *group) dismissPlaceholders() {
 }
 
 // decideForDelete decides a key with a placeholder for a task that deletes it whatever it holds.
+// Each possible grant counts as held, even a placeholder, because the same write deletes it.
 func (g *group) decideForDelete(t *Task) {
 	if t.Handover == nil || !t.Handover.Unconditional || t.unsettled() {
 		return
@@ -46,7 +50,7 @@ func (g *group) decideForDelete(t *Task) {
 		return
 	}
 	for _, grant := range g.undecided(key) {
-		g.decide(grant, true)
+		g.enact(grant, true)
 		delete(g.excluded, string(key))
 	}
 }

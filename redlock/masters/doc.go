@@ -32,6 +32,7 @@
 //
 //	reconciler.run       decides who votes, and writes the membership records
 //	reconciler.restore   one task per master that may have lost locks, with the resync's workers
+//	                     and the renewal of its lease
 //	reconciler.measure   lowers the max-expiry watermark to the last lock
 //	upgrader.follow      drives the upgrade to record format 4
 //	database.scrub       compares the masters, if this proxy holds the lease

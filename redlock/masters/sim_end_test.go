@@ -61,14 +61,15 @@ func (e *simEnd) sent(c *simClient) {
 func (e *simEnd) got(c *simClient) { e.revive(string(c.token)) }
 
 // undecidable reports whether only a lost vote could decide a key: one master has a placeholder,
-// and the others hold different values. No maintenance schedule may come to that.
+// and the others hold different values; or a majority has placeholders, see lockBehindTwoPlaceholders.
+// No maintenance schedule may come to that.
 func (e *simEnd) undecidable(members []*simMaster, name string) bool {
-	abstained, values := false, []string{}
+	abstained, values := 0, []string{}
 	for _, m := range members {
 		held := m.held(name)
 		switch l := held.Lock(); {
 		case l != nil && l.Tag.IsPlaceholder():
-			abstained = true
+			abstained++
 		case l != nil:
 			values = append(values, l.Value+l.Tag.String())
 		}
@@ -77,7 +78,7 @@ func (e *simEnd) undecidable(members []*simMaster, name string) bool {
 		}
 	}
 	slices.Sort(values)
-	return abstained && len(slices.Compact(values)) > 1 && !members[0].s.cfg.maintenance()
+	return (abstained > 0 && len(slices.Compact(values)) > 1 || abstained > len(members)/2) && !members[0].s.cfg.maintenance()
 }
 
 // check compares the contended keys, on which the members agree, with the clients' history.

@@ -99,7 +99,7 @@ func (x *resyncer) check(ctx context.Context, q *checkQueue, c pendingCheck) err
 	}
 	// A Redlock library counts a master that has no vote. Its copies have no grant ID.
 	guard := x.guard()
-	if !c.last && !guard.Bare() && slices.ContainsFunc(locks, func(f replica.Merged) bool { return f.Tag.ID == 0 }) {
+	if !c.last && !guard.Bare() && !x.Off.Library && slices.ContainsFunc(locks, func(f replica.Merged) bool { return f.Tag.ID == 0 }) {
 		q.add(pendingCheck{locks: locks, source: c.source, due: x.Clock.Now() + libraryRounds*x.RoundsEnd(), last: true})
 		return nil
 	}

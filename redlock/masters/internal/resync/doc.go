@@ -6,7 +6,7 @@
 // the locks of both steps against the sources a little later (check.go). A leftover must not
 // stay, because the next resync would copy it to a majority.
 //
-// Without any one of these rules, redlock/model/resync.pml finds a second holder:
+// These rules prevent a second holder. redlock/model/resync.pml checks them:
 //
 //  1. Rounds that may have counted the target's old vote have ended: the largest op timeout in
 //     the records, plus drift.

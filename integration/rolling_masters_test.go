@@ -34,6 +34,17 @@ func withAndWithoutOtherKeys(t *testing.T, test func(t *testing.T, others int)) 
 	}
 }
 
+// addOtherKeys writes locks to every master as a Redlock library does. That takes a fraction
+// of the time that the proxy needs.
+func (m masters) addOtherKeys(t *testing.T, n int) {
+	t.Helper()
+	const batch = 500
+	const script = `for i = ARGV[1], ARGV[2] - 1 do redis.call('SET', 'other:' .. i, 'token', 'PX', ARGV[3]) end return 1`
+	for from := 0; from < n; from += batch {
+		waitReply(t, m, ":1", "EVAL", script, "0", strconv.Itoa(from), strconv.Itoa(min(from+batch, n)), longTTL)
+	}
+}
+
 // restartMaster stops a master cleanly, unless it is dead, and calls whileAway. It then starts
 // the master and waits until every proxy counts its vote.
 func restartMaster(t *testing.T, r *harness.Redis, whileAway func(), proxies ...*harness.Proxy) {
@@ -69,7 +80,7 @@ func TestRollingRestartKeepsALockThatChangedHands(t *testing.T) {
 		m, locks := startDurableMasters(t), numberedKeys("lock", 20)
 		m.flushAtEnd(t)
 		p := startReady(t, binary, m)
-		takeMany(t, p.Addr, others)
+		m.addOtherKeys(t, others)
 		c := dial(t, p.Addr)
 		for _, key := range locks {
 			expect(t, c, "+OK", acquire(key, "first", longTTL)...)
@@ -121,7 +132,7 @@ func TestRollingRestartDoesNotReviveATokenFromASnapshot(t *testing.T) {
 		for _, key := range tokens {
 			expect(t, c, `"valid"`, "GETDEL", key)
 		}
-		takeMany(t, p.Addr, others)
+		m.addOtherKeys(t, others)
 		expireRecords(t, m, tokens)
 		m[0].Kill()
 		for _, r := range m[:2] {
@@ -178,7 +189,7 @@ func TestRollingRestartUnderLoadRevivesNoLock(t *testing.T) {
 		}
 		m.flushAtEnd(t)
 		proxies := []*harness.Proxy{startReady(t, binary, m), startReady(t, binary, m)}
-		takeMany(t, proxies[0].Addr, others)
+		m.addOtherKeys(t, others)
 		finish := startJobs(t, proxies)
 		for i := range restarts {
 			restartMaster(t, m[i%len(m)], func() { time.Sleep(300 * time.Millisecond) }, proxies...)

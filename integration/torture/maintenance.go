@@ -87,8 +87,8 @@ func (m *maintenance) run() (*result, error) {
 	return r, nil
 }
 
-// roll makes whole passes over the masters until the time is over, and at least two: a
-// leftover does its harm when the next master restarts.
+// roll restarts the masters in turn until the time is over. It always returns to the first one,
+// because a leftover on the last does its harm at the next restart.
 func (m *maintenance) roll() error {
 	time.Sleep(warmUp)
 	for _, master := range m.stage.Masters {
@@ -97,7 +97,7 @@ func (m *maintenance) roll() error {
 		}
 	}
 	end := m.ledger.Now() + m.length
-	for step := 0; step < 2*m.masters || step%m.masters != 0 || m.ledger.Now() < end; step++ {
+	for step := 0; step <= m.masters || m.ledger.Now() < end; step++ {
 		master, proxy := m.stage.Masters[step%m.masters], m.stage.Proxies[step/2%m.proxies]
 		if err := m.restart(master, proxy, step%2 == 1); err != nil || len(m.ledger.Violations()) > 0 {
 			return err

@@ -11,11 +11,7 @@ import (
 // deployment guide lists.
 func TestDocumentedMasterACL(t *testing.T) {
 	t.Parallel()
-	_, rules, found := strings.Cut(read(t, "../docs/deployment.md"), "\n    user redlock ")
-	if !found {
-		t.Fatal("the deployment guide has no ACL line")
-	}
-	rules, _, _ = strings.Cut(rules, "\n")
+	rules := documentedMasterACL(t)
 
 	t.Run("complete", func(t *testing.T) {
 		t.Parallel()
@@ -29,6 +25,16 @@ func TestDocumentedMasterACL(t *testing.T) {
 		t.Parallel()
 		useMasterCommands(t, startMastersWithACL(t, rules+" -config -client"))
 	})
+}
+
+func documentedMasterACL(t *testing.T) string {
+	t.Helper()
+	_, rules, found := strings.Cut(read(t, "../docs/deployment.md"), "\n    user redlock ")
+	if !found {
+		t.Fatal("the deployment guide has no ACL line")
+	}
+	rules, _, _ = strings.Cut(rules, "\n")
+	return rules
 }
 
 func startMastersWithACL(t *testing.T, rules string) masters {

@@ -71,9 +71,17 @@ func (m *fencedMaster) draw(name string, number int64) redlock.Numbered {
 
 // useOtherNames issues increasing tokens for so many names that earlier ones leave the queue.
 func (m *fencedMaster) useOtherNames(from int64) {
-	for i := range int64(codec.FenceQueueLength + 100) {
-		if a := m.draw(fmt.Sprint("other:", from+i), from+i); !a.Given {
-			m.t.Fatalf("token %d: got %+v, want it issued", from+i, a)
+	const atOnce = 32
+	master, answers := m.cluster.inUse()[0].masters[0].(redlock.Numberer), make(chan redlock.Numbered, atOnce)
+	for next := from; next < from+codec.FenceQueueLength+2*atOnce; {
+		for range atOnce {
+			next++
+			master.Fence(redlock.Numbering{Key: fmt.Append(nil, "other:", next), Number: next, Draw: true}, func(a redlock.Numbered) { answers <- a })
+		}
+		for range atOnce {
+			if a := <-answers; !a.Given {
+				m.t.Fatalf("got %+v, want the token issued", a)
+			}
 		}
 	}
 }

@@ -48,6 +48,15 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.master }} rejects new locks ({{ $labels.reason }}). Run REDLOCK STATUS for the fix."
           runbook: "docs/monitoring.md#alerts RedlockMasterTakesNoLocks"
 
+      - alert: RedlockMasterNearlyFull
+        expr: redlock_proxy_master_memory_used_bytes / (redlock_proxy_master_memory_max_bytes > 0) >= 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.master }} uses over 80% of its maxmemory. Raise maxmemory. If another master is down, restore or replace it: expired counters stay in memory until then."
+          runbook: "docs/monitoring.md#alerts RedlockMasterNearlyFull"
+
       - alert: RedlockNoMasterToSpare
         expr: |
           sum by (job, instance) (redlock_proxy_master_votes) - sum by (job, instance) (redlock_proxy_master_refuses_locks)

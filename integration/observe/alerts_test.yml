@@ -105,6 +105,32 @@ tests:
             exp_annotations:
               summary: 'a: m1:6379 rejects new locks (OOM command not allowed). Run REDLOCK STATUS for the fix.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterTakesNoLocks'
+  - name: 'RedlockMasterNearlyFull: one fills up, and one has no limit'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_master_memory_used_bytes{job="redlock",instance="a",master="m1:6379"}'
+        values: '790x3 810x20'
+      - series: 'redlock_proxy_master_memory_max_bytes{job="redlock",instance="a",master="m1:6379"}'
+        values: '1000x20'
+      - series: 'redlock_proxy_master_memory_used_bytes{job="redlock",instance="a",master="m2:6379"}'
+        values: '5000x20'
+      - series: 'redlock_proxy_master_memory_max_bytes{job="redlock",instance="a",master="m2:6379"}'
+        values: '0x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RedlockMasterNearlyFull
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RedlockMasterNearlyFull
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'warning'
+              master: 'm1:6379'
+            exp_annotations:
+              summary: 'a: m1:6379 uses over 80% of its maxmemory. Raise maxmemory. If another master is down, restore or replace it: expired counters stay in memory until then.'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterNearlyFull'
   - name: 'RedlockNoMasterToSpare: one of three masters is down'
     interval: 1m
     input_series:
@@ -628,6 +654,9 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockMasterTakesNoLocks
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockMasterNearlyFull
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockNoMasterToSpare

@@ -90,6 +90,7 @@ func (ch shower) master(name string, r *health.Master) {
 	if r.VotesIn > 0 {
 		ch.gauge("master_votes_again_timestamp_seconds", "Latest end of the master's delayed restart, as Unix time. Present only during that wait.", float64(time.Now().Add(r.VotesIn).UnixMilli())/1000, its)
 	}
+	ch.memory(r.Memory, its)
 	ch.gauge("master_owed", "Keys in the master's repair backlog.", float64(r.Owed), its)
 	ch.gauge("master_owed_seconds", "Age of the oldest key in the master's repair backlog; 0 if it is empty.", r.OwedFor.Seconds(), its)
 	ch.counter("master_clock_steps_total", "Steps of the master's clock beyond --clock-drift.", r.Clock.Steps, its)

@@ -79,9 +79,9 @@ func (j *Journal) ContendedTable(n int) []string {
 // MastersTable is how locks are, what to do, how each master is, and which clients do
 // not belong here.
 func (j *Journal) MastersTable() []string {
-	health := j.Headline()
+	health, reports := j.Headline(), j.cfg.Locks.Report()
 	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWHY", func(row func(cells ...any)) {
-		for _, r := range j.cfg.Locks.Report() {
+		for _, r := range reports {
 			state, latency, why := r.State, "-", r.Reason
 			if !r.Votes && r.For >= time.Second {
 				state += " for " + r.For.Round(time.Second).String()
@@ -95,6 +95,7 @@ func (j *Journal) MastersTable() []string {
 			row(r.Name, state, dash(r.Server), latency, dash(why))
 		}
 	})...)
+	lines = append(lines, memoryLines(reports)...)
 	if stop := j.stopLines(); stop != nil {
 		lines = append(append(lines, ""), stop...)
 	}

@@ -38,6 +38,7 @@ type Master struct {
 	Restoring bool
 	VotesIn   time.Duration
 	Clock     Clock
+	Memory    Memory // unknown without a connection, and for embedded masters
 	// Failures counts calls that brought no vote, by reason: Redis's error code
 	// (READONLY, OOM, …), or one of "down", "queue full", "not sent",
 	// "connection lost", "not counted".

@@ -1,0 +1,28 @@
+package status
+
+import (
+	"strings"
+
+	"redlock-proxy/redlock/health"
+)
+
+// memoryLines show the masters' memory in REDLOCK STATUS, where it is known.
+func memoryLines(masters []health.Master) []string {
+	var each []string
+	for i := range masters {
+		if m := &masters[i]; m.Memory.Used > 0 {
+			each = append(each, m.Name+" "+m.Memory.String())
+		}
+	}
+	if len(each) == 0 {
+		return nil
+	}
+	return []string{"", OneLine("Memory: " + strings.Join(each, ", ") + ".")}
+}
+
+func (ch shower) memory(m health.Memory, master labels) {
+	if m.Used > 0 {
+		ch.gauge("master_memory_used_bytes", "Memory of the master that counts towards its maxmemory. Absent without a connection.", float64(m.Used), master)
+		ch.gauge("master_memory_max_bytes", "The master's maxmemory; 0 for no limit. Absent without a connection.", float64(m.Limit), master)
+	}
+}

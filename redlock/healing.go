@@ -400,13 +400,14 @@ func (r *repair) justify() {
 	r.d.given = nil
 }
 
-// wasReleased reports whether what masters hold of a lock is left from its release: all are
-// heard, and only some hold it that have missed that, fewer than a lock needs.
+// wasReleased reports whether what masters hold of a lock is left from its release: only some
+// hold it that have missed that, fewer than a lock needs. All are heard, unless the release was final.
 func (r *repair) wasReleased(g *held) bool {
-	missed, holds := r.q.missedRelease(r.d.key, g.token, g.id), 0
+	release, holds := r.q.missedRelease(r.d.key, g.token, g.id), 0
+	missed := release.missed
 	for place, master := range r.voters.Masters {
 		switch s := &r.saw[place]; {
-		case missed == 0, !s.heard && master != membership.Nobody:
+		case missed == 0, !s.heard && master != membership.Nobody && (!release.final || missed.Has(master)):
 			return false
 		case s.kind == Text && s.token == g.token && s.id.Matches(g.id):
 			if holds++; !missed.Has(master) {

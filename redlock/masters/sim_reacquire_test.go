@@ -51,15 +51,19 @@ func revivedByLateAcquire(s *sim) {
 	s.reacquire(62, s.acquireOrRenew("a"), 0, 30)
 }
 
-// extendAfterFailedRelease has a release fail, because it reaches m1 and m2 too late.
+// extendAfterFailedRelease has a release fail, because all of its tries reach m1 and m2 too late.
 func extendAfterFailedRelease(s *sim) {
 	s.try(0, 0, s.acquire("a"))
 	s.at(5, func() {
-		s.block(0, 1, 70)
-		s.block(0, 2, 70)
-		s.try(0, 0, s.release("a"))
+		s.block(0, 1, 1220)
+		s.block(0, 2, 1220)
+		s.ask(0, 0, s.release("a"), func(out *redlock.Outcome) {
+			if out.Err == nil {
+				s.fault("the release did not fail: %+v", out)
+			}
+			s.reacquire(1, s.onLock(extendSwap("", "a")), 0, 30)
+		})
 	})
-	s.reacquire(62, s.onLock(extendSwap("", "a")), 0, 30)
 }
 
 func TestSimulationOfReacquiresCatches(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"redlock-proxy/redlock/internal/rules"
 )
 
 // restartKind restarts a master. image is what it held some time ago.
@@ -83,5 +85,31 @@ func TestSimulationOfRollingRestarts(t *testing.T) {
 				t.Errorf("too little happened in %d schedules: %+v", n, c)
 			}
 		})
+	}
+}
+
+// releaseOvertakesAcquire has an acquire reach m0 after its release through another proxy. The
+// next holder gets m1 and m2, and m2 stops before any repair.
+func releaseOvertakesAcquire(e *episode) {
+	e.block(0, 0, 20)
+	e.on(0).mustApply(0, lockSwap(e.key, "first"))
+	e.at(5, func() { e.on(1).mustApply(0, unlockSwap(e.key, "first")) })
+	e.at(25, func() { e.on(2).mustApply(0, lockSwap(e.key, "second")) })
+	e.at(30, func() {
+		restartsEmpty(e.masters[2], nil)
+		e.masters[2].stopped = e.now + millis(300)
+	})
+	e.at(2500, func() { e.mustApply(0, extendSwap(e.key, "second")) })
+}
+
+func TestSimulatedStopJustAfterALockChangedHands(t *testing.T) {
+	run := func(seed uint64, off rules.Off) *sim {
+		s := newKeyspaceSim(seed, simConfig{masters: 3, calm: true, off: off})
+		s.begin(releaseOvertakesAcquire)
+		return s.finish(3 * time.Second)
+	}
+	checkSeeds(t, 16, run)
+	if len(run(1, rules.Off{Overtaken: true}).faults) == 0 {
+		t.Error("the scene also passes without the rule")
 	}
 }

@@ -19,6 +19,7 @@ type Off struct {
 	Released    bool // remove what is left of locks that were released
 	Final       bool // finish a release after its reply only if nothing but repair can revive the grant
 	Probation   bool // do not acquire a lock again by a copy that repair has just made
+	Overtaken   bool // remove a copy that arrives after its release, also while another master is down
 	Retried     bool // retry a release that meets a stall
 	Named       bool // retry it only on the grant that was known at first
 	Late        bool // look at keys of which an answer came after the deadline

@@ -382,22 +382,32 @@ func (r *repair) before(place int) held {
 
 // justify has a copy removed that was given to a master if a quorum no longer holds the
 // lock without it: it was released while it was looked at, and one that has missed that
-// would be a majority together with the copy.
+// would be a majority together with the copy. The question stays open while it depends on
+// a master that was not heard.
 func (r *repair) justify() {
+	var open []tombstone
 	for _, gift := range r.d.given {
-		others := 0
+		others, silent := 0, 0
 		for place := range r.saw {
 			s := &r.saw[place]
 			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool { return x.master == r.voters.Masters[place] })
-			if !given && (!s.heard || s.holds(gift.token, gift.id)) {
+			switch {
+			case given:
+			case !s.heard:
+				silent++
+			case s.holds(gift.token, gift.id):
 				others++
 			}
 		}
-		if others < r.voters.Need() && !r.q.off.Justified {
+		switch need := r.voters.Need(); {
+		case others >= need || r.q.off.Justified:
+		case others+silent >= need:
+			open = append(open, gift)
+		default:
 			r.d.tombstones = append(r.d.tombstones, gift)
 		}
 	}
-	r.d.given = nil
+	r.d.given = open
 }
 
 // wasReleased reports whether what masters hold of a lock is left from its release: only some

@@ -235,11 +235,14 @@ func TestWhatWasGivenIsTakenBackIfTheOthersDoNotHoldItAnyMore(t *testing.T) {
 	for _, tt := range []struct {
 		token    string
 		released bool
+		silent   bool // the released master misses the next look
 		want     string
 	}{
-		{"a", true, "2-a90"},
-		{"a", false, ""},
-		{"", true, "2-90"},
+		{"a", true, false, "2-a90"},
+		{"a", true, true, "2-a90"},
+		{"a", false, false, ""},
+		{"a", false, true, ""},
+		{"", true, false, "2-90"},
 	} {
 		h := newHandDriven(t, 3)
 		h.q.doubt([]byte("k"), 0)
@@ -255,6 +258,12 @@ func TestWhatWasGivenIsTakenBackIfTheOthersDoNotHoldItAnyMore(t *testing.T) {
 		gift := h.take(2)
 		gift.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
 		h.untilLook()
+		if tt.silent {
+			h.take(0).Deliver(Answer{Status: Lost})
+			held(1, 90_000)
+			held(2, gift.EndOf(gift.Table.Absent.TTL))
+			h.untilLook()
+		}
 		if tt.released {
 			h.absent(0)
 		} else {

@@ -13,6 +13,8 @@ type simEnd struct {
 	began   bool            // the clients of the contended lock use such tokens
 	dead    map[string]bool // tokens that were released, or that nobody was granted
 	excused map[string]bool // see isBack
+
+	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
 }
 
 func (e *simEnd) begin(s *sim) {
@@ -40,7 +42,7 @@ func (e *simEnd) abstains(s *sim, key string) {
 // kill notes that no copy of a token may remain from now on. revive takes that back.
 func (e *simEnd) kill(token string) {
 	if e.dead == nil {
-		e.dead, e.excused = map[string]bool{}, map[string]bool{}
+		e.dead, e.excused, e.attempts = map[string]bool{}, map[string]bool{}, map[string]*simProxy{}
 	}
 	e.dead[token] = true
 }
@@ -48,6 +50,24 @@ func (e *simEnd) kill(token string) {
 func (e *simEnd) revive(token string) {
 	delete(e.dead, token)
 	delete(e.excused, token)
+	delete(e.attempts, token)
+}
+
+// attempted notes the proxy of an acquire.
+func (e *simEnd) attempted(c *simClient, p *simProxy) {
+	if e.dead[string(c.token)] {
+		e.attempts[string(c.token)] = p
+	}
+}
+
+// died notes that a proxy can no longer roll back its attempts. Like an unanswered SET on Redis,
+// each may hold the lock.
+func (e *simEnd) died(p *simProxy) {
+	for token, by := range e.attempts {
+		if by == p {
+			e.revive(token)
+		}
+	}
 }
 
 // sent notes an acquire, which must leave nothing unless it is granted, or a release.

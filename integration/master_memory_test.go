@@ -65,6 +65,7 @@ func checkMemoryWarning(t *testing.T, p *harness.Proxy, full, down *harness.Redi
 	}
 	c := dialDB(t, full, 9)
 	expect(t, c, fmt.Sprint(":", ballast+1), "SETRANGE", "ballast", strconv.Itoa(ballast), "x")
+	expect(t, c, ":1", "EXPIRE", "ballast", "600")
 	awaitStatus(t, p, "Memory: "+full.Addr(), "(no limit)")
 	eventually(t, soon, func() error {
 		if used := gauge("used"); used < ballast {

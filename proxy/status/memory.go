@@ -21,8 +21,6 @@ func memoryLines(masters []health.Master) []string {
 }
 
 func (ch shower) memory(m health.Memory, master labels) {
-	if m.Used > 0 {
-		ch.gauge("master_memory_used_bytes", "Memory of the master that counts towards its maxmemory. Absent without a connection.", float64(m.Used), master)
-		ch.gauge("master_memory_max_bytes", "The master's maxmemory; 0 for no limit. Absent without a connection.", float64(m.Limit), master)
-	}
+	ch.gauge("master_memory_used_bytes", "Memory of the master that counts towards its maxmemory; 0 without a connection.", float64(m.Used), master)
+	ch.gauge("master_memory_max_bytes", "The master's maxmemory; 0 for no limit, or without a connection.", float64(m.Limit), master)
 }

@@ -21,7 +21,7 @@ conda_programs=(
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
 # shellcheck disable=SC2034 # for the step "controllers"
-kubernetes=kubernetes-server=1.34.3
+kubernetes='kubernetes-server=1.34.3'
 
 conda_prefix() { echo "$cache/${1/=/-}"; }
 

@@ -75,7 +75,7 @@ func (s *sim) awaitVotes() bool {
 				break
 			}
 			l.followAdvice()
-			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down())
+			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down()+"; "+l.proxy.reconciler.statuses[m.index].Reason)
 		}
 		return ""
 	})

@@ -157,6 +157,9 @@ func (m *evaluation) judge(i int) {
 		m.lose(i, "resync required before another master is removed")
 	case v.Restored != "" && v.Answers == *a && m.loss(i).Enough && !(own && recorded && !stepped):
 		m.statuses[i].Way = v.Way
+		if stepped { // only a serial above LastSeen gives it its vote back
+			a.Serial = v.LastSeen
+		}
 		m.admit(i, v.Restored)
 		m.statuses[i].Restored = true
 	case a.Identity == leaving && m.order(i) != Admit:

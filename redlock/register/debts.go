@@ -139,6 +139,7 @@ func (r *Register) Owed(owe func(master int, since time.Duration)) {
 // pay sees to the groups whose masters are back, and comes again while any is left.
 func (r *Register) pay() {
 	up, now := r.quorum.NewPoll().Up(), r.Clock.Now()
+	up |= ^membership.Bitset(0) << len(r.quorum.Voters().Masters) // nothing waits for a member that has left
 	var list [][]byte
 	o := &r.debts
 	o.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock/membership"
 	"slices"
+	"strings"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -75,7 +76,7 @@ func (s *sim) awaitVotes() bool {
 				break
 			}
 			l.followAdvice()
-			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down()+"; "+l.proxy.reconciler.statuses[m.index].Reason)
+			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down())
 		}
 		return ""
 	})
@@ -89,11 +90,15 @@ func (l *simLink) waitsForEver() bool {
 	return l.up() && (forgotten || u.barred == membership.Uncertain || time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound)
 }
 
-// followAdvice runs REDLOCK ADMIT, without FORCE, where the proxy asks the operator to: after a
-// removal has failed, or when another server had taken the master's address.
+// followAdvice does what the manual asks of an operator. REDLOCK ADMIT, without FORCE, follows a
+// failed removal or an address that another server had taken. A member is flushed if it keeps
+// the record of a change that lost against a concurrent one.
 func (l *simLink) followAdvice() {
-	if p := l.proxy; l.u.claim.Leaves() || l.u.taken {
+	switch p := l.proxy; {
+	case l.u.claim.Leaves() || l.u.taken:
 		p.Start(func() { p.reconciler.give(l.index, membership.Admit) })
+	case strings.HasPrefix(l.Down(), "removed from the quorum"):
+		l.master.lose(l.master.flush)
 	}
 }
 

@@ -125,12 +125,15 @@ func TestTheReadmesReasonsAreTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(readme), "| Reason | Action |\n|---|---|\n")
-	if !found {
+	var rows []string
+	for _, table := range strings.Split(string(readme), "| Reason | Action |\n|---|---|\n")[1:] {
+		table, _, _ = strings.Cut(table, "\n\n")
+		rows = append(rows, strings.Split(table, "\n")...)
+	}
+	if len(rows) == 0 {
 		t.Fatal("docs/troubleshooting.md has no table of reasons")
 	}
-	table, _, _ = strings.Cut(table, "\n\n")
-	for row := range strings.SplitSeq(table, "\n") {
+	for _, row := range rows {
 		cell, _, _ := strings.Cut(strings.TrimPrefix(row, "| "), " | ")
 		cell = regexp.MustCompile(`\b[nmN]\b`).ReplaceAllString(cell, "…")
 		for _, piece := range regexp.MustCompile(`…|[;,:] `).Split(cell, -1) {

@@ -41,5 +41,5 @@ func (s Stop) Disputes() string {
 	if s.Disputed > len(s.Examples) {
 		examples += ", …"
 	}
-	return fmt.Sprintf("Disputed keys: %d (%s). Each answers NOQUORUM until one of its possible values is released or expires; DEL removes all of them.", s.Disputed, examples)
+	return fmt.Sprintf("Disputed keys: %d (%s). Each answers NOQUORUM until its possible values are released or expire; DEL removes them.", s.Disputed, examples)
 }

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,6 +85,20 @@ func TestDisputedKeysAreReportedAndNotAwaited(t *testing.T) {
 	}
 	do(t, m[1], "DEL", "lock")
 	awaitStop(t, c, "the dispute has ended", func(s health.Stop) bool { return s.OK && s.Disputed == 0 })
+}
+
+// Each restart replaces one more copy of a disputed key with a placeholder.
+func TestADisputeDoesNotBlockARollingRestart(t *testing.T) {
+	t.Parallel()
+	c, _, m := openUnscrubbed(t)
+	do(t, m[0], "SET", "lock", "a", "EX", "3600")
+	do(t, m[1], "SET", "lock", "b", "EX", "3600")
+	for _, master := range slices.Backward(m) {
+		do(t, master, "FLUSHALL")
+		if stop := awaitOKToStop(t, c); stop.Disputed != 1 {
+			t.Fatalf("got %+v, want the disputed key", stop)
+		}
+	}
 }
 
 // The proxy's last check said yes each time, so only asking the masters can show the change.

@@ -5,8 +5,8 @@
 //     agrees once each of those grants is on all masters or on none, and every master has that
 //     value or a later one.
 //   - The caller must know that every write that begins after the comparison reaches all masters.
-//   - A placeholder is awaited until the register removes it. If the register cannot, because
-//     the key has two possible values, the key is disputed: it is reported and not awaited.
+//   - A placeholder is awaited until the register removes it. If the key has two possible values,
+//     or placeholders on a majority, it is disputed: it is reported and not awaited.
 //   - Non-lock keys, promises and freezes are not compared.
 //   - Only the usual repairs write, so any number of comparisons may run at once.
 package converge
@@ -207,7 +207,7 @@ func (c *comparison) repair(k key, s suspect) (round bool) {
 	return round
 }
 
-// disputes reports for each key whether it has a placeholder and several possible values.
+// disputes reports for each key whether it is disputed.
 func (c *comparison) disputes(keys []key) ([]bool, error) {
 	var groups keyscan.ByGroup
 	for i, k := range keys {
@@ -217,7 +217,7 @@ func (c *comparison) disputes(keys []key) ([]bool, error) {
 	}
 	disputed := make([]bool, len(keys))
 	return disputed, c.Directory.VisitGroups(c.Masters[0], &groups, replica.WholeValue, func(i int, group *keystore.Contents) {
-		disputed[i] = keys[i].possibleValues(group) > 1
+		disputed[i] = keys[i].isDisputed(group)
 	})
 }
 

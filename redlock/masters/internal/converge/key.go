@@ -87,6 +87,15 @@ func (k key) ttls(g grant) []int64 {
 	return ttls
 }
 
+// isDisputed reports whether the register cannot decide a key that has a placeholder.
+func (k key) isDisputed(group *keystore.Contents) bool {
+	valid := k.count(func(c *replica.Copy) bool {
+		return isPlaceholder(c) && !group.Ignores([]byte(k.name), []byte(c.Frozen.Value), c.Frozen.Tag.ID)
+	})
+	// Placeholders on a majority may stand for a lock that no master has any more.
+	return valid > 0 && (k.placeholders() >= k.quorum() || k.possibleValues(group) > 1)
+}
+
 // possibleValues counts the register's value and the grants that have a quorum together with
 // the placeholders.
 func (k key) possibleValues(group *keystore.Contents) (n int) {
@@ -104,9 +113,9 @@ func (k key) possibleValues(group *keystore.Contents) (n int) {
 
 func (k key) quorum() int { return len(k.copies)/2 + 1 }
 
-func (k key) placeholders() int {
-	return k.count(func(c *replica.Copy) bool { return c.Frozen != nil && c.Frozen.Tag.IsPlaceholder() })
-}
+func isPlaceholder(c *replica.Copy) bool { return c.Frozen != nil && c.Frozen.Tag.IsPlaceholder() }
+
+func (k key) placeholders() int { return k.count(isPlaceholder) }
 
 func (k key) hasRecord() bool {
 	return k.count(func(c *replica.Copy) bool { return c.Record != nil }) > 0

@@ -28,6 +28,28 @@ func executed(t *testing.T, r *harness.Redis, command string) int {
 	return n
 }
 
+// countSets returns a function that tells how many SETs of keys with a prefix a master has
+// executed from now on. The proxy's own keys do not count.
+func countSets(t *testing.T, r *harness.Redis, prefix string) func() int {
+	t.Helper()
+	monitor, n := dial(t, r.Addr()), 0
+	expect(t, monitor, "+OK", "MONITOR")
+	return func() int {
+		t.Helper()
+		do(t, r.Addr(), "ECHO", "counted")
+		for {
+			switch line, err := monitor.ReadLine(); {
+			case err != nil:
+				t.Fatal(err)
+			case strings.Contains(line, `"ECHO" "counted"`):
+				return n
+			case strings.Contains(line, `"SET" "`+prefix):
+				n++
+			}
+		}
+	}
+}
+
 // TestALostReplyIsUnknown: of three masters one answers an acquire, one
 // executes it but its reply gets lost, and one never gets it. The client gets an
 // error, nothing is sent a second time, and what was created is given back as
@@ -44,14 +66,13 @@ func TestALostReplyIsUnknown(t *testing.T) {
 			expect(t, c, "+OK", acquire("before", "mine", lockTTL)...)
 			expect(t, c, ":1", release("before", "mine")...)
 			m.waitEmpty(t, soon)
-			begun := time.Now()
-			first, second := executed(t, m[0], "set"), executed(t, m[1], "set")
+			first, second := countSets(t, m[0], "lost:"), countSets(t, m[1], "lost:")
 			relays[0].LoseReplies(true)
 			relays[1].Lose(true)
 			failed := make(chan struct{})
 			go func() { defer close(failed); acquireInVain(t, c, locks) }()
 			eventually(t, soon, func() error {
-				if executed(t, m[0], "set") == first {
+				if first() == 0 {
 					return errors.New("the first master has executed nothing")
 				}
 				return nil
@@ -64,12 +85,10 @@ func TestALostReplyIsUnknown(t *testing.T) {
 			relays[0].LoseReplies(false)
 			relays[1].Lose(false)
 			m.waitEmpty(t, soon)
-			// Once a second the proxy tries whether a master takes locks.
-			tries := 2 + int(time.Since(begun).Seconds())
-			if n := executed(t, m[0], "set") - first; n > locks+tries {
+			if n := first(); n > locks {
 				t.Errorf("the first master executed %d SETs for %d acquires", n, locks)
 			}
-			if n := executed(t, m[1], "set") - second; n > tries {
+			if n := second(); n > 0 {
 				t.Errorf("the second master executed %d SETs of acquires that had failed", n)
 			}
 			for _, addr := range addrs {

@@ -66,7 +66,7 @@ func takeOverResync(t *testing.T, signal syscall.Signal) {
 	relays, addrs := relayed(t, m)
 	first := startProxyOn(t, addrs)
 	for _, r := range relays[:2] {
-		r.Delay(opTimeout / 5) // its resync outlasts the period observed
+		r.Delay(opTimeout / 15) // its resync outlasts the period observed
 	}
 	second.Signal(syscall.SIGSTOP)
 	restartAll(t, m[2:])

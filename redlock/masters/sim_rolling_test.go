@@ -46,7 +46,7 @@ func (s *sim) roll(turn int) {
 	m := members[turn%len(members)]
 	image, life := maps.Clone(m.store.entries), m.lives
 	s.AfterFunc(s.between(0, 400), func() {
-		s.once(func() bool { return s.mayStop() && !(s.cfg.maintenance() && s.hasBacklog()) }, func() {
+		s.once(func() bool { return s.mayStop() && (!s.cfg.maintenance() || !s.hasBacklog()) }, func() {
 			if s.now >= s.cfg.length {
 				return
 			}

@@ -130,7 +130,7 @@ func TestStatusPageForEverybody(t *testing.T) {
 		t.Fatal(err)
 	}
 	m[0].Kill()
-	checkLooks(t, b, "act", m[0].Addr()+" is down")
+	checkLooks(t, b, "act", "may fail: "+m[0].Addr()+" is down") // the headline, not the reason of the stop signal
 	m[1].Kill()
 	checkLooks(t, b, "fault", "No locks available")
 	checkKeyboard(t, b)

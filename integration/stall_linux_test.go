@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
 	"time"
 
@@ -94,7 +93,9 @@ func TestReleasesSurviveAPauseOfTheProxy(t *testing.T) {
 		expect(t, c, "+OK", "SET", key, "t", "NX", "EX", "600")
 		sendNow(t, p.Addr, "GET", "busy")
 		time.Sleep(5 * time.Millisecond) // half the way to the masters
-		p.Signal(syscall.SIGSTOP)
+		if !p.FreezeIdle() {
+			t.Fatal("cannot pause the proxy")
+		}
 		reply := sendNow(t, p.Addr, "EVAL", stallRelease, "1", key, "t")
 		time.Sleep(1500 * time.Millisecond) // the pause: longer than a master may be silent
 		p.Thaw()

@@ -104,8 +104,11 @@ func (t *trial) lockOnce(key string) error {
 	return nil
 }
 
+// lastingKeys end the names of the few keys that proxies keep on a master without a TTL.
+var lastingKeys = []string{"}:record", "}:clocks", "}:verified", "}:ready"}
+
 // onlyOwnKeys reports, as an error or nil, whether a master holds no locks, and
-// no key for ever but the record and the clock offsets.
+// no key for ever but lastingKeys.
 func onlyOwnKeys(addr string) error {
 	c, err := harness.Dial(addr)
 	if err != nil {
@@ -122,7 +125,7 @@ func onlyOwnKeys(addr string) error {
 		switch own := strings.HasPrefix(key, "redlock-proxy:{"); {
 		case err != nil:
 			return err
-		case ttl == ":-1" && !strings.HasSuffix(key, "}:record") && !strings.HasSuffix(key, "}:clocks"):
+		case ttl == ":-1" && !slices.ContainsFunc(lastingKeys, func(suffix string) bool { return strings.HasSuffix(key, suffix) }):
 			return fmt.Errorf("%s on master %s stays for ever", key, addr)
 		case ttl != ":-2" && !own && !expiringRecord(c, key, ttl):
 			return fmt.Errorf("%s on master %s is left for %s ms", key, addr, ttl[1:])

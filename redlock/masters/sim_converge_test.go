@@ -19,9 +19,9 @@ import (
 const (
 	// calmDown is long enough to connect again and to finish all commands.
 	calmDown = 3 * time.Second
-	// repairBound is how long masters may differ once all vote. It covers a takeover of the
-	// scrub's lease, two passes, and the repair of what they find.
-	repairBound = 8 * time.Second
+	// repairBound is how long masters may differ once all vote. It covers the longest pause of
+	// a repair backlog, 10 s, and the repair that follows.
+	repairBound = 12 * time.Second
 	// recoveryBound is how long a delayed restart can take if every key has a TTL.
 	recoveryBound = 2 * lastTTL * time.Millisecond
 

@@ -6,17 +6,12 @@ import "iter"
 // one Encode. Changed, Pushed, Given and LongestGiven start over.
 //
 // It returns false if the previous operation cannot share the keys: it was aborted after
-// a write, or it reached the size limit on an estimate that earlier operations inflated.
-// The caller must then discard the keys.
+// a write. The caller must then discard the keys.
 func (k *Keys) Next() bool {
 	if k.tainted {
 		return false
 	}
-	if !k.changed {
-		k.size -= k.added
-	}
-	k.estimated = k.estimated || k.changed
-	k.changed, k.pushed, k.written, k.added = false, nil, k.written[:0], 0
+	k.changed, k.pushed, k.written = false, nil, k.written[:0]
 	return true
 }
 

@@ -148,21 +148,18 @@ func (c *combination) result(intersect bool) (all []member) {
 
 // storeSorted replaces a key of any type, and its TTL, with a sorted set.
 func (k *Keys) storeSorted(name []byte, all []member) Reply {
-	growth := sizeOfMembers(all)
-	old, _ := k.find(name, anyKind)
-	if old != nil {
-		growth -= sizeOfMembers(old.members.list)
-	} else if len(all) > 0 {
-		growth += perElement + len(name)
+	var e *entry
+	if len(all) > 0 {
+		e = &entry{kind: kindSorted, members: newMembers(all)}
 	}
-	if growth > 0 && k.size+growth > maxSize {
-		return k.outOfMemory()
+	if errText := k.exceeds(k.replacing(name, e)); errText != "" {
+		return fault(errText)
 	}
-	if k.size += growth; old != nil {
+	if old, _ := k.find(name, anyKind); old != nil {
 		k.remove(name)
 	}
-	if len(all) > 0 {
-		k.create(name, nil, kindSorted).members.list = all
+	if e != nil {
+		k.create(name, nil, kindSorted).members = e.members
 		k.pushed = append(k.pushed, name)
 	}
 	return integer(len(all))

@@ -27,15 +27,12 @@ type effect byte
 const (
 	looks   effect = 1 << iota // at what they hold, not only whether or how much that is
 	changes                    // it
-	adds                       // more to it
 
 	onSources // a counted list of keys to read follows the first, see [SourcesOf]
 	matches   // it compares every member with a pattern
 
 	asks  effect = 0
 	takes        = looks | changes
-	grows        = changes | adds
-	steps        = looks | grows
 )
 
 // commandOf finds a command by its name in any case; run is nil if there is none.
@@ -96,13 +93,6 @@ func KeysOf(args [][]byte) (keys [][]byte) {
 	return keys
 }
 
-// maxSize bounds what the keys of a group take in memory, about: every change sends
-// all of them to every master.
-const maxSize = 1 << 20
-
-// perElement is what an element takes besides its bytes.
-const perElement = 64
-
 // Do runs one command. now is the time that absolute expiries are compared with.
 func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	c := commandOf(args[0])
@@ -112,51 +102,33 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	case !catalog.Fits(c.arity, len(args)):
 		return fault(catalog.WrongArity(strings.ToLower(string(args[0]))))
 	}
-	for _, key := range KeysOf(args) {
+	keys := KeysOf(args)
+	for _, key := range keys {
 		if k.use(key); !k.Has(key) {
 			return fault(OtherGroup(key, k.group))
 		}
 	}
-	if c.does&adds != 0 {
-		k.added += sizeOf(args)
-		if k.size += sizeOf(args); k.isFull() {
-			return k.outOfMemory()
-		}
+	if k.now = now; c.does&changes != 0 {
+		return k.write(c, args, keys)
 	}
-	if c.does&changes != 0 {
-		k.written = append(k.written, KeysOf(args)...)
-	}
-	k.now = now
 	return c.run(k, args)
-}
-
-func (k *Keys) outOfMemory() Reply {
-	k.tainted = k.tainted || k.estimated
-	limit := "1 MiB"
-	if k.scope != nil && k.scope.Locks {
-		limit = "64 MiB"
-	}
-	return fault("OOM command not allowed: the keys of the group {" + string(k.group) + "} take more than " + limit)
 }
 
 // Cost estimates the work of a command, in units of about one step of a script.
 func (k *Keys) Cost(args [][]byte) int {
 	const copied, matched = 32 << 10, 256 // bytes per unit
-	cost := len(args) + k.size/copied
+	size := 0
+	for _, key := range KeysOf(args) {
+		size += k.byName[string(key)].size(key)
+	}
+	cost := len(args) + size/copied
 	switch does := commandOf(args[0]).does; {
 	case does&onSources != 0:
-		cost += min(k.size*len(SourcesOf(args)), maxCombined) / perElement
+		cost += min(size, maxCombined) / perElement
 	case does&matches != 0 && len(args) > 3:
-		cost += min(k.size*(sizeOf(args[3:])-perElement*len(args[3:])), maxMatchWork) / matched
+		cost += min(size*lengthOfAll(args[3:]), maxMatchWork) / matched
 	}
 	return cost
-}
-
-func sizeOf(args [][]byte) (n int) {
-	for _, a := range args {
-		n += perElement + len(a)
-	}
-	return n
 }
 
 // OtherGroup is the error for a key that cannot be used together with those of a group,
@@ -168,9 +140,9 @@ func OtherGroup(key, group []byte) string {
 
 // commands is only read.
 var commands = descriptor.Bind(newCommand, map[string]handler{
-	"append":      {grows, appendText},
-	"decr":        {steps, add(-1)},
-	"decrby":      {steps, addGiven(-1)},
+	"append":      {changes, appendText},
+	"decr":        {takes, add(-1)},
+	"decrby":      {takes, addGiven(-1)},
 	"delex":       {changes, delex},
 	"delifeq":     {changes, delIfEq},
 	"digest":      {looks, digest},
@@ -178,17 +150,17 @@ var commands = descriptor.Bind(newCommand, map[string]handler{
 	"getdel":      {takes, getDel},
 	"getex":       {takes, getEx},
 	"getrange":    {looks, getRange},
-	"getset":      {steps, getSet},
-	"incr":        {steps, add(1)},
-	"incrby":      {steps, addGiven(1)},
-	"incrbyfloat": {steps, addFloat},
+	"getset":      {takes, getSet},
+	"incr":        {takes, add(1)},
+	"incrby":      {takes, addGiven(1)},
+	"incrbyfloat": {takes, addFloat},
 	"mget":        {looks, mget},
-	"mset":        {grows, mset},
-	"msetnx":      {grows, msetNX},
-	"psetex":      {grows, setWithin(Millis, "psetex")},
-	"set":         {grows, set},
-	"setex":       {grows, setWithin(Seconds, "setex")},
-	"setnx":       {grows, setNX},
+	"mset":        {changes, mset},
+	"msetnx":      {changes, msetNX},
+	"psetex":      {changes, setWithin(Millis, "psetex")},
+	"set":         {changes, set},
+	"setex":       {changes, setWithin(Seconds, "setex")},
+	"setnx":       {changes, setNX},
 	"strlen":      {asks, strlen},
 	"substr":      {looks, getRange},
 
@@ -213,36 +185,36 @@ var commands = descriptor.Bind(newCommand, map[string]handler{
 	"hexists":      {asks, has(kindHash)},
 	"hget":         {looks, hget},
 	"hgetall":      {looks, all(kindHash, Map, true, true)},
-	"hincrby":      {steps, hincrBy},
-	"hincrbyfloat": {steps, hincrByFloat},
+	"hincrby":      {takes, hincrBy},
+	"hincrbyfloat": {takes, hincrByFloat},
 	"hkeys":        {looks, all(kindHash, Array, true, false)},
 	"hlen":         {asks, lengthOf(kindHash)},
 	"hmget":        {looks, each(hget)},
-	"hmset":        {grows, hset},
+	"hmset":        {changes, hset},
 	"hscan":        {looks | matches, scanMembers(kindHash)},
-	"hset":         {grows, hset},
-	"hsetnx":       {grows, hsetNX},
+	"hset":         {changes, hset},
+	"hsetnx":       {changes, hsetNX},
 	"hstrlen":      {asks, hstrlen},
 	"hvals":        {looks, all(kindHash, Array, false, true)},
 
-	"linsert":   {grows, linsert},
+	"linsert":   {changes, linsert},
 	"lindex":    {looks, on(kindList, Reply{}, lindex)},
 	"llen":      {asks, lengthOf(kindList)},
-	"lmove":     {steps, lmove},
+	"lmove":     {takes, lmove},
 	"lpop":      {takes, pop(true)},
 	"lpos":      {looks, lpos},
-	"lpush":     {grows, push(true, false)},
-	"lpushx":    {grows, push(true, true)},
+	"lpush":     {changes, push(true, false)},
+	"lpushx":    {changes, push(true, true)},
 	"lrange":    {looks, lrange},
 	"lrem":      {changes, lrem},
-	"lset":      {grows, on(kindList, fault(noSuchKey), lset)},
+	"lset":      {changes, on(kindList, fault(noSuchKey), lset)},
 	"ltrim":     {changes, ltrim},
 	"rpop":      {takes, pop(false)},
-	"rpoplpush": {steps, rpoplpush},
-	"rpush":     {grows, push(false, false)},
-	"rpushx":    {grows, push(false, true)},
+	"rpoplpush": {takes, rpoplpush},
+	"rpush":     {changes, push(false, false)},
+	"rpushx":    {changes, push(false, true)},
 
-	"sadd":        {grows, sadd},
+	"sadd":        {changes, sadd},
 	"scard":       {asks, lengthOf(kindSet)},
 	"sismember":   {asks, has(kindSet)},
 	"smembers":    {looks, all(kindSet, Set, true, false)},
@@ -253,10 +225,10 @@ var commands = descriptor.Bind(newCommand, map[string]handler{
 	"srem":        {changes, takeFrom(kindSet)},
 	"sscan":       {looks | matches, scanMembers(kindSet)},
 
-	"zadd":             {grows, zadd},
+	"zadd":             {changes, zadd},
 	"zcard":            {asks, lengthOf(kindSorted)},
 	"zcount":           {looks, zcount},
-	"zincrby":          {steps, zincrBy},
+	"zincrby":          {takes, zincrBy},
 	"zinterstore":      {changes | onSources, zcombine(true)},
 	"zmscore":          {looks, each(zscore)},
 	"zpopmax":          {takes, zpop(true)},

@@ -134,19 +134,13 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	}
 	var entries []*entry
 	for len(d.rest) > 0 && !d.bad {
-		size := len(d.rest)
 		name := d.bytes()
 		e := d.entry()
-		if e.grant.plain {
-			k.locks += size - len(d.rest)
-		}
 		if !k.survives(e, age) {
 			continue
 		}
 		k.decoded, entries = append(k.decoded, string(name)), append(entries, e)
-		if !e.grant.plain {
-			k.size += perElement * (1 + e.length())
-		}
+		k.usage.add(e, name)
 	}
 	k.byName = make(map[string]*entry, len(entries))
 	for i, name := range k.decoded {
@@ -155,7 +149,6 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	if d.bad || len(k.byName) < len(entries) {
 		return nil, errEncoding
 	}
-	k.size += len(value) - k.locks
 	return k, nil
 }
 
@@ -256,12 +249,14 @@ func (d *decoder) entry() *entry {
 		for i := range e.list {
 			e.list[i] = d.bytes()
 		}
+		e.listBytes = lengthOfAll(e.list)
 		return e
 	}
-	e.members.list = make([]member, n)
-	for i := range e.members.list {
-		e.members.list[i] = d.member(e.kind, i)
+	all := make([]member, n)
+	for i := range all {
+		all[i] = d.member(e.kind, i)
 	}
+	e.members = newMembers(all)
 	if e.kind == kindSorted && !slices.IsSortedFunc(e.members.list, compareMembers) {
 		d.fail()
 	}

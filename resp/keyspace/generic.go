@@ -39,6 +39,9 @@ func rename(k *Keys, args [][]byte) Reply {
 	if string(args[1]) == string(args[2]) { // not a write, so WATCH does not notice it
 		return status("OK")
 	}
+	if errText := k.exceeds(k.replacing(args[2], e), k.replacing(args[1], nil)); errText != "" {
+		return fault(errText)
+	}
 	k.remove(args[1])
 	k.byName[string(args[2])] = e
 	k.touch(args[2])
@@ -53,7 +56,9 @@ func renameNX(k *Keys, args [][]byte) Reply {
 	if other, _ := k.find(args[2], anyKind); other != nil {
 		return integer(0)
 	}
-	rename(k, args)
+	if r := rename(k, args); r.Kind == Error {
+		return r
+	}
 	return integer(1)
 }
 
@@ -90,13 +95,21 @@ func takeFrom(of kind) func(*Keys, [][]byte) Reply {
 // member finds a field or member, nil if there is none.
 func (k *Keys) member(key, name []byte, of kind) (m *member, ok bool) {
 	e, ok := k.find(key, of)
-	if e == nil || !ok {
-		return nil, ok
+	if !ok {
+		return nil, false
+	}
+	return e.member(name), true
+}
+
+// member is nil if the key or the member is absent.
+func (e *entry) member(name []byte) *member {
+	if e == nil {
+		return nil
 	}
 	if i := e.members.find(name); i >= 0 {
-		return &e.members.list[i], true
+		return &e.members.list[i]
 	}
-	return nil, true
+	return nil
 }
 
 // has is HEXISTS and SISMEMBER.

@@ -18,10 +18,14 @@ func hset(k *Keys, args [][]byte) Reply {
 	if !ok {
 		return fault(WrongType)
 	}
+	fields := membersOf(args[2:], 2)
+	if errText := k.exceeds(k.putting(args[1], kindHash, fields)); errText != "" {
+		return fault(errText)
+	}
 	e = k.create(args[1], e, kindHash)
 	added := 0
-	for i := 2; i < len(args); i += 2 {
-		if e.members.put(args[i], args[i+1]) {
+	for _, f := range fields {
+		if e.members.put(f.name, f.value) {
 			added++
 		}
 	}
@@ -39,8 +43,7 @@ func hsetNX(k *Keys, args [][]byte) Reply {
 	case e != nil && e.members.find(args[2]) >= 0:
 		return integer(0)
 	}
-	k.create(args[1], e, kindHash).members.put(args[2], args[3])
-	return integer(1)
+	return k.setField(args[1], args[2], args[3], integer(1))
 }
 
 // field returns the value of a field.
@@ -71,10 +74,14 @@ func hstrlen(k *Keys, args [][]byte) Reply {
 	return integer(len(value))
 }
 
-// setField sets a field that may be new.
-func (k *Keys) setField(key, name, value []byte) {
+// setField sets a field that may be new. It returns done, or an error if the group is full.
+func (k *Keys) setField(key, name, value []byte, done Reply) Reply {
+	if errText := k.exceeds(k.putting(key, kindHash, []member{{name: name, value: value}})); errText != "" {
+		return fault(errText)
+	}
 	e, _ := k.find(key, kindHash)
 	k.create(key, e, kindHash).members.put(name, value)
+	return done
 }
 
 func hincrBy(k *Keys, args [][]byte) Reply {
@@ -90,8 +97,7 @@ func hincrBy(k *Keys, args [][]byte) Reply {
 	if errText != "" {
 		return fault(errText)
 	}
-	k.setField(args[1], args[2], strconv.AppendInt(nil, sum, 10))
-	return integer(sum)
+	return k.setField(args[1], args[2], strconv.AppendInt(nil, sum, 10), integer(sum))
 }
 
 func hincrByFloat(k *Keys, args [][]byte) Reply {
@@ -110,6 +116,5 @@ func hincrByFloat(k *Keys, args [][]byte) Reply {
 	if errText != "" {
 		return fault(errText)
 	}
-	k.setField(args[1], args[2], sum)
-	return bulk(sum)
+	return k.setField(args[1], args[2], sum, bulk(sum))
 }

@@ -19,17 +19,26 @@ func push(left, there bool) func(*Keys, [][]byte) Reply {
 		case e == nil && there:
 			return integer(0)
 		}
-		e = k.create(args[1], e, kindList)
-		added := slices.Clone(args[2:])
-		if left {
-			slices.Reverse(added)
-			e.list = append(added, e.list...)
-		} else {
-			e.list = append(e.list, added...)
+		if errText := k.exceeds(k.adding(args[1], kindList, len(args)-2, lengthOfAll(args[2:]))); errText != "" {
+			return fault(errText)
 		}
-		k.pushed = append(k.pushed, args[1])
-		return integer(len(e.list))
+		return integer(k.push(args[1], left, args[2:]...))
 	}
+}
+
+// push adds elements to an end of a list that may be absent, and returns its length.
+func (k *Keys) push(name []byte, left bool, elements ...[]byte) int {
+	e := k.create(name, k.byName[string(name)], kindList)
+	if left {
+		added := slices.Clone(elements)
+		slices.Reverse(added)
+		e.list = append(added, e.list...)
+	} else {
+		e.list = append(e.list, elements...)
+	}
+	e.listBytes += lengthOfAll(elements)
+	k.pushed = append(k.pushed, name)
+	return len(e.list)
 }
 
 // pop is LPOP and RPOP key [count].
@@ -69,6 +78,7 @@ func (k *Keys) take(name []byte, e *entry, left bool, n int) (taken [][]byte) {
 		slices.Reverse(taken)
 		e.list = e.list[:rest:rest]
 	}
+	e.listBytes -= lengthOfAll(taken)
 	k.shrunk(name, e)
 	return taken
 }
@@ -108,6 +118,7 @@ func ltrim(k *Keys, args [][]byte) Reply {
 	case errText != "":
 		return fault(errText)
 	case e != nil && to-from < len(e.list):
+		e.listBytes -= lengthOfAll(e.list[:from]) + lengthOfAll(e.list[to:])
 		e.list = e.list[from:to:to]
 		k.shrunk(args[1], e)
 	}
@@ -145,7 +156,12 @@ func lset(k *Keys, e *entry, args [][]byte) Reply {
 	case i < 0:
 		return fault("ERR index out of range")
 	}
+	more := len(args[3]) - len(e.list[i])
+	if errText := k.exceeds(growth{args[1], more}); errText != "" {
+		return fault(errText)
+	}
 	e.list[i] = args[3]
+	e.listBytes += more
 	k.touch(args[1])
 	return status("OK")
 }
@@ -178,6 +194,7 @@ func lrem(k *Keys, args [][]byte) Reply {
 		slices.Reverse(e.list)
 	}
 	if n > 0 {
+		e.listBytes -= int(n) * len(args[3])
 		k.shrunk(args[1], e)
 	}
 	return integer(n)
@@ -203,7 +220,11 @@ func linsert(k *Keys, args [][]byte) Reply {
 	if where == "after" {
 		i++
 	}
+	if errText := k.exceeds(k.adding(args[1], kindList, 1, len(args[4]))); errText != "" {
+		return fault(errText)
+	}
 	e.list = slices.Insert(e.list, i, args[4])
+	e.listBytes += len(args[4])
 	k.touch(args[1])
 	return integer(len(e.list))
 }
@@ -306,10 +327,18 @@ func (k *Keys) move(args [][]byte, fromLeft, toLeft bool) Reply {
 	if _, ok2 := k.find(args[2], kindList); !ok || !ok2 {
 		return fault(WrongType)
 	}
-	element := k.take(args[1], e, fromLeft, 1)[0]
-	if bytes.Equal(args[1], args[2]) {
+	element, rotates := e.list[len(e.list)-1], bytes.Equal(args[1], args[2])
+	if fromLeft {
+		element = e.list[0]
+	}
+	if !rotates {
+		if errText := k.exceeds(k.adding(args[2], kindList, 1, len(element)), e.taking(args[1], element)); errText != "" {
+			return fault(errText)
+		}
+	}
+	if k.take(args[1], e, fromLeft, 1); rotates {
 		k.byName[string(args[1])] = e // rotating the only element keeps the key and its TTL
 	}
-	push(toLeft, false)(k, [][]byte{nil, args[2], element})
+	k.push(args[2], toLeft, element)
 	return bulk(element)
 }

@@ -36,7 +36,7 @@ func (k *Keys) SetLock(name []byte, l Lock) {
 	if e.last(l.TTL); e.ttl != 0 {
 		e.left = l.Left
 	}
-	k.byName[string(name)] = e
+	k.put(name, e)
 }
 
 // Touch records a write to a key.

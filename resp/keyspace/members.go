@@ -11,6 +11,16 @@ import (
 type members struct {
 	list   []member
 	scores map[string]float64 // by name, once there are many
+	bytes  int                // the total length of names and values
+}
+
+// newMembers takes members that are in order.
+func newMembers(all []member) members {
+	m := members{list: all}
+	for i := range all {
+		m.bytes += len(all[i].name) + len(all[i].value)
+	}
+	return m
 }
 
 type member struct {
@@ -57,14 +67,31 @@ func compareMembers(a, b member) int {
 // insert adds what is not there yet.
 func (m *members) insert(score float64, name []byte) {
 	m.list = slices.Insert(m.list, m.place(score, name), member{score: score, name: name})
-	if m.scores != nil {
+	if m.bytes += len(name); m.scores != nil {
 		m.scores[string(name)] = score
+	}
+}
+
+// rescore changes the score of the member at i. It moves only the members that it passes.
+func (m *members) rescore(i int, score float64) {
+	x := m.list[i]
+	to := m.place(score, x.name)
+	if to > i {
+		to--
+		copy(m.list[i:to], m.list[i+1:])
+	} else {
+		copy(m.list[to+1:], m.list[to:i])
+	}
+	x.score = score
+	if m.list[to] = x; m.scores != nil {
+		m.scores[string(x.name)] = score
 	}
 }
 
 // put adds a member behind the others, unless it is there, and sets its value.
 func (m *members) put(name, value []byte) (added bool) {
 	if i := m.find(name); i >= 0 {
+		m.bytes += len(value) - len(m.list[i].value)
 		m.list[i].value = value
 		return false
 	}
@@ -73,6 +100,7 @@ func (m *members) put(name, value []byte) (added bool) {
 		score = m.list[n-1].score + 1
 	}
 	m.list = append(m.list, member{score, name, value})
+	m.bytes += len(name) + len(value)
 	if m.scores != nil {
 		m.scores[string(name)] = score
 	}
@@ -81,6 +109,7 @@ func (m *members) put(name, value []byte) (added bool) {
 
 // remove takes the member out that is at a place.
 func (m *members) remove(i int) {
+	m.bytes -= len(m.list[i].name) + len(m.list[i].value)
 	if m.scores != nil {
 		delete(m.scores, string(m.list[i].name))
 	}

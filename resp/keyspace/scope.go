@@ -13,9 +13,6 @@ type Scope struct {
 	ShowedTTL bool // set by a command that returns a remaining TTL
 }
 
-// maxLockSize bounds a group including its plain locks, which have no limit outside the register.
-const maxLockSize = 64 << 20
-
 // SetScope sets the scope of the following commands. Nil restricts them to the group.
 func (k *Keys) SetScope(s *Scope) { k.scope = s }
 
@@ -33,13 +30,6 @@ func (k *Keys) use(name []byte) {
 	}
 }
 
-func (k *Keys) isFull() bool {
-	if k.scope != nil && k.scope.Locks {
-		return k.size+k.locks > maxLockSize
-	}
-	return k.size > maxSize
-}
-
 // Dump encodes one key with its expiry, or returns nil if it is absent.
 func (k *Keys) Dump(name []byte) []byte {
 	if e := k.byName[string(name)]; e != nil {
@@ -53,7 +43,7 @@ func (k *Keys) Dump(name []byte) []byte {
 func (k *Keys) Restore(name, dump []byte, age time.Duration, keepTTL bool) error {
 	current := k.byName[string(name)]
 	if len(dump) == 0 || keepTTL && current == nil {
-		delete(k.byName, string(name))
+		k.put(name, nil)
 		return nil
 	}
 	d := decoder{rest: dump}
@@ -64,12 +54,19 @@ func (k *Keys) Restore(name, dump []byte, age time.Duration, keepTTL bool) error
 	if keepTTL {
 		e.ttl, e.left = current.ttl, current.left
 	}
-	if k.byName[string(name)] = e; !k.survives(e, age) {
-		delete(k.byName, string(name))
+	if !k.survives(e, age) {
+		e = nil
 	}
+	k.put(name, e)
 	return nil
 }
 
 // Reserve counts size bytes against the limit, unless more are counted already. It stands for
 // the group from which keys were restored.
-func (k *Keys) Reserve(size int) { k.size = max(k.size, size) }
+func (k *Keys) Reserve(size int) { k.ReserveIn(k.group, size) }
+
+// ReserveIn is [Keys.Reserve] for any group. Call it after restoring that group's keys.
+func (k *Keys) ReserveIn(group []byte, size int) {
+	u := k.usageIn(group)
+	u.size = max(u.size, size)
+}

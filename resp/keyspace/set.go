@@ -9,6 +9,9 @@ func sadd(k *Keys, args [][]byte) Reply {
 	if !ok {
 		return fault(WrongType)
 	}
+	if errText := k.exceeds(k.putting(args[1], kindSet, membersOf(args[2:], 1))); errText != "" {
+		return fault(errText)
+	}
 	added := 0
 	for _, name := range args[2:] {
 		if e != nil && e.members.find(name) >= 0 {
@@ -32,11 +35,16 @@ func smove(k *Keys, args [][]byte) Reply {
 		return fault(WrongType)
 	case from == to:
 		return flag(from.members.find(args[3]) >= 0)
-	case from.members.take(args[3:4]) == 0:
+	case from.member(args[3]) == nil:
 		return integer(0)
 	}
-	k.shrunk(args[1], from)
-	k.create(args[2], to, kindSet).members.put(args[3], nil)
+	if errText := k.exceeds(k.putting(args[2], kindSet, membersOf(args[3:], 1)), from.taking(args[1], args[3])); errText != "" {
+		return fault(errText)
+	}
+	from.members.take(args[3:])
+	if k.shrunk(args[1], from); to.member(args[3]) == nil { // otherwise WATCH must not see a write
+		k.create(args[2], to, kindSet).members.put(args[3], nil)
+	}
 	return integer(1)
 }
 

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"redlock-proxy/resp"
 )
 
 // zaddOptions are those of ZADD, and what follows them.
@@ -15,9 +17,7 @@ type zaddOptions struct {
 }
 
 func (o *zaddOptions) parse(args [][]byte) (errText string) {
-	flags := map[string]*bool{"nx": &o.nx, "xx": &o.xx, "gt": &o.gt, "lt": &o.lt, "ch": &o.ch, "incr": &o.incr}
-	for len(args) > 0 && len(args[0]) <= len("incr") && flags[strings.ToLower(string(args[0]))] != nil {
-		*flags[strings.ToLower(string(args[0]))] = true
+	for len(args) > 0 && o.parseFlag(args[0]) {
 		args = args[1:]
 	}
 	switch {
@@ -41,12 +41,45 @@ func (o *zaddOptions) parse(args [][]byte) (errText string) {
 	return ""
 }
 
+func (o *zaddOptions) parseFlag(arg []byte) (ok bool) {
+	var buf [len("incr")]byte
+	switch string(resp.Fold(buf[:], arg)) {
+	case "nx":
+		o.nx = true
+	case "xx":
+		o.xx = true
+	case "gt":
+		o.gt = true
+	case "lt":
+		o.lt = true
+	case "ch":
+		o.ch = true
+	case "incr":
+		o.incr = true
+	default:
+		return false
+	}
+	return true
+}
+
 // score is what a member gets that has one, and whether it does.
 func (o *zaddOptions) score(old, given float64) (score float64, sets bool) {
 	if score = given; o.incr {
 		score += old
 	}
 	return score, !(o.nx || o.gt && score <= old || o.lt && score >= old)
+}
+
+// growth is what the new members add to a key.
+func (o *zaddOptions) growth(k *Keys, key []byte) growth {
+	e, _ := k.find(key, kindSorted)
+	var added members
+	for i := 1; i < len(o.pairs) && !o.xx; i += 2 {
+		if e.member(o.pairs[i]) == nil {
+			added.put(o.pairs[i], nil)
+		}
+	}
+	return k.adding(key, kindSorted, len(added.list), added.bytes)
 }
 
 // zadd is ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …].
@@ -62,6 +95,9 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 	e, ok := k.find(key, kindSorted)
 	if !ok {
 		return fault(WrongType)
+	}
+	if errText := k.exceeds(o.growth(k, key)); errText != "" {
+		return fault(errText)
 	}
 	added, changed, last := 0, 0, Reply{}
 	for i, given := range o.scores {
@@ -87,8 +123,7 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 			continue
 		}
 		if last = double(score); score != old {
-			e.members.remove(at)
-			e.members.insert(score, name)
+			e.members.rescore(at, score)
 			k.touch(key)
 			changed++
 		}
@@ -260,12 +295,14 @@ func (s *slice) of(k *Keys, args [][]byte) (all []member, errText string) {
 	case e == nil:
 		return nil, ""
 	}
-	all = slices.Clone(e.members.list)
+	from, to := span(first, last, e.length())
 	if s.reverse {
+		from, to = e.length()-to, e.length()-from
+	}
+	if all = slices.Clone(e.members.list[from:to]); s.reverse {
 		slices.Reverse(all)
 	}
-	from, to := span(first, last, len(all))
-	return all[from:to], ""
+	return all, ""
 }
 
 func (s *slice) scored(k *Keys, args [][]byte) (all []member, errText string) {

@@ -16,8 +16,22 @@ func (k *Keys) text(name []byte) (text []byte, there, ok bool) {
 	return e.text, true, true
 }
 
-// store makes a key a string, whatever it was. Without a ttl it has no end.
-func (k *Keys) store(name, text []byte, ttl int64) {
+// storing is the growth of a key that becomes a string.
+func (k *Keys) storing(name, text []byte) growth {
+	return k.replacing(name, &entry{kind: kindString, text: text})
+}
+
+// store is setText within the size limit. It returns done, or an error if the group is full.
+func (k *Keys) store(name, text []byte, ttl int64, done Reply) Reply {
+	if errText := k.exceeds(k.storing(name, text)); errText != "" && ttl >= 0 {
+		return fault(errText)
+	}
+	k.setText(name, text, ttl)
+	return done
+}
+
+// setText makes a key a string, whatever it was. Without a ttl it has no end.
+func (k *Keys) setText(name, text []byte, ttl int64) {
 	e := &entry{kind: kindString, text: text}
 	e.last(ttl)
 	k.byName[string(name)] = e
@@ -26,10 +40,14 @@ func (k *Keys) store(name, text []byte, ttl int64) {
 	}
 }
 
-// replace gives a string another text; it keeps its TTL.
-func (k *Keys) replace(name, text []byte) {
+// replace is like store, but the string keeps its TTL.
+func (k *Keys) replace(name, text []byte, done Reply) Reply {
+	if errText := k.exceeds(k.storing(name, text)); errText != "" {
+		return fault(errText)
+	}
 	e, _ := k.find(name, kindString)
 	k.create(name, e, kindString).text = text
+	return done
 }
 
 func get(k *Keys, args [][]byte) Reply {
@@ -54,7 +72,7 @@ func getDel(k *Keys, args [][]byte) Reply {
 func getSet(k *Keys, args [][]byte) Reply {
 	r := get(k, args)
 	if r.Kind != Error {
-		k.store(args[1], args[2], 0)
+		return k.store(args[1], args[2], 0, r)
 	}
 	return r
 }
@@ -103,7 +121,9 @@ func set(k *Keys, args [][]byte) Reply {
 		return fault(errText)
 	}
 	if done {
-		k.store(args[1], args[2], ttl)
+		if r := k.store(args[1], args[2], ttl, Reply{}); r.Kind == Error {
+			return r
+		}
 		if o.Kept && e != nil {
 			n := k.byName[string(args[1])]
 			n.ttl, n.left = e.ttl, e.left
@@ -130,8 +150,7 @@ func setNX(k *Keys, args [][]byte) Reply {
 	if e, _ := k.find(args[1], anyKind); e != nil {
 		return integer(0)
 	}
-	k.store(args[1], args[2], 0)
-	return integer(1)
+	return k.store(args[1], args[2], 0, integer(1))
 }
 
 // setWithin is SETEX and PSETEX key time value.
@@ -141,8 +160,7 @@ func setWithin(unit Unit, command string) func(*Keys, [][]byte) Reply {
 		if errText != "" {
 			return fault(errText)
 		}
-		k.store(args[1], args[3], ttl)
-		return status("OK")
+		return k.store(args[1], args[3], ttl, status("OK"))
 	}
 }
 
@@ -162,8 +180,16 @@ func mset(k *Keys, args [][]byte) Reply {
 	if len(args)%2 == 0 {
 		return fault(catalog.WrongArity("mset"))
 	}
-	for i := 1; i < len(args); i += 2 {
-		k.store(args[i], args[i+1], 0)
+	pairs := membersOf(args[1:], 2)
+	sizes := make([]growth, len(pairs))
+	for i, p := range pairs {
+		sizes[i] = k.storing(p.name, p.value)
+	}
+	if errText := k.exceeds(sizes...); errText != "" {
+		return fault(errText)
+	}
+	for _, p := range pairs {
+		k.setText(p.name, p.value, 0)
 	}
 	return status("OK")
 }
@@ -177,7 +203,9 @@ func msetNX(k *Keys, args [][]byte) Reply {
 			return integer(0)
 		}
 	}
-	mset(k, args)
+	if r := mset(k, args); r.Kind == Error {
+		return r
+	}
 	return integer(1)
 }
 
@@ -220,8 +248,7 @@ func appendText(k *Keys, args [][]byte) Reply {
 		return fault(WrongType)
 	}
 	text = append(text[:len(text):len(text)], args[2]...)
-	k.replace(args[1], text)
-	return integer(len(text))
+	return k.replace(args[1], text, integer(len(text)))
 }
 
 // add is INCR and DECR.
@@ -252,8 +279,7 @@ func (k *Keys) add(name []byte, by int64) Reply {
 	if errText != "" {
 		return fault(errText)
 	}
-	k.replace(name, strconv.AppendInt(nil, sum, 10))
-	return integer(sum)
+	return k.replace(name, strconv.AppendInt(nil, sum, 10), integer(sum))
 }
 
 // sumOf adds to a number, which is 0 if there is none.
@@ -277,8 +303,7 @@ func addFloat(k *Keys, args [][]byte) Reply {
 	if errText != "" {
 		return fault(errText)
 	}
-	k.replace(args[1], sum)
-	return bulk(sum)
+	return k.replace(args[1], sum, bulk(sum))
 }
 
 // floatSumOf is sumOf for numbers with a fraction.

@@ -7,5 +7,6 @@ read_globals = { "redis", "KEYS", "ARGV", "bit", "cjson", "cmsgpack", "struct" }
 files["redlock/masters/**/*.lua"] = {
   read_globals = { "own", "companion", "call", "try", "grantOf", "matches", "store", "follow" },
 }
+files["redlock/masters/internal/replica/*.lua"] = { read_globals = { "mergedEnd" } }
 files["redlock/masters/internal/codec/grant.lua"] = { ignore = { "211" } }
 files["redlock/masters/internal/codec/leaf.lua"] = { ignore = { "211" } }

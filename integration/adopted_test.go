@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -29,12 +31,26 @@ func adoptedState() []storedState {
 	}
 }
 
+// refreeze puts a copy of a lock into a key, if the master has frozen that.
+func refreeze(t *testing.T, r *harness.Redis, db, key, token string) {
+	t.Helper()
+	c := dial(t, r.Addr())
+	expect(t, c, "+OK", "SELECT", db)
+	if on(t, c, "HEXISTS", key, "promised") == ":1" {
+		on(t, c, "HSET", key, "copy", token, "tag", "0", "ends", fmt.Sprint(time.Now().Add(time.Minute).UnixMilli()))
+	}
+}
+
 func TestAdoptedKeysSurviveReplacingAllMasters(t *testing.T) {
 	t.Parallel()
 	m, stored := startMasters(t, 6), inventory{kinds: adoptedState()}
 	first := startProxy(t, m[:3])
 	stored.store(t, first)
 	first.Kill()
+	for _, r := range m[:3] { // as if the proxy had died before it deleted the adopted copies
+		refreeze(t, r, "0", "lock:overwritten:0", "first")
+		refreeze(t, r, "3", "lock:overwritten:0", "first")
+	}
 	p := startProxy(t, m)
 	for i, old := range m[:3] {
 		change(t, p.Addr, "REPLACE", old.Addr(), m[3+i].Addr())

@@ -5,10 +5,6 @@
 --         be overwritten, too, or nothing; then value, TTL and tag of each key
 --
 -- Answers the places of the keys that it holds with another value or grant.
---
--- What holds the value already may be the copy of a failed attempt that used
--- the same token, with its undo under way: two seconds more than needed, longer
--- than any answer is waited for, make it another copy than the one to be undone.
 local disputed, time = {}, call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
@@ -22,7 +18,7 @@ local function reconcile(i, key, value, ends, tag)
   elseif not same then
     disputed[#disputed + 1] = i - 1
   elseif call('PTTL', key) >= 0 then
-    ends = string.format('%.0f', math.max(call('PEXPIRETIME', key), ends) + 2000)
+    ends = string.format('%.0f', mergedEnd(call('PEXPIRETIME', key), ends, id))
     call('PEXPIREAT', key, ends)
     follow(key, ends, present)
     if string.find(tag, ' ') then call('SET', companion .. key, tag, 'PXAT', ends) end

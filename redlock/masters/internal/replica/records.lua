@@ -32,8 +32,9 @@ local function mergeCopies(mine, token, ttl, tag)
   if ttl == '0' then return mine end
   if not mine then return {token = token, tag = tag, ends = millis + ttl} end
   if tag == '2' then return {token = token, tag = tag, ends = math.max(mine.ends, millis + ttl)} end
-  return mine.token == token and matches(string.match(mine.tag, '^%d*'), string.match(tag, '^%d*')) and
-    {token = token, tag = string.find(tag, ' ') and tag or mine.tag, ends = math.max(mine.ends, millis + ttl) + 2000}
+  local id = string.match(mine.tag, '^%d*')
+  return mine.token == token and matches(id, string.match(tag, '^%d*')) and
+    {token = token, tag = string.find(tag, ' ') and tag or mine.tag, ends = mergedEnd(mine.ends, millis + ttl, id)}
 end
 
 local function give(key, promised, accepted, age, value, life, freeze, ...)

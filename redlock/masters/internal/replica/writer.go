@@ -32,10 +32,14 @@ func (mode CopyMode) argument(g Guard) string {
 }
 
 var (
+	//go:embed merged_end.lua
+	mergedEndHelper string
 	//go:embed copy.lua
-	copyScript string
+	copyBody   string
+	copyScript = mergedEndHelper + copyBody
 	//go:embed records.lua
-	RecordsScript string
+	recordsBody   string
+	RecordsScript = mergedEndHelper + recordsBody
 	//go:embed drop.lua
 	dropScript string
 	//go:embed stale.lua

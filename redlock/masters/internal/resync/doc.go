@@ -14,7 +14,7 @@
 //     and after the read, so they show every lock that a majority held.
 //  3. A key is copied only after it was read from all sources, with the largest remaining TTL.
 //     If they hold different grants, it is unresolved (dispute.go).
-//  4. A copy never shortens what the target holds, and another grant there leaves the key
+//  4. A copy leaves the target's lock at least that TTL. Another grant there leaves the key
 //     unresolved. The target does not vote until each such key is resolved or has a placeholder.
 //  5. All of it happens in one generation of the target's connection.
 //  6. A lock is removed only if no source holds it or a placeholder. The target's placeholder is

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
+	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -176,4 +179,73 @@ func TestOnlyGrantsOfTheFirstReadCount(t *testing.T) {
 			t.Errorf("%+v: got %d copies, disputed: %v", read, f.Copies, f.InDispute())
 		}
 	}
+}
+
+// A clock that went back leaves such TTLs. The next resync would copy them to a majority.
+func TestResyncShortensCopiesThatOutliveEverySource(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t)
+	plant := func(on *master, hours int64) {
+		ends := fmt.Sprint(time.Now().UnixMilli() + hours*mastertest.HourMillis)
+		for key, value := range map[string]string{"granted": "a", codec.CompanionKey(quorum, "granted"): "7", "library": "a"} {
+			mastertest.Do(t, on.client, "SET", key, value, "PXAT", ends)
+		}
+		mastertest.PlantFreeze(t, on.client, "frozen", "copy", "a", "tag", "7", "ends", ends)
+		mastertest.Do(t, on.client, "PEXPIREAT", "frozen", ends)
+	}
+	for i, hours := range []int64{1, 2, 9} {
+		plant(m[i], hours)
+	}
+	if err := Run(t.Context(), jobFor(m[2], m[:2])); err != nil {
+		t.Fatal(err)
+	}
+	m[2].wantKeys(map[string]string{"granted": "a/7 2h", "frozen": "frozen 9h with a/7 2h", "library": "a/0 9h"})
+}
+
+// Tidy needs two rounds to remove the copies of an adopted lock.
+func TestResyncWaitsForTidyWithALongOpTimeout(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t)
+	m[0].lock("lock", "a")
+	m[1].lock("lock", "b")
+	j, clock := jobFor(m[2], m[:2]), new(skippingClock)
+	j.RoundsEnd, j.Clock, j.Tasks = func() time.Duration { return 5 * time.Second }, clock, skippingTasks{j.Tasks, clock}
+	clock.Clock = m[2].Clock
+	began := clock.Now()
+	j.Meter = onDispute{run: func() {
+		if clock.Now()-began > 3*j.RoundsEnd() {
+			mastertest.Do(t, m[1].client, "DEL", "lock")
+		}
+	}}
+	if err := Run(t.Context(), j); err != nil {
+		t.Fatal(err)
+	}
+	m[2].wantKeys(map[string]string{"lock": "a/0 1h"})
+}
+
+// onDispute is an [Observer] that runs a function before unresolved keys are read again.
+type onDispute struct {
+	unobserved
+	run func()
+}
+
+func (o onDispute) Differ([]string) { o.run() }
+
+// skippingClock advances only when a [skippingTasks] sleeps.
+type skippingClock struct {
+	redlock.Clock
+	now atomic.Int64
+}
+
+func (c *skippingClock) Now() time.Duration { return time.Duration(c.now.Load()) }
+
+// skippingTasks sleeps for at least a quarter of a second, which takes no real time.
+type skippingTasks struct {
+	task.Scheduler
+	clock *skippingClock
+}
+
+func (s skippingTasks) Sleep(ctx context.Context, d time.Duration) error {
+	s.clock.now.Add(int64(max(d, time.Second/4)))
+	return ctx.Err()
 }

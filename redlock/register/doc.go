@@ -13,6 +13,7 @@
 //     it again at once needs only that one (ahead.go).
 //   - A value that a quorum shows with the same ballot is the present one for certain: who
 //     only reads is done then. Otherwise it is accepted anew first.
+//   - A write that has failed never changes a value that was read afterwards (settle.go).
 //   - What waits for the same group is run together, one after the other, and shares the
 //     two rounds (turn.go).
 //   - Nothing happens twice. The value names the ballots of its last changes (value.go).

@@ -116,6 +116,8 @@ type Register struct {
 	last   atomic.Int64 // time of its last ballot
 	took   atomic.Int64 // how long a quorum took to answer lately
 
+	unsettled atomic.Int64 // its ballots up to this time may cover an unfinished write, see settle.go
+
 	mu      sync.Mutex
 	groups  map[string]*queue
 	ahead   map[string]*round // what is promised for their next turns, see ahead.go
@@ -202,7 +204,7 @@ func together(waiting []*Op) int {
 
 // newTurn lists a turn, so that it ends in time. r.mu is locked.
 func (r *Register) newTurn(ops []*Op) *turn {
-	t := &turn{r: r, group: ops[0].Group, ops: ops, began: r.Clock.Now(), freezes: r.Stage() >= stage.Converting}
+	t := &turn{r: r, group: ops[0].Group, ops: ops, began: r.Clock.Now(), freezes: r.Stage() >= stage.Converting, before: r.last.Load()}
 	for _, op := range ops {
 		t.name(op.Keys)
 	}

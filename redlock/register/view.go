@@ -3,6 +3,7 @@ package register
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"redlock-proxy/internal/resident"
 	"redlock-proxy/redlock"
@@ -148,7 +149,13 @@ func (t *turn) awaitsCopies(rd *round) bool {
 	if rd.pending == 0 || rd.waited || !rd.seen.undecided() && !slices.ContainsFunc(rd.seen.Grants, func(g Grant) bool { return g.disputed }) {
 		return false
 	}
-	t.r.Clock.AfterFunc(t.r.OpTimeout/4, func() {
+	t.awaitAnswers(rd, t.r.OpTimeout/4)
+	return true
+}
+
+// awaitAnswers decides the round again after d, if it is still the present one.
+func (t *turn) awaitAnswers(rd *round, d time.Duration) {
+	t.r.Clock.AfterFunc(d, func() {
 		var next func()
 		t.mu.Lock()
 		if rd.waited = true; t.round == rd {
@@ -159,5 +166,4 @@ func (t *turn) awaitsCopies(rd *round) bool {
 			next()
 		}
 	})
-	return true
 }

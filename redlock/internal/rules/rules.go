@@ -47,6 +47,7 @@ type Off struct {
 	Inherit bool // complete the freezes of a value that may not be chosen
 	Unseen  bool // remove the copies that only late answers to a Prepare show
 	Chosen  bool // answer only with what a quorum has accepted with one ballot
+	Settled bool // rule out an unfinished write before answering without one
 	Found   bool // look for changes that have happened when nobody had said so
 	Begun   bool // have TTLs begin anew where the reply is late
 	All     bool // shorten a record only after every master has accepted its value

@@ -79,16 +79,15 @@ func (x *resyncer) copyLateFreezes(ctx context.Context) error {
 		return nil
 	}
 	return task.InParallel(ctx, x.Tasks, len(x.Sources), func(ctx context.Context, source int) error {
-		return x.scanners[source].Names(replica.KeyFilter{Type: replica.TypeHash}, func(page []string) error {
+		var unresolved []string
+		err := x.scanners[source].Names(replica.KeyFilter{Type: replica.TypeHash}, func(page []string) (err error) {
 			page = slices.DeleteFunc(page, func(key string) bool { return !x.unchosen.hasTagOf(key) })
-			unresolved, err := x.copyKeys(ctx, pass{source: source}, page)
-			if err != nil {
-				return err
-			}
-			if err := x.retry(ctx, source, unresolved); err != nil {
-				return err
-			}
-			return x.Meter.Scanned(ctx)
+			unresolved, err = x.copyPage(ctx, source, page, unresolved)
+			return err
 		})
+		if err != nil {
+			return err
+		}
+		return x.retry(ctx, source, unresolved)
 	})
 }

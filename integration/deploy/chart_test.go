@@ -13,6 +13,8 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 func proxyPod(t *testing.T, all []any) corev1.PodSpec {
@@ -80,7 +82,13 @@ func TestChartIsThePlainManifests(t *testing.T) {
 // An upgrade changes only the proxies' disruption budget and the readiness probes: names,
 // selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
-	released := releasedChart(t)
+	for _, release := range []string{harness.Format3Release, harness.LastRelease} {
+		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
+	}
+}
+
+func checkChartUpgrade(t *testing.T, release string) {
+	released := releasedChart(t, release)
 	// With --reuse-values, Helm renders the new templates with the old defaults.
 	reused := filepath.Join(t.TempDir(), "chart")
 	runIn(t, ".", "cp", "-RL", "helm", reused)
@@ -92,14 +100,16 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 		"env: {REDLOCK_MASTERS: 'a:1,b:1,c:1', REDLOCK_MAXCLIENTS: 1000000, REDLOCK_STATUS_PAGE: false, REDLOCK_DRAIN_TIME: 9s}",
 	} {
 		want := render(t, released, values)
-		proxyPod(t, want).Containers[0].ReadinessProbe.HTTPGet.Path += "?any"
 		for _, object := range want {
 			if masters, ok := object.(*appsv1.StatefulSet); ok {
 				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
 			}
 		}
-		budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
-		budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
+		if release == harness.Format3Release {
+			proxyPod(t, want).Containers[0].ReadinessProbe.HTTPGet.Path += "?any"
+			budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
+			budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
+		}
 		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)
 		checkSameObjects(t, render(t, reused, values, "--is-upgrade"), want)
 	}

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 type customResource struct {
@@ -47,17 +49,15 @@ func render(t *testing.T, chart, values string, flags ...string) []any {
 	return decode(t, out)
 }
 
-// releasedChart extracts the last release's chart from git history.
-func releasedChart(t *testing.T) string {
+// releasedChart returns the directory of a release's chart.
+func releasedChart(t *testing.T, commit string) string {
 	t.Helper()
-	const commit = "e2ac49e"
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
 		lacks(t, "the git history up to "+commit)
 	}
-	dir := t.TempDir()
-	runIn(t, ".", "git", "archive", "--output", filepath.Join(dir, "chart.tar"), commit, "helm", "kubernetes")
-	runIn(t, dir, "tar", "-xf", "chart.tar")
-	return filepath.Join(dir, "helm")
+	dir, err := harness.ReleaseSource("../..", commit)
+	must(t, err)
+	return filepath.Join(dir, "integration", "deploy", "helm")
 }
 
 // discovery returns the API server's pages that list its resource types.

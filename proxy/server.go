@@ -120,14 +120,15 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	})
 	s.pipelines = s.pipelineConfig()
 	s.env = commands.Env{
-		Wall:       time.Now,
-		DefaultTTL: cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),
-		MaxTTL:     s.cfg.MaxTTL.Milliseconds(),
-		Reserved:   exec.ReservedPrefix,
-		Groups:     true,
-		Unified:    s.engine.Unified,
-		Scripts:    scripts,
-		Receivers:  func(channel []byte) int64 { return s.hub.receivers(string(channel)) },
+		Wall:        time.Now,
+		DefaultTTL:  cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),
+		MaxTTL:      s.cfg.MaxTTL.Milliseconds(),
+		Reserved:    exec.ReservedPrefix,
+		Groups:      true,
+		Unified:     s.engine.Unified,
+		Scripts:     scripts,
+		Unsupported: admin.Unsupported(),
+		Receivers:   func(channel []byte) int64 { return s.hub.receivers(string(channel)) },
 	}
 	if cfg.Locks != nil {
 		s.engine.Register = cfg.Locks.Register

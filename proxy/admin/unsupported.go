@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -60,6 +61,21 @@ func refusals() map[string]refusal {
 		}
 	}
 	return table
+}
+
+// optional are the refused commands that Redis 7.0 lacks too. A portable script probes for them.
+const optional = `hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetdel hgetex hsetex
+	xackdel xdelex msetex hotkeys`
+
+// Unsupported returns the lower-case names of the refused commands that a script may expect of any Redis.
+func Unsupported() map[string]bool {
+	names, probed := map[string]bool{}, strings.Fields(optional)
+	for name := range refusals() {
+		if !slices.Contains(probed, name) {
+			names[name] = true
+		}
+	}
+	return names
 }
 
 // NotServed notes a command that is not served, and returns what its client is told.

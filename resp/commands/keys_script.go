@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
@@ -26,8 +27,14 @@ func (m *machine) commandOf(name []byte) modelCommand {
 }
 
 // unknown refuses the command in m.words, and notes its keys if it can be run on those of a group.
+// If Redis may not have the command either, a script that catches errors gets one and can fall back.
 func (m *machine) unknown() error {
-	name := strings.ToUpper(string(m.words[0]))
+	word := m.words[0][:min(len(m.words[0]), descriptor.MaxName)]
+	name := strings.ToUpper(string(word))
+	if !m.raising && descriptor.RouteOf(word) == descriptor.Unknown && !m.env.Unsupported[strings.ToLower(name)] {
+		_, err := m.fail("ERR Unknown Redis command called from script")
+		return err
+	}
 	if ok, _ := keyspace.Serves(m.words[0]); ok && m.keys == nil {
 		m.typed = append([][]byte{}, keyspace.KeysOf(m.words)...)
 	}

@@ -39,6 +39,9 @@ type Env struct {
 	// Keys lists the keys of a database that match a pattern, for scripts that call KEYS;
 	// nil: they may not.
 	Keys func(db int, pattern []byte) (keys []string, err error)
+	// Unsupported has the lower-case names of commands that Redis runs and the proxy does not.
+	// A script that calls one is refused even under pcall, which could hide a lost write.
+	Unsupported map[string]bool
 	// Forbids tells why the client may not run a command that a script of it
 	// calls, in the text of Redis's error; empty: it may. nil: it may run all.
 	Forbids func(args [][]byte) (errText string)

@@ -389,7 +389,10 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 
 // mayShowValue reports whether the reply of a run can contain a value that it read.
 func mayShowValue(v *lua.Value) bool {
-	return v.Kind == lua.KindString || v.Kind == lua.KindTable && len(v.Table.Items()) > 0
+	if v.Kind != lua.KindTable {
+		return v.Kind == lua.KindString
+	}
+	return len(v.Table.Items()) > 0 || hasTypedValue(v.Table)
 }
 
 // expect makes the present swap one that applies leaf to exactly a state, and

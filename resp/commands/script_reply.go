@@ -41,17 +41,10 @@ func (m *machine) measureIn(v *lua.Value) error {
 		return m.Refuse("returns a reply nested more than %d deep", maxReplyDepth)
 	}
 	defer func() { left.depth++ }()
-	for _, name := range [...]string{"err", "ok", "double"} {
-		if f := v.Table.Field(name); f.Kind != lua.KindNil {
-			if err := m.measureIn(&f); err != nil {
-				return err
-			}
-		}
-	}
-	for _, name := range [...]string{"map", "set", "big_number", "verbatim_string"} {
-		if f := v.Table.Field(name); f.Kind != lua.KindNil {
-			return m.Refuse("returns the unsupported reply type %s", name)
-		}
+	if field, content, err := m.typedReply(v.Table); err != nil {
+		return err
+	} else if field != "" {
+		return m.measureTyped(field, &content)
 	}
 	items := v.Table.Items()
 	for i := range items {
@@ -85,7 +78,7 @@ func (m *machine) appendValue(dst []byte, proto int, v *lua.Value) []byte {
 		return resp.AppendInt(dst, v.Int64())
 	case lua.KindBoolean:
 		switch {
-		case m.resp3:
+		case m.resp3 || v.Str != nil: // see resp3Mark
 			return resp.AppendBool(dst, proto, v.Num != 0)
 		case v.Num != 0:
 			return resp.AppendInt(dst, 1)
@@ -97,14 +90,8 @@ func (m *machine) appendValue(dst []byte, proto int, v *lua.Value) []byte {
 }
 
 func (m *machine) appendTable(dst []byte, proto int, t *lua.Table) []byte {
-	if v := t.Field("err"); v.Kind == lua.KindString {
-		return resp.AppendError(dst, string(v.Str))
-	}
-	if v := t.Field("ok"); v.Kind == lua.KindString {
-		return resp.AppendStatus(dst, string(v.Str))
-	}
-	if v := t.Field("double"); v.Kind == lua.KindNumber {
-		return resp.AppendDouble(dst, proto, v.Num)
+	if field, content, _ := m.typedReply(t); field != "" {
+		return m.appendTyped(dst, proto, field, &content)
 	}
 	items := t.Items()
 	dst = resp.AppendArray(dst, len(items))

@@ -162,13 +162,12 @@ func (c *queued) runScript(m *machine) (lua.Value, error) {
 	m.readOnly = c.readOnly || c.script.readOnly
 	v, err := m.Machine.Run(c.script.main, c.keys, c.argv)
 	m.readOnly, m.model.db = false, db
+	defer func() { m.resp3 = false }()
 	switch {
 	case err == lua.ErrThrown:
 		return m.replyTable(fieldErr, []byte(m.thrownText(c.script.sha, &v)))
 	case err != nil:
 		return v, err
-	case m.resp3:
-		return v, m.Refuse("has a script that calls redis.setresp(3)")
 	case v.Kind == lua.KindNil:
 		return lua.Bool(false), nil
 	}
@@ -178,22 +177,25 @@ func (c *queued) runScript(m *machine) (lua.Value, error) {
 	return m.copyReply(&v)
 }
 
+// resp3Mark, as the Str of a boolean, says that its script had called redis.setresp(3).
+// A transaction's reply is written only after all its scripts have run.
+var resp3Mark = []byte{}
+
 // copyReply copies what is a reply of v, whose tables the next script may use
 // again. v was measured.
 func (m *machine) copyReply(v *lua.Value) (lua.Value, error) {
-	if v.Kind != lua.KindTable {
+	switch {
+	case v.Kind == lua.KindBoolean && m.resp3:
+		return lua.Value{Kind: lua.KindBoolean, Num: v.Num, Str: resp3Mark}, nil
+	case v.Kind != lua.KindTable:
 		return *v, nil
+	}
+	if field, content, _ := m.typedReply(v.Table); field != "" {
+		return m.copyTyped(field, content)
 	}
 	t, err := m.NewTable()
 	if err != nil {
 		return lua.Value{}, err
-	}
-	for _, name := range [...]string{"err", "ok", "double"} {
-		if f := v.Table.Field(name); f.Kind == lua.KindString || f.Kind == lua.KindNumber {
-			if err := t.Set(m.Machine, lua.Str([]byte(name)), f); err != nil {
-				return lua.Value{}, err
-			}
-		}
 	}
 	items := v.Table.Items()
 	for i := range items {

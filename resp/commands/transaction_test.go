@@ -202,10 +202,9 @@ func TestTransactionsThatCannotBeRunSayWhy(t *testing.T) {
 	}{
 		{"long replies", []string{"ECHO " + long, "ECHO " + long, "ECHO " + long, "ECHO " + long, "ECHO " + long}, "returns more than 4 MiB"},
 		{"many commands", strings.Split(strings.Repeat("PING,", 20_000)+"PING", ","), "needs more than 1024 KiB of memory"},
-		{"an endless script", []string{"PING", "EVAL while(1)do--[[]]end 0"}, "takes more than 20000 steps"},
+		{"an endless script", []string{"PING", "EVAL while(1)do--[[]]end 0"}, "takes more than 200000 steps"},
 		{"a script outside the model", []string{"EVAL redis.call('INCR','k') 0"}, "calls 'INCR'"},
 		{"a long script", []string{"EVAL --" + long + " 0"}, "this script is longer than 16 KiB"},
-		{"RESP3 in a script", []string{"EVAL redis.setresp(3) 0"}, "calls redis.setresp(3)"},
 		{"the proxy's own keys", []string{"SET own:x v PX 1"}, "own:"},
 		{"a long TTL", []string{"SET k v PX 60001"}, "--max-ttl"},
 		{"a script in another database", []string{"GET k", "EVAL redis.call('SELECT',1);redis.call('GET','k') 0"}, "more than one database"},

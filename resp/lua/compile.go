@@ -184,6 +184,8 @@ func (c *compiler) name(name string, line int) expr {
 		return keysExpr{}
 	case "ARGV":
 		return argvExpr{}
+	case "_G":
+		return &globalsExpr{c.globals}
 	}
 	switch v := c.globals.Field(name); v.Kind {
 	case KindNil:

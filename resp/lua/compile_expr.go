@@ -48,7 +48,7 @@ func (c *compiler) operator(e ast.Expr) (expr, error) {
 	case *ast.RelationalOpExpr:
 		left, right, err := c.pair(e.Lhs, e.Rhs)
 		if e.Operator == "==" || e.Operator == "~=" {
-			return &equalExpr{left, right, e.Operator == "~="}, err
+			return &equalExpr{left, right, e.Operator == "~=", e.Line()}, err
 		}
 		orEqual, swap := len(e.Operator) == 2, e.Operator[0] == '>'
 		return &lessExpr{left, right, orEqual, swap, e.Line()}, err

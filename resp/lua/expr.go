@@ -97,7 +97,7 @@ func (argvExpr) eval(m *Machine) (Value, error) { return Tab(&m.argv), nil }
 func (keysExpr) eval(m *Machine) (Value, error) { return Tab(&m.keys), nil }
 
 func (e *missingExpr) eval(m *Machine) (Value, error) {
-	return Value{}, m.throwAt(e.line, "Script attempted to access nonexistent global variable '%s'", e.name)
+	return Value{}, m.throwAt(e.line, missingGlobal, e.name)
 }
 
 func (e *outsideExpr) eval(m *Machine) (Value, error) {
@@ -124,8 +124,8 @@ func (e *indexExpr) eval(m *Machine) (Value, error) {
 	return m.index(&object, &key, e.object, e.line)
 }
 
-// index reads a field of object, which of names in an error.
-func (m *Machine) index(object, key *Value, of expr, line int) (Value, error) {
+// rawIndex is [Machine.index] without the metatables of tables.
+func (m *Machine) rawIndex(object, key *Value, of expr, line int) (Value, error) {
 	t := object.Table
 	if object.Kind == KindString || object.Kind == KindUnknownString {
 		t = m.strings
@@ -199,10 +199,10 @@ func (e *callExpr) prepare(m *Machine) (fn *Func, base int, err error) {
 		return nil, 0, err
 	}
 	m.frame.line, m.method = e.line, e.method.Kind == KindString
-	if f.Kind != KindFunction {
-		return nil, 0, m.typeError(e.line, "call", e.name(), &f)
+	if fn, err = m.callable(&f, base); fn == nil && err == nil {
+		err = m.typeError(e.line, "call", e.name(), &f)
 	}
-	return f.Func, base, nil
+	return fn, base, err
 }
 
 // name is what the script calls the function it calls.

@@ -17,7 +17,7 @@ var stringLib = stringLibrary()
 func Globals(more map[string]Value, outside string) *Table {
 	all := baseLibrary()
 	maps.Copy(all, more)
-	return Library(all, "", outside+" _G getmetatable setmetatable load loadstring xpcall coroutine collectgarbage gcinfo newproxy getfenv setfenv")
+	return Library(all, "", outside+" load loadstring xpcall coroutine collectgarbage gcinfo newproxy getfenv setfenv")
 }
 
 // Library makes a table that scripts cannot modify. outside lists what Redis has
@@ -53,25 +53,27 @@ func Procedure(f func(m *Machine, args []Value) error) Value {
 
 func baseLibrary() map[string]Value {
 	return map[string]Value{
-		"assert":   builtinMany(baseAssert),
-		"error":    builtinMany(baseError),
-		"ipairs":   builtinMany(baseIpairs),
-		"next":     builtinMany(baseNext),
-		"pairs":    builtinMany(basePairs),
-		"pcall":    builtinMany(basePcall),
-		"rawequal": Builtin(baseRawEqual),
-		"rawget":   Builtin(baseRawGet),
-		"rawset":   Builtin(baseRawSet),
-		"select":   builtinMany(baseSelect),
-		"tonumber": Builtin(baseToNumber),
-		"tostring": Builtin(baseToString),
-		"type":     Builtin(baseType),
-		"unpack":   builtinMany(baseUnpack),
-		"_VERSION": Str([]byte("Lua 5.1")),
-		"string":   Tab(stringLib),
-		"table":    Tab(tableLibrary()),
-		"math":     Tab(mathLibrary()),
-		"bit":      Tab(bitLibrary()),
+		"assert":       builtinMany(baseAssert),
+		"error":        builtinMany(baseError),
+		"getmetatable": Builtin(baseGetMetatable),
+		"setmetatable": Builtin(baseSetMetatable),
+		"ipairs":       builtinMany(baseIpairs),
+		"next":         builtinMany(baseNext),
+		"pairs":        builtinMany(basePairs),
+		"pcall":        builtinMany(basePcall),
+		"rawequal":     Builtin(baseRawEqual),
+		"rawget":       Builtin(baseRawGet),
+		"rawset":       Builtin(baseRawSet),
+		"select":       builtinMany(baseSelect),
+		"tonumber":     Builtin(baseToNumber),
+		"tostring":     Builtin(baseToString),
+		"type":         Builtin(baseType),
+		"unpack":       builtinMany(baseUnpack),
+		"_VERSION":     Str([]byte("Lua 5.1")),
+		"string":       Tab(stringLib),
+		"table":        Tab(tableLibrary()),
+		"math":         Tab(mathLibrary()),
+		"bit":          Tab(bitLibrary()),
 	}
 }
 
@@ -168,6 +170,9 @@ func baseToString(m *Machine, args []Value) (Value, error) {
 	if err != nil || v.Kind == KindUnknownString {
 		return v, err
 	}
+	if h := v.metamethod("__tostring"); h.Kind != KindNil {
+		return m.callMeta(h, m.frame.line, v)
+	}
 	return m.ToString(&v)
 }
 
@@ -241,7 +246,7 @@ func baseRawGet(m *Machine, args []Value) (Value, error) {
 		return Value{}, err
 	}
 	object := Tab(t)
-	return m.index(&object, &key, nil, m.frame.line)
+	return m.rawIndex(&object, &key, nil, m.frame.line)
 }
 
 func baseRawSet(m *Machine, args []Value) (Value, error) {

@@ -107,7 +107,7 @@ func (w *jsonWriter) table(v *Value, depth int) error {
 func (w *jsonWriter) length(v *Value) (int, error) {
 	const sparse, few = 2, 10 // an array has no more nils than items, or is short
 	items, last, array := 0, 0, true
-	err := w.m.eachPair(v.Table, func(key, _ *Value) error {
+	err := w.m.EachPair(v.Table, func(key, _ *Value) error {
 		if array = array && key.Kind == KindNumber && key.Num >= 1 && key.Num <= math.MaxInt32 && key.Num == math.Trunc(key.Num); array {
 			items, last = items+1, max(last, int(key.Num))
 		}
@@ -125,7 +125,7 @@ func (w *jsonWriter) length(v *Value) (int, error) {
 func (w *jsonWriter) object(t *Table, depth int) error {
 	w.out = append(w.out, '{')
 	first := true
-	err := w.m.eachPair(t, func(key, val *Value) error {
+	err := w.m.EachPair(t, func(key, val *Value) error {
 		if !first {
 			w.out = append(w.out, ',')
 		}

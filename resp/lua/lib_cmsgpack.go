@@ -100,7 +100,7 @@ func appendPackedInt(out []byte, n int64) []byte {
 // table packs an array if the keys are 1, 2, … without a gap, and else a map.
 func (w *msgpackWriter) table(t *Table, depth int) error {
 	pairs, last, array := 0, 0.0, true
-	err := w.m.eachPair(t, func(key, _ *Value) error {
+	err := w.m.EachPair(t, func(key, _ *Value) error {
 		pairs++
 		array = array && key.Kind == KindNumber && key.Num >= 1 && key.Num == math.Trunc(key.Num)
 		last = max(last, key.Num)
@@ -119,7 +119,7 @@ func (w *msgpackWriter) table(t *Table, depth int) error {
 	if err := w.m.Make(len(w.out) - before); err != nil {
 		return err
 	}
-	return w.m.eachPair(t, func(key, val *Value) error {
+	return w.m.EachPair(t, func(key, val *Value) error {
 		if !array {
 			if err := w.value(key, depth); err != nil {
 				return err

@@ -46,22 +46,27 @@ func baseError(m *Machine, args []Value) error {
 	return m.Throw(v)
 }
 
+var errField = Str([]byte("err"))
+
 // basePcall is Redis's pcall: of an error table it passes on the text only.
 func basePcall(m *Machine, args []Value) error {
 	if len(args) == 0 {
 		return m.argError(1, "pcall", "value expected")
 	}
 	frame, depth, native := m.frame, m.depth, m.native
-	fn, base := args[0], m.top-len(args)+1
-	var err error
-	if m.method = false; fn.Kind == KindFunction {
-		m.native = fn.Func.proto == nil
+	f, base := args[0], m.top-len(args)+1
+	fn, err := m.callable(&f, base)
+	if err != nil {
+		return err
+	}
+	if m.method = false; fn != nil {
+		m.native = fn.proto == nil
 		m.catchers++
-		err = m.call(fn.Func, base)
+		err = m.call(fn, base)
 		m.catchers--
 	} else {
 		m.native = true
-		err = m.typeError(m.frame.line, "call", "", &fn)
+		err = m.typeError(m.frame.line, "call", "", &f)
 	}
 	m.frame, m.depth, m.native = frame, depth, native
 	switch err {
@@ -69,12 +74,13 @@ func basePcall(m *Machine, args []Value) error {
 		m.ret = append(m.ret, Value{})
 		copy(m.ret[1:], m.ret)
 		m.ret[0] = Bool(true)
-		return nil
+		return m.Step(len(m.ret) / 16)
 	case ErrThrown:
 		v := m.Thrown
 		if v.Kind == KindTable {
-			text := v.Table.Field("err")
-			switch {
+			switch text, err := m.index(&v, &errField, nil, m.frame.line); {
+			case err != nil:
+				return err
 			case text.Unknown():
 				return m.Needs(&text)
 			case text.Kind == KindString:

@@ -82,8 +82,8 @@ func TestScripts(t *testing.T) {
 		{`x = 1`, `throws "user_script:1: Attempt to modify a readonly table"`},
 		{`return 1 +`, `user_script:1: unexpected symbol near '<eof>'`},
 		{`return os`, `refused: uses 'os', which is not supported`},
-		{`while true do end`, `refused: takes more than 20000 steps`},
-		{`pcall(function() while true do end end)`, `refused: takes more than 20000 steps`},
+		{`while true do end`, `refused: takes more than 200000 steps`},
+		{`pcall(function() while true do end end)`, `refused: takes more than 200000 steps`},
 		{`return ('x'):rep(2^21)`, `refused: needs more than 1024 KiB of memory`},
 		{strings.Repeat(" ", maxScript+1), `is longer than 16 KiB`},
 	} {

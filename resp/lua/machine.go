@@ -6,9 +6,9 @@ import (
 )
 
 // Bounds of one run of a script. A lock script needs some dozens of steps; a
-// run that uses all of these takes a few milliseconds.
+// loop that uses all of them takes a few milliseconds.
 const (
-	maxSteps   = 20_000
+	maxSteps   = 200_000
 	maxMemory  = 1 << 20 // of what the script makes, freed or not
 	maxCalls   = 64      // of functions inside each other
 	maxStack   = 8 << 10 // values: locals and arguments
@@ -71,6 +71,7 @@ type Machine struct {
 
 	steps, memory int // what is left of them
 	allowed       int // steps in all
+	allowedMemory int
 	stack         []Value
 	top, high     int // the end of what is used, now and ever
 	ret           []Value
@@ -81,6 +82,7 @@ type Machine struct {
 	catchers      int // calls of pcall that are running
 
 	keys, argv Table
+	globals    *Table   // _G, once a script has used it
 	tables     []*Table // used again by the next run
 	ntables    int
 
@@ -98,7 +100,7 @@ func NewMachine(host Host) *Machine {
 
 // Start lets the scripts that follow, together, use all that is within bounds.
 func (m *Machine) Start() {
-	m.steps, m.allowed, m.memory = maxSteps, maxSteps, maxMemory
+	m.steps, m.allowed, m.memory, m.allowedMemory = maxSteps, maxSteps, maxMemory, maxMemory
 	m.top, m.depth, m.ret = 0, 0, m.ret[:0]
 	for i := range m.ntables {
 		m.tables[i].reset()
@@ -122,6 +124,7 @@ func fillTable(t *Table, from [][]byte) {
 func (m *Machine) Release() {
 	const keepStack, keepTables = 1 << 10, 64
 	m.Start()
+	m.globals = nil
 	clear(m.stack[:m.high])
 	clear(m.ret[:cap(m.ret)])
 	clear(m.frames[:m.deepest])
@@ -176,10 +179,16 @@ func (m *Machine) Allow(more int) {
 	m.allowed += more
 }
 
+// AllowMemory is [Machine.Allow] for bytes of memory.
+func (m *Machine) AllowMemory(more int) {
+	m.memory += more
+	m.allowedMemory += more
+}
+
 // Charge counts memory.
 func (m *Machine) Charge(bytes int) error {
 	if m.memory -= bytes; m.memory < 0 {
-		return m.Refuse("needs more than %d KiB of memory", maxMemory>>10)
+		return m.Refuse("needs more than %d KiB of memory", m.allowedMemory>>10)
 	}
 	return nil
 }
@@ -271,6 +280,11 @@ func (m *Machine) call(fn *Func, base int) error {
 
 // callback calls fn from a builtin and returns its first result.
 func (m *Machine) callback(fn *Func, args ...Value) (Value, error) {
+	return m.invoke(fn, true, args)
+}
+
+// invoke calls fn, from a builtin or for an operator, and returns its first result.
+func (m *Machine) invoke(fn *Func, fromBuiltin bool, args []Value) (Value, error) {
 	base, native, method := m.top, m.native, m.method
 	if err := m.Step(1 + len(args)); err != nil {
 		return Value{}, err
@@ -278,7 +292,7 @@ func (m *Machine) callback(fn *Func, args ...Value) (Value, error) {
 	if err := m.pushAll(args); err != nil {
 		return Value{}, err
 	}
-	m.native, m.method = fn.proto == nil, false
+	m.native, m.method = fromBuiltin && fn.proto == nil, false
 	err := m.call(fn, base)
 	m.native, m.method = native, method
 	if err != nil || len(m.ret) == 0 {

@@ -3,6 +3,7 @@ package lua
 import (
 	"bytes"
 	"math"
+	"slices"
 )
 
 type (
@@ -16,6 +17,7 @@ type (
 	equalExpr struct {
 		left, right expr
 		negate      bool
+		line        int
 	}
 	// lessExpr is < or, orEqual, <=. With swap it is > or >=, which Lua turns
 	// around after evaluating from left to right.
@@ -76,6 +78,9 @@ func (e *equalExpr) eval(m *Machine) (Value, error) {
 		return a, err
 	}
 	equal, err := m.equal(&a, &b)
+	if !equal && a.Kind == KindTable && b.Kind == KindTable {
+		equal, _, err = m.comparison(a, b, "__eq", e.line)
+	}
 	return Bool(equal != e.negate), err
 }
 
@@ -103,7 +108,11 @@ func (m *Machine) less(a, b Value, orEqual bool, line int) (Value, error) {
 		return Bool(order < 0 || orEqual && order == 0), nil
 	case a.Unknown() || b.Unknown():
 		return a, m.Needs(&a, &b)
-	case a.typeName() == b.typeName():
+	}
+	if less, handled, err := m.lessByMeta(a, b, orEqual, line); handled {
+		return Bool(less), err
+	}
+	if a.typeName() == b.typeName() {
 		return a, m.throwAt(line, "attempt to compare two %s values", a.typeName())
 	}
 	return a, m.throwAt(line, "attempt to compare %s with %s", a.typeName(), b.typeName())
@@ -116,9 +125,12 @@ func (e *arithExpr) eval(m *Machine) (Value, error) {
 	}
 	x, okX := a.Number()
 	y, okY := b.Number()
-	switch {
-	case okX && okY:
+	if okX && okY {
 		return Num(arith(e.op, x, y)), nil
+	}
+	switch h := eitherMetamethod(&a, &b, arithEvents[e.op]); {
+	case h.Kind != KindNil:
+		return m.callMeta(h, e.line, a, b)
 	case a.Unknown() || b.Unknown():
 		return a, m.Needs(&a, &b)
 	case !okX:
@@ -126,6 +138,8 @@ func (e *arithExpr) eval(m *Machine) (Value, error) {
 	}
 	return b, m.typeError(e.line, "perform arithmetic on", nameOf(e.right), &b)
 }
+
+var arithEvents = map[byte]string{'+': "__add", '-': "__sub", '*': "__mul", '/': "__div", '%': "__mod", '^': "__pow"}
 
 func arith(op byte, x, y float64) float64 {
 	switch op {
@@ -150,6 +164,9 @@ func (e *negateExpr) eval(m *Machine) (Value, error) {
 	}
 	if x, ok := v.Number(); ok {
 		return Num(-x), nil
+	}
+	if h := v.metamethod("__unm"); h.Kind != KindNil {
+		return m.callMeta(h, e.line, v, v)
 	}
 	return v, m.typeError(e.line, "perform arithmetic on", nameOf(e.of), &v)
 }
@@ -177,7 +194,14 @@ func (e *concatExpr) eval(m *Machine) (Value, error) {
 		return Value{}, err
 	}
 	parts := m.stack[base:m.top]
-	m.top = base
+	if m.top = base; slices.ContainsFunc(parts, hasConcat) {
+		return e.joinByMeta(m, parts)
+	}
+	return e.join(m, parts, e.parts)
+}
+
+// join concatenates the values of some expressions.
+func (e *concatExpr) join(m *Machine, parts []Value, of []expr) (Value, error) {
 	total := 0
 	for i := range parts {
 		if parts[i].Unknown() {
@@ -190,7 +214,7 @@ func (e *concatExpr) eval(m *Machine) (Value, error) {
 			if i == len(parts)-1 && !joins(&parts[i-1]) {
 				i--
 			}
-			return Value{}, m.typeError(e.line, "concatenate", nameOf(e.parts[i]), &parts[i])
+			return Value{}, m.typeError(e.line, "concatenate", nameOf(of[i]), &parts[i])
 		}
 		parts[i] = Str(text)
 		total += len(text)

@@ -9,7 +9,7 @@ import "bytes"
 const (
 	maxCaptures     = 32 // as in Lua
 	maxPatternDepth = 200
-	matchWorkAStep  = 32 // bytes examined
+	matchWorkAStep  = 4 // bytes examined
 
 	noMatch = -1
 

@@ -176,11 +176,7 @@ func (s *assignStmt) assign(m *Machine, target expr, at int, v Value) error {
 		*m.frame.up[t.i] = v
 		return nil
 	case *indexExpr:
-		object, key := m.stack[at], m.stack[at+1]
-		if object.Kind != KindTable {
-			return m.typeError(t.line, "index", nameOf(t.object), &object)
-		}
-		return m.setField(object.Table, &key, v, t.line)
+		return m.setIndex(m.stack[at], m.stack[at+1], v, t.object, t.line)
 	}
 	return m.throwAt(s.line, "Attempt to modify a readonly table")
 }
@@ -306,9 +302,6 @@ func (s *eachStmt) advance(m *Machine, iterator *Value, state, control Value) er
 		return err
 	}
 	m.frame.line, m.method = s.line, false
-	if iterator.Kind != KindFunction {
-		return m.typeError(s.line, "call", "", iterator)
-	}
 	base := m.top
 	if err := m.push(state); err != nil {
 		return err
@@ -316,5 +309,12 @@ func (s *eachStmt) advance(m *Machine, iterator *Value, state, control Value) er
 	if err := m.push(control); err != nil {
 		return err
 	}
-	return m.call(iterator.Func, base)
+	switch fn, err := m.callable(iterator, base); {
+	case err != nil:
+		return err
+	case fn == nil:
+		return m.typeError(s.line, "call", "", iterator)
+	default:
+		return m.call(fn, base)
+	}
 }

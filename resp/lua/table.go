@@ -8,7 +8,8 @@ type Table struct {
 	arr    []Value // may have nils inside, as in Lua
 	fields []field
 	index  map[tableKey]int // position in fields, once there are many
-	fixed  bool             // a library: may not be modified
+	meta   *Table
+	fixed  bool // a library: may not be modified
 }
 
 type field struct{ key, val Value }
@@ -212,8 +213,15 @@ func (t *Table) after(from int) (k, v Value, at int, ok bool) {
 	return Value{}, Value{}, len(t.arr) + len(t.fields), false
 }
 
-// eachPair calls f with every pair, in the order of pairs.
-func (m *Machine) eachPair(t *Table, f func(key, val *Value) error) error {
+// All yields every pair, in the order of pairs. It counts no steps.
+func (t *Table) All(yield func(key, val Value) bool) {
+	for key, val, at, ok := t.after(0); ok && yield(key, val); {
+		key, val, at, ok = t.after(at)
+	}
+}
+
+// EachPair calls f with every pair, in the order of pairs.
+func (m *Machine) EachPair(t *Table, f func(key, val *Value) error) error {
 	for at := 0; ; {
 		key, val, next, ok := t.after(at)
 		if err := m.Step(1 + (next-at)/16); err != nil || !ok {
@@ -234,7 +242,7 @@ func (t *Table) reset() {
 	const keep = 64
 	clear(t.arr)
 	clear(t.fields)
-	t.arr, t.fields, t.index = t.arr[:0], t.fields[:0], nil
+	t.arr, t.fields, t.index, t.meta = t.arr[:0], t.fields[:0], nil, nil
 	if cap(t.arr) > keep {
 		t.arr = nil
 	}

@@ -134,12 +134,7 @@ func (r *round) counts(i int) bool {
 
 // sawNothing reports whether vote i saw no key at all.
 func (r *round) sawNothing(i int) bool {
-	for k := range r.table.Keys() {
-		if r.saw(i, k).Kind != Absent {
-			return false
-		}
-	}
-	return true
+	return !r.votes[i].andExists && r.votes[i].Before.Kind == Absent
 }
 
 // sawSame reports whether two votes saw the same, but for TTLs.

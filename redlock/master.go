@@ -67,6 +67,8 @@ type Answer struct {
 	End     int64
 	Mine    bool // Before holds the table's token
 	Applied bool // a writing leaf was applied
+	// andExists and andWrong say that some state in And is not Absent, or is WrongType.
+	andExists, andWrong bool
 	// And is what the master saw at the further keys of the table. Mine is then
 	// true in CaseMine, and no value is left out.
 	And []State

@@ -1,5 +1,13 @@
 package redlock
 
+// summarize notes what the count asks of an answer again for each key.
+func (a *Answer) summarize() {
+	for k := range a.And {
+		a.andExists = a.andExists || a.And[k].Kind != Absent
+		a.andWrong = a.andWrong || a.And[k].Kind == WrongType
+	}
+}
+
 // countKeys completes the tally of a swap of several keys: where no quorum saw
 // the same at all of them, each is decided like a read of that key alone.
 func (r *round) countKeys(t *tally) {

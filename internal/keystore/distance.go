@@ -7,11 +7,12 @@ import (
 
 // allowForDistance lengthens the TTLs that some steps gave, and lets their replies be as much
 // later. The allowance is stored as part of the TTL, so every proxy and release honors it.
+// A step may ask for more in its result.
 func (g *group) allowForDistance(results []register.Result, size int) {
 	longest := int64(0)
 	for i := range results {
 		if r := &results[i]; r.Write && !redlock.IsForever(r.TTL) {
-			r.Allowance = g.s.q.Allowance(r.TTL) + min(g.transferTime(size), r.TTL/10)
+			r.Allowance = g.s.q.Allowance(r.TTL) + min(r.Allowance+g.transferTime(size), r.TTL/10)
 			longest = max(longest, r.Allowance)
 		}
 	}
@@ -24,6 +25,9 @@ const (
 	largeGroup    = 128 << 10 // encoded bytes
 	bytesPerMilli = 2 << 10   // a low estimate, which includes decoding and encoding
 )
+
+// fanOutTime is how many milliseconds longer a transaction may take to write to so many groups.
+func fanOutTime(groups int) int64 { return int64(max(groups-maxBatchGroups, 0)) }
 
 // transferTime is how many milliseconds longer the rounds of a large group may take.
 func (g *group) transferTime(size int) int64 {

@@ -82,7 +82,12 @@ func (s *Store) release(id uint64, patches []patch, done func([]register.Result,
 	results, errs := make([]register.Result, len(patches)), make([]error, len(patches))
 	s.each(len(patches), func(i int, next func()) {
 		p := patches[i]
-		s.submit(&register.Op{Group: p.Group}, func(g *group) register.Result { return g.release(id, p) }, func(r register.Result, err error) {
+		release := func(g *group) register.Result {
+			r := g.release(id, p)
+			r.Allowance = fanOutTime(len(patches))
+			return r
+		}
+		s.submit(&register.Op{Group: p.Group}, release, func(r register.Result, err error) {
 			results[i], errs[i] = r, err
 			s.wake(string(p.Group), id)
 			next()

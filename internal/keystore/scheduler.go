@@ -14,8 +14,10 @@ type scheduler struct {
 	claimed map[string]uint64 // the running transaction of each group
 }
 
-// maxBatch is how many tasks share a transaction.
-const maxBatch = 128
+const (
+	maxBatch       = 128 // tasks that share a transaction
+	maxBatchGroups = 128 // their groups; a task with more runs alone
+)
 
 // schedule queues a task for a transaction on its wanted keys.
 func (s *Store) schedule(t *Task) {
@@ -63,7 +65,7 @@ func (s *Store) nextBatch() (x *transaction, refused []*Task) {
 	x = &transaction{s: s, id: s.newID(), wanted: keyMap{}, held: snapshots{}}
 	awaited := map[string]bool{}
 	c.queue = slices.DeleteFunc(c.queue, func(t *Task) bool {
-		free := len(x.tasks) < maxBatch && len(x.wanted)+len(t.wanted) <= MaxGroups
+		free := len(x.tasks) == 0 || len(x.tasks) < maxBatch && len(x.wanted)+len(t.wanted) <= maxBatchGroups
 		for group := range t.wanted {
 			free = free && c.claimed[group] == 0 && !awaited[group]
 		}

@@ -34,7 +34,7 @@ type modelKey struct {
 
 // maxScriptKeys is how many keys one script, or transaction, may touch: they
 // are changed by one script at each master, which nothing can interrupt.
-const maxScriptKeys = 128
+const maxScriptKeys = 1000
 
 // lockModel is all that a script can reach: the keys that it touches.
 type lockModel struct {
@@ -48,7 +48,8 @@ type lockModel struct {
 	touched bool
 	more    []*modelKey // further ones, and some to be used again
 	nmore   int
-	lists   []modelList // that the script pushes to; the other keys are none
+	index   map[string]*modelKey // the keys after the first few
+	lists   []modelList          // that the script pushes to; the other keys are none
 
 	// needsString is set when the run began its work on keys with a GET that ends
 	// it if there is anything but a string.
@@ -74,7 +75,7 @@ func (l *lockModel) start(assume redlock.State, known bool) {
 	for _, k := range l.more[:l.nmore] {
 		*k = modelKey{}
 	}
-	l.nmore = 0
+	l.nmore, l.index = 0, nil
 	for i := range l.lists {
 		k := &l.lists[i]
 		k.length, k.stays, k.expires = lengthUnknown, false, false
@@ -144,7 +145,7 @@ func (l *lockModel) candidate(b []byte) error {
 func (m *machine) touch(key []byte) (*modelKey, error) {
 	l := &m.model
 	n := l.keys()
-	if err := m.Step(l.nmore/64 + n*lua.StepsOf(len(key))); err != nil {
+	if err := m.Step(min(n, fewKeys) * lua.StepsOf(len(key))); err != nil {
 		return nil, err
 	}
 	if list, err := m.findList(key); err != nil {
@@ -152,22 +153,31 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 	} else if list != nil {
 		return nil, m.needsList(key, "pushes to %.64q and uses it in commands other than DEL and EXPIRE", key)
 	}
-	for i := range n {
-		k := l.at(i)
-		if k.db != l.db {
-			return nil, m.Refuse("uses keys in more than one database (%d and %d)", k.db, l.db)
-		}
-		if bytes.Equal(k.key, key) {
-			return k, nil
-		}
-	}
-	switch {
+	switch k := l.find(key); {
+	case n > 0 && l.key.db != l.db:
+		return nil, m.Refuse("uses keys in more than one database (%d and %d)", l.key.db, l.db)
+	case k != nil:
+		return k, nil
 	case n == maxScriptKeys:
 		return nil, m.Refuse("uses more than %d keys", maxScriptKeys)
 	case m.env.reserves(key):
 		return nil, m.reserved()
 	}
-	return l.add(key), nil
+	// The plan may compare a new key with each of the others.
+	return l.add(key), m.Step(n * lua.StepsOf(len(key)))
+}
+
+// fewKeys is how many keys are searched one by one.
+const fewKeys = 8
+
+// find returns a key that the run has touched, or nil.
+func (l *lockModel) find(key []byte) *modelKey {
+	for i := range min(l.keys(), fewKeys) {
+		if k := l.at(i); bytes.Equal(k.key, key) {
+			return k
+		}
+	}
+	return l.index[string(key)]
 }
 
 // reserved refuses to touch a key of the proxy's own.
@@ -186,6 +196,12 @@ func (l *lockModel) add(key []byte) *modelKey {
 	}
 	l.touched = true
 	k := l.at(n)
+	if n == fewKeys {
+		l.index = map[string]*modelKey{}
+	}
+	if n >= fewKeys {
+		l.index[string(key)] = k
+	}
 	assume, known := l.assumed(key, n)
 	*k = modelKey{db: l.db, key: key, before: assume, known: known, kind: assume.Kind, ttl: assume.TTL}
 	k.value = lua.Str(assume.Value)

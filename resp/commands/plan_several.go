@@ -56,13 +56,14 @@ func (p *plan) leaves(m *machine, err error) ([]redlock.Leaf, error) {
 
 // collect adds the keys of the last run to p.names.
 func (p *plan) collect(m *machine) error {
+	before := p.names // the keys of one run are distinct
 	for i := range m.model.keys() {
 		k := m.model.at(i)
 		if k.db != p.DB {
 			return m.Refuse("uses keys in more than one database (%d and %d)", p.DB, k.db)
 		}
-		if k.place = p.placeOf(k.key, i); k.place == len(p.names) {
-			p.names = append(p.names, k.key)
+		if k.place = placeOf(before, k.key, i); k.place == len(before) {
+			k.place, p.names = len(p.names), append(p.names, k.key)
 		}
 	}
 	if len(p.names) > maxScriptKeys {
@@ -71,17 +72,17 @@ func (p *plan) collect(m *machine) error {
 	return nil
 }
 
-// placeOf is where a key is in p.names, or their number. It is likely at i.
-func (p *plan) placeOf(key []byte, i int) int {
-	if i < len(p.names) && bytes.Equal(p.names[i], key) {
+// placeOf is where a key is in names, or their number. It is likely at i.
+func placeOf(names [][]byte, key []byte, i int) int {
+	if i < len(names) && bytes.Equal(names[i], key) {
 		return i
 	}
-	for j := range p.names {
-		if bytes.Equal(p.names[j], key) {
+	for j := range names {
+		if bytes.Equal(names[j], key) {
 			return j
 		}
 	}
-	return len(p.names)
+	return len(names)
 }
 
 // effects is what the last run did to the keys in p.names.
@@ -238,7 +239,7 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 // not have.
 func (p *plan) isNew(m *machine) bool {
 	for i := range m.model.keys() {
-		if p.placeOf(m.model.at(i).key, i) == len(p.names) {
+		if placeOf(p.names, m.model.at(i).key, i) == len(p.names) {
 			return true
 		}
 	}

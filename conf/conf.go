@@ -58,6 +58,7 @@ type Config struct {
 
 	DataSentinel *DataSentinel // if set, Data.Address is only a label
 	DataTimeout  time.Duration
+	AdviseWindow time.Duration
 
 	OpTimeout       time.Duration
 	ClockDriftPPM   int           // parts per million

@@ -45,8 +45,8 @@ func TestDefaults(t *testing.T) {
 	want := Config{
 		Listen: "127.0.0.1:6380", User: "default", ProtectedMode: true,
 		QuorumName: "redlock", EmbeddedMasters: 5,
-		DataTimeout: 6 * time.Second,
-		OpTimeout:   200 * time.Millisecond, ClockDriftPPM: 500,
+		DataTimeout: 6 * time.Second, AdviseWindow: 30 * time.Second,
+		OpTimeout: 200 * time.Millisecond, ClockDriftPPM: 500,
 		Limits: Limits{
 			MaxClients: 10000, CommandTimeout: 30 * time.Second,
 			KeepAlive: 5 * time.Minute, MaxBulk: 16 << 20,

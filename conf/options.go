@@ -98,6 +98,8 @@ func otherData(p *parser) []*option {
 			usage: "PEM file with the CAs for a rediss:// data backend; if unset, the same CAs as for masters"},
 		{group: g, name: "data-tls-skip-verify", arg: "true|false", set: yesNo(&p.dataSkipVerify),
 			usage: "do not verify the data backend's certificate (insecure); masters are always verified"},
+		{group: g, name: "advise-window", arg: "duration", def: "30s", set: duration(&p.AdviseWindow, time.Second, time.Hour),
+			usage: "how long advise reads MONITOR; it stops earlier after 20 MB"},
 	}
 }
 

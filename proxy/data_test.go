@@ -545,7 +545,7 @@ func TestALockThatIsNotProtectedIsToldOf(t *testing.T) {
 		"EVAL \"return redis.call('incr',KEYS[1])\" 1 counter")
 	c.want("+OK", "+OK", "+OK", "+OK", "+OK", ":0", ":1")
 	c.send("REDLOCK STATUS")
-	const want = "+Possible locks that are not protected (acquires: 4). If they are locks, add to --lock-keys: '*:mutex,job:*:run,mylock'.\r\n"
+	const want = "+Possible locks that are not protected (acquires: 4). If they are locks, add to --lock-keys: 'app:mutex,job:*:run,mylock'.\r\n"
 	for line := ""; line != want; {
 		var err error
 		if line, err = c.r.ReadString('\n'); err != nil || strings.Contains(line, "Possible locks") && line != want {

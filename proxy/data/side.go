@@ -182,6 +182,11 @@ func (r *Redis) IsLock(key []byte) bool {
 	return false
 }
 
+// Matcher returns [Redis.IsLock] for a proxy whose only lock pattern is the given one.
+func Matcher(pattern string) func(key []byte) bool {
+	return (&Redis{cfg: Config{LockKeys: []string{pattern}}}).IsLock
+}
+
 // isLockItself reports whether a key is no companion, if it belongs to a lock.
 func (r *Redis) isLockItself(key []byte) bool {
 	for _, c := range companions {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"redlock-proxy/proxy/internal/keyshape"
 	"redlock-proxy/resp"
 )
 
@@ -58,7 +59,7 @@ func (r *Redis) NoteStray(args [][]byte, isLock func() (is, known bool)) {
 		return
 	}
 	key := string(r.KeyOf(args))
-	if pattern := patternOf(key); r.strays.note(pattern) {
+	if pattern := keyshape.Of(key); r.strays.note(pattern) {
 		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per pattern)",
 			"key", key, "add_to_lock_keys", pattern)
 	}
@@ -114,34 +115,4 @@ func (r *Redis) Strays() (n int, line string) {
 	}
 	return n, fmt.Sprintf("Possible locks that are not protected (acquires: %d). If they are locks, add to --lock-keys: '%s'.",
 		n, strings.Join(slices.Sorted(maps.Keys(s.patterns)), ","))
-}
-
-// patternOf is a pattern for locks like the one with this key. What is beside a word like
-// "lock" changes from one to the next; without such a word, what has digits does. People
-// copy it to a shell, so it has nothing that means something there.
-func patternOf(key string) string {
-	plain := []byte(key)
-	for i, c := range plain {
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte(":._-/{}@|+=#~", c) >= 0) {
-			plain[i] = '?'
-		}
-	}
-	parts := strings.Split(string(plain), ":")
-	named := -1
-	for i, part := range parts {
-		if soundsLikeLock(part) {
-			named = i
-		}
-	}
-	last := len(parts) - 1
-	switch {
-	case named == last && last > 0:
-		return "*:" + parts[last]
-	case named >= 0 && named < last:
-		return strings.Join(parts[:named+1], ":") + ":*"
-	}
-	for i, part := range parts {
-		parts[i] = withoutID(part)
-	}
-	return strings.Join(parts, ":")
 }

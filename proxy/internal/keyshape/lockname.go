@@ -1,4 +1,4 @@
-package data
+package keyshape
 
 import (
 	"slices"
@@ -6,9 +6,12 @@ import (
 	"unicode"
 )
 
-// soundsLikeLock reports whether a key has a word such as "lock", "redlock" or
+// SoundsLikeLock reports whether a key has a word such as "lock", "redlock" or
 // "mutex". Words that merely contain the letters, such as "blocklist", do not count.
-func soundsLikeLock(key string) bool {
+func SoundsLikeLock(key string) bool {
+	if !strings.Contains(key, "ock") && !strings.Contains(key, "OCK") && !strings.Contains(key, "utex") && !strings.Contains(key, "UTEX") {
+		return false // the proxy asks this for forwarded commands
+	}
 	start, previous := 0, ' '
 	for i, c := range key {
 		if !unicode.IsLetter(c) || !unicode.IsLetter(previous) || unicode.IsUpper(c) && unicode.IsLower(previous) {
@@ -39,27 +42,4 @@ func isLockWord(word string) bool {
 		return before == "db" || follows("job", "sync", "exec", "proc", "doc")
 	}
 	return true
-}
-
-// withoutID replaces the ID in one part of a key with "*". It keeps a lock word,
-// because a bare "*" would turn every key into a lock.
-func withoutID(part string) string {
-	const digits, separators = "0123456789", ".-_"
-	first, last := strings.IndexAny(part, digits), strings.LastIndexAny(part, digits)
-	if first < 0 {
-		return part
-	}
-	head, tail := part[:strings.LastIndexAny(part[:first], separators)+1], part[last+1:]
-	if i := strings.IndexAny(tail, separators); i >= 0 {
-		tail = tail[i:]
-	}
-	switch {
-	case soundsLikeLock(head), !soundsLikeLock(part):
-		return head + "*"
-	case soundsLikeLock(part[:first]):
-		return part[:first] + "*"
-	case soundsLikeLock(tail):
-		return head + "*" + tail
-	}
-	return part
 }

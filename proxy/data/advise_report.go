@@ -1,0 +1,144 @@
+package data
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"redlock-proxy/proxy/internal/lockuse"
+	"redlock-proxy/redlock/dial"
+)
+
+// report is the result of [Advise].
+type report struct {
+	lockuse.Advice
+	addr      *dial.Addr
+	libraries []string
+	window    window
+}
+
+func (r *report) write(w io.Writer) {
+	r.writeSource(w)
+	writeFindings(w, "Locks:", r.Locks)
+	writeFindings(w, "Possible locks. Add those that you recognize:", r.Possible)
+	writeFindings(w, "Unverified: these keys are named like locks, but were not seen in use as locks:", r.Unverified)
+	writeFindings(w, "Leave on the backend:", r.Inseparable)
+	if r.Omitted > 0 {
+		fmt.Fprintf(w, "\nNot examined: %d more key shapes. Their IDs are probably words; write those patterns yourself.\n", r.Omitted)
+	}
+	switch {
+	case len(r.Locks) > 0:
+		r.writeProcedure(w, r.Locks)
+	case len(r.Unverified) > 0:
+		fmt.Fprint(w, "\nThe patterns below are unverified and may break an application. Do not skip step 1.\n")
+		r.writeProcedure(w, r.Unverified)
+	default:
+		fmt.Fprint(w, "\nNo lock was found that can move to the masters. Try again while locks are in use, with a longer --advise-window,\n"+
+			"or see the patterns of common frameworks in docs/migration.md.\n")
+	}
+}
+
+func (r *report) writeSource(w io.Writer) {
+	if r.window.denied != "" {
+		fmt.Fprintf(w, "%s denies MONITOR (%s).\nAll advice is unverified: it rests on key names. See the patterns of common frameworks in docs/migration.md.\n",
+			r.addr.Address, r.window.denied)
+	} else {
+		fmt.Fprintf(w, "Read %d commands from MONITOR on %s in %s.\n", r.window.commands, r.addr.Address, r.window.length.Round(100*time.Millisecond))
+	}
+	if r.window.full {
+		fmt.Fprintf(w, "The window ended early, at its limit of %d MB. A quieter time shows more of the rare commands.\n", maxWindowBytes>>20)
+	}
+	fmt.Fprintf(w, "Lock libraries recognized by their cached scripts: %s\n", orNone(r.libraries))
+}
+
+func writeFindings(w io.Writer, title string, findings []lockuse.Finding) {
+	if len(findings) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n", title)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "  PATTERN\tKEYS\tWHY")
+	for _, f := range findings {
+		fmt.Fprintf(table, "  %q\t%d\t%s\n", f.Pattern, f.Keys, f.Reason)
+	}
+	_ = table.Flush()
+}
+
+const procedure = `
+Follow these steps in order: a plain restart with new patterns can give a lock two holders.
+Fill in your masters and any placeholder in capitals. If proxies already run, add their present patterns to both lists.
+
+1. Start the proxies with a dry run, which routes nothing differently, and point the clients at them.
+     %[1]s --try-lock-keys '%[2]s'
+   Let rare jobs run too. On each proxy, this shows what would move and what would be refused:
+     redis-cli -p 6380 redlock status
+2. Keep all locks on the backend. Repeat this until the reply says that none is left on the masters:
+     redis-cli -p 6380 redlock move data
+   REDLOCK LOCK, FENCE and KEEP are rejected until step 4 is complete.
+3. Restart the proxies one at a time. Continue when all have restarted and no client connects to the backend directly.
+     %[1]s --lock-keys '%[2]s'
+4. Move the locks. Repeat this until the reply says that none is left on the backend:
+     redis-cli -p 6380 redlock move masters
+
+See docs/migration.md.
+`
+
+func (r *report) writeProcedure(w io.Writer, findings []lockuse.Finding) {
+	patterns := make([]string, len(findings))
+	for i, f := range findings {
+		patterns[i] = f.Pattern
+	}
+	fmt.Fprintf(w, procedure, "redlock-proxy --masters redis-1:6379,redis-2:6379,redis-3:6379 "+dataFlags(r.addr), strings.Join(patterns, ","))
+}
+
+// dataFlags returns shell-quoted flags that connect to addr, with placeholders for
+// credentials and files.
+func dataFlags(addr *dial.Addr) string {
+	u, more := url.URL{Scheme: "redis", Host: addr.Address}, ""
+	switch {
+	case addr.Password != "" && addr.Username != "":
+		u.User = url.UserPassword("USER", "PASSWORD")
+	case addr.Password != "":
+		u.User = url.UserPassword("", "PASSWORD")
+	case addr.Username != "":
+		u.User = url.User("USER")
+	}
+	if addr.TLS != nil {
+		config := addr.TLS()
+		u.Scheme, more = "rediss", tlsFlags(config)
+		if name := config.ServerName; name != "" && !strings.EqualFold(name, u.Hostname()) {
+			u.RawQuery = "server-name=" + url.QueryEscape(name)
+		}
+	}
+	switch {
+	case u.User != nil || addr.TLS != nil:
+		return "--data '" + u.String() + "'" + more
+	case strings.HasPrefix(addr.Address, "["):
+		return "--data '" + addr.Address + "'"
+	}
+	return "--data " + addr.Address
+}
+
+func tlsFlags(config *tls.Config) (flags string) {
+	switch {
+	case config.InsecureSkipVerify:
+		flags = " --data-tls-skip-verify"
+	case config.RootCAs != nil:
+		flags = " --data-tls-ca-cert-file CA_FILE"
+	}
+	if len(config.Certificates) > 0 || config.GetClientCertificate != nil {
+		flags += " --masters-tls-cert-file CERT_FILE --masters-tls-key-file KEY_FILE"
+	}
+	return flags
+}
+
+func orNone(list []string) string {
+	if len(list) == 0 {
+		return "none"
+	}
+	return strings.Join(list, "; ")
+}

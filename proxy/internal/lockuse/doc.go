@@ -1,0 +1,25 @@
+// Package lockuse recognizes locks by how clients use their keys, and derives patterns for
+// --lock-keys. It does no I/O.
+//
+//	r := lockuse.NewRecognizer(keysOf, matcher)
+//	r.Line(line) // for each line of MONITOR, which shows the commands inside scripts
+//	r.Flush()
+//	advice := r.Advice()
+//
+// The rules:
+//
+//  1. A unit is a command, a script call, or a transaction with its WATCH. The proxy runs a unit
+//     on one side, unless it is a command such as DEL, which it can split.
+//  2. A unit acquires a key if it creates it with NX, or reads it and then writes it with an expiry.
+//     Only reads in a script, and WATCH, can decide about a write.
+//  3. Keys with the same shape form a family. A family is a lock if it is acquired and also
+//     released or named like a lock, or if a unit checks the owner before it releases or extends.
+//     A family that is only acquired is a possible lock. One that is only named so is unverified.
+//  4. A family's pattern is its shape, or else the shape of its hash tag. Lock names that differ in
+//     one segment share a pattern.
+//  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
+//     that the masters cannot serve.
+//
+// Key names stay in memory and only their shapes are returned. Values are discarded.
+// No window proves that a command never occurs; --try-lock-keys covers the rare ones.
+package lockuse

@@ -1,0 +1,111 @@
+package lockuse
+
+import (
+	"bytes"
+	"slices"
+)
+
+// effect is what a command does to a key, as far as it matters for locks.
+type effect uint8
+
+const (
+	reads      effect = 1 << iota
+	readsOwner        // the reply can show who holds a lock
+	creates           // only if the key is absent
+	createsField
+	writes
+	expires
+	deletes
+	compares // the command itself checks the owner
+)
+
+// effectOf takes the name in lower case.
+func effectOf(name string, args [][]byte) effect {
+	switch name {
+	case "get", "hexists", "zscore":
+		return reads | readsOwner
+	case "mget", "getrange", "exists", "type", "ttl", "pttl", "hget", "hmget", "hgetall", "hlen", "zcard", "zcount", "zrange", "zrank", "scard", "sismember":
+		return reads
+	case "set":
+		return effectOfSet(args[min(3, len(args)):])
+	case "setnx", "msetnx":
+		return creates
+	case "hsetnx":
+		return createsField
+	case "setex", "psetex":
+		return writes | expires
+	case "mset", "append", "incr", "incrby", "incrbyfloat", "decr", "decrby", "hset", "hmset", "hincrby", "hincrbyfloat",
+		"zadd", "zincrby", "sadd", "lpush", "rpush", "xadd":
+		return writes
+	case "expire", "pexpire", "expireat", "pexpireat":
+		return expires
+	case "del", "unlink", "hdel", "zrem", "srem":
+		return deletes
+	case "delex", "delifeq":
+		return deletes | compares
+	}
+	return 0
+}
+
+func effectOfSet(options [][]byte) (e effect) {
+	has := func(words ...string) bool {
+		return slices.ContainsFunc(options, func(option []byte) bool {
+			return slices.ContainsFunc(words, func(word string) bool { return len(word) == len(option) && bytes.EqualFold(option, []byte(word)) })
+		})
+	}
+	if has("px", "ex", "pxat", "exat") {
+		e = expires
+	}
+	switch {
+	case has("nx"):
+		return e | creates
+	case has("xx", "ifeq"): // extends a lock as often as it updates data
+		return 0
+	}
+	return e | writes
+}
+
+// evidence is what units have shown about a key.
+type evidence uint16
+
+const (
+	acquired evidence = 1 << iota
+	released
+	ownerChecked // before a release or an extension
+	fieldAcquired
+	overwritten // unconditionally, in a unit that uses no lock
+	accompanies // in a unit that uses a lock
+	persistent  // it is stored without a TTL
+)
+
+// history follows one key through one unit.
+type history struct {
+	effects     effect // reads count only if they can decide about a write
+	conditional bool   // a write followed such a read
+	checked     bool   // a delete or a new expiry followed a read of the owner
+}
+
+func (h *history) add(e effect) {
+	h.conditional = h.conditional || e&writes != 0 && h.effects&reads != 0
+	h.checked = h.checked || e&compares != 0 || e&(deletes|expires) != 0 && e&(writes|creates) == 0 && h.effects&readsOwner != 0
+	h.effects |= e
+}
+
+func (h *history) evidence() (found evidence) {
+	switch {
+	case h.effects&creates != 0, h.conditional && h.effects&expires != 0:
+		found = acquired
+	case h.effects&createsField != 0:
+		found = fieldAcquired
+	case h.effects&writes != 0 && !h.conditional:
+		found = overwritten
+	}
+	if h.effects&deletes != 0 {
+		found |= released
+	}
+	// A rate limiter also reads, writes and sets an expiry.
+	if h.checked && (h.effects&writes == 0 || h.effects&deletes != 0) {
+		found |= ownerChecked
+	}
+	return found
+}

@@ -1,0 +1,228 @@
+package lockuse
+
+import (
+	"bytes"
+	"crypto/sha1"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/proxy/internal/keyshape"
+	"redlock-proxy/proxy/internal/scriptkeys"
+	"redlock-proxy/redlock/membership"
+)
+
+// Matcher returns the proxy's test for lock keys under one pattern.
+type Matcher func(pattern string) (isLock func(key []byte) bool)
+
+// Recognizer collects evidence. Its memory grows with the input, which the caller must bound.
+type Recognizer struct {
+	keysOf  scriptkeys.KeysOf
+	matcher Matcher
+
+	keys    map[string]*key
+	bonds   [][]*key // the keys of each unit that has several
+	scripts map[string]*scriptkeys.Script
+
+	watched      map[string][]string // by client
+	transactions map[string]*unit    // by client
+	current      *unit               // receives the commands of a script
+}
+
+// key is a name in any database, because patterns apply to all of them.
+type key struct {
+	name     []byte
+	shape    string
+	evidence evidence
+	unserved string // why the masters cannot serve it
+}
+
+// isPartial reports whether only a part of the name is known, from a script's text.
+func (k *key) isPartial() bool { return bytes.Contains(k.name, []byte(scriptkeys.Unknown)) }
+
+// unit is a command, a script call or a transaction.
+type unit struct {
+	db          int
+	transaction bool
+	splittable  bool
+	used        map[string]*history
+	declared    []string // keys that its scripts may use
+}
+
+func (u *unit) use(name string, e effect) {
+	if u.used[name] == nil {
+		u.used[name] = &history{}
+	}
+	u.used[name].add(e)
+}
+
+// NewRecognizer returns a recognizer without evidence.
+func NewRecognizer(keysOf scriptkeys.KeysOf, matcher Matcher) *Recognizer {
+	return &Recognizer{
+		keysOf: keysOf, matcher: matcher, keys: map[string]*key{}, scripts: map[string]*scriptkeys.Script{},
+		watched: map[string][]string{}, transactions: map[string]*unit{},
+	}
+}
+
+// Stored adds a key that exists on the server.
+func (r *Recognizer) Stored(name string, withoutTTL bool) {
+	if k := r.key(name); withoutTTL {
+		k.evidence |= persistent
+	}
+}
+
+func (r *Recognizer) key(name string) *key {
+	k := r.keys[name]
+	if k == nil {
+		k = &key{name: []byte(name), shape: keyshape.Of(strings.ReplaceAll(name, scriptkeys.Unknown, "\x00"))}
+		r.keys[string(k.name)] = k
+	}
+	return k
+}
+
+// Line adds a line of MONITOR, and reports whether it was a command.
+func (r *Recognizer) Line(line []byte) bool {
+	e, ok := parseEntry(line)
+	if !ok {
+		return false
+	}
+	name := strings.ToLower(string(e.args[0]))
+	if e.client != "lua" {
+		r.Flush()
+		r.clientCommand(name, e)
+	} else if r.current != nil {
+		r.apply(r.current, name, e.args, effectOf(name, e.args))
+	}
+	return true
+}
+
+// Flush completes the last unit. Do not call it if the input may have ended inside a script.
+func (r *Recognizer) Flush() {
+	if r.current != nil && !r.current.transaction {
+		r.record(r.current)
+	}
+	r.current = nil
+}
+
+func (r *Recognizer) clientCommand(name string, e entry) {
+	u := r.transactions[e.client]
+	if u == nil {
+		u = &unit{db: e.db, used: map[string]*history{}}
+	}
+	r.current = u
+	switch name {
+	case "multi":
+		u.transaction, r.transactions[e.client] = true, u
+		for _, key := range r.watched[e.client] {
+			u.use(key, reads)
+		}
+	case "exec", "discard", "reset":
+		u.transaction = false
+		delete(r.transactions, e.client)
+		delete(r.watched, e.client)
+	case "unwatch":
+		delete(r.watched, e.client)
+	case "watch":
+		for _, key := range e.args[1:] {
+			r.watched[e.client] = append(r.watched[e.client], string(key))
+			u.use(string(key), 0)
+		}
+	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro":
+		r.callScript(u, name, e.args)
+	case "script":
+		if len(e.args) == 3 && bytes.EqualFold(e.args[1], []byte("load")) {
+			r.learn(e.args[2])
+		}
+	default:
+		u.splittable = !u.transaction && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, name)
+		r.apply(u, name, e.args, effectOf(name, e.args)&^(reads|readsOwner))
+	}
+}
+
+func (r *Recognizer) apply(u *unit, name string, args [][]byte, e effect) {
+	keys, _ := r.keysOf(args)
+	for _, key := range keys {
+		if u.use(string(key), e); descriptor.RouteOf(args[0]) == descriptor.Unknown {
+			r.key(string(key)).unserved = "the masters do not support " + strings.ToUpper(name)
+		}
+	}
+}
+
+// callScript adds the keys by which the proxy routes a script, whichever branch runs.
+func (r *Recognizer) callScript(u *unit, name string, args [][]byte) {
+	if len(args) < 3 {
+		return
+	}
+	n, err := strconv.Atoi(string(args[2]))
+	if err != nil || n < 0 || n > len(args)-3 {
+		return
+	}
+	declared, argv := args[3:3+n], args[3+n:]
+	script := r.scripts[strings.ToLower(string(args[1]))]
+	switch name {
+	case "eval", "eval_ro":
+		script = r.learn(args[1])
+	case "fcall", "fcall_ro":
+		r.apply(u, name, args, 0)
+	}
+	if script != nil && script.EachKey(nil, declared, argv, func(key []byte) { u.use(string(key), 0) }) {
+		return
+	}
+	for _, key := range declared {
+		u.declared = append(u.declared, string(key))
+	}
+}
+
+func (r *Recognizer) learn(text []byte) *scriptkeys.Script {
+	sum := sha1.Sum(text)
+	sha := hex.EncodeToString(sum[:])
+	if r.scripts[sha] == nil {
+		script := scriptkeys.Analyze(text, r.keysOf)
+		script.Literals = nil
+		r.scripts[sha] = &script
+	}
+	return r.scripts[sha]
+}
+
+// record turns a complete unit into evidence.
+func (r *Recognizer) record(u *unit) {
+	u.addDeclared()
+	usesLock := false
+	for _, h := range u.used {
+		usesLock = usesLock || h.evidence()&(acquired|ownerChecked) != 0
+	}
+	var bond []*key
+	for name, h := range u.used {
+		k, found := r.key(name), h.evidence()
+		if usesLock {
+			found = found&^overwritten | accompanies
+		}
+		if k.evidence |= found; u.db >= membership.MaxDatabases {
+			k.unserved = fmt.Sprintf("the masters have no database %d", u.db)
+		}
+		bond = append(bond, k)
+	}
+	if len(bond) > 1 && !u.splittable {
+		r.bonds = append(r.bonds, bond)
+	}
+}
+
+// addDeclared counts declared keys as used. In 'lock:'..KEYS[1], the declared key is only
+// a part of a name, but one with a hash tag ties the derived keys together.
+func (u *unit) addDeclared() {
+	const maxCompared = 64
+	var executed []string
+	for name := range u.used {
+		executed = append(executed, name)
+	}
+	for _, name := range u.declared {
+		isPart := len(executed) <= maxCompared && !strings.Contains(name, "{") &&
+			slices.ContainsFunc(executed, func(key string) bool { return strings.Contains(key, name) })
+		if !isPart && name != "" {
+			u.use(name, 0)
+		}
+	}
+}

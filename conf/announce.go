@@ -58,6 +58,9 @@ func (c *Config) block(version, plain, secure, status string) string {
 	}
 	if c.Data != nil {
 		line("data", "%s, for non-lock keys; lock keys: %s", c.Data.Address, cmp.Or(strings.Join(c.LockKeys, ", "), "none (set --lock-keys)"))
+		if len(c.DataKeys) > 0 {
+			line("", "except: %s", strings.Join(c.DataKeys, ", "))
+		}
 	}
 	line("quorum", "%d of %d, operation timeout %v", c.quorum(), c.size(), c.OpTimeout)
 	switch {

@@ -16,7 +16,7 @@ func (p *parser) finishData(mastersTLS *Certificates) {
 		if p.Command == Advise {
 			p.fault("advise", errors.New("needs the address of a Redis server, like redis://localhost:6379"))
 		}
-		p.unused("without --data", "lock-keys", "data-timeout", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
+		p.unused("without --data", "lock-keys", "data-keys", "data-timeout", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
 		return
 	}
 	certificates := p.dataCertificates(mastersTLS)
@@ -47,6 +47,8 @@ func (p *parser) checkData() {
 		p.warn("--data without --lock-keys: no lock is protected yet, because all keys go to %s; set --lock-keys, like 'lock:*'", p.Data.Address)
 	}
 	p.checkLockKeys()
+	p.warnAboutMistakes("lock-keys", p.LockKeys)
+	p.warnAboutMistakes("data-keys", p.DataKeys)
 }
 
 // dataCertificates applies the data backend's own TLS options on top of the masters'.

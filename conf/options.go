@@ -86,8 +86,10 @@ func otherData(p *parser) []*option {
 	return []*option{
 		{group: g, name: "data", arg: "address", set: text(&p.data),
 			usage: "Redis for non-lock keys (host:port, your application's REDIS_URL, or redis+sentinel://host,host/name); if unset, unsupported commands are rejected"},
-		{group: g, name: "lock-keys", arg: "patterns", verbatim: true, set: p.setLockKeys,
+		{group: g, name: "lock-keys", arg: "patterns", verbatim: true, set: routingPatterns(&p.LockKeys),
 			usage: "with --data, comma-separated glob patterns of the lock keys, like 'lock:*,*:mutex'; must be the same on all proxies"},
+		{group: g, name: "data-keys", arg: "patterns", set: routingPatterns(&p.DataKeys),
+			usage: "patterns of keys that stay on the data backend even if they match --lock-keys, and are not reported as unprotected locks; must be the same on all proxies"},
 		{group: g, name: "data-timeout", arg: "duration", def: "6s", set: duration(&p.DataTimeout, 2*time.Second, time.Hour),
 			usage: "how long the data backend may be unresponsive before the clients that wait for it are disconnected"},
 		{group: g, name: "data-password", secret: true, arg: "password", set: text(&p.dataPass),

@@ -74,17 +74,19 @@ func (p *parser) addWaits(s string) error {
 	return nil
 }
 
-// setLockKeys deliberately bypasses readList: only commas separate, and the last
+// routingPatterns deliberately bypasses readList: only commas separate, and the last
 // flag wins. If an upgrade changed which keys are locks, an old proxy would grant
 // a key on the data backend while a new one grants it on the masters.
-func (p *parser) setLockKeys(s string) error {
-	for pattern := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(s), ","), ",") {
-		if pattern = strings.TrimSpace(pattern); pattern == "" {
-			return fmt.Errorf("%q has an empty item", s)
+func routingPatterns(dst *[]string) func(string) error {
+	return func(s string) error {
+		for pattern := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(s), ","), ",") {
+			if pattern = strings.TrimSpace(pattern); pattern == "" {
+				return fmt.Errorf("%q has an empty item", s)
+			}
+			*dst = append(*dst, pattern)
 		}
-		p.LockKeys = append(p.LockKeys, pattern)
+		return nil
 	}
-	return nil
 }
 
 var trailingComment = regexp.MustCompile(`\s#\s.*`)

@@ -20,6 +20,7 @@ import (
 type Config struct {
 	Addr     dial.Addr
 	LockKeys []string // patterns, as those of KEYS
+	DataKeys []string // patterns that override LockKeys
 	Logger   *slog.Logger
 
 	// Sentinel, if set, discovers the server. Addr.Address is then only a label.

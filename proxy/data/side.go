@@ -35,6 +35,8 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		switch key := commands.AccessOf(args).First; {
 		case key == 0:
 			return Own, ""
+		case matchesAny(r.cfg.DataKeys, args[key]):
+			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys: --data-keys excludes it", args[key])
 		case !r.IsLock(args[key]): // SET would take it once more, and DEL not release it
 			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys", args[key])
 		}
@@ -164,12 +166,16 @@ func (r *Redis) eachKey(args [][]byte, visit func(key []byte) bool) {
 // LockKeys returns the patterns of the lock keys. The caller must not modify them.
 func (r *Redis) LockKeys() []string { return r.cfg.LockKeys }
 
+// DataKeys returns the patterns that override [Redis.LockKeys]. The caller must not modify them.
+func (r *Redis) DataKeys() []string { return r.cfg.DataKeys }
+
 // IsLock reports whether a key or a channel belongs to a lock: by its name, by that in its
-// hash tag, or because a library keeps it beside a lock.
+// hash tag, or because a library keeps it beside a lock. [Config.DataKeys] overrides all three.
 func (r *Redis) IsLock(key []byte) bool {
-	if r.matches(key) {
-		return true
-	}
+	return (matchesAny(r.cfg.LockKeys, key) || r.accompaniesLock(key)) && !matchesAny(r.cfg.DataKeys, key)
+}
+
+func (r *Redis) accompaniesLock(key []byte) bool {
 	if bytes.IndexByte(key, '{') >= 0 && r.matches(keyspace.Group(key)) {
 		return true
 	}
@@ -210,8 +216,13 @@ var companions = []struct{ prefix, lock string }{
 	{"@simple-redis-mutex:fencing-tokens", "@simple-redis-mutex:lock-"},
 }
 
-func (r *Redis) matches(key []byte) bool {
-	for _, pattern := range r.cfg.LockKeys {
+// matches reports whether a name is that of a lock. An excluded lock takes its companions along.
+func (r *Redis) matches(name []byte) bool {
+	return matchesAny(r.cfg.LockKeys, name) && !matchesAny(r.cfg.DataKeys, name)
+}
+
+func matchesAny(patterns []string, key []byte) bool {
+	for _, pattern := range patterns {
 		if glob.Match(pattern, key) {
 			return true
 		}

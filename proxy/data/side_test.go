@@ -20,6 +20,19 @@ func TestWhatBelongsToALock(t *testing.T) {
 	}
 }
 
+func TestDataKeysOverrideLockKeys(t *testing.T) {
+	r := &Redis{cfg: Config{LockKeys: []string{"lock:*", "*:lock"}, DataKeys: []string{"bull:*", "lock:old"}}}
+	for key, want := range map[string]bool{
+		"a:lock": true, "lock:a": true, "x:{lock:a}": true, "lock-signal:a": true,
+		"bull:1:lock": false, "bull:{lock:a}": false, "lock:old": false,
+		"redisson_lock__channel:{lock:old}": false, "lock-signal:old": false,
+	} {
+		if got := r.IsLock([]byte(key)); got != want {
+			t.Errorf("%q: %v", key, got)
+		}
+	}
+}
+
 func TestTheLocksOfACommand(t *testing.T) {
 	r := &Redis{cfg: Config{LockKeys: []string{"lock:*"}}}
 	for line, want := range map[string]string{

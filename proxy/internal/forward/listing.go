@@ -50,7 +50,7 @@ func (c *Conn) overlapsLocks(prefix string) bool {
 	})
 }
 
-// onlyLocks reports whether every key with this prefix is a lock key.
+// onlyLocks reports whether every key with this prefix is a lock key, unless --data-keys excludes it.
 func (c *Conn) onlyLocks(prefix string) bool {
 	return c.cfg.Redis.IsLock([]byte(prefix)) && c.cfg.Redis.IsLock([]byte(prefix+scriptkeys.Unknown))
 }
@@ -69,7 +69,7 @@ func (c *Conn) planListing(args [][]byte) listing {
 	optional, quorum := !c.overlapsLocks(prefix), term != nil && !c.cfg.Moves.IsOver(term)
 	return listing{
 		masters:  quorum || !optional,
-		backend:  !quorum || term.Place() != membership.OnMasters || !c.onlyLocks(prefix),
+		backend:  !quorum || term.Place() != membership.OnMasters || !c.onlyLocks(prefix) || len(c.cfg.Redis.DataKeys()) > 0,
 		optional: optional,
 	}
 }

@@ -117,9 +117,13 @@ func shaOf(text []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// marker returns the text of a script's marker. It depends on --lock-keys, as namesLock does.
+// marker returns the text of a script's marker. It depends on the patterns, as namesLock does.
 func (c *Conn) marker(sha string) []byte {
-	return []byte("-- redlock-proxy: " + sha + " derives no keys; " + shaOf([]byte(strings.Join(c.cfg.Redis.LockKeys(), ","))))
+	patterns := strings.Join(c.cfg.Redis.LockKeys(), ",")
+	if excluded := c.cfg.Redis.DataKeys(); len(excluded) > 0 { // otherwise the marker is that of older proxies
+		patterns += ",," + strings.Join(excluded, ",")
+	}
+	return []byte("-- redlock-proxy: " + sha + " derives no keys; " + shaOf([]byte(patterns)))
 }
 
 // findMarked returns a script that another proxy has marked, or nil.

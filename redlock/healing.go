@@ -2,9 +2,7 @@ package redlock
 
 import (
 	"bytes"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/internal/abstain"
@@ -15,24 +13,8 @@ import (
 // Healing gives masters back what they missed, and removes what should not be there.
 //
 // A round that ends without an answer from every master, or with answers that differ,
-// leaves its keys in doubt. Once the masters that were missing are back, they are asked
-// what they hold, and then:
-//
-//   - What a quorum holds is given to those that lack it, if the same masters held it at
-//     the look before. Else the attempt may still fail, whose copies these are; or the
-//     lock has been released, one master has missed that, and another healer has just
-//     given it to another one. Those that hold it for less long hold it longer.
-//   - What no quorum can hold is removed, by its token and its end, if that was so
-//     already at the two looks before. At the first one the lock may just have been
-//     taken, at the next one it may be in the middle of its release: either has ended
-//     at the look that follows (see roundsEnd). Whoever has renewed the copy meanwhile
-//     has given it another end.
-//   - Copies of attempts that failed are removed at once: see tombstone. So is what is left
-//     of a lock that was released: see released.go.
-//
-// That is repeated until all masters hold the same. Nothing has to be locked meanwhile,
-// and any number of proxies may heal a key at once: each step changes only what was
-// seen, and a copy too many is seen at the next look.
+// leaves its keys in doubt. Once the masters that were missing are back, the keys are
+// repaired: see repair.go. This file is the backlog of those keys.
 type healing struct {
 	mu      sync.Mutex
 	keys    map[string]*doubt
@@ -42,13 +24,12 @@ type healing struct {
 }
 
 const (
-	maxDoubts    = 1 << 17 // keys that are remembered, …
-	maxAwaiting  = 1 << 16 // … while there is no other reason than that a master is away
-	looksAtOnce  = 64      // at least
-	looksEach    = 128     // of so many in a row: of 100,000 keys 781 are looked at at once
-	looksAtStray = 3       // before it is removed
-	looksInARow  = 10
-	lastPause    = 10 * time.Second // between two later ones, at a key that does not heal
+	maxDoubts   = 1 << 17 // keys that are remembered, …
+	maxAwaiting = 1 << 16 // … while there is no other reason than that a master is away
+	looksAtOnce = 64      // at least
+	looksEach   = 128     // of so many in a row: of 100,000 keys 781 are looked at at once
+	looksInARow = 10
+	lastPause   = 10 * time.Second // between two later ones, at a key that does not heal
 )
 
 // doubt is a key that masters may hold differently.
@@ -74,22 +55,6 @@ type tombstone struct {
 	id     GrantID
 	end    int64
 	noted  time.Duration // what was seen at looks that began before tells nothing of it
-}
-
-// held is what a master holds at a key.
-type held struct {
-	heard bool
-	kind  Kind
-	token string
-	id    GrantID
-	end   int64 // on the master's clock
-	until int64 // the same in milliseconds of Clock time, about
-	stray int   // at how many looks in a row no quorum could hold it
-}
-
-// holds reports whether the copy counts towards a grant.
-func (s *held) holds(token string, id GrantID) bool {
-	return s.kind == Text && s.token == token && id.includes(s.id)
 }
 
 // doubt has a key looked at. If the only reason is that masters did not answer, missed are
@@ -204,33 +169,6 @@ func (q *Quorum) doubts() (list []*doubt) {
 	return list
 }
 
-// repair is one look at a key at all masters.
-type repair struct {
-	*Poll
-	d    *doubt
-	saw  []held
-	left atomic.Int32 // answers that are still to come
-	then func()
-}
-
-func (q *Quorum) look(d *doubt, then func()) {
-	r := &repair{Poll: q.NewPoll(), d: d, then: then}
-	r.saw = make([]held, len(r.voters.Masters))
-	r.left.Store(int32(len(r.saw)))
-	r.Ask(d.key, nil, r.began+q.opTimeout, r.answer)
-}
-
-func (r *repair) answer(place int, a Answer) {
-	if a.Status == Answered && a.Votes {
-		r.saw[place] = held{heard: true, kind: a.Before.Kind, token: string(a.Before.Value), id: a.Before.ID, end: a.End,
-			until: r.q.clock.Now().Milliseconds() + a.Before.TTL}
-	}
-	if r.left.Add(-1) == 0 {
-		r.finish()
-		r.then()
-	}
-}
-
 // finish does what follows from a look, and forgets the key if that is nothing.
 func (r *repair) finish() {
 	d, h := r.d, &r.q.healing
@@ -260,238 +198,6 @@ func (r *repair) finish() {
 	pause := r.q.roundsEnd() // after which heal comes again
 	d.due = r.q.clock.Now() + min(pause<<min(max(d.looks-looksInARow, 0), 10), lastPause) - pause
 	h.open = append(h.open, d)
-}
-
-// compare brings the masters that have answered to hold the same, as far as that is
-// known, and returns the places of those that did not, and of those that did not answer.
-func (r *repair) compare() (ill, missed membership.Bitset) {
-	r.justify()
-	for place := range r.saw {
-		s := &r.saw[place]
-		if !s.heard {
-			missed.Set(place)
-		}
-		if s.heard && s.kind != Absent && (s.kind != Text || s.end < 0) {
-			return 0, r.removeFrozen() // the key is in the register, or no proxy has made that
-		}
-		if s.heard && r.removeDead(place, s) {
-			ill.Set(place)
-		}
-	}
-	chosen, known := r.chosen()
-	for place := range r.saw {
-		if known && r.saw[place].heard && !r.heal(place, &chosen) {
-			ill.Set(place)
-		}
-	}
-	return ill, missed
-}
-
-// removeFrozen removes the copies of failed attempts at a key that may be frozen, where a read
-// does not show them. It returns the places that have one and did not answer.
-func (r *repair) removeFrozen() (missed membership.Bitset) {
-	r.d.tombstones = slices.DeleteFunc(r.d.tombstones, func(x tombstone) bool {
-		switch place := slices.Index(r.voters.Masters, x.master); {
-		case place < 0:
-		case r.saw[place].heard && x.noted <= r.began:
-			r.remove(place, &held{token: x.token, id: x.id, end: x.end})
-		default:
-			missed.Set(place)
-			return false
-		}
-		return true
-	})
-	return missed
-}
-
-// heal brings a master to hold what was chosen, and reports whether it did already.
-func (r *repair) heal(place int, chosen *held) (well bool) {
-	s := &r.saw[place]
-	// Copies without an ID can complete the quorum of two grants. Either may be the lock.
-	same := s.kind == chosen.kind && s.token == chosen.token && (chosen.id.includes(s.id) || len(r.expiries(s)) >= r.voters.Need())
-	took := r.q.clock.Now() - r.began
-	switch {
-	case same && s.until+took.Milliseconds()+3 >= chosen.until:
-		return true
-	case same:
-		r.prolong(place, s, chosen.until)
-	case s.kind == Absent:
-		if r.stood(chosen) || r.q.off.Stood {
-			r.give(place, chosen)
-		}
-	default:
-		if before := r.before(place); before.token == s.token && before.id == s.id && before.end == s.end {
-			s.stray = before.stray
-		}
-		if s.stray++; s.stray >= looksAtStray || r.q.off.Twice {
-			r.remove(place, s)
-		}
-	}
-	return false
-}
-
-// chosen is what a quorum holds, until about when it does, or nothing. It is not known
-// while masters that were not heard may decide it.
-func (r *repair) chosen() (c held, known bool) {
-	silent, most := 0, 0
-	for place := range r.saw {
-		s := &r.saw[place]
-		if !s.heard {
-			silent++
-		}
-		if s.kind == Absent {
-			continue
-		}
-		ends := r.expiries(s)
-		if most = max(most, len(ends)); most >= r.voters.Need() {
-			slices.Sort(ends)
-			return held{kind: Text, token: s.token, id: s.id, until: ends[most-r.voters.Need()]}, true
-		}
-	}
-	return held{}, most+silent < r.voters.Need()
-}
-
-// expiries returns until when each copy lives that counts towards the grant of s.
-func (r *repair) expiries(s *held) (ends []int64) {
-	for i := range r.saw {
-		if o := &r.saw[i]; o.holds(s.token, s.id) {
-			ends = append(ends, o.until)
-		}
-	}
-	return ends
-}
-
-// stood reports whether a quorum has held a grant since the look before.
-func (r *repair) stood(g *held) bool {
-	n := 0
-	for place := range r.saw {
-		if before := r.before(place); r.saw[place].holds(g.token, g.id) && before.holds(g.token, g.id) {
-			n++
-		}
-	}
-	return n >= r.voters.Need()
-}
-
-// before is what a master held at the look before, if the same ones decided then.
-func (r *repair) before(place int) held {
-	if r.d.voters != r.voters {
-		return held{}
-	}
-	return r.d.saw[place]
-}
-
-// justify has a copy removed that was given to a master if a quorum no longer holds the
-// lock without it: it was released while it was looked at, and one that has missed that
-// would be a majority together with the copy. The question stays open while it depends on
-// a master that was not heard.
-func (r *repair) justify() {
-	var open []tombstone
-	for _, gift := range r.d.given {
-		others, silent := 0, 0
-		for place := range r.saw {
-			s := &r.saw[place]
-			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool { return x.master == r.voters.Masters[place] })
-			switch {
-			case given:
-			case !s.heard:
-				silent++
-			case s.holds(gift.token, gift.id):
-				others++
-			}
-		}
-		switch need := r.voters.Need(); {
-		case others >= need || r.q.off.Justified:
-		case others+silent >= need:
-			open = append(open, gift)
-		default:
-			r.d.tombstones = append(r.d.tombstones, gift)
-		}
-	}
-	r.d.given = open
-}
-
-// wasReleased reports whether what masters hold of a lock is left from its release: only some
-// hold it that have missed that, fewer than a lock needs. All are heard, unless the release was final.
-func (r *repair) wasReleased(g *held) bool {
-	release, holds := r.q.missedRelease(r.d.key, g.token, g.id), 0
-	missed := release.missed
-	for place, master := range r.voters.Masters {
-		switch s := &r.saw[place]; {
-		case missed == 0, !s.heard && master != membership.Nobody && (!release.final || missed.Has(master)):
-			return false
-		case s.kind == Text && s.token == g.token && s.id.Matches(g.id):
-			if holds++; !missed.Has(master) {
-				return false
-			}
-		}
-	}
-	return holds < r.voters.Need()
-}
-
-// removeDead removes what a master holds if it is the copy of an attempt that failed, or
-// left of a lock that was released.
-func (r *repair) removeDead(place int, s *held) (found bool) {
-	master := r.voters.Masters[place]
-	found = s.kind == Text && r.wasReleased(s)
-	r.d.tombstones = slices.DeleteFunc(r.d.tombstones, func(x tombstone) bool {
-		if x.master != master || x.noted > r.began {
-			return false
-		}
-		if !s.holds(x.token, x.id) || s.end != x.end {
-			return true // it is gone
-		}
-		found = true
-		return false
-	})
-	if found {
-		r.remove(place, s)
-		*s = held{heard: true}
-	}
-	return found
-}
-
-func (r *repair) remove(place int, s *held) {
-	r.q.Stats.UndoSent.Add(1)
-	r.change(place, &Call{Table: removalOf(r.d.key, []byte(s.token), s.id.only()), End: s.end}, &r.q.Stats.Undone, nil)
-}
-
-func (r *repair) give(place int, chosen *held) {
-	ttl := chosen.until - r.began.Milliseconds()
-	if ttl <= 0 {
-		return
-	}
-	c := r.copyOf(chosen, ttl)
-	r.change(place, c, &r.q.Stats.Repairs, func() {
-		r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, id: chosen.id, end: c.EndOf(ttl)})
-	})
-}
-
-// copyOf returns the call that copies a grant to a master. The grant may be released by the time
-// that it arrives: see released.go.
-func (r *repair) copyOf(g *held, ttl int64) *Call {
-	return &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}, Probation: r.q.probation(g.id)}
-}
-
-func (r *repair) prolong(place int, s *held, until int64) {
-	t := &Swap{Key: r.d.key, Token: []byte(s.token), HasToken: true, ID: s.id.only(), Mine: Leaf{Effect: Expire, TTL: until - r.began.Milliseconds()}}
-	r.change(place, &Call{Table: t, End: s.end}, &r.q.Stats.Repairs, nil)
-}
-
-// change sends what heals a master, and counts it if it did; done, if not nil, is called
-// if it may have. The next look shows whether it has.
-func (r *repair) change(place int, c *Call, count *atomic.Uint64, done func()) {
-	c.Begun, c.Deadline, c.index = r.began, r.q.clock.Now()+r.q.opTimeout, int32(r.voters.Masters[place])
-	c.side = func(a Answer) {
-		if a.Applied {
-			count.Add(1)
-		}
-		if done != nil && (a.Applied || a.Status == Lost) {
-			r.q.healing.mu.Lock()
-			defer r.q.healing.mu.Unlock()
-			done()
-		}
-	}
-	r.q.sendSide(c)
 }
 
 // differ leaves the keys of a round in doubt that is over: masters saw different things,

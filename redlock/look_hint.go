@@ -22,12 +22,10 @@ func (o *operation) deleteHinted(r *round, t *tally, do *actions) bool {
 	if o.op == nil || o.retry != nil || o.look == nil || !o.look.looking || o.swap().Shows || o.followed.Load() {
 		return false
 	}
-	own := r.hintedVote(t)
-	if own < 0 || o.swap().Leaf(r.voteCase(own)).Effect != Delete {
+	seen, found := r.hintedGrant(t)
+	if !found || t.answered < t.need {
 		return false
 	}
-	seen := Outcome{Case: r.voteCase(own), State: r.stateOf(own, 0, t.need)}
-	seen.State.ID = r.saw(own, 0).ID
 	o.look.candidates = r.candidates(t, o.look.candidates)
 	rivals := slices.ContainsFunc(o.look.candidates, func(id GrantID) bool { return id != seen.State.ID })
 	delay := min(max((o.q.clock.Now()-o.began)/2, time.Millisecond), o.q.opTimeout/rereadShare)
@@ -44,17 +42,16 @@ func (o *operation) deleteHinted(r *round, t *tally, do *actions) bool {
 	return true
 }
 
-// hintedVote returns a vote that saw a candidate which this proxy granted, or -1.
-func (r *round) hintedVote(t *tally) int {
-	if t.answered < t.need {
-		return -1
-	}
+// hintedGrant returns a candidate which this proxy granted, if the operation would delete it.
+func (r *round) hintedGrant(t *tally) (seen Outcome, found bool) {
 	for i := range r.votes {
 		if id := r.saw(i, 0).ID; id != 0 && r.sawCandidate(i, t) && id == r.o.q.hint(r.table.Key, r.value(i), false) {
-			return i
+			seen = Outcome{Case: r.voteCase(i), State: r.stateOf(i, 0, t.need)}
+			seen.State.ID = id
+			return seen, r.o.swap().Leaf(seen.Case).Effect == Delete
 		}
 	}
-	return -1
+	return seen, false
 }
 
 // sawCandidate reports whether vote i saw a value that may have a quorum.

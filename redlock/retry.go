@@ -82,7 +82,7 @@ func (o *operation) retriesRelease(r *round, t *tally) bool {
 		return false
 	}
 	if o.retry == nil {
-		if o.retry = r.nameRelease(); o.retry == nil {
+		if o.retry = r.nameRelease(t); o.retry == nil {
 			return false
 		}
 	}
@@ -93,13 +93,13 @@ func (o *operation) retriesRelease(r *round, t *tally) bool {
 func (o *operation) hasPaused() bool { return o.began < o.q.stood() && !o.q.off.Paused }
 
 // nameRelease returns the retry of a round, or nil if it is no release or its grant is unknown.
-func (r *round) nameRelease() *releaseRetry {
+func (r *round) nameRelease(t *tally) *releaseRetry {
 	o := r.o
 	switch {
 	case classify(o.swap()) != classDelete || o.swap().Shows || o.swap().timed():
 		return nil
 	case o.look != nil && o.look.looking:
-		return r.nameOwnGrant()
+		return r.nameOwnGrant(t)
 	}
 	retry := &releaseRetry{table: r.table, success: r.released()}
 	if retry.table.And = slices.Clone(r.table.And); !r.table.HasToken || !r.nameTargets(&retry.table) {
@@ -119,14 +119,13 @@ func (r *round) nameRelease() *releaseRetry {
 
 // nameOwnGrant is nameRelease for the read of a DEL. The key's value is known only if one
 // master has shown a grant of this proxy.
-func (r *round) nameOwnGrant() *releaseRetry {
-	for i := range r.votes {
-		if id := r.saw(i, 0).ID; r.counts(i) && id != 0 && id == r.o.q.hint(r.table.Key, r.value(i), false) && r.o.swap().Leaf(r.voteCase(i)).Effect == Delete {
-			seen := Outcome{Case: r.voteCase(i), State: State{Kind: Text, Value: r.value(i), TTL: 1, ID: id}, Applied: true}
-			return &releaseRetry{table: aimAt(r.table.Key, &seen), success: seen}
-		}
+func (r *round) nameOwnGrant(t *tally) *releaseRetry {
+	seen, found := r.hintedGrant(t)
+	if !found {
+		return nil
 	}
-	return nil
+	seen.Applied = true
+	return &releaseRetry{table: aimAt(r.table.Key, &seen), success: seen}
 }
 
 // nameTargets replaces the anonymous targets of a table by the grants that the votes have shown.
@@ -150,16 +149,6 @@ func (r *round) nameTargets(table *Swap) bool {
 		*target = shown[0].only()
 	}
 	return true
-}
-
-// grantsOf returns the distinct IDs with which the votes saw a token at key k.
-func (r *round) grantsOf(k int, token []byte) (ids []GrantID) {
-	for i := range r.votes {
-		if r.sawToken(i, k, token) && !slices.Contains(ids, r.saw(i, k).ID) {
-			ids = append(ids, r.saw(i, k).ID)
-		}
-	}
-	return ids
 }
 
 // note records the answer of master i to any try, however late.

@@ -18,6 +18,7 @@ import (
 //   - A try that finds nothing proves nothing, because an earlier one may have succeeded.
 //   - A try is sent only while a quorum votes, and not after a pause of the proxy's machine.
 //     Its client may have given up long ago, and acquired the same grant again.
+//   - If the key is frozen and no grant is known, the register takes over and waits instead.
 
 // releasePatience is for how long a release is retried. It must end before forgetsRelease:
 // a copy without an ID matches every grant, and its token may be reused then.
@@ -75,10 +76,37 @@ func (r *round) changedNothing() bool {
 	return r.pending == 0 && !slices.ContainsFunc(r.votes, func(a Answer) bool { return a.Applied || a.Status == Lost })
 }
 
+// outlastsStall reports whether the round of a release or DEL met a stall, and there is time to go on.
+func (r *round) outlastsStall(t *tally) bool {
+	o, q := r.o, r.o.q
+	if o.op == nil || o.followed.Load() || q.off.Retried || q.clock.Now()+q.opTimeout/4 > o.began+releasePatience || o.hasPaused() {
+		return false
+	}
+	return classify(o.swap()) == classDelete && !o.swap().Shows && !o.swap().timed() && r.metStall(t)
+}
+
+// yieldsInStall reports whether an undecided release or DEL of one key goes to the register,
+// because only that can know its grant. It does so only straight after the first op timeout.
+func (o *operation) yieldsInStall(r *round, t *tally) bool {
+	if t.frozen == 0 || r != &o.first || len(r.table.And) > 0 || o.q.clock.Now() > o.began+2*o.q.opTimeout || !r.outlastsStall(t) {
+		return false
+	}
+	return r.class == classRead || r.table.HasToken && (r.table.ID == 0 || r.nameRelease(t) == nil)
+}
+
+// stalledHandover is the outcome in that case. The silent masters may have deleted a lock without
+// a grant ID, so a release that then finds nothing fails.
+func (r *round) stalledHandover(t *tally) Outcome {
+	out := r.o.handover()
+	if h := out.Handover; r.class == classDelete {
+		h.Deleted, h.Unadopted = []Grant{{Key: r.table.Key, Token: r.table.Token}}, Outcome{Err: r.noQuorum(t)}
+	}
+	return out
+}
+
 // retriesRelease reports whether an undecided release or DEL gets another try, and prepares that.
 func (o *operation) retriesRelease(r *round, t *tally) bool {
-	q := o.q
-	if o.op == nil || o.followed.Load() || q.off.Retried || q.clock.Now()+q.opTimeout/4 > o.began+releasePatience || o.hasPaused() || !r.metStall(t) {
+	if !r.outlastsStall(t) {
 		return false
 	}
 	if o.retry == nil {
@@ -92,13 +120,10 @@ func (o *operation) retriesRelease(r *round, t *tally) bool {
 
 func (o *operation) hasPaused() bool { return o.began < o.q.stood() && !o.q.off.Paused }
 
-// nameRelease returns the retry of a round, or nil if it is no release or its grant is unknown.
+// nameRelease returns the retry of a release or DEL, or nil if its grant is unknown.
 func (r *round) nameRelease(t *tally) *releaseRetry {
 	o := r.o
-	switch {
-	case classify(o.swap()) != classDelete || o.swap().Shows || o.swap().timed():
-		return nil
-	case o.look != nil && o.look.looking:
+	if o.look != nil && o.look.looking {
 		return r.nameOwnGrant(t)
 	}
 	retry := &releaseRetry{table: r.table, success: r.released()}

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +73,25 @@ func deleteInRegisterInStall(e *episode) {
 	})
 }
 
+// registerStringInStall releases a string that the register granted, while two masters stall.
+// Only its holder's release may answer 1 and delete it.
+func registerStringInStall(release redlock.Swap, holder string) func(*episode) {
+	return func(e *episode) {
+		release := release
+		release.Key = []byte(e.key)
+		e.on(0).script([]string{"SET " + e.key + " " + holder + " PX 30000"}, func([]keyspace.Reply, bool) {})
+		e.at(20, func() {
+			e.stallMasters(e.between(60, 200), 0, 1)
+			e.swap("release", release, func(out redlock.Outcome, _ bool) {
+				if out.Applied != (holder == "1") {
+					e.fault("the release of a lock held by %s answered %+v", holder, out)
+				}
+			})
+		})
+		e.verify = func() { e.want(strings.TrimPrefix(holder, "1")) }
+	}
+}
+
 // retryMeetsNextHolder cuts a proxy off during its release, until the lock has expired and
 // another client holds it with the same token.
 func retryMeetsNextHolder(e *episode) {
@@ -116,7 +136,7 @@ func commandsAtProxyStart(e *episode) {
 
 // releaseWithoutMajority must fail at once.
 func releaseWithoutMajority(e *episode) {
-	e.healthyFrom = millis(never)
+	e.healthyFrom = 2 * time.Second
 	e.on(0).mustApply(0, lockSwap(e.key, "1"))
 	e.at(20, func() { e.masters[0].vanish(); e.masters[1].vanish() })
 	e.at(500, func() {
@@ -134,6 +154,7 @@ func TestSimulatedReleasesInStalls(t *testing.T) {
 	release := unlockSwap("", "1")
 	del := redlock.Swap{Other: redlock.Leaf{Effect: redlock.Delete}, Wrong: redlock.Leaf{Effect: redlock.Delete}}
 	unique := func(e *episode) { e.cfg.unique = true; releaseInStall(1, single, release)(e) }
+	uniqueInRegister := func(e *episode) { e.cfg.unique = true; registerStringInStall(release, "1")(e) }
 	for name, tt := range map[string]struct {
 		scene func(*episode)
 		off   rules.Off
@@ -144,6 +165,10 @@ func TestSimulatedReleasesInStalls(t *testing.T) {
 		"two keys":         {releaseInStall(1, (*episode).onPair, release), rules.Off{Retried: true}},
 		"DEL":              {releaseInStall(0, single, del), rules.Off{Retried: true}},
 		"register":         {deleteInRegisterInStall, rules.Off{Retried: true}},
+		"register string":  {registerStringInStall(release, "1"), rules.Off{Retried: true}},
+		"register, unique": {uniqueInRegister, rules.Off{Retried: true}},
+		"register, DEL":    {registerStringInStall(del, "1"), rules.Off{Retried: true}},
+		"register, rival":  {scene: registerStringInStall(release, "2")},
 		"next holder":      {retryMeetsNextHolder, rules.Off{Named: true}},
 		"machine pause":    {retryAfterMachinePause, rules.Off{Paused: true}},
 		"proxy start":      {scene: commandsAtProxyStart},

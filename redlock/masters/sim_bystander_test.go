@@ -14,6 +14,9 @@ type bystander struct {
 	*episode
 	token string        // of the lock that it holds, or empty
 	until time.Duration // when that expires
+
+	denied   string    // the token of its last acquire that was denied under record format 3
+	deniedBy *simProxy // which rolls that back after its reply
 }
 
 const bystanders = 4
@@ -70,6 +73,8 @@ func (b *bystander) acquire() {
 	b.swap("acquire "+token, swap, func(out redlock.Outcome, ok bool) {
 		if !ok || out.Applied {
 			b.end.revive(token)
+		} else if !b.last.unified() {
+			b.denied, b.deniedBy = token, b.last
 		}
 		if ok && out.Applied {
 			if b.token != "" {
@@ -79,6 +84,13 @@ func (b *bystander) acquire() {
 		}
 		b.next()
 	})
+}
+
+// died notes that a denied attempt may keep the key, if its proxy had not finished the rollback.
+func (b *bystander) died(p *simProxy) {
+	if b.deniedBy == p && b.copiesOf([]byte(b.key), b.denied) > 0 {
+		b.end.isBack(b.denied)
+	}
 }
 
 func (b *bystander) extend(then func(ok bool)) {
@@ -97,7 +109,7 @@ func (b *bystander) extend(then func(ok bool)) {
 func (b *bystander) release(what string, swap redlock.Swap) {
 	token := b.token
 	b.token = ""
-	b.end.kill(token)
+	b.end.release(token)
 	b.swap(what, swap, func(out redlock.Outcome, ok bool) {
 		if !ok {
 			b.end.revive(token)

@@ -15,6 +15,7 @@ type simEnd struct {
 	excused map[string]bool // see isBack
 
 	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
+	released map[string]bool      // tokens whose release was sent
 }
 
 func (e *simEnd) begin(s *sim) {
@@ -28,6 +29,31 @@ func (e *simEnd) isBack(token string) {
 	if e.dead[token] {
 		e.excused[token] = true
 	}
+}
+
+// release notes a release, which must leave nothing.
+func (e *simEnd) release(token string) {
+	if e.kill(token); e.released == nil {
+		e.released = map[string]bool{}
+	}
+	e.released[token] = true
+}
+
+// arrivedLate notes a copy that an acquire created after its deadline. If it gives a released
+// token a majority again, no read can tell that from a held lock.
+func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
+	if e.released[token] && s.copiesOf(key, token) > len(s.members())/2 {
+		e.isBack(token)
+	}
+}
+
+func (s *sim) copiesOf(key []byte, token string) (n int) {
+	for _, m := range s.members() {
+		if held, _ := m.lockAt(key); string(held) == token {
+			n++
+		}
+	}
+	return n
 }
 
 // abstains notes a placeholder, which counts as a copy of every lock at its key.
@@ -68,9 +94,12 @@ func (e *simEnd) died(p *simProxy) {
 			e.revive(token)
 		}
 	}
+	for _, b := range p.s.bystanders {
+		b.died(p)
+	}
 }
 
-// sent notes an acquire, which must leave nothing unless it is granted, or a release.
+// sent notes an acquire, which must leave nothing unless it is granted.
 func (e *simEnd) sent(c *simClient) {
 	if e.began {
 		e.kill(string(c.token))

@@ -31,6 +31,7 @@ type episode struct {
 	*keyspaceSim
 	key     string
 	via     *simProxy // nil for a random proxy per command
+	last    *simProxy // of the last command
 	pending int       // commands without a reply
 	unknown int       // commands that failed, and so may or may not have happened
 	verify  func()    // runs when all faults are over
@@ -45,6 +46,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		return nil, nil
 	}
 	e.note("client sends %s on %s to p%d", what, e.key, p.slot)
+	e.last = p
 	e.pending++
 	done := func(reply any, err error) {
 		if over {

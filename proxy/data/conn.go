@@ -336,16 +336,21 @@ func (c *Conn) deliver(r *incoming, end int) bool {
 			seen = start
 			continue
 		}
-		if r.in[start] == '-' && !r.begun {
+		failed := r.in[start] == '-' && !r.begun
+		if failed {
 			c.retireIfDemoted(r.in[start:seen])
 		}
 		if r.left == 0 {
 			r.left = c.due()
 		}
-		if r.left--; r.left < 0 || r.left == 0 && !c.hand(r.in[first:seen], true) {
+		piece, redirect := r.in[first:seen], failed && isRedirect(r.in[start:seen])
+		if redirect {
+			piece = append(r.in[first:start:start], errRedirected...)
+		}
+		if r.left--; r.left < 0 || (r.left == 0 || redirect) && !c.hand(piece, r.left == 0) {
 			return false
 		}
-		if start, r.begun = seen, false; r.left == 0 {
+		if start, r.begun = seen, false; r.left == 0 || redirect {
 			first = seen
 		}
 	}

@@ -88,8 +88,11 @@ func (m *monitor) identify(c *dial.Conn) (server, error) {
 	if version := infoField(info, "redis_version"); version != "" {
 		m.version.Store(&version)
 	}
-	if err := s.probe(c); err != nil || s.replica && m.table.Load() != nil {
+	if err := s.probe(c); err != nil {
 		return s, err
+	}
+	if m.identified.Store(new(s)); s.replica && m.table.Load() != nil {
+		return s, nil
 	}
 	commands, err := query(c, dial.Timeout, "COMMAND")
 	switch {
@@ -169,7 +172,7 @@ func (s *server) role(c *dial.Conn) (string, error) {
 func (s *server) problem() string {
 	switch {
 	case s.shards > 1:
-		return fmt.Sprintf("a Redis Cluster with %d shards is unsupported, and most keys get MOVED; use a single primary", s.shards)
+		return fmt.Sprintf("a Redis Cluster with %d shards is unsupported, and most keys get an error; use a single primary", s.shards)
 	case s.replica:
 		return problemReplica
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,11 +47,12 @@ type Redis struct {
 	reprobe    atomic.Pointer[context.CancelFunc] // makes the monitor reconnect
 	conns      connSet
 
-	table   atomic.Pointer[table]
-	version atomic.Pointer[string]
-	trying  atomic.Bool // somebody sees whether it is back
-	strays  strays
-	lanes   int64 // how many there are for each database
+	table      atomic.Pointer[table]
+	version    atomic.Pointer[string]
+	identified atomic.Pointer[server] // see identity
+	trying     atomic.Bool            // somebody sees whether it is back
+	strays     strays
+	lanes      int64 // how many there are for each database
 
 	mu      sync.Mutex
 	why     string // it does not answer; empty if it does
@@ -107,6 +109,21 @@ func (r *Redis) Version() string {
 		return *v
 	}
 	return "7.0.0"
+}
+
+// AtLeast reports whether [Redis.Version] is this one or later.
+func (r *Redis) AtLeast(major, minor, patch int) bool {
+	has := make([]int, 3)
+	_, _ = fmt.Sscanf(r.Version(), "%d.%d.%d", &has[0], &has[1], &has[2])
+	return slices.Compare(has, []int{major, minor, patch}) >= 0
+}
+
+// identity is the server as it was when the monitor last connected, or else zero.
+func (r *Redis) identity() server {
+	if s := r.identified.Load(); s != nil {
+		return *s
+	}
+	return server{}
 }
 
 // open connects and logs in.

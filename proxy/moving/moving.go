@@ -15,8 +15,8 @@
 // if one is left out.
 //
 //   - The phase is in the records of the masters. A proxy goes by what a majority has said
-//     for no longer than [lease]: a reply about a lock that comes later is not given, and
-//     the client is disconnected, as nobody knows what became of its command.
+//     for no longer than [lease]: a reply about a lock that comes later waits until they
+//     confirm the phase. If they do not, the client is disconnected: the outcome is unknown.
 //   - On the way a proxy serves locks only when the lease of every other one that may not
 //     have heard of it is over. So they pause for a second.
 //   - On the way each lock is looked for on the side where they were taken before, and if it
@@ -108,6 +108,19 @@ func (m *Moves) IsOver(t *Term) bool {
 	return int64(m.locks.Now()) >= t.until.Load()
 }
 
+// Confirm waits until the masters show that a term which is over still holds, as it does after a
+// stall. It reports false if another phase has begun, or if they do not tell in time.
+func (m *Moves) Confirm(t *Term) bool {
+	const pause = glance / 20
+	for range Patience / pause { // a deadline would count a further stall
+		if over := m.IsOver(t); !over || m.Present() != t {
+			return !over
+		}
+		time.Sleep(pause)
+	}
+	return false
+}
+
 // Serves reports whether locks are served by a term now.
 func (m *Moves) Serves(t *Term) bool { return m.locks.Now() >= t.from && !m.IsOver(t) }
 
@@ -158,8 +171,7 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	if m == nil || m.Redis == nil {
 		return nil, errors.New("no data backend is configured: start all proxies with --data and --lock-keys")
 	}
-	var major, minor, patch int
-	if fmt.Sscanf(m.Redis.Version(), "%d.%d.%d", &major, &minor, &patch); major*10000+minor*100+patch < 60009 {
+	if !m.Redis.AtLeast(6, 0, 9) {
 		return nil, fmt.Errorf("%s runs Redis %s, whose WATCH ignores expiry; migration requires 6.0.9 or later", m.Redis.Address(), m.Redis.Version())
 	}
 	t, err := m.Await(ctx, Patience)

@@ -33,6 +33,7 @@ type Config struct {
 	Moves          *moving.Moves
 	Admin          *admin.Commands
 	OpTimeout      time.Duration
+	AllowFlush     bool                       // FLUSHDB and FLUSHALL also delete the locks
 	Receivers      func(channel string) int64 // counts this proxy's subscribers
 	ShardReceivers func(channel string) int
 
@@ -80,6 +81,7 @@ type Conn struct {
 	dedicated atomic.Pointer[data.Conn]    // replaces the shared connection
 	lookups   [2]atomic.Pointer[data.Conn] // see lookupConn
 	used      *data.Conn                   // took the last command
+	switched  bool                         // earlier commands went elsewhere, see coverEarlierWrites
 	batch     *pipeline.Slot               // of the last command, if the next may share it
 	inFlight  int                          // commands since the pipeline was last empty
 	backendID *backendID
@@ -101,6 +103,9 @@ func (c *Conn) Term() *moving.Term { return c.term }
 
 // Serve handles the routed command. It reports false if the proxy must execute it.
 func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
+	if c.script != nil && c.errText == "" {
+		c.noteScriptCall(cmd.Args)
+	}
 	switch {
 	case c.mode == splitKeys && c.errText == "":
 		c.serveSplit(slot, cmd)
@@ -116,6 +121,10 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		slot.Reject(c.errText)
 	case c.mode == listBoth:
 		c.serveListing(slot, cmd.Args)
+	case c.mode == flushBoth:
+		c.serveFlush(slot, cmd.Args)
+	case c.side == data.Server && c.cfg.Redis.InCluster():
+		c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: data.HideCluster})
 	case c.mode == selectData:
 		c.serveSelect(slot, selected(cmd.Args))
 	case c.mode == shardTopics:

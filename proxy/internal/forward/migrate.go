@@ -83,7 +83,7 @@ func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
 	if c.term.Place() == membership.ToData {
 		target, source = source, target
 	}
-	locks, known := c.locksOf(args)
+	locks, derived, known := c.locksOf(args)
 	if !known {
 		c.errText = errMovingUnknown
 		return false
@@ -94,7 +94,7 @@ func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
 	// The reader cannot notice a disconnect meanwhile, so the lookup needs a timeout.
 	defer time.AfterFunc(moving.Patience, func() { closeAll(c.lookup(data.Data).Load()) }).Stop()
 	for range 10 {
-		switch side, err := c.locate(locks, target, source); {
+		switch side, err := c.locate(locks, derived, target, source); {
 		case err != nil:
 			c.errText = err.Error()
 			return false
@@ -119,8 +119,11 @@ func (c *Conn) routeTo(side data.Side, slot *pipeline.Slot, args [][]byte) (reje
 }
 
 // locate watches locks and returns their side, or data.Own if none is on the source.
-func (c *Conn) locate(locks []string, target, source data.Side) (data.Side, error) {
+func (c *Conn) locate(locks, derived []string, target, source data.Side) (data.Side, error) {
 	onSource, err := c.watchAndCount(source, locks)
+	if onSource == 0 && err == nil && len(derived) > 0 {
+		return c.locateDerived(locks, derived, target, source)
+	}
 	if onSource == 0 || err != nil {
 		return data.Own, err
 	}
@@ -140,6 +143,19 @@ func (c *Conn) locate(locks []string, target, source data.Side) (data.Side, erro
 		return data.Data, nil
 	}
 	return data.Own, errors.New(errMovingApart)
+}
+
+// locateDerived is locate for a script whose declared locks are not on the source.
+func (c *Conn) locateDerived(declared, derived []string, target, source data.Side) (data.Side, error) {
+	taken, err := c.watchAndCount(target, declared)
+	if err != nil {
+		return data.Own, err
+	}
+	side, err := c.locate(derived, nil, target, source)
+	if side == source && taken > 0 {
+		return data.Own, errors.New(errMovingApart)
+	}
+	return side, err
 }
 
 // watchAndCount watches locks on one side and returns how many exist there.

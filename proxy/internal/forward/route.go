@@ -18,6 +18,8 @@ type route struct {
 	term        *moving.Term // nil unless it uses a lock
 	migrating   bool         // its locks may be on either side
 	scriptLocks [][]byte     // the locks of a script, if they differ from its KEYS
+	accessed    [][]byte     // otherwise, the locks that it is known to use
+	script      *script      // the one that is called, if it is known
 	listing     listing      // for listBoth
 }
 
@@ -28,6 +30,7 @@ const (
 	oneSide     mode = iota
 	splitKeys        // each side serves its keys; side is that of the locks
 	listBoth         // KEYS or SCAN
+	flushBoth        // FLUSHDB or FLUSHALL
 	selectData       // SELECT, as the data backend allows
 	shardTopics      // SSUBSCRIBE or SUNSUBSCRIBE
 )
@@ -49,6 +52,8 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 		c.side, c.mode, c.errText = data.Locks, splitKeys, ""
 	case c.side == data.Own && (is(args, "ssubscribe") || is(args, "sunsubscribe")):
 		c.mode = shardTopics
+	case c.cfg.AllowFlush && (is(args, "flushall") || is(args, "flushdb") && c.client.DB < membership.MaxDatabases):
+		c.mode = flushBoth
 	case listsLocks(args):
 		c.mode, c.listing = listBoth, c.planListing(args)
 	}

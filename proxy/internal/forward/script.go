@@ -24,6 +24,7 @@ type keySet struct {
 	other    []byte // one of the non-lock keys
 	buffer   []byte // for other
 	complete bool
+	found    int // the locks after so many are only declared
 }
 
 func (k *keySet) add(redis *data.Redis, key []byte) {
@@ -48,7 +49,7 @@ func (c *Conn) refineScript(args [][]byte) {
 		return
 	}
 	s := c.scriptOf(args)
-	switch {
+	switch c.script = s; {
 	case s != nil && s.trustedKeys && c.errText == "":
 		return
 	case s == nil, s.onlyMarked && (c.errText != "" || slices.ContainsFunc(args[3:], c.resemblesLock)):
@@ -60,7 +61,8 @@ func (c *Conn) refineScript(args [][]byte) {
 	switch used := c.usedKeys(s, args, int(n)); {
 	case used.locks != nil && used.other != nil:
 		c.side, c.errText = data.Data, data.Mixed(bytes.ReplaceAll(used.locks[0], []byte(scriptkeys.Unknown), []byte("*")), used.other)
-	case used.locks != nil && c.side == data.Locks && slices.ContainsFunc(args[3:3+min(n, maxCompared)], used.hasLock): // derived keys migrate with the declared locks
+	case used.locks != nil && c.side == data.Locks && slices.ContainsFunc(args[3:3+min(n, maxCompared)], used.hasLock):
+		c.accessed = used.locks[:used.found]
 	case used.locks != nil:
 		c.side, c.errText, c.scriptLocks = data.Locks, "", used.locks
 	case used.other != nil:
@@ -98,7 +100,7 @@ func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
 	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.resemblesLock)) {
 		c.evaluate(s, args, &used)
 	}
-	if used.complete {
+	if used.found = len(used.locks); used.complete {
 		return used
 	}
 	if n == 0 && c.side == data.Locks {
@@ -162,19 +164,43 @@ func (cfg *Config) lockFragments() []string {
 	return cfg.fragments
 }
 
-// locksOf returns the locks that migration must locate for the routed command. It reports
-// false if the name of one is unknown.
-func (c *Conn) locksOf(args [][]byte) (locks []string, known bool) {
-	if c.scriptLocks == nil {
-		return c.cfg.Redis.LocksOf(args), true
+// locksOf returns the locks that migration must locate for the routed command. If none of them
+// is on the old side, the keys that a script derives from them decide. It reports false if the
+// name of a lock is unknown.
+func (c *Conn) locksOf(args [][]byte) (locks, derived []string, known bool) {
+	if c.scriptLocks != nil {
+		locks, known = c.namesOf(args, c.scriptLocks)
+		return locks, nil, known
 	}
-	isPartial := func(key []byte) bool { return bytes.Contains(key, []byte(scriptkeys.Unknown)) }
-	used := keySet{locks: c.scriptLocks}
-	if slices.ContainsFunc(used.locks, isPartial) {
-		used.locks = slices.DeleteFunc(used.locks, isPartial)
-		c.evaluate(c.scriptOf(args), args, &used)
+	locks = c.cfg.Redis.LocksOf(args)
+	if len(c.accessed) == 0 {
+		return locks, nil, true
 	}
-	return c.cfg.Redis.LocksOf(append([][]byte{[]byte("exists")}, used.locks...)), len(used.locks) > 0
+	derived, known = c.namesOf(args, c.accessed)
+	return locks, slices.DeleteFunc(derived, func(key string) bool { return slices.Contains(locks, key) }), known
+}
+
+// namesOf returns the locks among a script's keys whose whole name is known, and whether it
+// knows any key. The evaluator may complete a name.
+func (c *Conn) namesOf(args, keys [][]byte) (locks []string, known bool) {
+	var whole, prefixes [][]byte
+	for _, key := range keys {
+		if prefix, _, partial := bytes.Cut(key, []byte(scriptkeys.Unknown)); partial {
+			prefixes = append(prefixes, prefix)
+		} else {
+			whole = append(whole, key)
+		}
+	}
+	var evaluated keySet
+	if prefixes != nil {
+		c.evaluate(c.script, args, &evaluated)
+	}
+	for _, key := range evaluated.locks { // it may be only the hash tag
+		if slices.ContainsFunc(prefixes, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) }) {
+			whole = append(whole, key)
+		}
+	}
+	return c.cfg.Redis.LocksOf(append([][]byte{[]byte("exists")}, whole...)), len(whole) > 0
 }
 
 func isScriptCall(args [][]byte) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidwall/redcon"
 
@@ -37,6 +38,8 @@ type script struct {
 	namesLock   bool // a literal looks like a part of a lock key
 	onlyMarked  bool // the text is unknown
 	trustedKeys bool // see [scriptkeys.Script.OnlyDeclared]
+
+	cachedOn atomic.Uint32 // the sides that EVAL has given it to, see shareScript
 }
 
 // scriptCache keeps loaded scripts apart, so that EVAL cannot evict them.
@@ -144,9 +147,17 @@ func (c *Conn) findMarked(digest []byte) *script {
 // sendScript runs a SCRIPT command on both script caches, or only on the proxy's if the
 // data backend is down.
 func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
+	if is(cmd.Args[1:], "exists") {
+		for _, sha := range cmd.Args[2:] {
+			c.shareScript(c.cfg.scripts.bySHA(sha))
+		}
+	}
 	local, _, _ := c.cfg.Admin.Run(c.client, cmd.Args, nil)
-	if local[0] == '*' {
+	switch local[0] {
+	case '*':
 		c.hideEvicted(local, cmd.Args[2:])
+	case '+':
+		c.cfg.scripts.evaluated.forgetSides()
 	}
 	loaded := c.learnLoaded(cmd.Args)
 	conn, err := c.backend()

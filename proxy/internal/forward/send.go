@@ -15,7 +15,12 @@ import (
 // send forwards a command, in the previous command's slot if possible. It reports false if
 // it could not; the client then has an error reply or is gone.
 func (c *Conn) send(slot *pipeline.Slot, command []byte, to data.Receiver) bool {
-	cacheable, batchable := c.client.MayCache(), c.light && to == slot
+	return c.sendTracked(slot, command, to, c.client.MayCache())
+}
+
+// sendTracked is send. If the reply is cacheable, an invalidation follows it.
+func (c *Conn) sendTracked(slot *pipeline.Slot, command []byte, to data.Receiver, cacheable bool) bool {
+	batchable := c.light && to == slot
 	slot.Access(cacheable)
 	if b := c.batch; b != nil && batchable && !cacheable && b.Seq()+1 == slot.Seq() && b.Term == nil && slot.Term == nil && c.used.Join(command, b) {
 		slot.Remove()
@@ -29,6 +34,7 @@ func (c *Conn) send(slot *pipeline.Slot, command []byte, to data.Receiver) bool 
 		case conn != c.used && !slot.AwaitFirst(): // commands on another connection finish first
 			return false
 		case conn.Send(command, c.pipe, to):
+			c.switched = c.switched || c.used != nil && c.used != conn
 			if c.used, c.batch = conn, nil; c.exclusive && !c.light {
 				c.pipe.Block(nil)
 			}

@@ -60,6 +60,18 @@ func (c *Conn) splitMGet(slot *pipeline.Slot, locks, others [][]byte, positions 
 	}
 }
 
+// serveFlush empties both sides. The data goes first, as in splitCount.
+func (c *Conn) serveFlush(slot *pipeline.Slot, args [][]byte) {
+	if _, slot = c.firstPart(slot, '+', func() { c.sendWhole(slot, args) }); slot == nil {
+		return
+	}
+	reply, _, later := c.cfg.Admin.Run(c.client, args, slot.Reply)
+	if later != nil {
+		reply = later(c.cfg.Context, reply)
+	}
+	slot.Answer(reply)
+}
+
 // firstPart runs a command in slot, and returns its reply and a new slot. If the reply is not
 // of the wanted type, the client gets it and the new slot is nil.
 func (c *Conn) firstPart(slot *pipeline.Slot, want byte, run func()) ([]byte, *pipeline.Slot) {

@@ -96,7 +96,7 @@ func (c *Conn) sendQueued(slot *pipeline.Slot, cmd redcon.Command) {
 	if c.tx.Size() <= maxRetained {
 		c.tx.Add(cmd.Args, len(cmd.Raw))
 	}
-	c.send(slot, cmd.Raw, slot)
+	c.sendTracked(slot, cmd.Raw, slot, false) // CLIENT CACHING applies to the reply of EXEC
 }
 
 func (c *Conn) execRemote(slot *pipeline.Slot, cmd redcon.Command) {

@@ -39,7 +39,7 @@ func (c *Conn) mayBlock(args [][]byte) bool {
 		return false
 	}
 	command, _ := c.cfg.Redis.Describe(args)
-	return command.Categories["@blocking"] || is(args, "wait") || is(args, "waitaof")
+	return command.Categories["@blocking"] || isWait(args)
 }
 
 // sendBlocking forwards a command so that CLIENT UNBLOCK can reach it.
@@ -47,6 +47,9 @@ func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command) {
 	conn, err := c.backend()
 	if err != nil {
 		slot.Reject(err.Error())
+		return
+	}
+	if isWait(cmd.Args) && !c.coverEarlierWrites(slot, conn) {
 		return
 	}
 	if c.backendID == nil || c.backendID.conn != conn {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/prefetch"
+	"redlock-proxy/proxy/moving"
 )
 
 const allBatches = -1
@@ -70,13 +71,25 @@ func (p *Pipeline) writeBlocking() {
 	p.write(allBatches)
 }
 
-// gather fills the output buffer. It reports false if it has released the write lock.
+// writeConfirmed waits until the term of the next reply is confirmed, then continues with write.
+func (p *Pipeline) writeConfirmed(term *moving.Term) {
+	if !p.cfg.Moves.Confirm(term) {
+		p.Kill()
+	}
+	p.write(allBatches)
+}
+
+// gather fills the output buffer. It reports false if it has released or passed on the write lock.
 func (p *Pipeline) gather() bool {
 	for p.takeBatch() {
 		p.addMessages() // first, because the replies may include an UNSUBSCRIBE
-		p.claim()
+		lapsed := p.claim()
 		if len(p.batch) > 0 || !p.out.Empty() {
 			return true
+		}
+		if lapsed != nil {
+			go p.writeConfirmed(lapsed)
+			return false
 		}
 	}
 	return false
@@ -120,16 +133,20 @@ func (p *Pipeline) takeSlots() {
 	}
 }
 
-// claim copies replies to the output buffer. The first failed claim ends the batch.
-func (p *Pipeline) claim() {
+// claim copies replies to the output buffer. The first failed claim ends the batch. If the
+// reply's term was over, claim returns that term.
+func (p *Pipeline) claim() (lapsed *moving.Term) {
 	for i, s := range p.batch {
 		if i+1 < len(p.batch) && p.batch[i+1].job != nil {
 			p.batch[i+1].job.Prefetch()
 		}
 		if s.outlivedTerm() {
-			p.Kill()
+			if lapsed = s.Term; lapsed == nil {
+				p.Kill()
+			}
+			p.putBack(p.batch[i:])
 			p.batch = p.batch[:i]
-			return
+			return lapsed
 		}
 		if s.job != nil && !s.job.Claim() {
 			p.retrying.Store(p.batch[len(p.batch)-1].seq + 1)
@@ -137,7 +154,7 @@ func (p *Pipeline) claim() {
 			// time, they would run out of time.
 			p.putBack(slices.DeleteFunc(p.batch[i+1:], func(s *Slot) bool { return s.job != nil && !s.job.Claim() }))
 			p.batch = p.batch[:i]
-			return
+			return nil
 		}
 		if s.OnClaim != nil {
 			s.OnClaim()
@@ -148,6 +165,7 @@ func (p *Pipeline) claim() {
 			p.invalidate(s)
 		}
 	}
+	return nil
 }
 
 // outlivedTerm reports whether the reply must be withheld because locks may have migrated.

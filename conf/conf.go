@@ -56,6 +56,8 @@ type Config struct {
 	Data     *Master  // the Redis of what is no lock; nil: none
 	LockKeys []string // patterns of the keys that are locks; only with Data
 	DataKeys []string // patterns of the keys that are never locks
+	// Application names the proxies that must have the same LockKeys.
+	Application string
 
 	DataSentinel *DataSentinel // if set, Data.Address is only a label
 	DataTimeout  time.Duration

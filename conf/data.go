@@ -16,7 +16,7 @@ func (p *parser) finishData(mastersTLS *Certificates) {
 		if p.Command == Advise {
 			p.fault("advise", errors.New("needs the address of a Redis server, like redis://localhost:6379"))
 		}
-		p.unused("without --data", "lock-keys", "data-keys", "data-timeout", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
+		p.unused("without --data", "lock-keys", "data-keys", "application", "data-timeout", "data-password", "data-password-file", "data-tls-ca-cert-file", "data-tls-skip-verify")
 		return
 	}
 	certificates := p.dataCertificates(mastersTLS)
@@ -44,7 +44,7 @@ func (p *parser) checkData() {
 	}
 	p.checkCredentials("data", p.Data)
 	if len(p.LockKeys) == 0 && p.Command != Advise {
-		p.warn("--data without --lock-keys: no lock is protected yet, because all keys go to %s; set --lock-keys, like 'lock:*'", p.Data.Address)
+		p.warn("--data without --lock-keys: no lock is protected yet, because all keys go to %s; set --lock-keys, like 'lock:*', after REDLOCK MOVE DATA (see docs/migration.md)", p.Data.Address)
 	}
 	p.checkLockKeys()
 	p.warnAboutMistakes("lock-keys", p.LockKeys)

@@ -35,6 +35,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()
 	}
+	server.watchData()
 	ready(c.Listen, c.TLSListen, c.StatusAddr)
 	for _, n := range c.Notices {
 		server.cfg.Logger.Warn(n.Problem + " " + n.Action)

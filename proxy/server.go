@@ -108,7 +108,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		s.hub.data.OnGap(s.dropDataSubscribers)
 	}
 	s.journal = status.New(status.Config{
-		Data:    behind,
+		Data: behind, Hazards: s.hazards(),
 		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: waiters, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
 		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns,
 		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,

@@ -174,6 +174,22 @@ groups:
           summary: "{{ $labels.instance }} cannot use its data backend. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockDataBackendDown"
 
+      - alert: RedlockLockKeysDiffer
+        expr: redlock_proxy_lock_keys_differ == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} and another proxy have different --lock-keys, so a lock can have two holders. Run REDLOCK MOVE DATA, restart the proxies with the same patterns, then run REDLOCK MOVE MASTERS."
+          runbook: "docs/monitoring.md#alerts RedlockLockKeysDiffer"
+
+      - alert: RedlockLocksOnBackend
+        expr: redlock_proxy_lock_keys_on_backend == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found lock keys on the data backend, so a lock can have two holders. Run REDLOCK MOVE DATA, make all clients use the proxies, then run REDLOCK MOVE MASTERS."
+          runbook: "docs/monitoring.md#alerts RedlockLocksOnBackend"
+
       - alert: RedlockUnprotectedLocks
         expr: increase(redlock_proxy_unprotected_locks_total[15m]) > 0
         labels:

@@ -516,6 +516,44 @@ tests:
             exp_annotations:
               summary: 'a cannot use its data backend. Run REDLOCK STATUS for the cause.'
               runbook: 'docs/monitoring.md#alerts RedlockDataBackendDown'
+  - name: 'RedlockLockKeysDiffer: proxies have different patterns'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_lock_keys_differ{job="redlock",instance="a"}'
+        values: '0x5 1x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockLockKeysDiffer
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RedlockLockKeysDiffer
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'critical'
+            exp_annotations:
+              summary: 'a and another proxy have different --lock-keys, so a lock can have two holders. Run REDLOCK MOVE DATA, restart the proxies with the same patterns, then run REDLOCK MOVE MASTERS.'
+              runbook: 'docs/monitoring.md#alerts RedlockLockKeysDiffer'
+  - name: 'RedlockLocksOnBackend: the data backend has lock keys'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_lock_keys_on_backend{job="redlock",instance="a"}'
+        values: '0x5 1x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockLocksOnBackend
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RedlockLocksOnBackend
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'critical'
+            exp_annotations:
+              summary: 'a found lock keys on the data backend, so a lock can have two holders. Run REDLOCK MOVE DATA, make all clients use the proxies, then run REDLOCK MOVE MASTERS.'
+              runbook: 'docs/monitoring.md#alerts RedlockLocksOnBackend'
   - name: 'RedlockUnprotectedLocks: a lock outside --lock-keys'
     interval: 1m
     input_series:
@@ -560,6 +598,10 @@ tests:
     input_series:
       - series: 'redlock_proxy_data_up{job="redlock",instance="a"}'
         values: '1x60'
+      - series: 'redlock_proxy_lock_keys_differ{job="redlock",instance="a"}'
+        values: '0x60'
+      - series: 'redlock_proxy_lock_keys_on_backend{job="redlock",instance="a"}'
+        values: '0x60'
       - series: 'redlock_proxy_unprotected_locks_total{job="redlock",instance="a"}'
         values: '3x60'
       - series: 'redlock_proxy_certificate_expiry_timestamp_seconds{job="redlock",instance="a",to="clients"}'
@@ -711,6 +753,12 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockDataBackendDown
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockLockKeysDiffer
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockLocksOnBackend
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockUnprotectedLocks

@@ -9,7 +9,7 @@ import (
 // The backend may be a Redis Cluster with one shard. Clients must not learn that, or they would
 // connect to it and lock there.
 
-const errRedirected = "-ERR redlock-proxy: the data backend is a cluster, and this key is on another node; use a single primary\r\n"
+const errRedirected = "ERR redlock-proxy: the data backend is a cluster, and this key is on another node; use a single primary"
 
 func isRedirect(reply []byte) bool {
 	return bytes.HasPrefix(reply, []byte("-MOVED ")) || bytes.HasPrefix(reply, []byte("-ASK "))

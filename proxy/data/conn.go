@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/resp"
 )
 
 // Conn is a connection to the data Redis, of one client or, see [Redis.Shared], of many.
@@ -345,7 +346,7 @@ func (c *Conn) deliver(r *incoming, end int) bool {
 		}
 		piece, redirect := r.in[first:seen], failed && isRedirect(r.in[start:seen])
 		if redirect {
-			piece = append(r.in[first:start:start], errRedirected...)
+			piece = resp.AppendError(r.in[first:start:start], errRedirected)
 		}
 		if r.left--; r.left < 0 || (r.left == 0 || redirect) && !c.hand(piece, r.left == 0) {
 			return false

@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,18 @@ func (l *Left) String() string {
 
 // Locks tells of all locks that are on this server, in whatever database.
 func (r *Redis) Locks(ctx context.Context) (string, error) {
+	return r.LocksUnder(ctx, []Routing{r.Routing()})
+}
+
+// LocksUnder is Locks for the keys that are locks by any of these routings.
+func (r *Redis) LocksUnder(ctx context.Context, routings []Routing) (string, error) {
+	var matchers []func([]byte) bool
+	for _, routing := range routings {
+		matchers = append(matchers, routing.isLockItself())
+	}
+	isLock := func(key string) bool {
+		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
+	}
 	conn, err := r.open(ctx)
 	if err != nil {
 		return "", r.unreachable(err)
@@ -53,13 +66,14 @@ func (r *Redis) Locks(ctx context.Context) (string, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c, left := dial.Conn{Conn: conn}, &Left{}
-	info, err := c.Do([]string{"INFO", "keyspace"})
+	info, err := require(&c, "INFO", "keyspace")
 	if err != nil {
 		return "", err
 	}
-	for _, db := range databasesOf(info[0].Text) {
+	for _, db := range databasesOf(info.Text) {
 		err := scan(ctx, &c, db, 1, time.Time{}, func(_ string, keys []dial.Reply) error {
-			return lockTTLs(&c, keys, func(key string) bool { return r.isLockItself([]byte(key)) }, left.Add)
+			_ = c.SetDeadline(time.Now().Add(time.Minute))
+			return lockTTLs(&c, keys, isLock, left.Add)
 		})
 		if err != nil {
 			return "", err

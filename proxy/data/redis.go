@@ -24,6 +24,9 @@ type Config struct {
 	DataKeys []string // patterns that override LockKeys
 	Logger   *slog.Logger
 
+	// Proxies with the same Quorum and Application must have the same LockKeys.
+	Quorum, Application string
+
 	// Sentinel, if set, discovers the server. Addr.Address is then only a label.
 	Sentinel *Sentinel
 	// Timeout is how long the server may be silent before its connections are closed. The

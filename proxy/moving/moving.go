@@ -70,6 +70,8 @@ type Moves struct {
 	again       atomic.Int64 // when to look again
 	term        atomic.Pointer[Term]
 	mu          sync.Mutex // held to change the term
+	peers       atomic.Pointer[peers]
+	findings    findings
 }
 
 // New returns what masters say. redis is nil where there is no other.
@@ -181,13 +183,17 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	if t.Place() == to {
 		return []string{"Locks are " + m.names(to) + " already."}, nil
 	}
+	routings, err := m.routings(to)
+	if err != nil {
+		return nil, err
+	}
 	way := t.Next(to) - 1
 	if way != t.Phase {
 		if err := m.begin(ctx, way); err != nil {
 			return nil, err
 		}
 	}
-	switch left, err := m.left(ctx, to); {
+	switch left, err := m.left(ctx, to, routings); {
 	case err != nil:
 		return nil, err
 	case left != "" && way != t.Phase:
@@ -221,9 +227,9 @@ func (m *Moves) begin(ctx context.Context, phase membership.Phase) error {
 }
 
 // left tells of the locks that are where none is taken any more, on the way to a place.
-func (m *Moves) left(ctx context.Context, to membership.Phase) (string, error) {
+func (m *Moves) left(ctx context.Context, to membership.Phase, routings []data.Routing) (string, error) {
 	if to == membership.OnMasters {
-		return m.Redis.Locks(ctx)
+		return m.Redis.LocksUnder(ctx, routings)
 	}
 	databases, err := m.locks.AllDatabases(ctx)
 	if err != nil {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 
 	"redlock-proxy/redlock/health"
@@ -11,11 +12,11 @@ type Notice struct {
 	Problem, Action string // complete sentences
 }
 
-// Headline is the health of the masters, followed by the configuration's notices.
+// Headline is the health of the masters, followed by the hazards and the configuration's notices.
 // A notice calls for action, but never makes the proxy unready.
 func (j *Journal) Headline() health.Summary {
 	h := j.cfg.Locks.Health()
-	for _, n := range j.cfg.Notices {
+	for _, n := range append(j.hazards(), j.cfg.Notices...) {
 		if h.Tone == health.Works {
 			h.Step = ""
 		}
@@ -24,4 +25,12 @@ func (j *Journal) Headline() health.Summary {
 		h.Step = strings.TrimSpace(h.Step + " " + n.Action)
 	}
 	return h
+}
+
+func (j *Journal) hazards() []Notice {
+	if j.cfg.Hazards == nil {
+		return nil
+	}
+	patterns, backend := j.cfg.Hazards()
+	return slices.DeleteFunc([]Notice{patterns, backend}, func(n Notice) bool { return n.Problem == "" })
 }

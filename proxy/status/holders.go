@@ -2,16 +2,14 @@ package status
 
 import (
 	"crypto/rand"
-	"encoding/json"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/proxy/internal/inquiry"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/redlock/pubsub"
 )
 
 // Only the proxy that a lock was taken through knows by whom. So whoever shows locks
@@ -58,26 +56,23 @@ type note struct {
 	Holders map[int]*holding // of the answer, by place in Keys
 }
 
-var holdersTopic = pubsub.Topic{Name: "redlock-proxy:holders", Shard: true}
+func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Keys != nil }
 
 const (
 	mostAsked      = 500 // keys in a question
-	mostAnswers    = 100
 	answersAwaited = 200 * time.Millisecond
 )
 
 // others are the other proxies on the same masters.
 type others struct {
 	journal *Journal
-
-	mu    sync.Mutex
-	asked map[string]chan *note // where answers go, by the question's ID
+	channel *inquiry.Channel[note]
 }
 
 func newOthers(j *Journal) *others {
-	o := &others{journal: j, asked: make(map[string]chan *note)}
+	o := &others{journal: j}
 	if j.cfg.Locks != nil {
-		j.cfg.Locks.Bus().Subscribe(holdersTopic, o.hear)
+		o.channel = inquiry.Open(j.cfg.Locks.Bus(), "redlock-proxy:holders", o.answer)
 	}
 	return o
 }
@@ -94,7 +89,8 @@ func (o *others) holders(db int, locks []masters.SurveyedLock, read time.Time) m
 	if len(n.Keys) == 0 {
 		return known
 	}
-	for _, answer := range o.ask(&n) {
+	answers, _, _ := o.channel.Ask(n, answersAwaited)
+	for _, answer := range answers {
 		for place, h := range answer.Holders {
 			if h.since = time.Now().Add(-h.Age); place < len(n.Keys) && h.since.Before(read) { // else it has just changed hands
 				known[string(n.Keys[place])] = h
@@ -104,64 +100,15 @@ func (o *others) holders(db int, locks []masters.SurveyedLock, read time.Time) m
 	return known
 }
 
-// ask returns what the other proxies answer in time.
-func (o *others) ask(question *note) (all []*note) {
-	answers, heard := make(chan *note, mostAnswers), make(chan int64, 1)
-	o.mu.Lock()
-	o.asked[question.ID] = answers
-	o.mu.Unlock()
-	o.tell(question, func(receivers int64, _ error) { heard <- receivers })
-	late := time.After(answersAwaited)
-	for most := math.MaxInt; len(all) < most; {
-		select {
-		case n := <-heard:
-			most = int(n) - 1 // this proxy hears it, too
-		case a := <-answers:
-			all = append(all, a)
-		case <-late:
-			most = 0
-		}
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	delete(o.asked, question.ID)
-	return all
-}
-
-func (o *others) tell(n *note, done func(receivers int64, err error)) {
-	text, _ := json.Marshal(n) // it has nothing that could fail
-	o.journal.cfg.Locks.Bus().Tell(holdersTopic.Name, string(text), done)
-}
-
-// hear takes a note of any proxy.
-func (o *others) hear(m *pubsub.Message) {
-	var n note
-	if json.Unmarshal([]byte(m.Payload), &n) != nil {
-		return // of a later version
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	switch answers := o.asked[n.ID]; {
-	case answers == nil && n.Keys != nil:
-		go o.answer(&n)
-	case answers != nil && n.Keys == nil:
-		select {
-		case answers <- &n:
-		default:
-		}
-	}
-}
-
 // answer looks who holds the keys that were granted here.
-func (o *others) answer(question *note) {
+func (o *others) answer(question note) note {
 	j, answer := o.journal, note{ID: question.ID, Holders: make(map[int]*holding)}
-	defer func() { o.tell(&answer, func(int64, error) {}) }()
 	if !slices.Contains(j.cfg.Locks.Databases(), question.DB) {
-		return
+		return answer
 	}
 	q, err := j.cfg.Locks.DB(question.DB)
 	if err != nil {
-		return
+		return answer
 	}
 	var unread sync.WaitGroup
 	ops := make(map[int]*redlock.Op)
@@ -182,4 +129,5 @@ func (o *others) answer(question *note) {
 			answer.Holders[place] = h
 		}
 	}
+	return answer
 }

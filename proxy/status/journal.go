@@ -38,6 +38,9 @@ type Config struct {
 
 	EmbeddedMasters int // 0 with real masters
 	Notices         []Notice
+	// Hazards says whether proxies differ in --lock-keys, and whether the data backend has
+	// lock keys. A zero Notice is no hazard. It is nil without a data backend.
+	Hazards func() (patterns, backend Notice)
 }
 
 // Locks is what is told of the masters; *masters.Cluster implements it.

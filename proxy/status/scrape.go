@@ -40,6 +40,11 @@ func (p present) Collect(ch chan<- prometheus.Metric) {
 		strays, _ := p.Data.Strays()
 		show.counter("unprotected_locks_total", "Apparent lock acquires forwarded to the data backend because the key does not match --lock-keys.", uint64(strays), nil)
 	}
+	if p.Hazards != nil {
+		patterns, backend := p.Hazards()
+		show.gauge("lock_keys_differ", "1 if another proxy of this application has other --lock-keys while locks are not on the data backend.", oneIf(patterns.Problem != ""), nil)
+		show.gauge("lock_keys_on_backend", "1 if the data backend has keys that match --lock-keys while locks are on the masters.", oneIf(backend.Problem != ""), nil)
+	}
 	if p.Locks != nil {
 		show.masters(p.Locks)
 		show.quorum(p.Locks)

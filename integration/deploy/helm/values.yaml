@@ -17,6 +17,8 @@ replicas: 2 # replicaCount is an alias
 
 # Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
+# Before you set or change REDLOCK_LOCK_KEYS on a running system, run REDLOCK MOVE DATA, and
+# afterwards REDLOCK MOVE MASTERS. Otherwise a lock can have two holders; see docs/migration.md.
 env: {}
 extraEnv: [] # Kubernetes EnvVar entries, for valueFrom
 envFrom: []

@@ -1,0 +1,105 @@
+// Package inquiry lets a proxy ask the other proxies of its quorum a question. Questions and
+// answers are JSON messages in a shard channel on the masters, which clients cannot use.
+package inquiry
+
+import (
+	"encoding/json"
+	"math"
+	"sync"
+	"time"
+
+	"redlock-proxy/redlock/pubsub"
+)
+
+const maxAnswers = 1000
+
+// Message is a question or an answer.
+type Message interface {
+	// Header returns the ID of the question, and whether this is that question.
+	Header() (id string, isQuestion bool)
+}
+
+// Channel carries one kind of question. It is safe for concurrent use.
+type Channel[M Message] struct {
+	bus    *pubsub.Bus
+	name   string
+	answer func(question M) M
+	ready  chan struct{} // closed when the subscription is in force
+
+	mu    sync.Mutex
+	asked map[string]chan M // where answers go, by the question's ID
+}
+
+// Open subscribes until the bus is closed. Each question of another proxy calls answer on a
+// goroutine of its own.
+func Open[M Message](bus *pubsub.Bus, name string, answer func(question M) M) *Channel[M] {
+	c := &Channel[M]{bus: bus, name: name, answer: answer, ready: make(chan struct{}), asked: map[string]chan M{}}
+	bus.Subscribe(pubsub.Topic{Name: name, Shard: true}, c.hear).WhenReady(func() { close(c.ready) })
+	return c
+}
+
+// Ask returns the answers that arrive in time, and whether every other proxy has answered. The
+// error says that the question reached no quorum of masters.
+func (c *Channel[M]) Ask(question M, patience time.Duration) (all []M, complete bool, err error) {
+	id, _ := question.Header()
+	answers := make(chan M, maxAnswers)
+	c.mu.Lock()
+	c.asked[id] = answers
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.asked, id)
+	}()
+	late := time.After(patience)
+	select {
+	case <-c.ready:
+	case <-late:
+		return nil, false, nil
+	}
+	return c.collect(question, answers, late)
+}
+
+func (c *Channel[M]) collect(question M, answers <-chan M, late <-chan time.Time) (all []M, complete bool, err error) {
+	type receipt struct {
+		receivers int64
+		err       error
+	}
+	sent := make(chan receipt, 1)
+	c.tell(question, func(receivers int64, err error) { sent <- receipt{receivers, err} })
+	for others := math.MaxInt; len(all) < others; {
+		select {
+		case r := <-sent:
+			others, err = int(r.receivers)-1, r.err // this proxy hears it too
+		case answer := <-answers:
+			all = append(all, answer)
+		case <-late:
+			return all, false, err
+		}
+	}
+	return all, err == nil, err
+}
+
+func (c *Channel[M]) tell(m M, done func(receivers int64, err error)) {
+	text, _ := json.Marshal(m) // a message has nothing that could fail
+	c.bus.Tell(c.name, string(text), done)
+}
+
+func (c *Channel[M]) hear(raw *pubsub.Message) {
+	var m M
+	if json.Unmarshal([]byte(raw.Payload), &m) != nil {
+		return // of a later version
+	}
+	id, isQuestion := m.Header()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch answers := c.asked[id]; {
+	case answers == nil && isQuestion:
+		go func() { c.tell(c.answer(m), func(int64, error) {}) }()
+	case answers != nil && !isQuestion:
+		select {
+		case answers <- m:
+		default:
+		}
+	}
+}

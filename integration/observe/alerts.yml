@@ -195,7 +195,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. Run REDLOCK STATUS for patterns to add to --lock-keys."
+          summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them; run redlock-proxy advise to protect them."
           runbook: "docs/monitoring.md#alerts RedlockUnprotectedLocks"
 
       - alert: RedlockCertificateExpiresSoon

@@ -1,118 +1,169 @@
 package data
 
 import (
+	"crypto/sha1"
+	"encoding/hex"
 	"fmt"
 	"hash/maphash"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"redlock-proxy/proxy/internal/keyshape"
+	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/resp"
 )
 
-// strays are what looks like a lock and is none, for its key is not among those of locks. An
-// operator is told so once for each pattern that would make them locks.
-type strays struct {
-	mu       sync.Mutex
-	patterns map[string]int // how often
-	more     int            // of other patterns
-
-	seed    maphash.Seed
-	scripts map[uint64]bool // whether they are for locks
-}
-
 const (
-	mostPatterns = 50
-	mostScripts  = 10_000
+	mostShapes  = 50
+	mostScripts = 10_000
+	claimSlots  = 4096
 )
 
-// takesLock reports whether a SET looks like a lock: it has NX and a TTL.
-func takesLock(args [][]byte) bool {
-	nx, ttl := false, false
-	for _, arg := range args[min(3, len(args)):] {
-		switch word := string(arg[:min(len(arg), 5)]); {
-		case strings.EqualFold(word, "nx"):
-			nx = true
-		case strings.EqualFold(word, "px"), strings.EqualFold(word, "ex"), strings.EqualFold(word, "pxat"), strings.EqualFold(word, "exat"):
-			ttl = true
-		}
-	}
-	return nx && ttl
+var straySeed = maphash.MakeSeed()
+
+// strays notices forwarded commands that use a key as a lock.
+type strays struct {
+	// claims holds hashes of recently claimed keys. A collision delays a report until the lock's next use.
+	claims [claimSlots]atomic.Uint64
+
+	mu      sync.Mutex
+	count   int
+	shapes  map[string]bool
+	scripts map[uint64]lockuse.Step // by the hash of the text or digest
 }
 
-// NoteStray looks whether a command that is passed on takes or keeps a lock. isLock is asked once
-// of each script; known is false if it cannot be told yet.
+// ScriptJudge judges the script that a command calls. known is false if its text is unknown.
+type ScriptJudge func() (step lockuse.Step, known bool)
+
+// NoteStray is [Redis.NoteForwarded] outside a transaction, for a caller that only knows whether
+// a script is a lock script.
 func (r *Redis) NoteStray(args [][]byte, isLock func() (is, known bool)) {
-	var buf [16]byte
-	switch string(resp.Fold(buf[:], args[0])) {
-	case "set":
-		if !takesLock(args) {
-			return
+	r.NoteForwarded(args, nil, func() (lockuse.Step, bool) {
+		is, known := isLock()
+		if is {
+			return lockuse.Locks, known
 		}
-	case "eval", "evalsha":
-		if len(args) < 4 || !r.strays.isLockScript(args[1], isLock) {
-			return
-		}
-	default:
+		return lockuse.NoStep, known
+	})
+}
+
+// NoteForwarded reports a command on non-lock keys if it uses one as a lock. watched is a key
+// that its transaction watches, or nil. judge is called until it knows a script.
+func (r *Redis) NoteForwarded(args [][]byte, watched []byte, judge ScriptJudge) {
+	if len(args) < 2 {
 		return
 	}
-	key := string(r.KeyOf(args))
-	if pattern := keyshape.Of(key); r.strays.note(pattern) {
-		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per pattern)",
-			"key", key, "add_to_lock_keys", pattern)
+	var buf [16]byte
+	switch name := resp.Fold(buf[:], args[0]); string(name) {
+	case "eval", "evalsha":
+		if len(args) > 3 && string(args[2]) != "0" {
+			r.noteScript(args, len(name) == len("eval"), judge)
+		}
+	case "hsetnx", "hdel":
+		r.noteStep(lockuse.StepOf(name, args, false), args[1], args[min(2, len(args)-1)])
+	default:
+		r.noteStep(lockuse.StepOf(name, args, watched != nil && string(watched) == string(args[1])), args[1], nil)
 	}
 }
 
-func (s *strays) isLockScript(script []byte, isLock func() (is, known bool)) bool {
-	s.mu.Lock()
-	if s.scripts == nil {
-		s.seed, s.scripts = maphash.MakeSeed(), map[uint64]bool{}
+func (r *Redis) noteScript(args [][]byte, hasText bool, judge ScriptJudge) {
+	step, known := r.strays.stepOfScript(args[1], hasText, judge)
+	switch key := args[3]; {
+	case known && step != lockuse.Follows:
+		r.noteStep(step, key, nil)
+	case soundsLikeLock(key), !known && len(args) > 4 && string(args[2]) != "1" && soundsLikeLock(args[4]): // Redisson's channel
+		r.reportStray(key)
+	default:
+		r.noteStep(step, key, nil)
 	}
-	id := maphash.Bytes(s.seed, script)
-	is, known := s.scripts[id]
+}
+
+// noteStep reports a claim at once if the key is named like a lock, and otherwise when a release
+// or a new expiry follows.
+func (r *Redis) noteStep(step lockuse.Step, key, field []byte) {
+	switch {
+	case step == lockuse.NoStep:
+	case step == lockuse.Locks, step == lockuse.Claims && soundsLikeLock(key):
+		r.reportStray(key)
+	default:
+		id := maphash.Bytes(straySeed, key) + 31*maphash.Bytes(straySeed, field)
+		if slot := &r.strays.claims[id%claimSlots]; step == lockuse.Claims {
+			slot.Store(id)
+		} else if slot.Load() == id && slot.CompareAndSwap(id, 0) {
+			r.reportStray(key)
+		}
+	}
+}
+
+func soundsLikeLock(key []byte) bool {
+	return keyshape.MaySoundLikeLock(key) && keyshape.SoundsLikeLock(string(key))
+}
+
+func (r *Redis) reportStray(key []byte) {
+	if matchesAny(r.cfg.DataKeys, key) {
+		return
+	}
+	if shape := keyshape.Of(string(key)); r.strays.note(shape) {
+		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per key shape)",
+			"key", shape, "what_to_do", strayAdvice)
+	}
+}
+
+func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (step lockuse.Step, known bool) {
+	id := maphash.Bytes(straySeed, script)
+	s.mu.Lock()
+	step, known = s.scripts[id]
 	full := len(s.scripts) >= mostScripts
 	s.mu.Unlock()
 	if known || full {
-		return is
+		return step, known
 	}
-	if is, known = isLock(); known {
-		s.mu.Lock()
-		s.scripts[id] = is
-		s.mu.Unlock()
+	if step, known = judge(); !known {
+		return step, false
 	}
-	return is
-}
-
-// note counts one, and reports whether the pattern is new.
-func (s *strays) note(pattern string) (news bool) {
+	ids := []uint64{id}
+	if isText { // EVALSHA may follow
+		sum := sha1.Sum(script)
+		ids = append(ids, maphash.String(straySeed, hex.EncodeToString(sum[:])))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n, known := s.patterns[pattern]
-	switch {
-	case !known && len(s.patterns) == mostPatterns:
-		s.more++
-		return false
-	case s.patterns == nil:
-		s.patterns = map[string]int{}
+	if s.scripts == nil {
+		s.scripts = map[uint64]lockuse.Step{}
 	}
-	s.patterns[pattern] = n + 1
-	return !known
+	for _, id := range ids {
+		s.scripts[id] = step
+	}
+	return step, true
 }
 
-// Strays is how many there were, and a line about them, which is empty if there were none.
+// note counts a use, and reports whether its shape was added to the list.
+func (s *strays) note(shape string) (added bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.count++; s.shapes[shape] || len(s.shapes) == mostShapes {
+		return false
+	}
+	if s.shapes == nil {
+		s.shapes = map[string]bool{}
+	}
+	s.shapes[shape] = true
+	return true
+}
+
+const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys"
+
+// Strays returns how often non-lock keys were used as locks, and a line about them unless that is 0.
 func (r *Redis) Strays() (n int, line string) {
 	s := &r.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n = s.more
-	for _, times := range s.patterns {
-		n += times
-	}
-	if n == 0 {
+	if s.count == 0 {
 		return 0, ""
 	}
-	return n, fmt.Sprintf("Possible locks that are not protected (acquires: %d). If they are locks, add to --lock-keys: '%s'.",
-		n, strings.Join(slices.Sorted(maps.Keys(s.patterns)), ","))
+	return s.count, fmt.Sprintf("Possible locks that are not protected (uses: %d): %s; %s.",
+		s.count, strings.Join(slices.Sorted(maps.Keys(s.shapes)), ", "), strayAdvice)
 }

@@ -38,7 +38,7 @@ func (p present) Collect(ch chan<- prometheus.Metric) {
 		_, up := p.Data.State()
 		show.gauge("data_up", "1 if the data backend is reachable, 0 if not.", oneIf(up), nil)
 		strays, _ := p.Data.Strays()
-		show.counter("unprotected_locks_total", "Apparent lock acquires forwarded to the data backend because the key does not match --lock-keys.", uint64(strays), nil)
+		show.counter("unprotected_locks_total", "Apparent lock commands forwarded to the data backend because the key does not match --lock-keys.", uint64(strays), nil)
 	}
 	if p.Hazards != nil {
 		patterns, backend := p.Hazards()

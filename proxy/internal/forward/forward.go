@@ -23,7 +23,6 @@ import (
 	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
-	"redlock-proxy/resp/commands"
 )
 
 // Config is shared by the connections of a server.
@@ -145,9 +144,7 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case c.mayBlock(cmd.Args):
 		c.sendBlocking(slot, cmd)
 	default:
-		if c.term == nil {
-			c.cfg.Redis.NoteStray(cmd.Args, func() (bool, bool) { return c.isLockScript(cmd.Args) })
-		}
+		c.noteUnprotected(cmd.Args)
 		c.send(slot, cmd.Raw, slot)
 	}
 	return true
@@ -155,17 +152,4 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 
 func is(args [][]byte, name string) bool {
 	return len(args[0]) == len(name) && strings.EqualFold(string(args[0]), name)
-}
-
-// isLockScript reports whether a script acquires, extends or releases a lock.
-func (c *Conn) isLockScript(args [][]byte) (isLock, known bool) {
-	var cmd commands.Command
-	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); errText != "" {
-		return false, !strings.HasPrefix(errText, "NOSCRIPT")
-	}
-	switch cmd.Kind {
-	case commands.KindAcquire, commands.KindRenew, commands.KindRelease, commands.KindExtend:
-		return true, true
-	}
-	return false, true
 }

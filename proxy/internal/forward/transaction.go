@@ -87,6 +87,7 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case c.side == data.Own && !isNeutral(name) && name != "multi" && name != "discard" && name != "watch" && name != "unwatch":
 		c.fail(slot, admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI"))
 	default:
+		c.noteUnprotected(cmd.Args)
 		c.sendQueued(slot, cmd)
 	}
 	return true

@@ -14,7 +14,7 @@ func TestSoundsLikeLock(t *testing.T) {
 		false: "blocklist:a clock:a ip:BLOCKED userBlock adblock timeclock blockchain lockout:7 unlocked:badge cache:1",
 	} {
 		for key := range strings.FieldsSeq(keys) {
-			if got := SoundsLikeLock(key); got != want {
+			if got := SoundsLikeLock(key); got != want || want && !MaySoundLikeLock([]byte(key)) {
 				t.Errorf("%s: got %v, want %v", key, got, want)
 			}
 		}

@@ -9,9 +9,6 @@ import (
 // SoundsLikeLock reports whether a key has a word such as "lock", "redlock" or
 // "mutex". Words that merely contain the letters, such as "blocklist", do not count.
 func SoundsLikeLock(key string) bool {
-	if !strings.Contains(key, "ock") && !strings.Contains(key, "OCK") && !strings.Contains(key, "utex") && !strings.Contains(key, "UTEX") {
-		return false // the proxy asks this for forwarded commands
-	}
 	start, previous := 0, ' '
 	for i, c := range key {
 		if !unicode.IsLetter(c) || !unicode.IsLetter(previous) || unicode.IsUpper(c) && unicode.IsLower(previous) {
@@ -23,6 +20,16 @@ func SoundsLikeLock(key string) bool {
 		previous = c
 	}
 	return isLockWord(key[start:])
+}
+
+// MaySoundLikeLock rules out most keys for [SoundsLikeLock], quickly and without allocating.
+func MaySoundLikeLock(key []byte) bool {
+	for i := 3; i < len(key); i++ {
+		if last, before := key[i]|0x20, key[i-1]|0x20; last == 'k' && before == 'c' || last == 'x' && before == 'e' {
+			return true
+		}
+	}
+	return false
 }
 
 func isLockWord(word string) bool {

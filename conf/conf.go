@@ -59,6 +59,8 @@ type Config struct {
 	// Application names the proxies that must have the same LockKeys.
 	Application string
 
+	TryLockKeys []string // a dry run of other LockKeys
+
 	DataSentinel *DataSentinel // if set, Data.Address is only a label
 	DataTimeout  time.Duration
 	AdviseWindow time.Duration

@@ -92,6 +92,8 @@ func otherData(p *parser) []*option {
 			usage: "patterns of keys that stay on the data backend even if they match --lock-keys, and are not reported as unprotected locks; change them only after REDLOCK MOVE DATA"},
 		{group: g, name: "application", arg: "name", set: text(&p.Application),
 			usage: "name that the proxies with the same --lock-keys share, if applications with different patterns use one data backend"},
+		{group: g, name: "try-lock-keys", arg: "patterns", set: routingPatterns(&p.TryLockKeys),
+			usage: "dry run of a new value for --lock-keys: routing is unchanged, and REDLOCK STATUS shows what would move or be refused"},
 		{group: g, name: "data-timeout", arg: "duration", def: "6s", set: duration(&p.DataTimeout, 2*time.Second, time.Hour),
 			usage: "how long the data backend may be unresponsive before the clients that wait for it are disconnected"},
 		{group: g, name: "data-password", secret: true, arg: "password", set: text(&p.dataPass),

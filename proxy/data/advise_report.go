@@ -70,7 +70,8 @@ func writeFindings(w io.Writer, title string, findings []lockuse.Finding) {
 
 const procedure = `
 Follow these steps in order: a plain restart with new patterns can give a lock two holders.
-Fill in your masters and any placeholder in capitals. If proxies already run, add their present patterns to both lists.
+Fill in your masters and any placeholder in capitals.
+If proxies already run with --lock-keys, keep that flag in step 1, and add its patterns to the new lists.
 
 1. Start the proxies with a dry run, which routes nothing differently, and point the clients at them.
      %[1]s --try-lock-keys '%[2]s'

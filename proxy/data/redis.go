@@ -27,6 +27,8 @@ type Config struct {
 	// Proxies with the same Quorum and Application must have the same LockKeys.
 	Quorum, Application string
 
+	// TryLockKeys, if set, starts a dry run of other LockKeys; see [Trial].
+	TryLockKeys []string
 	// Sentinel, if set, discovers the server. Addr.Address is then only a label.
 	Sentinel *Sentinel
 	// Timeout is how long the server may be silent before its connections are closed. The
@@ -38,6 +40,7 @@ type Config struct {
 // whether it answers and which commands it has.
 type Redis struct {
 	cfg    Config
+	trial  *Trial
 	bus    *pubsub.Bus
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
@@ -68,7 +71,7 @@ type Redis struct {
 func Open(cfg Config) *Redis {
 	ctx, cancel := context.WithCancel(context.Background())
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
-	r := &Redis{cfg: cfg, cancel: cancel, since: time.Now(), shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
+	r := &Redis{cfg: cfg, trial: newTrial(&cfg), cancel: cancel, since: time.Now(), shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
 	r.probed, r.discovered = make(chan struct{}), make(chan struct{})
 	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
 	r.bus = pubsub.OpenSingle(cfg.Addr.Address, r.openTracked, cfg.Timeout, cfg.Logger)

@@ -118,6 +118,11 @@ func (j *Journal) dataLines() (lines []string) {
 	if _, strays := j.cfg.Data.Strays(); strays != "" {
 		lines = append(lines, OneLine(strays))
 	}
+	if trial, ok := j.cfg.Data.(interface{ TrialLines() []string }); ok {
+		for _, line := range trial.TrialLines() {
+			lines = append(lines, OneLine(line))
+		}
+	}
 	return lines
 }
 

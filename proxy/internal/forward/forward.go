@@ -39,6 +39,8 @@ type Config struct {
 	scripts       scriptCache
 	fragments     []string // see lockFragments
 	fragmentsOnce sync.Once
+	trial         *Config // for the dry run
+	trialOnce     sync.Once
 }
 
 // Owner is the session of a [Conn].
@@ -75,6 +77,7 @@ type Conn struct {
 
 	lastScript *script       // of the last EVALSHA, which clients tend to repeat
 	keyBuffers *[2][128]byte // let usedKeys run without allocating
+	trial      *trial
 
 	exclusive bool                         // the client has stopped using the shared backend connection
 	dedicated atomic.Pointer[data.Conn]    // replaces the shared connection

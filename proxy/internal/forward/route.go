@@ -57,6 +57,9 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 	case listsLocks(args):
 		c.mode, c.listing = listBoth, c.planListing(args)
 	}
+	if counts := c.cfg.Redis.Trial(); counts != nil {
+		c.tryRoute(counts, args)
+	}
 	if c.side == data.Locks && c.client.DB >= membership.MaxDatabases && !is(args, "publish") {
 		c.errText = errLockDatabase
 	}

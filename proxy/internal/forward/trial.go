@@ -1,0 +1,133 @@
+package forward
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/keyshape"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp/commands"
+)
+
+// trial routes a client's commands a second time, by --try-lock-keys. It sends nothing.
+type trial struct {
+	shadow      Conn   // has the trial's patterns and script cache, and no pipeline
+	lock, other []byte // a key of each side in the transaction or its WATCH
+}
+
+// tryRoute counts how the route of a command would differ in the dry run.
+func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
+	if c.trial == nil {
+		c.cfg.trialOnce.Do(func() { c.cfg.trial = &Config{Redis: counts.Rules} })
+		c.trial = &trial{shadow: Conn{cfg: c.cfg.trial, client: c.client}}
+	}
+	if !c.client.Authed || c.errText == errNoScript || is(args, "publish") {
+		return
+	}
+	if !c.queueing() && c.watched == nil && !c.locks.Watching() {
+		c.trial.lock, c.trial.other = nil, nil
+	}
+	shadow := &c.trial.shadow
+	args = shadow.routeByKeys(counts, args, c.queueing())
+	if shadow.errText == "" && (c.queueing() || is(args, "watch")) {
+		shadow.errText = c.trial.join(args)
+	}
+	if shadow.errText == "" && shadow.side == data.Locks && c.side == data.Data {
+		shadow.errText = shadow.rejectedByMasters(args)
+	}
+	switch {
+	case shadow.errText != "":
+		counts.Refused(withoutIDs(shadow.errText))
+	case shadow.side == data.Locks && c.side == data.Data:
+		counts.Moved(data.Locks, shadow.firstLock(args))
+	case shadow.side == data.Data && c.side == data.Locks:
+		counts.Moved(data.Data, c.firstLock(args))
+	}
+}
+
+// routeByKeys is the part of [Conn.Route] that depends on the patterns. It returns the command
+// with the text of its script, if that is known.
+func (c *Conn) routeByKeys(counts *data.Trial, args [][]byte, queued bool) [][]byte {
+	c.route = route{}
+	c.side, c.errText = c.cfg.Redis.SideOf(args)
+	switch {
+	case c.side == data.Both:
+		c.learnLoaded(args)
+	case c.errText != "" && !queued && isSplittable(args):
+		c.side, c.errText = data.Locks, ""
+	case !isScriptCall(args):
+	case is(args, "eval"), is(args, "eval_ro"):
+		c.refineScript(args)
+	default:
+		if s := c.cfg.scripts.bySHA(args[1]); s == nil {
+			counts.UnknownScript()
+		} else if s.text != nil {
+			args = slices.Concat([][]byte{[]byte("eval"), s.text}, args[2:])
+			c.refineScript(args)
+		}
+	}
+	return args
+}
+
+// join adds the routed command to the transaction, and returns an error if it is on the other side.
+func (t *trial) join(args [][]byte) (errText string) {
+	switch key := t.shadow.cfg.Redis.KeyOf(args); {
+	case isNeutral(strings.ToLower(string(args[0]))):
+		return ""
+	case t.shadow.side == data.Locks:
+		t.lock = []byte(t.shadow.firstLock(args))
+	case t.shadow.side == data.Data, t.shadow.side == data.Server:
+		t.other = bytes.Clone(key)
+	default:
+		return ""
+	}
+	if t.lock != nil && t.other != nil {
+		return data.Mixed(t.lock, t.other)
+	}
+	return ""
+}
+
+// rejectedByMasters says why the masters would not serve a command, or is empty.
+func (c *Conn) rejectedByMasters(args [][]byte) string {
+	prefix := strings.ToUpper(string(args[0])) + " on " + strconv.Quote(c.firstLock(args))
+	var cmd commands.Command
+	switch route := descriptor.RouteOf(args[0]); {
+	case c.client.DB >= membership.MaxDatabases:
+		return errLockDatabase
+	case route == descriptor.Unknown:
+		return prefix + " is not supported on lock keys"
+	case route != descriptor.Keys, is(args, "watch"):
+		return ""
+	}
+	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); strings.HasPrefix(errText, "ERR") {
+		return prefix + " is rejected on lock keys" // errText may contain a value
+	}
+	return ""
+}
+
+func (c *Conn) firstLock(args [][]byte) string {
+	if len(c.scriptLocks) > 0 {
+		return string(c.scriptLocks[0])
+	}
+	if locks := c.cfg.Redis.LocksOf(args); len(locks) > 0 {
+		return locks[0]
+	}
+	return string(c.cfg.Redis.KeyOf(args))
+}
+
+var quotedKey = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// withoutIDs shortens an error, and replaces its keys with their shapes.
+func withoutIDs(errText string) string {
+	errText = quotedKey.ReplaceAllStringFunc(errText, func(quoted string) string {
+		key, _ := strconv.Unquote(quoted)
+		return `"` + keyshape.Of(strings.ReplaceAll(key, "*", "\x00")) + `"` // "*" stands for an unknown part
+	})
+	errText, _, _ = strings.Cut(strings.TrimPrefix(errText, "ERR redlock-proxy: "), ": they are")
+	return strings.TrimPrefix(errText, "by --lock-keys ")
+}

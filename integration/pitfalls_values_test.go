@@ -178,7 +178,7 @@ func TestNoGrantThatIsOverAlready(t *testing.T) {
 		earliestEnd := time.Now().Add(time.Duration(40+ms) * time.Millisecond)
 		switch got := on(t, c, acquire("far:"+ttl, "mine", ttl)...); {
 		case got == "+OK":
-			if on(t, near, "EXISTS", "far:"+ttl) == ":0" && time.Now().Before(earliestEnd) {
+			if on(t, near, acquire("far:"+ttl, "rival", "1")...) == "+OK" && time.Now().Before(earliestEnd) {
 				t.Errorf("TTL %s ms: the lock was granted but expired early", ttl)
 			}
 		case !orNoQuorum(got):

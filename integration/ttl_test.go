@@ -10,11 +10,11 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// padded is the TTL that masters are to store for a client's: longer by a drift of
-// 500 ppm, at most 10 ms, the quarter of an op-timeout in which it may be granted, and
+// padded is the TTL that masters are to store for a client's: longer by 10 ms
+// for drift, the quarter of an op-timeout in which it may be granted, and
 // 2 ms. All in milliseconds.
 func padded(ttl int64) int64 {
-	return ttl + min(ttl*500/1_000_000, 10) + opTimeout.Milliseconds()/4 + 2
+	return ttl + 10 + opTimeout.Milliseconds()/4 + 2
 }
 
 func TestStoredTTLIsTheClientsPlusItsPadding(t *testing.T) {

@@ -202,7 +202,7 @@ func (q *Quorum) begin(op *Op, deadline time.Duration) *operation {
 		o.look = &look{looking: true}
 	}
 	o.first.init(o, o.table(), now)
-	o.coalesces = o.first.class == classAcquire && op.Swap.isPlain()
+	o.coalesces = o.first.class == classAcquire && op.Swap.isPlain() && !op.Swap.Timed
 	o.cur, o.aimed = &o.first, o.first.aimed
 	return o
 }

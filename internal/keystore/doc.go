@@ -9,6 +9,8 @@
 //     found there is adopted before the task runs (adopt.go).
 //   - Only the keys that a task uses count. If it uses one that was not loaded, its result is
 //     discarded and it runs again (run.go).
+//   - A key is absent once its TTL ends. A task that writes after finding that waits for the
+//     end of its grace (expiry.go).
 //   - Tasks on one group share the register's rounds (group.go).
 //   - A task on several groups first runs on a read of each (spread.go). If it writes more
 //     than TTLs, it becomes a transaction (transaction.go).

@@ -29,8 +29,13 @@ type Off struct {
 	Frozen      bool // do not count a master on which the key is frozen
 	Deleted     bool // tell the register which grant a release has deleted
 	Revoked     bool // tell the register which attempts were rolled back
+	Outlived    bool // hide a string only if no quorum can have live copies
+	Refused     bool // do not count a write that masters refused in the padding as applied
+	Lagging     bool // repeat an extend that only lagging masters refused
+	Shortened   bool // do not deny the retry of a late extend, whose first try may have ended the lock
 
 	// Of package keystore.
+	Grace     bool // do not write after finding a key absent that is in its grace
 	Noted     bool // adopt a grant only once
 	Undecided bool // do not use a key while a grant there may have a quorum
 	Supersede bool // write after a handover, so that an unfinished adoption cannot complete

@@ -6,7 +6,7 @@
 --       expiry, its length and that expiry. The keys are all different.
 --
 -- Returns the number of keys if it created all of them. Otherwise it returns for each key
--- -1 if it created it, an error, or {0, -1, ID, value} of the string that is there.
+-- -1 if it created it, an error, or {0, TTL, ID, value} of the string that is there.
 local argv = ARGV
 
 -- Replacing each false yields the arguments of MSETNX without growing a table.
@@ -51,7 +51,7 @@ if not out then return n end
 
 -- #include helpers
 for i = 1, n do
-  local held = out[i]
-  out[i] = type(held) == 'string' and {0, -1, (grantOf(all[4 * i - 3])), held} or held or -1
+  local name, held = all[4 * i - 3], out[i]
+  out[i] = type(held) == 'string' and {0, call('PTTL', name), (grantOf(name)), held} or held or -1
 end
 return out

@@ -12,7 +12,7 @@
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
 -- none or was deleted, -2 if the key is absent, -3 if a frozen copy was deleted, -9 after the
 -- deadline, an error, {1, TTL, ID} if it changed a copy with another ID, or
--- {0, -1, ID, value} if it did nothing.
+-- {0, TTL, ID, value} if it did nothing. It does not extend a copy in its padding.
 local argv = ARGV
 local keys = KEYS[1] and KEYS or {cmsgpack.unpack(table.remove(argv))}
 local n, time = #keys, call('TIME')
@@ -40,8 +40,8 @@ end
 -- #include helpers
 
 -- extend never reduces a TTL: see ../shorten.go.
-local function extend(key, ends, tagged)
-  local ttl, tag = call('PTTL', key), tagged and select(2, grantOf(key))
+local function extend(key, ttl, ends, tagged)
+  local tag = tagged and select(2, grantOf(key))
   local done = try('PEXPIREAT', key, ends, ttl < 0 and 'NX' or 'GT')
   if done == 0 then
     ends = string.format('%.0f', call('PEXPIRETIME', key) + 1)
@@ -60,8 +60,11 @@ for run = 3, #argv, 3 do
   for i = first, last do
     local key, held, tag, token, target = keys[i], values[i], values[n + i], expected[i], expected[n + i] or '0'
     -- A companion that shows the target needs no check: the empty ID would match too.
-    local id = tag or '0'
-    if held and id ~= '0' and (id ~= target or held ~= token) then id = grantOf(key) end
+    local id, expiry = tag or '0', nil
+    if held and (held ~= token or id ~= '0' and id ~= target) then
+      expiry = call('PEXPIRETIME', key)
+      if id ~= '0' then id = grantOf(key, expiry) end
+    end
     if late then
       out[i] = -9
     elseif not held then
@@ -69,13 +72,18 @@ for run = 3, #argv, 3 do
       local dropped = out[i] ~= -2 and (only or ends == '') and dropFrozen(key, token, target, now, only)
       out[i] = dropped == true and -3 or dropped or out[i]
     elseif held ~= token or id ~= target and not matches(id, target) or only and call('PEXPIRETIME', key) ~= only then
-      out[i] = {0, -1, id, held}
+      out[i] = {0, expiry and expiry >= 0 and math.max(expiry - math.floor(now), 0) or -1, id, held}
     elseif only or ends == '' then
       if id ~= target then out[i] = {1, -1, id} end
       doomed[#doomed + 1] = i
     else
-      local ttl = extend(key, ends, tag)
-      out[i] = id ~= target and type(ttl) == 'number' and {1, ttl, id} or ttl
+      local ttl = call('PTTL', key)
+      if ttl >= 0 and ttl <= padding then
+        out[i] = {0, ttl, id, held}
+      else
+        ttl = extend(key, ttl, ends, tag)
+        out[i] = id ~= target and type(ttl) == 'number' and {1, ttl, id} or ttl
+      end
     end
   end
   first = last + 1

@@ -3,8 +3,8 @@
 -- A lock's key holds the client's bare token. Its companion key holds the tag: the grant ID
 -- and, once requested, a space and the fencing token. The companion counts only while both
 -- keys have the same expiry, because other programs change the lock without it. '0' is the
--- empty ID. withGrants defines `own` and `companion`, the two key prefixes, and `call` and
--- `try` for redis.call and redis.pcall.
+-- empty ID. withGrants defines `own` and `companion`, the two key prefixes, `call` and
+-- `try` for redis.call and redis.pcall, and `padding` for redlock.Padding.
 
 -- grantOf returns the ID of an existing key and, if it has a valid companion, the tag. ends is
 -- the key's expiry, if the caller has read it.

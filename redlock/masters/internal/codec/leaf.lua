@@ -36,6 +36,9 @@ local function read(key)
   return s
 end
 
+-- refuses reports whether a guarded table, whose shape ends in g, meets a copy in its padding.
+local function refuses(s) return s.value and s.ttl >= 0 and s.ttl <= padding and letter(-1) == 'g' end
+
 -- ttlRange takes the bounds of a remaining TTL from the arguments.
 local function ttlRange() return {least = tonumber(argument()), most = tonumber(argument())} end
 

@@ -3,6 +3,7 @@ package codec
 import (
 	_ "embed"
 	"fmt"
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/membership"
 	"strings"
 )
@@ -20,7 +21,7 @@ func WithGrants(quorum, script string, more ...string) string {
 		script = helpersMarker + script
 	}
 	return "local own, companion = " + luaString(membership.OwnKey(quorum, "")) + ", " + luaString(CompanionKey(quorum, "")) + "\n" +
-		"local call, try = redis.call, redis.pcall\n" +
+		fmt.Sprintf("local call, try, padding = redis.call, redis.pcall, %d\n", redlock.Padding) +
 		strings.Replace(script, helpersMarker, grantHelpers+strings.Join(more, ""), 1)
 }
 

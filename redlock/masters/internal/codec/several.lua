@@ -6,7 +6,8 @@
 --            =  the token   <  the token, with a remaining TTL in a range
 --            -  nothing: no such key
 --          what to do to it if all keys are absent, and what if all are as
---          expected: the letters of leaf.lua
+--          expected: the letters of leaf.lua;
+--          last 'g' if nothing is to be done while a copy is in its padding
 -- ARGV[2]… for each key in turn: token and grant ID for = and <, the range for <, then
 --          what the letters need
 -- at last  the time for b
@@ -22,7 +23,7 @@ if #KEYS > 1 then
   if letter(1) == 'b' and now() > tonumber(ARGV[#ARGV]) then return {0} end
 
   local answer, states, leaves = {0}, {}, {{}, {}}
-  local absent, expected, abstains = true, true, false
+  local absent, expected, abstains, refused = true, true, false, false
   for i, key in ipairs(KEYS) do
     local expects, token, id, range = letter(3 * i - 1)
     if expects ~= '-' then token, id = argument(), argument() end
@@ -32,7 +33,7 @@ if #KEYS > 1 then
 
     local s = read(key)
     if s.err then return s end
-    states[i], absent = s, absent and not s.exists
+    states[i], absent, refused = s, absent and not s.exists, refused or refuses(s)
     expected = expected and (token and holds(s, token, id, range) or not token and not s.exists)
     abstains = abstains or expected and token and onProbation(key, s, leaves[1][i], leaves[2][i])
     local kind = not s.exists and 0 or not s.value and 2 or s.value == token and 3 or 1
@@ -41,7 +42,7 @@ if #KEYS > 1 then
 
   if expected and abstains then return abstention end
   local case, applied = absent and 1 or expected and 2 or 3, 0
-  for i, l in ipairs(leaves[case] or {}) do
+  for i, l in ipairs(not refused and leaves[case] or {}) do
     applied = math.max(applied, apply(KEYS[i], states[i], l, case == 2, letter(3 * i - 1) == '<'))
   end
   answer[1] = case * 2 + applied

@@ -8,7 +8,8 @@
 --          a remaining TTL in a range, '-' if there is none,
 --          'p' if it is only changed if it ends at a certain time, '-' if not,
 --          'b' if nothing is to be done after a certain time, '-' if not,
---          and 'q' if a copy that is created is on probation
+--          'q' if a copy that is created is on probation,
+--          and 'g' if nothing is to be done to a copy in its padding
 -- ARGV[2]  the token  ARGV[3] the grant ID that is expected with it
 -- ARGV[4]… what the letters need
 -- at last  that range, the time for p, the time for b, the milliseconds for q
@@ -30,7 +31,7 @@ local dropped = case == 4 and letter(2) == 'd' and letter(5) ~= '-' and dropFroz
 if dropped then
   if dropped ~= true then return dropped end
   applied = 1
-elseif case ~= 2 or not only or s.ends == only then
+elseif not refuses(s) and (case ~= 2 or not only or s.ends == only) then
   applied = apply(KEYS[1], s, leaves[case], case == 2, only or range)
 end
 if case == 1 and letter(8) == 'q' then call('SET', repaired .. KEYS[1], leaves[1].id, 'PX', argument()) end

@@ -75,7 +75,7 @@ func UnlockSwap(key, token string) redlock.Swap {
 }
 
 func ExtendSwap(key, token string) redlock.Swap {
-	return redlock.Swap{Key: []byte(key), Token: []byte(token), HasToken: true, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: 30_000}}
+	return redlock.Swap{Key: []byte(key), Token: []byte(token), HasToken: true, Guarded: true, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: 30_000}}
 }
 
 // TwoKeys is a change of a and b where neither exists, or both hold a token.

@@ -91,10 +91,10 @@ func (c *catchUp) restore(until int64) {
 }
 
 // verify removes the new copy if a release overtook it. A copy that an extend has counted
-// since has another expiry, and stays.
+// since has another expiry, and stays. Repair decides if a witness is not heard.
 func (c *catchUp) verify(copied *held) {
 	q := c.last.q
-	q.Heal(c.repair.d.key)
+	q.doubtGift(c.repair.d.key, tombstone{master: c.last.voters.Masters[c.place], token: copied.token, id: copied.id, end: copied.end})
 	c.read(func(place int, s held) {
 		if s.heard && c.last.witnesses.Has(place) && !s.holds(copied.token, copied.id) && !q.off.Justified {
 			c.repair.remove(c.place, copied)

@@ -94,6 +94,18 @@ func (q *Quorum) doubt(key []byte, missed membership.Bitset, dead ...tombstone) 
 	}
 }
 
+// doubtGift adds a key to the backlog with a copy that repair must justify.
+func (q *Quorum) doubtGift(key []byte, gift tombstone) {
+	q.doubt(key, 0)
+	h := &q.healing
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if d := h.keys[string(key)]; d != nil {
+		gift.noted = q.clock.Now()
+		d.given = append(d.given, gift)
+	}
+}
+
 // owe notes at which places masters may have missed something.
 func (d *doubt) owe(s *membership.Voters, missed membership.Bitset, now time.Duration) {
 	for place, master := range s.Masters {

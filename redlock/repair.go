@@ -199,7 +199,9 @@ func (r *repair) justify() {
 		others, silent := 0, 0
 		for place := range r.saw {
 			s := &r.saw[place]
-			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool { return x.master == r.voters.Masters[place] })
+			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool {
+				return x.master == r.voters.Masters[place] && x.token == gift.token && x.id == gift.id
+			})
 			switch {
 			case given:
 			case !s.heard:
@@ -209,10 +211,10 @@ func (r *repair) justify() {
 			}
 		}
 		switch need := r.voters.Need(); {
-		case others >= need || r.q.off.Justified:
-		case others+silent >= need:
+		case r.q.off.Justified:
+		case gift.noted > r.began, others < need && others+silent >= need:
 			open = append(open, gift)
-		default:
+		case others < need:
 			r.d.tombstones = append(r.d.tombstones, gift)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Capacity is the maximum number of grants, which take 7.5 MB.
+// Capacity is the maximum number of grants, which take 9.6 MB.
 const Capacity = shards * maxSets * ways
 
 var seed = maphash.MakeSeed()
@@ -37,7 +37,8 @@ type Grant struct {
 	Expiry  time.Duration // without TTL padding; see [Table.Time]
 	Granted time.Duration // see [Table.Time]
 	Client  int64         // ID of the connection that acquired it
-	Server  uint32        // identifies the server of that connection
+	Addr    string        // of that connection
+	Server  uint32        // identifies the server of that connection; 0 once the lock is released
 	TTL     uint16        // the milliseconds that led to Expiry, saturated
 
 	Superseded bool // another token has held the key since
@@ -51,6 +52,9 @@ const maxTTL = 1 << 40
 func (g *Grant) SetTTL(from time.Duration, ttl int64) {
 	g.Expiry, g.TTL = from+time.Duration(min(ttl, maxTTL))*time.Millisecond, uint16(min(ttl, math.MaxUint16))
 }
+
+// Unreleased reports whether the grant has a known holder and expiry, which may have passed.
+func (g *Grant) Unreleased() bool { return g.Server != 0 && g.Expiry != 0 }
 
 // Table is safe for concurrent use. Callbacks run under its mutex.
 type Table struct {
@@ -84,6 +88,10 @@ func (t *Table) Put(l Lock, update func(*Grant)) {
 	s := t.lock(l.Key)
 	defer s.mu.Unlock()
 	e, tag := s.find(l.Key)
+	if t.hasLapsed(e) {
+		s.keepLapsed(*e)
+		e, tag = s.find(l.Key)
+	}
 	if e == nil || e.token != l.Token {
 		e = s.supersede(e, tag, l)
 	}
@@ -113,6 +121,32 @@ func (t *Table) HasKey(key uint64) bool {
 	defer s.mu.Unlock()
 	e, _ := s.find(key)
 	return e != nil
+}
+
+// Latest returns the lock that was last put for a key.
+func (t *Table) Latest(key uint64) (l Lock, known bool) {
+	s := t.lock(key)
+	defer s.mu.Unlock()
+	if e, _ := s.find(key); e != nil {
+		return Lock{key, e.token}, true
+	}
+	return l, false
+}
+
+func (t *Table) hasLapsed(e *entry) bool { return e != nil && e.Unreleased() && e.Expiry <= t.Now() }
+
+// TakeLapsed returns, once, the last grant of a key that expired without a release. It returns
+// the zero value if there is none.
+func (t *Table) TakeLapsed(key uint64) (grant Grant) {
+	s := t.lock(key)
+	defer s.mu.Unlock()
+	if e, tag := s.find(lapsed(key)); e != nil {
+		grant, *tag = e.Grant, free
+	}
+	if e, _ := s.find(key); t.hasLapsed(e) {
+		grant, e.Server = e.Grant, 0
+	}
+	return grant
 }
 
 // MarkDeleted records that a key was deleted without a token.

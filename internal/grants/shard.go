@@ -32,6 +32,19 @@ type entry struct {
 
 func (l Lock) superseded() uint64 { return l.Key ^ bits.RotateLeft64(l.Token, 1) }
 
+// lapsed is the hash under which a copy of a key's last expired, unreleased grant is stored.
+// A DEL names no token, so it cannot find a superseded grant.
+func lapsed(key uint64) uint64 { return ^key }
+
+func (s *shard) keepLapsed(old entry) {
+	old.hash, old.Superseded = lapsed(old.hash), true
+	e, _ := s.find(old.hash)
+	if e == nil {
+		e = s.insert(old.hash)
+	}
+	*e = old
+}
+
 // end estimates when the grant ends. The earliest is evicted first.
 func (e *entry) end() time.Duration {
 	if e.Superseded || e.Deleted {

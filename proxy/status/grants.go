@@ -70,7 +70,7 @@ func (j *Journal) noteChange(c *Command, ch change, now time.Time) {
 		token = ch.before.Value
 	case redlock.Delete:
 		if ch.fresh {
-			j.grants.MarkDeleted(grants.HashKey(c.DB, ch.key))
+			j.deleted(c, ch.key, ch.before.Value)
 		}
 		return
 	default:
@@ -82,7 +82,7 @@ func (j *Journal) noteChange(c *Command, ch change, now time.Time) {
 			g.SetTTL(at, ch.leaf.TTL)
 		}
 		if ch.acquired() {
-			g.Granted, g.Server, g.Client = at, j.server, c.Client.ID()
+			g.Granted, g.Server, g.Client, g.Addr = at, j.server, c.Client.ID(), c.Client.Addr()
 		}
 	})
 }

@@ -41,7 +41,7 @@ func (j *Journal) holder(db int, l *masters.SurveyedLock, others map[string]*hol
 	if g.Server != j.server {
 		return others[l.Key]
 	}
-	h := &holding{Client: "a disconnected client", since: j.started.Add(g.Granted - j.grants.Time(j.started))}
+	h := &holding{Client: g.Addr + " (disconnected)", since: j.started.Add(g.Granted - j.grants.Time(j.started))}
 	if c := j.cfg.Clients.Find(g.Client); c != nil {
 		h.Client = who(c)
 	}

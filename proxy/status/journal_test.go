@@ -27,7 +27,9 @@ func TestLocksTable(t *testing.T) {
 	j := newJournal(locks)
 	j.cfg.Queue = inLine{"lock:a": 3}
 	mine := grants.Hash([]byte("secret-token"))
-	j.grants.Put(grants.Lock{Key: grants.HashKey(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) { g.Granted, g.Server = j.grants.Time(j.started), j.server })
+	j.grants.Put(grants.Lock{Key: grants.HashKey(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) {
+		g.Granted, g.Server, g.Addr = j.grants.Time(j.started), j.server, "10.1.1.1:5"
+	})
 	locks.OnSurvey = func(db int, f masters.KeyFilter, limit int) (masters.Survey, error) {
 		if want := "lock:*"; db != 0 || string(f.Pattern) != want || limit != 7 {
 			t.Errorf("asked for %q, %d of database %d", f.Pattern, limit, db)
@@ -52,7 +54,7 @@ func TestLocksTable(t *testing.T) {
 	}
 	want := []string{"2 of 3 masters read, keys: 4, list truncated; not read: c:1: connection refused",
 		"KEY TOKEN TTL MASTERS STATE FENCE AGE WAITING HOLDER",
-		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s a disconnected client",
+		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s 10.1.1.1:5 (disconnected)",
 		`"lock b\n" ` + mask(5) + " 5ms 1/3 no majority, 2 tokens - unknown - unknown",
 		strings.Repeat("k", 100) + "… " + mask(5) + " 1h30m 1/3 undecided - unknown - unknown",
 		"list - none 2/3 held, not a string - unknown - unknown"}

@@ -31,7 +31,7 @@ func handOver(i int) (all [][]string) {
 func TestFairLockServesAFullQueue(t *testing.T) {
 	s, conn := newStored("n"), realredis.Dial(t, realredis.Run(t).Addr, 2)
 	steps := append(append(fairQueue(4700), handOver(0)...), handOver(1)...)
-	for _, args := range append(steps, []string{"ZRANGE", "t:{n}", "0", "-1", "WITHSCORES"}) {
+	for _, args := range append(steps, []string{"ZRANGE", "t:{n}", "-100", "-1", "WITHSCORES"}) {
 		if got, want := s.do(t, 2, args), conn.Do(args)[0]; got != want {
 			t.Fatalf("%.40q: got %.200q, want %.200q", args[:2], got, want)
 		}

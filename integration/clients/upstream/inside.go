@@ -104,14 +104,26 @@ func makeStandIn(dir string) error {
 	return os.Symlink(self, filepath.Join(dir, standInName))
 }
 
-// standIn is a redis-server that is a proxy over three masters in its memory. It
-// reads its port and the path of its socket from a configuration on stdin.
-func standIn() error {
+// serverConfig reads the options of redis-server from the arguments, or else from stdin.
+func serverConfig(args []string, stdin io.Reader) map[string]string {
 	config := map[string]string{}
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	for i := 0; i+1 < len(args); i += 2 {
+		config[strings.TrimPrefix(args[i], "--")] = args[i+1]
+	}
+	if len(config) > 0 {
+		return config
+	}
+	for lines := bufio.NewScanner(stdin); lines.Scan(); {
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		config[name] = value
 	}
+	return config
+}
+
+// standIn is a redis-server that is a proxy over three masters in its memory. Of its
+// options it uses the port and the path of the socket.
+func standIn() error {
+	config := serverConfig(os.Args[1:], os.Stdin)
 	port, err := strconv.Atoi(config["port"])
 	if port == 0 { // only the socket is wanted
 		port, err = harness.FreePort()
@@ -133,10 +145,11 @@ func standIn() error {
 	if err != nil {
 		return err
 	}
+	defer socket.Close() // removes the file, which the next server may use
 	go relay(socket, addr)
-	fmt.Println("The server is now ready to accept connections")
 	end := make(chan os.Signal, 1)
-	signal.Notify(end, syscall.SIGTERM)
+	signal.Notify(end, syscall.SIGTERM, syscall.SIGINT)
+	fmt.Println("The server is now ready to accept connections")
 	<-end
 	return nil
 }

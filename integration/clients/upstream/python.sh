@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the suites for Python need into .build: the libraries, and their source
 # packages, which have the tests. requirements.txt was made from requirements.in by
-#   pip-compile --generate-hashes --allow-unsafe --strip-extras --no-header requirements.in
+#   pip-compile --generate-hashes --allow-unsafe --strip-extras --no-header --no-emit-find-links requirements.in
 set -euo pipefail
 cd "$(dirname "$0")/.build"
 

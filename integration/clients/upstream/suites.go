@@ -38,6 +38,7 @@ func suites() []suite {
 			"tests/test_redlock.py", "tests/test_aioredlock.py"),
 		// Without Sentinel, and a server at a socket of its own.
 		python("django-redis", "django_redis", "7.0.0", nil, "tests/test_backend.py", "-k", "test_lock and not sentinel and not usock"),
+		pythonRedisLock(),
 		golang("bsm/redislock", "github.com/bsm/redislock", "0.10.0", false, map[string]string{"^Example$|expired$|Refresh_retry_failure$|retry_success$": busy}),
 		ours("redlock", "5.0.0-beta.2", "node", nil, "node", "redlock.cjs"),
 		ours("celery-once", "3.0.1", "python", nil, ".venv-redis8/bin/python", "queue_once.py"),
@@ -53,6 +54,15 @@ func python(name, source, version string, known map[string]string, args ...strin
 		dir:     func() (string, error) { return dir, nil },
 		command: append([]string{"../venv/bin/python", "-m", "pytest", "-rA", "--tb=short", "-p", "no:cacheprovider", "-o", "addopts=", "-o", "asyncio_mode=auto"}, args...),
 	}
+}
+
+// pythonRedisLock starts a server for each test. It leaves out the repetitions under gevent and eventlet.
+func pythonRedisLock() suite {
+	s := python("python-redis-lock", "python_redis_lock", "4.0.1", nil,
+		"tests", "-k", "not gevent and not eventlet", "-n", "4", "-o", "asyncio_default_fixture_loop_scope=function")
+	s.command = append([]string{"env", "PYTHONPATH=tests", "DJANGO_SETTINGS_MODULE=test_project.settings"}, s.command...)
+	s.startsRedis = true
+	return s
 }
 
 // installPython makes one environment for all suites, and unpacks their sources.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/masters"
@@ -99,4 +100,18 @@ func BenchmarkThousandLocks(b *testing.B) {
 		c.send(acquire, release)
 		c.want(":1000", ":1000")
 	}
+}
+
+// The signal is pushed after the reply, but must not outlive the second that the script gave it.
+func TestReleaseSignalLeavesTimeForItsPush(t *testing.T) {
+	keepStory(t, func(t *testing.T, s *Server) {
+		c := newKeeper(t, s)
+		c.say("SET lock token NX EX 600", "+OK")
+		c.say(`EVAL "redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], 1000) `+
+			`if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end" 2 lock signal token`, ":1")
+		time.Sleep(850 * time.Millisecond)
+		c.say("LLEN signal", ":1")
+		time.Sleep(100 * time.Millisecond)
+		c.say("LLEN signal", ":0")
+	})
 }

@@ -108,13 +108,16 @@ func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error))
 	s.Do(t)
 }
 
+// signalTTL is less than the second that the script asked for, because that began before its reply.
+const signalTTL = "900"
+
 // signal gives an empty list a short-lived element. Some release scripts wake a waiter that way.
 func (e *Engine) signal(db int, list []byte) {
 	done := make(chan error, 1)
 	e.do(db, &keystore.Task{Keys: [][]byte{list}, Run: func(keys *keyspace.Keys) any {
 		if r := keys.Do([][]byte{[]byte("EXISTS"), list}, time.Now()); r.Int == 0 {
 			keys.Do([][]byte{[]byte("RPUSH"), list, []byte("1")}, time.Now())
-			keys.Do([][]byte{[]byte("PEXPIRE"), list, []byte("1000")}, time.Now())
+			keys.Do([][]byte{[]byte("PEXPIRE"), list, []byte(signalTTL)}, time.Now())
 		}
 		return nil
 	}}, func(_ keystore.Result, err error) { done <- err })

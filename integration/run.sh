@@ -53,7 +53,7 @@ enter_integration() {
 	cd integration
 }
 
-# All upstream suites except redsync's, which starts 48 servers.
+# All upstream suites except redsync's and python-redis-lock's, which start dozens of servers.
 upstream_suites=redis-py,pottery,django-redis,bsm/redislock,redlock,celery-once
 
 step_tools() { # find or install the required programs

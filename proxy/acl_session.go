@@ -6,6 +6,7 @@ import (
 
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp/catalog"
 )
@@ -45,6 +46,7 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 // deny answers a command that the user may not run.
 func (s *session) deny(slot *pipeline.Slot, d acl.Denial, name string, args [][]byte) {
 	s.srv.journal.Denied(s, s.Account.Name, d, name, args)
+	slot.Listed = true
 	s.rejectCommand(slot, name, d.Text(name))
 }
 
@@ -130,6 +132,8 @@ func (s *session) mayStillListen(topic pubsub.Topic) bool {
 	return r.On() && r.MayListen(topic)
 }
 
+const userChanged = "disconnected a client whose user was removed or lost a permission"
+
 // heedChange ends the connection if the user's rights were taken away while it
 // subscribed.
 func (s *session) heedChange(listeners []*listener) {
@@ -137,7 +141,7 @@ func (s *session) heedChange(listeners []*listener) {
 		for _, l := range listeners {
 			l.state.Store(listenerClosed)
 		}
-		s.drain()
+		s.cutOff(status.CutUser, userChanged)
 	}
 }
 
@@ -158,11 +162,11 @@ func (s *Server) Reload() error {
 		return err
 	}
 	for _, sess := range append(s.hub.silence(), s.monitors.silence()...) {
-		sess.drain()
+		sess.cutOff(status.CutUser, userChanged)
 	}
 	for _, sess := range s.list() {
 		if a, authed := sess.Login(); authed && !a.Rights().On() {
-			sess.drain()
+			sess.cutOff(status.CutUser, userChanged)
 		}
 	}
 	return nil

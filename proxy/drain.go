@@ -124,3 +124,11 @@ func (s *session) linger() {
 	conn.SetReadDeadline(time.Now().Add(lingerTime))
 	_, _ = io.Copy(io.Discard, conn)
 }
+
+// cutOff is drain with an entry in the journal.
+func (s *session) cutOff(why status.Cut, text string) {
+	if !s.pipeline.Draining() {
+		s.srv.journal.CutOff(s, why, text, nil)
+	}
+	s.drain()
+}

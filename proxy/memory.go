@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -67,3 +68,6 @@ func (s *Server) evict(limit int64) {
 		total -= h.bytes
 	}
 }
+
+// replyRoom is the size of the largest reply that may be built now.
+func (s *Server) replyRoom() int { return cmp.Or(s.cfg.MaxMemory, math.MaxInt) - s.engine.Building() }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -86,6 +87,8 @@ func (s *session) subscribe(slot *pipeline.Slot, command string, names [][]byte)
 	ready()
 }
 
+const missedMessages = "disconnected a subscriber that may have missed a message"
+
 // dropSubscribers disconnects the clients that may have missed a message from the masters. A
 // lock script can publish to any channel, so this includes those that are not lock keys. The
 // proxy's own waiters need no notice, because they also poll.
@@ -95,7 +98,7 @@ func (s *Server) dropSubscribers() {
 		s.cfg.Logger.Warn("disconnecting subscribers: messages may have been lost while the connections to a quorum of masters were interrupted", "subscriptions", len(sessions))
 	}
 	for _, sess := range sessions {
-		sess.drain()
+		sess.cutOff(status.CutGap, missedMessages)
 	}
 }
 
@@ -105,11 +108,11 @@ func (s *session) mayListen(names [][]byte) (fault string) {
 	for _, name := range names {
 		bytes += len(name)
 	}
-	switch {
-	case len(s.listening)+len(names) > maxListening:
-		return fmt.Sprintf("ERR redlock-proxy: a connection may subscribe to at most %d channels and patterns; no subscription was added", maxListening)
+	switch limits := s.srv.hub.limits; {
+	case len(s.listening)+len(names) > limits.perConnection:
+		return fmt.Sprintf("ERR redlock-proxy: a connection may subscribe to at most %d channels and patterns; no subscription was added", limits.perConnection)
 	case !s.srv.hub.hasRoom(len(names), bytes):
-		return fmt.Sprintf("ERR redlock-proxy: all clients together may subscribe to at most %d channels and patterns with %d MiB of names; no subscription was added", maxTopics, maxTopicBytes>>20)
+		return fmt.Sprintf("ERR redlock-proxy: all clients together may subscribe to at most %d channels and patterns with %d MiB of names; no subscription was added", limits.topics, limits.bytes>>20)
 	}
 	return ""
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"strings"
 
+	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
 )
@@ -13,7 +14,7 @@ func (s *Server) dropDataSubscribers() {
 	term := s.moves.Present()
 	locksOnMasters := term == nil || term.Place() == membership.OnMasters
 	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return !locksOnMasters || !s.isLockTopic(t) }) {
-		sess.drain()
+		sess.cutOff(status.CutGap, missedMessages)
 	}
 }
 

@@ -16,14 +16,18 @@ const (
 	maxTopicBytes = 64 << 20
 )
 
+// topicLimits are those bounds for one port.
+type topicLimits struct{ perConnection, topics, bytes int }
+
 // hub knows which connections subscribe to what, and has one subscription on
 // each bus for each topic that any does.
 //
 // A message passes several mutexes, always in this order: that of the bus, of
 // the topic, of a connection's pipeline. Nobody waits for a client under them.
 type hub struct {
-	bus  *pubsub.Bus
-	data *pubsub.Bus // of the data Redis, nil without one
+	limits topicLimits
+	bus    *pubsub.Bus
+	data   *pubsub.Bus // of the data Redis, nil without one
 
 	mu     sync.Mutex
 	topics map[pubsub.Topic]*topic
@@ -79,14 +83,14 @@ func (l *listener) AppendMessage(dst []byte, m *pubsub.Message, proto int) []byt
 }
 
 func newHub(bus *pubsub.Bus) *hub {
-	return &hub{bus: bus, topics: map[pubsub.Topic]*topic{}, patterns: map[*topic]struct{}{}}
+	return &hub{limits: topicLimits{maxListening, maxTopics, maxTopicBytes}, bus: bus, topics: map[pubsub.Topic]*topic{}, patterns: map[*topic]struct{}{}}
 }
 
 // hasRoom reports whether so many more topics may be added.
 func (h *hub) hasRoom(topics, bytes int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.topics)+topics <= maxTopics && h.bytes+bytes <= maxTopicBytes
+	return len(h.topics)+topics <= h.limits.topics && h.bytes+bytes <= h.limits.bytes
 }
 
 // listen adds a subscription of s.

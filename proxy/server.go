@@ -127,6 +127,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Groups:      true,
 		Unified:     s.engine.Unified,
 		Scripts:     scripts,
+		ReplyRoom:   s.replyRoom,
 		Unsupported: admin.Unsupported(),
 		Receivers:   func(channel []byte) int64 { return s.hub.receivers(string(channel)) },
 	}

@@ -110,6 +110,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 		return false
 	}
 	s.beginBatch(len(cmds))
+	s.srv.journal.Received(len(cmds))
 	s.now = time.Now()
 	s.Touch(s.now)
 	if !s.grown.Load() {
@@ -140,6 +141,7 @@ func (s *session) serve(cmd redcon.Command) bool {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
+	slot.Args, s.Listed = cmd.Args, false
 	if s.srv.isSentinel() {
 		return s.serveSentinel(slot, cmd.Args)
 	}
@@ -155,6 +157,8 @@ func (s *session) serve(cmd redcon.Command) bool {
 	case s.Authed && s.forbidden(slot, cmd.Args):
 	case s.whileListening(slot, cmd.Args):
 	case s.forwards() && s.data.Serve(slot, cmd):
+	case s.Authed && namesReservedKey(cmd.Args):
+		s.rejectCommand(slot, shortName(cmd.Args[0]), errReservedKey)
 	case s.tx.Local() && s.queue(slot, cmd.Args, len(cmd.Raw)):
 	case route != descriptor.Keys && route != descriptor.Blocking:
 		return s.serveUtility(slot, cmd.Args)
@@ -186,7 +190,7 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	if s.Account != account {
 		s.data.UserChanged()
 	}
-	slot.Proto = s.Proto // it may have been HELLO
+	slot.Proto, slot.Listed = s.Proto, s.Listed // it may have been HELLO
 	if s.Wait > 0 {
 		s.delay(slot, reply)
 		return true

@@ -89,6 +89,7 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 		if cmd != nil || commands.IsLock(args[0]) {
 			s.srv.journal.NotQueued(s, args, fault)
 		}
+		slot.Listed = true
 		slot.Reject(fault)
 		return true
 	}

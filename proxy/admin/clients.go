@@ -26,6 +26,7 @@ type Client struct {
 	unblock atomic.Pointer[func(withError bool) bool] // see [Client.SetBlocked]
 
 	Wait     time.Duration // before the last command is answered
+	Listed   bool          // the journal has the details of the last command's error
 	Locked   bool          // it has sent a lock command
 	unserved int           // how often it asked for what is no lock
 

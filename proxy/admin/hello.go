@@ -130,6 +130,7 @@ func (s *Commands) login(c *Client, user, pass []byte) bool {
 	if !a.Opens(pass) {
 		c.Wait = s.logins.note(c.addr, time.Now())
 		s.cfg.Journal.AuthFailed(c)
+		c.Listed = true
 		return false
 	}
 	c.set(func(c *Client) { c.user, c.Account, c.Authed = a.Name, a, true })

@@ -90,6 +90,7 @@ func (s *Commands) NotServed(c *Client, args [][]byte) string {
 		s.noteData(c, name)
 	}
 	s.cfg.Journal.NotServed(c, args[0], why)
+	c.Listed = true
 	return text
 }
 

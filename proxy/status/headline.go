@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"redlock-proxy/redlock/health"
 )
@@ -12,14 +13,13 @@ type Notice struct {
 	Problem, Action string // complete sentences
 }
 
-// Headline is the health of the masters, followed by the hazards and the configuration's notices.
+// Headline is the health of the masters, followed by the hazards, lasting failures and the
+// configuration's notices.
 // A notice calls for action, but never makes the proxy unready.
 func (j *Journal) Headline() health.Summary {
 	h := j.cfg.Locks.Health()
-	for _, n := range append(j.hazards(), j.cfg.Notices...) {
-		if h.Tone == health.Works {
-			h.Step = ""
-		}
+	for _, n := range slices.Concat(j.hazards(), j.failingNotice(h.Tone), j.cfg.Notices) {
+		h.Step = strings.TrimPrefix(h.Step, "Nothing to do.")
 		h.Tone = max(h.Tone, health.Act)
 		h.Sentence += " " + n.Problem
 		h.Step = strings.TrimSpace(h.Step + " " + n.Action)
@@ -33,4 +33,13 @@ func (j *Journal) hazards() []Notice {
 	}
 	patterns, backend := j.cfg.Hazards()
 	return slices.DeleteFunc([]Notice{patterns, backend}, func(n Notice) bool { return n.Problem == "" })
+}
+
+// failingNotice says that commands keep failing, unless the tone already explains that.
+func (j *Journal) failingNotice(tone health.Tone) []Notice {
+	n, main := j.failing.notice(time.Now(), j.received.Load())
+	if main == causeClient || main == causeQuorum && tone == health.NoLocks {
+		return nil
+	}
+	return []Notice{n}
 }

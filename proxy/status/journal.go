@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -120,6 +121,7 @@ type Journal struct {
 	server    uint32   // see [grants.Grant.Server]
 	overran   failures // releases and extends that came after their lock's end
 	failures  failures
+	failing   failing
 	contended contended
 	slow      slowlog
 	pace      pace
@@ -260,7 +262,7 @@ func (j *Journal) NotServed(c Client, name []byte, why string) {
 	if why == "" {
 		why = "unknown command"
 	}
-	j.failures.note(failure{at: time.Now(), kind: strings.ToLower(quote(string(shown(name)))), reason: reasonNotServed, text: why, client: c.Addr()})
+	j.failures.note(failure{at: time.Now(), kind: commandName(name), reason: reasonNotServed, text: why, client: c.Addr()})
 }
 
 // Denied notes a command that a user may not run, or not on these keys or channels;
@@ -293,9 +295,12 @@ func (j *Journal) HandshakeFailed(c Client, cause error) {
 // CutOff notes a connection that is closed by this side, and why.
 func (j *Journal) CutOff(c Client, why Cut, text string, err error) {
 	j.cut[why].Add(1)
-	if why != CutIdle {
+	if why != CutIdle && why != CutGap {
 		j.tell(c, why.String(), noticePause, text, "error", err)
 	}
+	f := failure{at: time.Now(), kind: "disconnect", reason: why.String(), text: cmp.Or(text, "was idle for longer than --timeout"), client: c.Addr()}
+	j.failures.note(f)
+	j.noteFailure(why.cause(), &f)
 }
 
 // Rejected notes a connection that is not served.
@@ -303,3 +308,6 @@ func (j *Journal) Rejected(why Rejection, addr, text string) {
 	j.rejected[why].Add(1)
 	j.failures.note(failure{at: time.Now(), kind: "connect", reason: why.String(), text: text, client: addr})
 }
+
+// Received counts a batch of commands.
+func (j *Journal) Received(commands int) { j.received.Add(uint64(commands)) }

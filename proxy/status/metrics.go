@@ -62,12 +62,20 @@ const (
 	CutOtherProtocol            // HTTP, TLS or something else that is not Redis
 	CutMemory                   // all together hold too much, and it holds most
 	CutPanic                    // a fault of this program
+	CutBackend                  // its connection to the data backend ended, so an outcome is unknown
+	CutMigration                // locks may have migrated before its reply
+	CutGap                      // it subscribes, and may have missed a message
+	CutUser                     // its user was removed or lost a permission
 	cuts
 )
 
 // String is the cut's label.
 func (c Cut) String() string {
-	return [...]string{"idle", "slow", "unread", "other_protocol", "memory", "panic"}[c]
+	return [...]string{"idle", "slow", "unread", "other_protocol", "memory", "panic", "data_backend", "migration", "missed_messages", "user"}[c]
+}
+
+func (c Cut) cause() cause {
+	return [cuts]cause{CutMemory: causeLimit, CutPanic: causeUnsupported, CutBackend: causeBackend, CutMigration: causeMigration}[c]
 }
 
 // metrics counts what the proxy does, in a registry of its own. Counting takes
@@ -79,6 +87,8 @@ type metrics struct {
 	durations      [commands.Kinds]prometheus.Observer
 	commands       []counter // by the index of their name
 	notServed      counter
+	errors         [causes]counter
+	received       atomic.Uint64 // commands
 	defaultTTLs    counter
 	overruns       [overruns]counter
 	delivered      counter
@@ -144,6 +154,10 @@ func (m *metrics) countCommands(names []string) {
 		m.commands = append(m.commands, others(name))
 	}
 	m.notServed = m.counters("commands_refused_total", "Unknown or unsupported commands.")()
+	failed := m.counters("errors_total", "Error replies of the proxy, by cause.", "cause")
+	for why := range causes {
+		m.errors[why] = failed(causeTexts[why].label)
+	}
 	m.defaultTTLs = m.counters("default_ttl_total", "Commands that stored a lock without a TTL.")()
 	late := m.counters("overruns_total", "Locks released or extended after their expiry, by whether another client acquired them.", "result")
 	for what := range overruns {

@@ -47,7 +47,7 @@ func Of(masters []Master, size, need int) Summary {
 	for i := range masters {
 		a.take(&masters[i])
 	}
-	h := Summary{Ready: a.extends >= need, Sentence: a.sentence(), Step: a.step()}
+	h := Summary{Ready: a.extends+a.uncounted >= need, Sentence: a.sentence(), Step: a.step()}
 	switch {
 	case a.locks < need:
 		h.Tone = NoLocks
@@ -65,6 +65,7 @@ type assembly struct {
 	members        int       // that this proxy knows
 	up             int       // well, even if they wait for others
 	locks, extends int       // that vote on new locks, and on extends and releases
+	uncounted      int       // admitted, but without effect; clients can cause that, so the proxy stays ready
 	guilty         []*Master // somebody has to do something about them
 	healing        []*Master // they come back by themselves
 	start          *Master   // one that waits for the first start, or nil
@@ -81,6 +82,9 @@ func (a *assembly) take(r *Master) {
 	if r.Extends() {
 		a.extends++
 	}
+	if r.Cause == membership.Uncounted {
+		a.uncounted++
+	}
 	switch r.Cause {
 	case membership.NoCause, membership.Waits:
 	case membership.FirstStart, membership.HoldsKeys:
@@ -90,7 +94,7 @@ func (a *assembly) take(r *Master) {
 	default:
 		a.guilty = append(a.guilty, r)
 	}
-	if r.Votes || r.Cause == membership.Stalled || membership.Waits <= r.Cause && r.Cause <= membership.Uncertain {
+	if r.Votes || r.Cause == membership.Stalled || r.Cause == membership.Uncounted || membership.Waits <= r.Cause && r.Cause <= membership.Uncertain {
 		a.up++
 	}
 }
@@ -266,6 +270,7 @@ var remedies = [...]string{
 	membership.NewerProxy:     "upgrade this proxy",
 	membership.Displaced:      "make its address resolve to the same server for every proxy",
 	membership.Stalled:        "fix the error shown or logged, or delete the keys that differ; recovery keeps retrying",
+	membership.Uncounted:      "fix the error shown; if it is slow, check its load and the network, or raise --op-timeout",
 	membership.Leaving:        "repeat REDLOCK MASTERS REMOVE, or run REDLOCK ADMIT to keep it",
 }
 

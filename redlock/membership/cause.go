@@ -45,6 +45,8 @@ const (
 	RefusesWrites // it changes nothing: no extend and no release either
 
 	Stalled // it has no vote, and its recovery makes no progress
+
+	Uncounted // it is admitted, but its replies are late or fail
 )
 
 // Way is how a master that may have lost locks came to vote again.

@@ -96,13 +96,30 @@ func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *re
 	case shapeSum:
 		return resp.AppendInt(dst, c.sum(outs)), false
 	case shapeArray:
-		dst = resp.AppendArray(dst, len(outs))
-		for i := range outs {
-			dst = c.append(dst, proto, c.answers[outs[i].Case], i, &outs[i])
-		}
-		return dst, false
+		return c.appendValues(dst, proto, outs), false
 	}
 	return c.append(dst, proto, c.answers[outs[0].Case], 0, &outs[0]), false
+}
+
+// appendValues is the reply to MGET, which has one swap for each distinct key.
+func (c *Command) appendValues(dst []byte, proto int, outs []redlock.Outcome) []byte {
+	swapOf, size := make(map[string]int, len(outs)), 0
+	for i := range c.Swaps {
+		swapOf[string(c.Swaps[i].Key)] = i
+	}
+	keys := c.args[1:]
+	for _, key := range keys {
+		size += len(outs[swapOf[string(key)]].State.Value)
+	}
+	if !c.env.fits(size) {
+		return resp.AppendError(dst, errReplyTooLarge)
+	}
+	dst = resp.AppendArray(dst, len(keys))
+	for _, key := range keys {
+		i := swapOf[string(key)]
+		dst = c.append(dst, proto, c.answers[outs[i].Case], i, &outs[i])
+	}
+	return dst
 }
 
 func appendNoQuorum(dst []byte, err error) []byte {

@@ -42,6 +42,8 @@ type Env struct {
 	// Unsupported has the lower-case names of commands that Redis runs and the proxy does not.
 	// A script that calls one is refused even under pcall, which could hide a lost write.
 	Unsupported map[string]bool
+	// ReplyRoom returns how many bytes a large reply may have at present; nil: any number.
+	ReplyRoom func() int
 	// Forbids tells why the client may not run a command that a script of it
 	// calls, in the text of Redis's error; empty: it may. nil: it may run all.
 	Forbids func(args [][]byte) (errText string)

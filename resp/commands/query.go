@@ -11,7 +11,7 @@ func (e *Env) get(c *Command, args [][]byte) (errText string) {
 // mget is MGET key [key …].
 func (e *Env) mget(c *Command, args [][]byte) (errText string) {
 	values := perCase(answerNull, answerValue, answerValue, answerNull)
-	return c.many(args[1:], values, shapeArray, redlock.Leaf{})
+	return c.many(distinct(args[1:]), values, shapeArray, redlock.Leaf{})
 }
 
 // exists is EXISTS key [key …]; a key named twice counts twice.

@@ -61,6 +61,18 @@ func (r *Reply) Append(dst []byte, proto int) []byte {
 	return dst
 }
 
+// Size is an upper bound of the bytes that Append writes, apart from the digits of a Double.
+func (r *Reply) Size() int {
+	size := len(r.Text) + len("$1234567890\r\n\r\n")
+	if r.Kind == Int || r.Kind == Double {
+		size += len("-1234567890")
+	}
+	for i := range r.Items {
+		size += r.Items[i].Size()
+	}
+	return size
+}
+
 func (r *Reply) appendPairs(dst []byte, proto int) []byte {
 	n := len(r.Items)
 	if proto == 3 {

@@ -1,6 +1,10 @@
 package keyspace
 
-import "bytes"
+import (
+	"bytes"
+
+	"redlock-proxy/internal/resident"
+)
 
 // A group's size is about what its keys take in memory. It depends only on their names and
 // contents. A command that adds to a key computes its growth before it changes anything, and is
@@ -11,6 +15,10 @@ const (
 	maxSize = 1 << 20
 	// maxLockSize bounds a group including its plain locks, which have no limit outside the register.
 	maxLockSize = 64 << 20
+
+	// reserved is the room beyond these limits for a small key that names its group, and for
+	// Redisson's unlock marker. Other users can fill the group through its hash tag.
+	reserved = 64 << 10
 
 	perElement = 64             // what an element takes in memory besides its bytes
 	perKey     = perElement + 8 // the same for a key, with its encoded type and expiry
@@ -192,12 +200,16 @@ func (k *Keys) exceeds(keys ...growth) (errText string) {
 
 func (k *Keys) exceedsIn(key []byte, more int) (errText string) {
 	u := k.usageOf(key)
-	full, limit := u.size+more > maxSize, "1 MiB"
+	excess, limit := u.size+more-maxSize, "1 MiB"
 	if k.scope != nil && k.scope.Locks {
-		full, limit = u.size+u.locks+more > maxLockSize, "64 MiB"
+		excess, limit = u.size+u.locks+more-maxLockSize, "64 MiB"
 	}
-	if more <= 0 || !full {
+	if more <= 0 || excess <= 0 || excess <= reserved && k.mayUseReserve(key, more) {
 		return ""
 	}
 	return "OOM command not allowed: the keys of the group {" + string(Group(key)) + "} take more than " + limit
+}
+
+func (k *Keys) mayUseReserve(key []byte, more int) bool {
+	return (len(Group(key)) == len(key) || resident.Key(key)) && k.byName[string(key)].size(key)+more <= reserved
 }

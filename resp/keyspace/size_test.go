@@ -61,6 +61,11 @@ func checkLimit(t *testing.T, value, next []byte, grown int, args []string, now 
 	k = decoded(t, value)
 	k.Reserve(maxSize - grown + 1)
 	r := k.Do(words(args), now)
+	if !isOOM(&r) && slices.Contains(args, "g") { // the key that names the group has a reserve
+		k = decoded(t, value)
+		k.Reserve(maxSize + reserved - grown + 1)
+		r = k.Do(words(args), now)
+	}
 	if isOOM(&r) != (grown > 0) || isOOM(&r) && (k.Changed() || !bytes.Equal(k.Encode(nil), value)) {
 		t.Fatalf("%q without room for its %d bytes: %q, changed: %v", args, grown, r.Text, k.Changed())
 	}

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"slices"
 	"time"
 
 	"redlock-proxy/internal/prefetch"
@@ -17,6 +18,7 @@ func (j *job) Claim() bool {
 	if j.restartTTLs() {
 		return false
 	}
+	j.slot.Listed = len(j.slot.Reply) > 0 && j.slot.Reply[0] == '-' && j.failed() // then Settle lists it
 	if n == 0 {
 		return true
 	}
@@ -34,6 +36,13 @@ func (j *job) Claim() bool {
 		j.step() // the retries have already finished
 	}
 	return claimed == n
+}
+
+func (j *job) failed() bool {
+	if j.group != nil {
+		return j.group.err != nil
+	}
+	return slices.ContainsFunc(j.outs, func(out redlock.Outcome) bool { return out.Err != nil })
 }
 
 func (j *job) Valid() bool { return j.claimOps() && !j.storedLate() }

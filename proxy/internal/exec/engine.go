@@ -49,6 +49,7 @@ type Config struct {
 
 // Engine is the state that all connections share.
 type Engine struct {
+	building atomic.Int64 // see [Engine.Building]
 	Config
 	blocked blockedClients
 	watches watchIndex

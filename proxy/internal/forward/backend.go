@@ -5,6 +5,7 @@ import (
 
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/status"
 )
 
 // mayShare reports whether the command may use the shared backend connection. Other clients
@@ -37,7 +38,7 @@ func (c *Conn) backend() (*data.Conn, error) {
 	}
 	return c.reuse(&c.dedicated, func() (*data.Conn, error) {
 		if c.InTransaction() { // which was lost with the old connection
-			c.pipe.Kill()
+			c.pipe.CutOff(status.CutBackend)
 		}
 		return c.cfg.Redis.Connect(c.cfg.Context, c.client.DB, c.client.Proto)
 	})

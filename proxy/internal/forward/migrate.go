@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/commands"
 )
@@ -181,7 +182,7 @@ func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bo
 	replies, _ := conn.Ask([]string{"MULTI"}, words, []string{"EXEC"})
 	switch reply, ran := strings.CutPrefix(replies[2], "*1\r\n"); {
 	case conn.Lost(): // the outcome is unknown
-		c.pipe.Kill()
+		c.pipe.CutOff(status.CutBackend)
 	case !ran && replies[1][0] == '-':
 		slot.Answer(append(slot.Reply, replies[1]...))
 	case ran || reply[0] == '-':

@@ -72,6 +72,19 @@ func (p *Pipeline) Kill() {
 	p.disconnect(locked)
 }
 
+// CutOff is Kill with an entry in the journal, for a connection to the data backend that has
+// ended or a migration phase that has changed.
+func (p *Pipeline) CutOff(why status.Cut) {
+	text := "disconnected a client whose connection to the data backend ended; the outcome of its command is unknown"
+	if why == status.CutMigration {
+		text = "disconnected a client because the migration phase was not confirmed; the outcome of its command is unknown"
+	}
+	if state := p.State(); !state.Dead && !state.Closing {
+		p.cfg.Journal.CutOff(p.owner, why, text, nil)
+	}
+	p.Kill()
+}
+
 // fail is Kill for the holder of the write lock.
 func (p *Pipeline) fail() {
 	p.Kill()

@@ -58,6 +58,8 @@ type Ordering interface {
 // Slot is a command's position in the pipeline. Its exported fields belong to whoever
 // executes the command, until that completes the slot. Slots are recycled.
 type Slot struct {
+	Args    [][]byte // the command; nil if it could not be read
+	Listed  bool     // the journal has the details of its error reply, see [status.Journal.Failed]
 	Reply   []byte
 	Proto   int          // RESP version of the reply
 	Term    *moving.Term // migration term in which the reply is valid; nil for any
@@ -70,6 +72,7 @@ type Slot struct {
 	size    int  // bytes of the command
 	end     int  // end offset of the reply in the output buffer
 	partial bool // Reply is a fragment, see [Slot.Receive]
+	foreign bool // the reply is the data backend's
 	tracked tracked
 
 	job      Job

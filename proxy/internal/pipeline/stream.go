@@ -1,5 +1,7 @@
 package pipeline
 
+import "redlock-proxy/proxy/status"
+
 // A Slot is a data.Receiver and a Pipeline is a data.Client, so replies of the data backend
 // stream to the client without being buffered whole.
 
@@ -10,7 +12,7 @@ func (s *Slot) Receive(fragment []byte, last, others bool) {
 	if len(fragment) > initialReplySize && !others {
 		p.writeWhile(func() bool { return p.held > int64(p.cfg.MaxBytes) && p.head != s.seq })
 	}
-	s.Reply, s.partial = append(s.Reply, fragment...), wait
+	s.Reply, s.partial, s.foreign = append(s.Reply, fragment...), wait, true
 	p.mu.Lock()
 	if !p.dead {
 		s.ready = last || wait
@@ -23,7 +25,7 @@ func (s *Slot) Receive(fragment []byte, last, others bool) {
 }
 
 // Cut closes the client's connection, because the outcome of the command is unknown.
-func (s *Slot) Cut() { s.p.Kill() }
+func (s *Slot) Cut() { s.p.CutOff(status.CutBackend) }
 
 // Served writes the replies that have been received.
 func (p *Pipeline) Served() {

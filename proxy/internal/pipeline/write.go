@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/status"
 )
 
 const allBatches = -1
@@ -74,7 +75,7 @@ func (p *Pipeline) writeBlocking() {
 // writeConfirmed waits until the term of the next reply is confirmed, then continues with write.
 func (p *Pipeline) writeConfirmed(term *moving.Term) {
 	if !p.cfg.Moves.Confirm(term) {
-		p.Kill()
+		p.CutOff(status.CutMigration)
 	}
 	p.write(allBatches)
 }
@@ -142,7 +143,7 @@ func (p *Pipeline) claim() (lapsed *moving.Term) {
 		}
 		if s.outlivedTerm() {
 			if lapsed = s.Term; lapsed == nil {
-				p.Kill()
+				p.CutOff(status.CutMigration)
 			}
 			p.putBack(p.batch[i:])
 			p.batch = p.batch[:i]
@@ -158,6 +159,9 @@ func (p *Pipeline) claim() (lapsed *moving.Term) {
 		}
 		if s.OnClaim != nil {
 			s.OnClaim()
+		}
+		if len(s.Reply) > 0 && s.Reply[0] == '-' && !s.foreign {
+			p.cfg.Journal.Failed(p.owner, s.Args, string(bytes.TrimSpace(s.Reply[1:])), s.Listed)
 		}
 		p.pushProto = s.Proto
 		s.end = p.out.Add(s.Reply)

@@ -1,4 +1,4 @@
-package scriptkeys
+package scriptkeys_test
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/scriptkeys"
 )
 
 // In want, ? is an unknown part and a final ... marks an incomplete list.
@@ -41,11 +42,11 @@ var cases = []struct{ name, script, want string }{
 
 func keysOfCall(text string) string {
 	var found []string
-	script := Analyze([]byte(text), data.KeysOf)
+	script := scriptkeys.Analyze([]byte(text), data.KeysOf)
 	if !script.EachKey(nil, bytes.Fields([]byte("a b")), bytes.Fields([]byte("x y")), func(key []byte) { found = append(found, string(key)) }) {
 		found = append(found, "...")
 	}
-	return strings.ReplaceAll(strings.Join(found, " "), Unknown, "?")
+	return strings.ReplaceAll(strings.Join(found, " "), scriptkeys.Unknown, "?")
 }
 
 func TestEachKey(t *testing.T) {

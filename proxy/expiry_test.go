@@ -80,7 +80,7 @@ func TestKeyLastsForItsTTL(t *testing.T) {
 			t.Errorf("PTTL is %d (%v), want 200", left, err)
 		}
 		time.Sleep(199 * time.Millisecond)
-		other.sayEach("EXISTS k", ":1", setIfAbsent, ":0")
+		other.sayEach("EXISTS k", ":1", "DBSIZE", ":1", setIfAbsent, ":0")
 		holder.say(extendIfOne, ":1")
 		time.Sleep(100 * time.Millisecond)
 		other.say("SET k 2 NX", "$-1")
@@ -91,7 +91,8 @@ func TestExpiredKeyIsAbsentAtOnce(t *testing.T) {
 	forEachExpiring(t, func(t *testing.T, holder, other *keeper) {
 		time.Sleep(1001 * time.Millisecond)
 		expired := time.Now()
-		other.sayEach("GET k", "$-1", "EXISTS k", ":0", "PTTL k", ":-2", "TYPE k", "+none", "STRLEN k", ":0")
+		other.sayEach("GET k", "$-1", "EXISTS k", ":0", "PTTL k", ":-2", "TYPE k", "+none", "STRLEN k", ":0",
+			"KEYS *", "*0", "DBSIZE", ":0", "RANDOMKEY", "$-1")
 		holder.sayEach(extendIfOne, ":0", "PEXPIRE k 5000", ":0", "PERSIST k", ":0", "SET k 1 XX", "$-1", "SET k 2 XX", "$-1",
 			"GETDEL k", "$-1", "EXISTS k", ":0", "DEL k", ":0", "DELEX k IFEQ 1", ":0")
 		if waited := time.Since(expired); waited != 0 {
@@ -126,6 +127,14 @@ func TestWriteWaitsForThePaddingOfAnExpiredKey(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A script cannot wait for the keys that its KEYS has left out, so it sees them.
+func TestScriptListsAKeyInItsPadding(t *testing.T) {
+	forEachExpiring(t, func(_ *testing.T, _, other *keeper) {
+		time.Sleep(1001 * time.Millisecond)
+		other.say(`EVAL "return #redis.call('keys', '*')" 0`, ":1")
+	})
 }
 
 func TestExpiryAbortsAWatch(t *testing.T) {

@@ -134,7 +134,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	if cfg.Locks != nil {
 		s.engine.Register = cfg.Locks.Register
 		s.env.Keys = func(db int, pattern []byte) ([]string, error) {
-			return cfg.Locks.Keys(s.ctx, db, masters.KeyFilter{Pattern: pattern})
+			return cfg.Locks.Keys(s.ctx, db, masters.KeyFilter{Pattern: pattern, Expired: true})
 		}
 	}
 	var flush func(context.Context, int, func(string) bool) error

@@ -28,6 +28,9 @@ func (c *Copy) Lock() *Copy {
 	return c.Frozen
 }
 
+// InPadding reports whether the copy is a string that has only its padding left.
+func (c *Copy) InPadding() bool { return (&redlock.State{Kind: c.Kind, TTL: c.TTL}).InPadding() }
+
 // Remaining is the time that the key has left, in milliseconds.
 func (c *Copy) Remaining() int64 {
 	if c.TTL == redlock.NoTTL {

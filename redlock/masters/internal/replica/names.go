@@ -12,6 +12,9 @@ import (
 type KeyFilter struct {
 	Pattern []byte // as in KEYS; nil: any
 	Type    string // as in SCAN … TYPE; empty: any
+	// Expired includes the keys that have only their padding left. A list needs them if a write
+	// may depend on it.
+	Expired bool
 }
 
 // SizeOf is the number of bytes of some keys.
@@ -39,6 +42,9 @@ const (
 	TypeString = "string"
 	TypeHash   = "hash"
 )
+
+// TypeExpired stands for a string that has only its padding left.
+const TypeExpired = "expired"
 
 // InlineBytes is the size of the largest group that is decoded from a master's copy. A larger
 // one is read through the register.

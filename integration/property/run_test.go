@@ -12,7 +12,7 @@ import (
 )
 
 // Expiries start at an hour and lie 5 % apart, and a sequence uses each at most
-// once. So no key expires, and no comparison depends on the speed of the machine.
+// once. So no key expires by itself, and no comparison depends on the speed of the machine.
 const (
 	expiryCount     = 64
 	expiryRatio     = 1.05
@@ -82,6 +82,8 @@ func (r *run) step(s step) {
 		r.pipeline(s)
 	case transaction:
 		r.atomic(s, slices.Concat([][]string{{"MULTI"}}, r.render(s.commands), [][]string{{"EXEC"}}))
+	case expiry:
+		r.expire(r.keys[0])
 	case script:
 		r.atomic(s, [][]string{r.script(s)})
 	}

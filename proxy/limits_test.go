@@ -102,16 +102,33 @@ func BenchmarkThousandLocks(b *testing.B) {
 	}
 }
 
-// The signal is pushed after the reply, but must not outlive the second that the script gave it.
-func TestReleaseSignalLeavesTimeForItsPush(t *testing.T) {
+// signalingRelease releases a lock and wakes a waiter, as python-redis-lock does.
+const signalingRelease = `EVAL "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 1 end redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) ` +
+	`redis.call('pexpire', KEYS[2], 1000) redis.call('del', KEYS[1]) return 0" 2 lock signal token`
+
+// The signal is stored after the reply, but must not outlive the second that the script gave it.
+func TestReleaseSignalLastsAlmostASecond(t *testing.T) {
 	keepStory(t, func(t *testing.T, s *Server) {
 		c := newKeeper(t, s)
-		c.say("SET lock token NX EX 600", "+OK")
-		c.say(`EVAL "redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], 1000) `+
-			`if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end" 2 lock signal token`, ":1")
-		time.Sleep(850 * time.Millisecond)
-		c.say("LLEN signal", ":1")
+		for range 2 { // the second release finds a signal that is about to expire
+			c.say("SET lock token NX EX 600", "+OK")
+			c.say(signalingRelease, ":0")
+			time.Sleep(850 * time.Millisecond)
+			c.say("LLEN signal", ":1")
+		}
 		time.Sleep(100 * time.Millisecond)
 		c.say("LLEN signal", ":0")
+	})
+}
+
+func TestReleaseSignalPrecedesTheNextCommand(t *testing.T) {
+	keepStory(t, func(t *testing.T, s *Server) {
+		c := newKeeper(t, s)
+		for range 300 {
+			c.say("SET lock token NX EX 600", "+OK")
+			sent(t, c, c.replies, signalingRelease, ":0") // say would wait until the proxy is idle
+			c.say("RPUSH signal last", ":2")
+			c.say("DEL signal", ":1")
+		}
 	})
 }

@@ -109,7 +109,7 @@ func (j *job) publish() {
 	j.engine.publish(j.cmd.Publications())
 	if len(j.ops) == 1 && j.ops[0].Outcome.Applied {
 		for _, list := range j.cmd.Signals() {
-			go j.engine.signal(j.cmd.DB, list)
+			j.engine.signal(j.cmd.DB, list)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"cmp"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -110,21 +111,25 @@ func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error))
 }
 
 // signalTTL is less than the second that the script asked for, because that began before its reply.
-const signalTTL = "900"
+const signalTTL = 900
 
 // signal gives an empty list a short-lived element. Some release scripts wake a waiter that way.
+// It does not wait for the write, but queues it ahead of later commands on the list.
 func (e *Engine) signal(db int, list []byte) {
-	done := make(chan error, 1)
 	e.do(db, &keystore.Task{Keys: [][]byte{list}, Run: func(keys *keyspace.Keys) any {
-		if r := keys.Do([][]byte{[]byte("EXISTS"), list}, time.Now()); r.Int == 0 {
+		left := keys.Do([][]byte{[]byte("PTTL"), list}, time.Now()).Int
+		if left == -2 { // absent
 			keys.Do([][]byte{[]byte("RPUSH"), list, []byte("1")}, time.Now())
-			keys.Do([][]byte{[]byte("PEXPIRE"), list, []byte(signalTTL)}, time.Now())
+		}
+		if left != redlock.NoTTL && left < signalTTL/2 { // a waiter may be about to block
+			keys.Do([][]byte{[]byte("PEXPIRE"), list, []byte(strconv.Itoa(signalTTL))}, time.Now())
 		}
 		return nil
-	}}, func(_ keystore.Result, err error) { done <- err })
-	if <-done == nil {
-		e.blocked.pushed(db, [][]byte{list})
-	}
+	}}, func(_ keystore.Result, err error) {
+		if err == nil {
+			e.blocked.pushed(db, [][]byte{list})
+		}
+	})
 }
 
 func (e *Engine) publish(messages []commands.Publication) {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Capacity is the maximum number of grants, which take 9.6 MB.
+// Capacity is the maximum number of grants, which take 10.6 MB.
 const Capacity = shards * maxSets * ways
 
 var seed = maphash.MakeSeed()
@@ -100,7 +100,8 @@ func (t *Table) Put(l Lock, update func(*Grant)) {
 }
 
 // Update calls update on the grant of a lock, if there is one. A grant that is left
-// without an ID, an expiry and a server is removed.
+// without an ID, an expiry and a server is removed, unless it stands for the other holders of a
+// shared lock in [Table.HasKey].
 func (t *Table) Update(l Lock, update func(*Grant)) {
 	s := t.lock(l.Key)
 	defer s.mu.Unlock()
@@ -110,7 +111,7 @@ func (t *Table) Update(l Lock, update func(*Grant)) {
 			return
 		}
 	}
-	if update(&e.Grant); e.ID == 0 && e.Expiry == 0 && e.Server == 0 {
+	if update(&e.Grant); e.isEmpty() && (!e.shared || e.Superseded) {
 		*tag = free
 	}
 }

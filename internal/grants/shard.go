@@ -28,7 +28,10 @@ type shard struct {
 type entry struct {
 	hash, token uint64
 	Grant
+	shared bool // an earlier grant of the key was not released
 }
+
+func (e *entry) isEmpty() bool { return e.ID == 0 && e.Expiry == 0 && e.Server == 0 }
 
 func (l Lock) superseded() uint64 { return l.Key ^ bits.RotateLeft64(l.Token, 1) }
 
@@ -82,13 +85,16 @@ func (s *shard) supersede(latest *entry, latestTag *byte, l Lock) *entry {
 	if e, tag := s.find(l.superseded()); e != nil {
 		grant, *tag = e.Grant, free
 	}
+	shared := latest != nil && (latest.shared || latest.Unreleased())
 	if latest != nil {
 		old := *latest
 		old.hash, old.Superseded, *latestTag = Lock{l.Key, old.token}.superseded(), true, free
-		*s.insert(old.hash) = old
+		if !old.isEmpty() {
+			*s.insert(old.hash) = old
+		}
 	}
 	e := s.insert(l.Key)
-	e.token, e.Grant = l.Token, grant
+	e.token, e.Grant, e.shared = l.Token, grant, shared
 	return e
 }
 

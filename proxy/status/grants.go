@@ -76,22 +76,33 @@ func (j *Journal) noteChange(c *Command, ch change, now time.Time) {
 	default:
 		return
 	}
+	j.granted(c, ch.key, token, ch.leaf.TTL, ch.acquired(), now)
+}
+
+// granted records an acquire or an extend.
+func (j *Journal) granted(c *Command, key, token []byte, ttl int64, acquired bool, now time.Time) {
 	at := j.grants.Time(now)
-	j.grants.Put(grants.LockOf(c.DB, ch.key, token), func(g *grants.Grant) {
-		if ch.leaf.TTL != redlock.KeepTTL {
-			g.SetTTL(at, ch.leaf.TTL)
+	j.grants.Put(grants.LockOf(c.DB, key, token), func(g *grants.Grant) {
+		if ttl != redlock.KeepTTL {
+			g.SetTTL(at, ttl)
 		}
-		if ch.acquired() {
+		if acquired {
 			g.Granted, g.Server, g.Client, g.Addr = at, j.server, c.Client.ID(), c.Client.Addr()
 		}
 	})
 }
 
+// The messages of --log-locks.
+const (
+	logTaken    = "lock taken"
+	logReleased = "lock released"
+)
+
 func (j *Journal) logChange(c *Command, ch change) {
 	switch {
 	case ch.acquired():
-		j.logLock(c, ch.key, "lock taken")
+		j.logLock(c, ch.key, logTaken)
 	case ch.leaf.Effect == redlock.Delete:
-		j.logLock(c, ch.key, "lock released")
+		j.logLock(c, ch.key, logReleased)
 	}
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 // holding is who holds a lock.
 type holding struct {
 	Client string
+	More   int           // further holders of a shared lock, through the same proxy
 	Proxy  string        // that it was taken through; empty: this one
 	Age    time.Duration // since it was granted, when a proxy answers; here it is …
 	since  time.Time
@@ -26,19 +28,23 @@ type holding struct {
 
 // text is for people; without a holder nobody knows it.
 func (h *holding) text() string {
-	switch {
-	case h == nil:
+	if h == nil {
 		return "unknown"
-	case h.Proxy != "":
-		return h.Client + ", through " + h.Proxy
 	}
-	return h.Client
+	text := h.Client
+	if h.More > 0 {
+		text += fmt.Sprintf(" and %d more", h.More)
+	}
+	if h.Proxy != "" {
+		text += ", through " + h.Proxy
+	}
+	return text
 }
 
 // holder is who got a lock through this proxy lately, or what others said.
 func (j *Journal) holder(db int, l *masters.SurveyedLock, others map[string]*holding) *holding {
 	g := j.grants.Get(grants.Lock{Key: grants.HashKey(db, []byte(l.Key)), Token: l.Token})
-	if g.Server != j.server {
+	if l.NoString || g.Server != j.server {
 		return others[l.Key]
 	}
 	h := &holding{Client: g.Addr + " (disconnected)", since: j.started.Add(g.Granted - j.grants.Time(j.started))}
@@ -77,12 +83,18 @@ func newOthers(j *Journal) *others {
 	return o
 }
 
-// holders returns who holds those of some locks, which were read since a moment, that
-// were not taken through this proxy, as far as the others know.
+// holders returns the holders that a lock's token does not show: those of collections, and those
+// that other proxies know. The locks were read after the given time.
 func (o *others) holders(db int, locks []masters.SurveyedLock, read time.Time) map[string]*holding {
-	known, n := make(map[string]*holding), note{ID: rand.Text(), DB: db}
+	var collections []string
 	for i := range locks {
-		if l := &locks[i]; len(n.Keys) < mostAsked && l.Agreed == masters.Majority && !l.NoString && o.journal.holder(db, l, nil) == nil {
+		if locks[i].NoString && locks[i].Agreed == masters.Majority {
+			collections = append(collections, locks[i].Key)
+		}
+	}
+	known, n := o.journal.registerHolders(db, collections), note{ID: rand.Text(), DB: db}
+	for i := range locks {
+		if l := &locks[i]; len(n.Keys) < mostAsked && l.Agreed == masters.Majority && o.journal.holder(db, l, known) == nil {
 			n.Keys = append(n.Keys, []byte(l.Key))
 		}
 	}
@@ -120,11 +132,18 @@ func (o *others) answer(question note) note {
 		}
 	}
 	unread.Wait()
+	var inRegister []string
+	for _, op := range ops {
+		if op.Outcome.Err == nil && op.Outcome.State.Kind != redlock.Text {
+			inRegister = append(inRegister, string(op.Swap.Key))
+		}
+	}
+	known := j.registerHolders(question.DB, inRegister)
 	for place, op := range ops {
 		q.Claim(op) // holds: nothing was granted
 		q.Settle(op)
 		held := masters.SurveyedLock{Key: string(op.Swap.Key), Token: grants.Hash(op.Outcome.State.Value)}
-		if h := j.holder(question.DB, &held, nil); h != nil && op.Outcome.Err == nil {
+		if h := j.holder(question.DB, &held, known); h != nil && op.Outcome.Err == nil {
 			h.Age, h.Proxy = time.Since(h.since), j.cfg.Name
 			answer.Holders[place] = h
 		}

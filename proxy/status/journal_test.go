@@ -57,7 +57,7 @@ func TestLocksTable(t *testing.T) {
 		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s 10.1.1.1:5 (disconnected)",
 		`"lock b\n" ` + mask(5) + " 5ms 1/3 no majority, 2 tokens - unknown - unknown",
 		strings.Repeat("k", 100) + "… " + mask(5) + " 1h30m 1/3 undecided - unknown - unknown",
-		"list - none 2/3 held, not a string - unknown - unknown"}
+		"list - none 2/3 stored - unknown - unknown"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}

@@ -90,8 +90,8 @@ func (s *snapshot) locks(now time.Time) iter.Seq2[*databaseLocks, *masters.Surve
 	return func(yield func(*databaseLocks, *masters.SurveyedLock) bool) {
 		for i := range s.databases {
 			for _, l := range s.databases[i].survey.Locks {
-				if l.NoString || l.Agreed == masters.Minority {
-					continue // no lock, or what a failed attempt left
+				if l.Agreed == masters.Minority {
+					continue // what a failed attempt left
 				}
 				if l.TTL >= 0 {
 					if l.TTL -= max(0, now.Sub(s.at)); l.TTL <= 0 {

@@ -57,6 +57,9 @@ func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 		more = "+"
 	}
 	for d, l := range seen.locks(now) {
+		if isData(l) && !l.Disputed && j.holder(d.db, l, d.others) == nil {
+			continue
+		}
 		if l.Agreed == masters.Majority {
 			held++
 		} else {

@@ -41,6 +41,8 @@ func (j *Journal) LocksTable(ctx context.Context, db int, f masters.KeyFilter, n
 			h := j.holder(db, &l, others)
 			if h != nil {
 				age = wholeSeconds(time.Since(h.since))
+			} else if isData(&l) && l.Agreed == masters.Majority {
+				shown.State = "stored"
 			}
 			row(quote(shown.Key), shown.Token, shown.TTL, shown.Copies, shown.State, fence, age, dash(j.waiting(db, l.Key)), h.text())
 		}
@@ -173,8 +175,7 @@ func (j *Journal) shown(masters int, l *masters.SurveyedLock) shownLock {
 	case l.Copies == 0: // only a placeholder is left
 		shown.Token, shown.TTL = "-", "-"
 	case l.NoString:
-		shown.Token, shown.State = "-", shown.State+", not a string"
-		return shown
+		shown.Token = "-"
 	case l.Values > 1:
 		shown.State += fmt.Sprintf(", %d tokens", l.Values)
 	}

@@ -108,10 +108,16 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 			return fault(OtherGroup(key, k.group))
 		}
 	}
+	var r Reply
 	if k.now = now; c.does&changes != 0 {
-		return k.write(c, args, keys)
+		r = k.write(c, args, keys)
+	} else {
+		r = c.run(k, args)
 	}
-	return c.run(k, args)
+	if k.observer != nil {
+		k.observer.Observe(args, keys, c.does&changes != 0, r)
+	}
+	return r
 }
 
 // Cost estimates the work of a command, in units of about one step of a script.

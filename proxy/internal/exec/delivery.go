@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/prefetch"
+	"redlock-proxy/proxy/internal/locktrace"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
 )
@@ -66,8 +67,9 @@ func (j *job) Changed() bool {
 }
 
 func (j *job) Announce(at time.Time) {
-	if j.group == nil && len(j.ops) > 0 {
-		c := j.record()
+	if c := j.record(); j.group != nil {
+		j.engine.Journal.Using(&c, j.uses(), at)
+	} else if len(j.ops) > 0 {
 		j.engine.Journal.Replying(&c, at)
 	}
 }
@@ -78,9 +80,18 @@ func (j *job) Settle(at time.Time) {
 	}
 	if c, g := j.record(), j.group; g != nil {
 		j.engine.Journal.Ran(&c, g.name(), g.ran.Changed, g.err, at)
+		j.engine.Journal.Used(&c, j.uses(), at)
 	} else if len(j.ops) > 0 {
 		j.engine.Journal.Replied(&c, at)
 	}
+}
+
+// uses returns what a proposal did with locks, unless its client gets an error instead.
+func (j *job) uses() []locktrace.Use {
+	if j.group.err != nil || len(j.slot.Reply) > 0 && j.slot.Reply[0] == '-' {
+		return nil
+	}
+	return j.group.uses
 }
 
 func (j *job) Abandon() {

@@ -18,6 +18,8 @@ type Copy struct {
 	Record *acceptor.Record
 	Frozen *Copy // the string lock in that record, if any
 	Owned  bool  // an accepted value has named this tagged key
+
+	Counter bool // in a survey: a string in the register that does not look like a lock
 }
 
 // Lock returns the string lock at the key, frozen or not, or nil.

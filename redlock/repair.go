@@ -64,10 +64,24 @@ func (r *repair) answer(place int, a Answer) {
 	if a.Status == Answered && a.Votes {
 		r.saw[place] = held{heard: true, kind: a.Before.Kind, token: string(a.Before.Value), id: a.Before.ID, end: a.End,
 			until: r.q.clock.Now().Milliseconds() + a.Before.TTL}
+	} else if a.Status == Answered && a.Before.Kind == Text {
+		r.rollBack(place, &held{kind: Text, token: string(a.Before.Value), id: a.Before.ID, end: a.End})
 	}
 	if r.left.Add(-1) == 0 {
 		r.finish()
 		r.then()
+	}
+}
+
+// rollBack removes the copy of a failed attempt from a master that does not vote. That must not
+// wait for its vote: a clock compensation changes the expiry by which the copy is recognized.
+func (r *repair) rollBack(place int, s *held) {
+	r.q.healing.mu.Lock()
+	defer r.q.healing.mu.Unlock()
+	if slices.ContainsFunc(r.d.tombstones, func(x tombstone) bool {
+		return x.master == r.voters.Masters[place] && x.noted <= r.began && s.holds(x.token, x.id) && s.end == x.end
+	}) {
+		r.remove(place, s)
 	}
 }
 

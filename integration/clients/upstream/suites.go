@@ -28,7 +28,7 @@ type suite struct {
 	known map[string]string
 }
 
-const busy = "on a busy machine a lock is free some milliseconds after its end"
+const busy = "they time the next grant, which waits for the padding of an expired lock"
 
 func suites() []suite {
 	return []suite{

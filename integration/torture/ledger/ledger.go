@@ -16,6 +16,8 @@
 //     nothing is claimed beyond s + t when the machine as a whole is known to
 //     have stood still between s and a.
 //
+// Reading and extending the lock work until s + t, as on Redis.
+//
 // Whoever gives a lock up (release, DEL, an extend to a shorter time) loses it
 // when the command is sent, since nobody knows when it is executed.
 package ledger
@@ -82,6 +84,7 @@ type Hold struct {
 	From       time.Duration
 	sent       time.Duration // of the acquire
 	until      time.Duration // by the promise, or when it was deleted; guarded by l.mu
+	visible    time.Duration // until when it can be read and extended; guarded by l.mu
 	gone       time.Duration // when it was given up; guarded by l.mu
 }
 
@@ -90,7 +93,7 @@ func (h *Hold) end() time.Duration { return min(h.until, h.gone) }
 
 // Grant notes a lock that a client was given, and checks it against all others.
 func (l *Ledger) Grant(client, name, token string, ttl time.Duration, sent, arrived time.Duration) *Hold {
-	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, sent: sent, gone: forEver}
+	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, sent: sent, visible: sent + ttl, gone: forEver}
 	h.until = l.until(ttl, sent, arrived)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +141,7 @@ func (h *Hold) GiveUp() {
 func (h *Hold) Extending(ttl time.Duration) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	h.until = min(h.until, h.l.Now()+ttl)
+	h.until, h.visible = min(h.until, h.l.Now()+ttl), min(h.visible, h.l.Now()+ttl)
 }
 
 // Extended notes that the extend succeeded.
@@ -147,7 +150,7 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
 	h.l.grants++
-	h.until = max(h.until, until)
+	h.until, h.visible = max(h.until, until), max(h.visible, sent+ttl)
 	k := h.l.key(h.Key)
 	for _, s := range k.erased {
 		h.erase(s)
@@ -159,7 +162,7 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 func (h *Hold) Denied(sent, arrived time.Duration, what string) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	if h.From <= sent && arrived < h.until && !h.l.key(h.Key).lateRelease(h, arrived) {
+	if h.From <= sent && arrived < min(h.until, h.visible-time.Millisecond) && !h.l.key(h.Key).lateRelease(h, arrived) {
 		h.l.violate(h.Key, fmt.Sprintf("%s, sent at %s and answered at %s, to %v", what, clock(sent), clock(arrived), h))
 	}
 }

@@ -16,6 +16,7 @@ type simEnd struct {
 
 	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
 	released map[string]bool      // tokens whose release was sent
+	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 }
 
 func (e *simEnd) begin(s *sim) {
@@ -34,7 +35,7 @@ func (e *simEnd) isBack(token string) {
 // release notes a release, which must leave nothing.
 func (e *simEnd) release(token string) {
 	if e.kill(token); e.released == nil {
-		e.released = map[string]bool{}
+		e.released, e.repaired = map[string]bool{}, map[string]*simProxy{}
 	}
 	e.released[token] = true
 }
@@ -44,6 +45,14 @@ func (e *simEnd) release(token string) {
 func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 	if e.released[token] && s.copiesOf(key, token) > len(s.members())/2 {
 		e.isBack(token)
+	}
+}
+
+// repairedLate notes a copy from repair that gives a released token a majority again. Only the
+// proxy that sent it can take it back.
+func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
+	if e.released[token] && p.s.copiesOf(key, token) > len(p.s.members())/2 {
+		e.repaired[token] = p
 	}
 }
 
@@ -92,6 +101,11 @@ func (e *simEnd) died(p *simProxy) {
 	for token, by := range e.attempts {
 		if by == p {
 			e.revive(token)
+		}
+	}
+	for token, by := range e.repaired {
+		if by == p {
+			e.isBack(token)
 		}
 	}
 	for _, b := range p.s.bystanders {

@@ -16,11 +16,13 @@ var trialCases = []struct{ commands, reason string }{
 	{"MULTI;SET a:lock t NX EX 600;PING;TIME;EXEC;MULTI;SET page v;EXEC", ""},
 	{"WATCH page;UNWATCH;WATCH a:lock;GET page;MULTI;DEL a:lock;EXEC", ""},
 	{"EVAL " + takeJob + " 1 bull:active bull:1", ""},
+	{"HSET h:lock u 1;HGET h:lock u;EVAL " + hashRelease + " 1 h:lock u;EVAL " + zsetAcquire + " 1 z:lock t", ""},
 	{"MSET b:17:lock t page:17 v", `"b:*:lock" is a lock and "page:*" is not (1)`},
 	{"MULTI;HSET worker seen 1;EXPIRE c:lock 600;EXEC", `"c:lock" is a lock and "worker" is not (1)`},
 	{"MULTI;DEL d:lock page;EXEC", `"d:lock" is a lock and "page" is not (1)`},
 	{"WATCH e:lock;MULTI;SET page v;EXEC", `"e:lock" is a lock and "page" is not (1)`},
 	{"EVALSHA " + digestOf(takeJob) + " 1 q:active q:17", `"q:*:lock" is a lock and "q:active" is not (1)`},
+	{`EVAL "return redis.call('xadd',KEYS[1],'*','a',1)" 1 g:lock`, `EVAL on "g:lock" is rejected on lock keys (1)`},
 	{"XADD f:lock * a 1", `XADD on "f:lock" is not supported on lock keys (1)`},
 }
 

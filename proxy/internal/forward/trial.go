@@ -104,7 +104,7 @@ func (c *Conn) rejectedByMasters(args [][]byte) string {
 	case route != descriptor.Keys, is(args, "watch"):
 		return ""
 	}
-	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); strings.HasPrefix(errText, "ERR") {
+	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); strings.HasPrefix(errText, "ERR") && !cmd.NeedsKeys() {
 		return prefix + " is rejected on lock keys" // errText may contain a value
 	}
 	return ""

@@ -36,6 +36,7 @@ func TestUnprotectedLocksAreNamedHoweverTheyAreTaken(t *testing.T) {
 		"plain":       {"SET $ t NX PX 600000", "DEL $"},
 		"hash":        {"EVAL " + hashAcquire + " 1 $ u", "EVAL " + hashRelease + " 1 $ u"},
 		"zset":        {"SCRIPT LOAD " + zsetAcquire + ";EVALSHA " + digestOf(zsetAcquire) + " 1 $ t", "EVAL " + zsetRelease + " 1 $ t"},
+		"semaphore":   {"EVAL " + zsetAcquire + " 1 $ t", `EVAL "return redis.call('zrem',KEYS[1],ARGV[1])" 1 $ t`},
 		"watch":       {"WATCH $;EXISTS $;MULTI;PSETEX $ 600000 1;EXEC", "DEL $"},
 		"field":       {"HSETNX $ reports 1", "HDEL $ reports"},
 		"setnx":       {"SETNX $ t", "EXPIRE $ 600"},

@@ -222,7 +222,7 @@ func (j *judge) reportRejected(families []*family, accepted []Finding) {
 		moved[k.shape] = true
 	}
 	for _, f := range families {
-		if len(f.patterns) == 0 && !moved[f.shape] && (f.named || f.rank == certain && !f.veto.isData) {
+		if len(f.patterns) == 0 && !moved[f.shape] && (f.named || f.rank == certain && f.evidence&(acquired|fieldAcquired) != 0 && !f.veto.isData) {
 			j.advice.Inseparable = append(j.advice.Inseparable, Finding{Pattern: f.shape, Keys: len(j.matches(f.shape)), Reason: f.veto.reason})
 		}
 	}

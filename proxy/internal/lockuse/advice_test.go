@@ -59,6 +59,8 @@ func TestAdvice(t *testing.T) {
 		{"WATCH decides", "WATCH run:1; EXISTS run:1; MULTI; b@0 SET x 1; PSETEX run:1 9 t; EXEC; DEL run:1", "run:*"},
 		{"a read in MULTI decides nothing", "MULTI; GET page; EXPIRE page 9; EXEC", ""},
 		{"a session", "SET session:1 v NX EX 9; SET session:2 v EX 9; DEL session:1", ""},
+		{"a session that never changes", "SET session:1 v NX EX 9; GET session:1; DEL session:1", "possible session:*"},
+		{"an owner check in the client", "SET lock:1 t NX EX 9; GET lock:1; DEL lock:1", "lock:*"},
 		{"a rate limiter", "EVALSHA s 1 rate:1; > get rate:1; > incr rate:1; > expire rate:1 9", "possible rate:*"},
 		{"data named like a lock", "INCR lock_count", "leave lock_count"},
 		{"idle keys", "stored app:7:mutex; stored blocklist:1; stored cache:1", "unverified app:*:mutex"},
@@ -84,6 +86,7 @@ func TestAdvice(t *testing.T) {
 		{"a token in KEYS", "SET a t NX; EVAL return~redis.call('del',KEYS[1]) 2 a token; > del a", "a"},
 		{"an unsupported command", lock("a") + "; SETBIT a 1 1", "leave a"},
 		{"database 16", "a@16 SET lock:1 t NX PX 9", "leave lock:*"},
+		{"a queue that checks its members", "EVALSHA s 2 q:delayed q:wait; > zscore q:delayed 1; > zrem q:delayed 1; > lpush q:wait 1", ""},
 		{"huey", "HSETNX results report 1; HDEL results report", "leave results"},
 		{"BullMQ", "EVALSHA s 2 q:wait q:active; > rpoplpush q:wait q:active; > set q:1:lock t PX 9;" +
 			"EVALSHA r 1 q:active; > get q:1:lock; > del q:1:lock; > lrem q:active 1 1", "leave q:*:lock"},
@@ -93,8 +96,9 @@ func TestAdvice(t *testing.T) {
 			"EVALSHA r 3 stock redisson_lock__channel:{stock} redisson_unlock_latch:{stock}:4f2c9a71; > get redisson_unlock_latch:{stock}:4f2c9a71;" +
 			"> hexists stock u; > hincrby stock u -1; > del stock; > set redisson_unlock_latch:{stock}:4f2c9a71 1 px 9;" +
 			"DEL redisson_unlock_latch:{stock}:4f2c9a71", "stock"},
-		{"Symfony's semaphore", "EVALSHA s 1 {pool}; > zrange {pool}:weight 0 -1; > zadd {pool}:time 1 t; > zadd {pool}:weight 1 t; > expire {pool}:weight 9;" +
-			"EVALSHA r 1 {pool}; > zrem {pool}:time t; > zrem {pool}:weight t", "pool"},
+		{"Symfony's semaphore", "EVALSHA s 1 {pool}; > zrange {pool}:weight 0 -1; > zscore {pool}:time t; > zadd {pool}:time 1 t; > zadd {pool}:weight 1 t;" +
+			"> expireat {pool}:weight 9; > expireat {pool}:time 9;" +
+			"EVALSHA e 1 {pool}; > zadd {pool}:time 2 t; > expireat {pool}:time 9; EVALSHA r 1 {pool}; > zrem {pool}:time t; > zrem {pool}:weight t", "pool"},
 	} {
 		if got := advise(tt.trace); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

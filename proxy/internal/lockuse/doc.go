@@ -14,7 +14,8 @@
 //     Only reads in a script, and WATCH, can decide about a write.
 //  3. Keys with the same shape form a family. A family is a lock if it is acquired and also
 //     released or named like a lock, or if a unit checks the owner before it releases or extends.
-//     A family that is only acquired is a possible lock. One that is only named so is unverified.
+//     A family that is only acquired, or is also read like a cache entry, is a possible lock.
+//     One that is only named so is unverified.
 //  4. A family's pattern is its shape, or else the shape of its hash tag. Lock names that differ in
 //     one segment share a pattern.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key

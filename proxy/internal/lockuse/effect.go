@@ -6,7 +6,7 @@ import (
 )
 
 // effect is what a command does to a key, as far as it matters for locks.
-type effect uint8
+type effect uint16
 
 const (
 	reads      effect = 1 << iota
@@ -17,6 +17,8 @@ const (
 	expires
 	deletes
 	compares // the command itself checks the owner
+	scripted
+	fetches // the client gets the value
 )
 
 // effectOf takes the name in lower case.
@@ -73,9 +75,11 @@ const (
 	released
 	ownerChecked // before a release or an extension
 	fieldAcquired
-	overwritten // unconditionally, in a unit that uses no lock
-	accompanies // in a unit that uses a lock
-	persistent  // it is stored without a TTL
+	fetched
+	overwritten   // unconditionally, in a unit that uses no lock
+	scriptWritten // the same, but by a script, which may extend a semaphore that way
+	accompanies   // in a unit that uses a lock
+	persistent    // it is stored without a TTL
 )
 
 // history follows one key through one unit.
@@ -97,11 +101,17 @@ func (h *history) evidence() (found evidence) {
 		found = acquired
 	case h.effects&createsField != 0:
 		found = fieldAcquired
-	case h.effects&writes != 0 && !h.conditional:
+	case h.effects&writes == 0, h.conditional:
+	case h.effects&scripted != 0:
+		found = scriptWritten
+	default:
 		found = overwritten
 	}
 	if h.effects&deletes != 0 {
 		found |= released
+	}
+	if h.effects&fetches != 0 {
+		found |= fetched
 	}
 	// A rate limiter also reads, writes and sets an expiry.
 	if h.checked && (h.effects&writes == 0 || h.effects&deletes != 0) {

@@ -42,6 +42,8 @@ func (f *family) classify() (rank, string) {
 		return unverified, "" // always rejected, with a reason
 	case f.has(overwritten):
 		return notLock, ""
+	case f.has(acquired|released|fetched) && !f.named:
+		return possible, "acquired and released, but also read like a cache entry"
 	case f.has(acquired | released):
 		return certain, "acquired and released"
 	case f.has(acquired) && f.named:
@@ -71,6 +73,9 @@ func (r *Recognizer) families() map[string]*family {
 		all[k.shape].evidence |= k.evidence
 	}
 	for _, f := range all {
+		if f.has(scriptWritten) && !f.has(acquired) {
+			f.evidence |= overwritten
+		}
 		f.rank, _ = f.classify()
 	}
 	return all

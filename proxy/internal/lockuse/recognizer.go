@@ -94,7 +94,7 @@ func (r *Recognizer) Line(line []byte) bool {
 		r.Flush()
 		r.clientCommand(name, e)
 	} else if r.current != nil {
-		r.apply(r.current, name, e.args, effectOf(name, e.args))
+		r.apply(r.current, name, e.args, effectOf(name, e.args)|scripted)
 	}
 	return true
 }
@@ -138,7 +138,11 @@ func (r *Recognizer) clientCommand(name string, e entry) {
 		}
 	default:
 		u.splittable = !u.transaction && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, name)
-		r.apply(u, name, e.args, effectOf(name, e.args)&^(reads|readsOwner))
+		does := effectOf(name, e.args) &^ (reads | readsOwner)
+		if name == "get" || name == "mget" {
+			does = fetches
+		}
+		r.apply(u, name, e.args, does)
 	}
 }
 
@@ -198,7 +202,7 @@ func (r *Recognizer) record(u *unit) {
 	for name, h := range u.used {
 		k, found := r.key(name), h.evidence()
 		if usesLock {
-			found = found&^overwritten | accompanies
+			found = found&^(overwritten|scriptWritten) | accompanies
 		}
 		if k.evidence |= found; u.db >= membership.MaxDatabases {
 			k.unserved = fmt.Sprintf("the masters have no database %d", u.db)

@@ -48,7 +48,7 @@ func StepOfScript(text []byte, keysOf scriptkeys.KeysOf) Step {
 		all |= effectOf(strings.ToLower(literal), nil) | effectOfSet([][]byte{[]byte(literal)})&^writes
 	}
 	switch {
-	case all&readsOwner != 0 && (all&deletes != 0 || all&(expires|writes) == expires):
+	case all&readsOwner != 0 && (all&deletes != 0 || all&(expires|writes) == expires), all&(deletes|writes|creates) == deletes:
 		return Follows
 	case all&(creates|createsField) != 0, all&(reads|writes|expires) == reads|writes|expires:
 		return Claims

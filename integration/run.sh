@@ -17,7 +17,7 @@ usage: integration/run.sh [OPTION...] [STEP...]
 
 With CI=1, --install is implied and a test that lacks a program fails.
 
-Steps (default: all except controllers, and core, which is part of integration):
+Steps (default: all except controllers, frameworks, and core, which is part of integration):
 EOF
 	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
 }
@@ -191,6 +191,11 @@ step_controllers() { # the chart under the Kubernetes controllers (seven minutes
 	[ -x "$(conda_prefix "$kubernetes")/bin/kube-apiserver" ] || install_conda "$kubernetes"
 	enter_integration
 	PATH=$PATH:$(conda_prefix "$kubernetes")/bin go test -vet=off -timeout 20m ./deploy -run '^TestControllers$' -v -controllers
+}
+
+step_frameworks() { # follow the advice for real frameworks (minutes; only by name)
+	enter_integration
+	go test -vet=off -timeout 20m -run '^TestFollowingTheAdvice$' -v . -frameworks
 }
 
 step_bench() { # a smoke run of the benchmark and of PGO profile collection

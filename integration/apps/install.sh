@@ -21,7 +21,7 @@ if [ -e package-lock.json ]; then
 	fi
 	exit
 fi
-if ! cmp -s requirements.txt .venv/installed.txt; then
+if [ -e requirements.txt ] && ! cmp -s requirements.txt .venv/installed.txt; then
 	rm -rf .venv
 	"${PYTHON:-python3}" -m venv .venv
 	.venv/bin/pip install --quiet --disable-pip-version-check --require-hashes --requirement requirements.txt

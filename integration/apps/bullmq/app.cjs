@@ -32,6 +32,12 @@ async function main() {
 	assert.deepEqual(await queue.getJobCounts("waiting", "active", "failed"), { waiting: 0, active: 0, failed: 0 })
 	assert.equal((await queue.getWorkers()).length, 3)
 	await Promise.all(workers.map((worker) => worker.close()))
+	if (process.env.BACKEND_URL) {
+		const lock = await locks.acquire(["lock:stock"], 300000)
+		await new Redis(process.env.BACKEND_URL).flushall()
+		await assert.rejects(locks.acquire(["lock:stock"], 1000, { retryCount: 0 }))
+		await lock.release()
+	}
 	console.log("the queue works")
 	process.exit(0)
 }

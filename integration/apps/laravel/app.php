@@ -100,4 +100,12 @@ foreach ($workers as $pid) {
 }
 same(JOBS, (int) $cache->get('sold'));
 same(0, $shop->queue->size());
+
+if ($backend = getenv('BACKEND_URL')) {
+    $held = fn () => $shop->redis->funnel('mail')->limit(1)->then(function () use ($backend, $cache, $shop) {
+        (new RedisManager(new Container(), 'phpredis', ['default' => ['url' => $backend]]))->flushall();
+        return [$cache->lock('lock:stock', 30)->get(), $shop->redis->funnel('mail')->limit(1)->block(0)->then(fn () => true, fn () => false)];
+    });
+    same([false, false], $cache->lock('lock:stock', 300)->get($held));
+}
 echo "the shop works\n";

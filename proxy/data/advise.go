@@ -37,8 +37,10 @@ func Advise(ctx context.Context, w io.Writer, addr dial.Addr, span time.Duration
 		}
 	}
 	a.Advice = a.seen.Advice()
-	a.write(w)
-	return nil
+	var text strings.Builder
+	a.write(&text)
+	_, err := io.WriteString(w, text.String())
+	return err
 }
 
 type adviser struct {

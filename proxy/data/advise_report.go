@@ -3,7 +3,6 @@ package data
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/url"
 	"strings"
 	"text/tabwriter"
@@ -21,7 +20,7 @@ type report struct {
 	window    window
 }
 
-func (r *report) write(w io.Writer) {
+func (r *report) write(w *strings.Builder) {
 	r.writeSource(w)
 	writeFindings(w, "Locks:", r.Locks)
 	writeFindings(w, "Possible locks. Add those that you recognize:", r.Possible)
@@ -42,7 +41,7 @@ func (r *report) write(w io.Writer) {
 	}
 }
 
-func (r *report) writeSource(w io.Writer) {
+func (r *report) writeSource(w *strings.Builder) {
 	if r.window.denied != "" {
 		fmt.Fprintf(w, "%s denies MONITOR (%s).\nAll advice is unverified: it rests on key names. See the patterns of common frameworks in docs/migration.md.\n",
 			r.addr.Address, r.window.denied)
@@ -55,15 +54,15 @@ func (r *report) writeSource(w io.Writer) {
 	fmt.Fprintf(w, "Lock libraries recognized by their cached scripts: %s\n", orNone(r.libraries))
 }
 
-func writeFindings(w io.Writer, title string, findings []lockuse.Finding) {
+func writeFindings(w *strings.Builder, title string, findings []lockuse.Finding) {
 	if len(findings) == 0 {
 		return
 	}
 	fmt.Fprintf(w, "\n%s\n", title)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "  PATTERN\tKEYS\tWHY")
+	_, _ = fmt.Fprintln(table, "  PATTERN\tKEYS\tWHY")
 	for _, f := range findings {
-		fmt.Fprintf(table, "  %q\t%d\t%s\n", f.Pattern, f.Keys, f.Reason)
+		_, _ = fmt.Fprintf(table, "  %q\t%d\t%s\n", f.Pattern, f.Keys, f.Reason)
 	}
 	_ = table.Flush()
 }
@@ -88,7 +87,7 @@ If proxies already run with --lock-keys, keep that flag in step 1, and add its p
 See docs/migration.md.
 `
 
-func (r *report) writeProcedure(w io.Writer, findings []lockuse.Finding) {
+func (r *report) writeProcedure(w *strings.Builder, findings []lockuse.Finding) {
 	patterns := make([]string, len(findings))
 	for i, f := range findings {
 		patterns[i] = f.Pattern

@@ -88,6 +88,7 @@ type Config struct {
 	LogLevel        slog.Level
 	LogLocks        string   // pattern of keys; empty: none
 	LogLockPatterns []string // further patterns
+	MetricsKeys     []string // patterns of the keys that get their own metrics
 
 	// OKToStop makes Healthcheck wait until a master may be stopped, for at most OKToStopTimeout.
 	OKToStop        bool

@@ -140,6 +140,8 @@ func observability(p *parser) []*option {
 			usage: "basic authentication password (any user name) for the status page and /metrics; visible in the process list, so prefer the file"},
 		{group: g, name: "metrics-password-file", arg: "path", set: text(&p.metricsPassFile),
 			usage: "file with the metrics password; reloaded on change and on SIGHUP"},
+		{group: g, name: "metrics-keys", arg: "patterns", repeats: true, set: p.patterns("metrics-keys", &p.MetricsKeys),
+			usage: "export hold time, denials and overruns for each pattern, like 'job:*,cron:*'; a key counts for its first match"},
 		{group: g, name: "status-page", arg: "true|false", def: "true", set: yesNo(&p.StatusPage),
 			usage: "serve the status page, which shows lock keys and client addresses"},
 		{group: g, name: "log-format", arg: "text|json", def: "text", set: oneOf(&p.LogFormat, "text", "json"),

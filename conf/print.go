@@ -67,6 +67,8 @@ func (p *parser) shown(o *option) string {
 		return waitList(p.Waits)
 	case o.name == "log-locks":
 		return strings.Join(p.LogLockPatterns, ",")
+	case o.name == "metrics-keys":
+		return strings.Join(p.MetricsKeys, ",")
 	case o.name == "unique-tokens":
 		return strings.Join(p.UniqueTokens, ",")
 	case o.name == "lock-keys":

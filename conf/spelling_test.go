@@ -104,6 +104,7 @@ func TestOrdinarySpellingsEqualTheCleanOne(t *testing.T) {
 		"--masters=[::1]:1,[::1]:2":          {"--masters=[::1]:1 [::1]:2"},
 		"--masters=a":                        {"--masters=a|--masters=a", "--masters=b|--masters=|--masters=a"},
 		"--wait=a*=1s,b*=2s":                 {"--wait=b*=2s|--wait=a*=1s", "--wait=a* = 1s\nb*=2s,", `--wait=["a*=1s","b*=2s"]`, `--wait="a*=1s", "b*=2s"`},
+		"--metrics-keys=a*,b*":               {"--metrics-keys=a*|--metrics-keys=b*"},
 		"--log-locks=a*,b*":                  {"--log-locks=a*|--log-locks=b*", "--log-locks=a*\nb*,", `--log-locks=["a*","b*"]`},
 		"--allow-flush=true|--maxclients=1":  {"--allow-flush|--maxclients|1", "--maxclients|1|--allow-flush"},
 		"healthcheck|--allow-flush=true":     {"--allow-flush|healthcheck"},

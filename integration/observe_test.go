@@ -151,7 +151,7 @@ func metricNames(text string) []string {
 func TestPrometheusScrapesTheProxy(t *testing.T) {
 	prometheus := tool(t, "prometheus")
 	m := startMasters(t, 3)
-	p := startProxy(t, m)
+	p := startProxy(t, m, "--metrics-keys", "busy:*")
 	server := startPrometheus(t, prometheus, p.Metrics)
 	c := dial(t, p.Addr)
 	keepBusy(t, p.Addr)

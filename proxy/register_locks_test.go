@@ -121,9 +121,9 @@ func (w *lockLab) denials() (rows []string) {
 	return rows
 }
 
-func forEachExclusiveLock(t *testing.T, f func(t *testing.T, w *lockLab, lock lockScripts), change ...func(*Config)) {
+func forEachExclusiveLock(t *testing.T, f func(t *testing.T, w *lockLab, lock lockScripts)) {
 	for name, lock := range map[string]lockScripts{"hash": redissonLock, "write lock": redissonWriter, "sorted set": symfonyWriter, "string": countedString} {
-		t.Run(name, func(t *testing.T) { watchLocks(t, func(t *testing.T, w *lockLab) { f(t, w, lock) }, change...) })
+		t.Run(name, func(t *testing.T) { watchLocks(t, func(t *testing.T, w *lockLab) { f(t, w, lock) }) })
 	}
 }
 

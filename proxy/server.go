@@ -110,7 +110,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	s.journal = status.New(status.Config{
 		Data: behind, Hazards: s.hazards(),
 		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: waiters, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
-		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns,
+		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns, MetricsKeys: s.cfg.MetricsKeys,
 		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,
 	})
 	cfg.Metrics.attach(s.journal)

@@ -87,6 +87,7 @@ type Config struct {
 	Logger          *slog.Logger // nil: slog.Default
 	LogLocks        string       // pattern of the keys whose locks are logged; empty: none
 	LogLockPatterns []string     // further patterns
+	MetricsKeys     []string     // patterns of the keys that get their own metrics
 	Locks           Locks
 	Data            *data.Redis // what is no lock; nil: it is refused
 

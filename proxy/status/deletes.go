@@ -26,6 +26,7 @@ func (j *Journal) deleted(c *Command, key, token []byte) bool {
 		}
 	})
 	j.grants.MarkDeleted(lock.Key)
+	j.noteHold(c, key, &holder)
 	if old := j.grants.TakeLapsed(lock.Key); j.isFormerHolder(c.Client, &old, &holder) {
 		j.noteOverrun(c, key, &old, overrunTaken, "it deleted another client's lock")
 	}

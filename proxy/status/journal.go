@@ -36,6 +36,7 @@ type Config struct {
 	Logger          *slog.Logger
 	LogLocks        string   // pattern of the keys whose locks are logged; empty: none
 	LogLockPatterns []string // further patterns
+	MetricsKeys     []string // patterns of the keys that get their own metrics
 
 	EmbeddedMasters int // 0 with real masters
 	Notices         []Notice
@@ -123,6 +124,7 @@ type Journal struct {
 	failures  failures
 	failing   failing
 	contended contended
+	byKey     keyMetrics
 	slow      slowlog
 	pace      pace
 
@@ -136,6 +138,7 @@ type Journal struct {
 // New returns the journal of a proxy that starts now.
 func New(c Config) *Journal {
 	j := &Journal{metrics: newMetrics(&c), cfg: c, started: time.Now(), marks: newMarker(), grants: grantsOf(c.Locks), server: rand.Uint32() | 1}
+	j.byKey = newKeyMetrics(j.metrics, c.MetricsKeys)
 	j.others = newOthers(j)
 	return j
 }
@@ -218,6 +221,7 @@ func (j *Journal) noteDenials(c *Command, now time.Time) {
 }
 
 func (j *Journal) noteDenial(c *Command, key []byte, now time.Time) {
+	j.byKey.denied(key)
 	j.contended.deny(grants.HashKey(c.DB, key), c.DB, key, now, c.Client.ID())
 }
 

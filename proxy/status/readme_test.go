@@ -95,7 +95,7 @@ func TestTheOtherRedisIsToldOf(t *testing.T) {
 
 // TestTheReadmeHasEveryMetric, with its labels, and no other.
 func TestTheReadmeHasEveryMetric(t *testing.T) {
-	j := New(Config{Locks: locktest.InAllStates(), Certificates: []Certificate{testCertificates{}}, Data: testData{}, Queue: inLine{}, Commands: []string{"ping"},
+	j := New(Config{Locks: locktest.InAllStates(), Certificates: []Certificate{testCertificates{}}, Data: testData{}, Queue: inLine{}, Commands: []string{"ping"}, MetricsKeys: []string{"job:*"},
 		Hazards: func() (patterns, backend Notice) { return }})
 	families, err := j.registry.Gather()
 	if err != nil {

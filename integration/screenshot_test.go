@@ -43,6 +43,14 @@ func TestStatusPageScreenshot(t *testing.T) {
 	if !eval[bool](b, `document.getElementById("failures").offsetTop < document.getElementById("locks").offsetTop`) {
 		t.Error("failures are not above the lock table")
 	}
+	b.show("light", 1366, 650)                // a laptop's screen of 768 lines, less the browser's bars
+	eventually(t, time.Minute, func() error { // the masters come first until all is well
+		if below := eval[float64](b, `document.querySelector("#locks table").getBoundingClientRect().bottom - innerHeight`); below > 0 {
+			return fmt.Errorf("the lock table ends %.0f pixels below a laptop's screen", below)
+		}
+		return nil
+	})
+	b.show("light", 1280, 900)
 	if *screenshot != "" {
 		generateTraffic(t, c, 90*time.Second)
 		m[2].Kill()

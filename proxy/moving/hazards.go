@@ -45,7 +45,7 @@ type findings struct {
 // Hazards says whether proxies differ in their patterns, and whether the backend has lock keys
 // that the masters do not know. Neither matters while all locks are on the backend.
 func (m *Moves) Hazards() (patterns, backend Hazard) {
-	t, f := m.Present(), &m.findings
+	t, f := m.Present(), m.findings
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.differing) > 0 && (t == nil || t.Place() != membership.OnData) {
@@ -89,7 +89,7 @@ func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 
 func (m *Moves) watchPeers(ctx context.Context, log *slog.Logger) {
 	var warning sync.Once
-	f := &m.findings
+	f := m.findings
 	note := func(addresses []string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()

@@ -71,11 +71,13 @@ type Moves struct {
 	term        atomic.Pointer[Term]
 	mu          sync.Mutex // held to change the term
 	peers       atomic.Pointer[peers]
-	findings    findings
+	findings    *findings
 }
 
 // New returns what masters say. redis is nil where there is no other.
-func New(locks Locks, redis *data.Redis) *Moves { return &Moves{locks: locks, Redis: redis} }
+func New(locks Locks, redis *data.Redis) *Moves {
+	return &Moves{locks: locks, Redis: redis, findings: new(findings)}
+}
 
 // Present is the latest term, nil as long as there was none.
 func (m *Moves) Present() *Term {

@@ -27,3 +27,14 @@ func (k *Keys) Unhide() (ms int64) {
 	k.hidden = nil
 	return ms
 }
+
+// Over returns the milliseconds until the grace of these keys ends, or 0 if the TTL of none has
+// ended. It does not see hidden keys.
+func (k *Keys) Over(names [][]byte) (ms int64) {
+	for _, name := range names {
+		if e := k.byName[string(name)]; e != nil && e.ttl != 0 && e.left <= 0 {
+			ms = max(ms, e.left+k.grace(e.ttl))
+		}
+	}
+	return ms
+}

@@ -94,7 +94,7 @@ func TestAdviseEndsItsWindow(t *testing.T) {
 	c := dial(t, r.Addr())
 	out := adviseDuring(t, c, r.Addr(), func() {
 		expect(t, c, "+OK", "SET", "lock:1", "t", "NX")
-		expect(t, c, "+PONG", "PING") // the last command before the limit may be an incomplete script
+		expect(t, c, "+PONG", "PING")                                     // the last command before the limit may be an incomplete script
 		expect(t, c, "+OK", "SET", "large", strings.Repeat("\n", 11<<20)) // MONITOR shows each as two bytes
 		expect(t, c, "+OK", "SET", "late-lock", "t", "NX")
 	})

@@ -96,7 +96,7 @@ func (m *Moves) watchPeers(ctx context.Context, log *slog.Logger) {
 		f.differing = addresses
 	}
 	for ctx.Err() == nil {
-		err, pause := m.Redis.WatchPeers(ctx, note), reconnectPause
+		err, pause := m.WatchPeers(ctx, note), reconnectPause
 		note(nil)
 		if _, denied := errors.AsType[*data.DeniedError](err); denied {
 			warning.Do(func() {
@@ -113,12 +113,12 @@ func (m *Moves) watchBackend(ctx context.Context, log *slog.Logger) {
 	var scanned *Term
 	var due time.Time
 	var warning sync.Once
-	for ; ctx.Err() == nil && len(m.Redis.LockKeys()) > 0; dial.Pause(ctx, lease/2) {
+	for ; ctx.Err() == nil && len(m.LockKeys()) > 0; dial.Pause(ctx, lease/2) {
 		t, begun := m.Present(), time.Now()
 		if _, up := m.Redis.State(); !up || t == nil || t.Place() != membership.OnMasters || t == scanned && begun.Before(due) {
 			continue
 		}
-		left, err := m.Redis.Locks(ctx)
+		left, err := m.Locks(ctx)
 		pause := rescanSoon
 		switch {
 		case err != nil && ctx.Err() == nil:

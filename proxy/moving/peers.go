@@ -87,7 +87,7 @@ func (p *peers) note(complete bool, from ...introduction) []data.Routing {
 // routings returns those of all proxies, or the reason why their locks cannot move to a place.
 func (m *Moves) routings(to membership.Phase) ([]data.Routing, error) {
 	all, err := m.peers.Load().ask()
-	own := m.Redis.Routing()
+	own := m.Routing()
 	all = append(all, own)
 	digests := map[string]string{} // by application
 	for _, r := range all {

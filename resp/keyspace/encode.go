@@ -136,7 +136,7 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 	for len(d.rest) > 0 && !d.bad {
 		name := d.bytes()
 		e := d.entry()
-		if !k.survives(e, age) {
+		if d.bad || !k.survives(e, age) {
 			continue
 		}
 		k.decoded, entries = append(k.decoded, string(name)), append(entries, e)

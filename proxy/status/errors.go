@@ -84,7 +84,7 @@ func (f *failure) describe(why cause, args [][]byte) {
 		f.reason = resultInvalid.String()
 	}
 	first := 0
-	if len(args) > 0 {
+	if len(args) > 0 && !strings.HasPrefix(f.text, "NOAUTH") { // before login, any word may be a password
 		first = commands.AccessOf(args).First
 	}
 	if 0 < first && first < len(args) {

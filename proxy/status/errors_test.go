@@ -50,8 +50,11 @@ func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
 	for _, text := range documentedErrors(t) {
 		j := New(Config{Logger: slog.New(slog.DiscardHandler)})
 		j.Failed(peer{}, words("SET|key|secret"), text, false)
-		why := causeOf(text)
-		if listed := j.failures.latest(2); len(listed) != 1 || listed[0].key != "key" || j.errors[why].Load() != 1 {
+		why, key := causeOf(text), "key"
+		if strings.HasPrefix(text, "NOAUTH") {
+			key = "" // it may be a password
+		}
+		if listed := j.failures.latest(2); len(listed) != 1 || listed[0].key != key || j.errors[why].Load() != 1 {
 			t.Errorf("%s: listed as %+v, counted %d times", text, listed, j.errors[why].Load())
 		}
 		if (why != causeClient) != ours.MatchString(text) {

@@ -234,6 +234,9 @@ func (d *decoder) entry() *entry {
 	}
 	if b&granted != 0 {
 		e.grant = grant{redlock.GrantID(d.uint()), d.int(), b&plainLock != 0}
+		if e.grant.id == 0 {
+			d.fail()
+		}
 	}
 	if e.kind == kindString {
 		e.text = d.bytes()

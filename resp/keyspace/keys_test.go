@@ -199,7 +199,8 @@ func FuzzDecode(f *testing.F) {
 	k.Do(words([]string{"RPUSH", "{a}l", "x", "y"}), time.Now())
 	k.Do(words([]string{"SADD", "{a}s", "x", "y"}), time.Now())
 	f.Add(k.Encode(nil))
-	f.Add([]byte("\x01\x0100")) // a key of an unknown type
+	f.Add([]byte("\x01\x0100"))                        // a key of an unknown type
+	f.Add([]byte("\x01\x01a\x61\x7d\x6c\x00\x00\x00")) // a plain lock whose grant ID is 0
 	f.Fuzz(func(t *testing.T, value []byte) {
 		k, err := Decode([]byte("a"), value, time.Millisecond, nil)
 		if err != nil {

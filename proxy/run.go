@@ -42,10 +42,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	}
 	manager := systemd.Notify(func() string { return status.OneLine(server.journal.Headline().Sentence) }, c.Logger)
 	defer manager.Stop()
-	if ports.sentinel != nil {
-		stop := server.startSentinel(ports.sentinel, failed)
-		defer stop()
-	}
+	defer server.startDiscovery(ports, failed)()
 	if ports.plain != nil {
 		go func() { failed <- server.Serve(ports.plain) }()
 	}

@@ -29,6 +29,8 @@ type SentinelConfig struct {
 	PasswordSource reload.PasswordSource // reloads Password, if set
 }
 
+func (c *SentinelConfig) masterName() string { return cmp.Or(c.Name, "mymaster") }
+
 // Limits of the Sentinel port, whose commands are all short.
 const (
 	maxSentinelCommand = 64 << 10
@@ -39,7 +41,7 @@ const (
 // and limits, so its clients cannot displace lock clients.
 type sentinelPort struct {
 	server, clients *Server // of this port and of the client ports
-	monitor         *sentinel.Monitor
+	*sentinel.Sentinel
 }
 
 // startSentinel serves the Sentinel port until stop is called.
@@ -50,10 +52,9 @@ func (s *Server) startSentinel(ln net.Listener, failed chan<- error) (stop func(
 		ln = wire.TLSListener{Listener: ln, Config: s.cfg.TLS}
 	}
 	var running sync.WaitGroup
-	running.Go(func() { p.monitor.Run(p.server.ctx) })
 	running.Go(func() {
 		select {
-		case <-p.monitor.Settled():
+		case <-s.discovery.Settled():
 			failed <- p.server.Serve(ln)
 		case <-p.server.ctx.Done():
 		}
@@ -68,18 +69,18 @@ func (s *Server) startSentinel(ln net.Listener, failed chan<- error) (stop func(
 
 func newSentinelPort(clients *Server) *sentinelPort {
 	s := &Server{
-		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine,
+		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine, discovery: clients.discovery,
 		hub: newHub(pubsub.Local()), sessions: map[*session]struct{}{}, idle: make(chan struct{}),
 	}
 	s.hub.limits = topicLimits{perConnection: 64, topics: 1000, bytes: 1 << 20} // Sentinel has about 40 kinds of event
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.pipelines = s.pipelineConfig()
 	p := &sentinelPort{server: s, clients: clients}
-	p.monitor = sentinel.New(p.monitorConfig())
+	p.Sentinel = sentinel.New(s.cfg.Sentinel.masterName(), s.discovery, s.hub.bus, s.cfg.Logger)
 	s.sentinel = p
 	s.admin = admin.New(admin.Config{
 		Version: s.cfg.Version, User: s.cfg.User, MaxClients: s.cfg.MaxClients,
-		Journal: s.journal, Clients: &s.clients, SentinelInfo: p.monitor.Info,
+		Journal: s.journal, Clients: &s.clients, SentinelInfo: p.Info,
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
 	return p
 }
@@ -91,51 +92,6 @@ func (c Config) forSentinel() Config {
 	c.Limits.MaxBulk, c.Limits.MaxCommand = min(c.Limits.MaxBulk, maxSentinelCommand), min(c.Limits.MaxCommand, maxSentinelCommand)
 	c.MaxMemory = min(cmp.Or(c.MaxMemory, maxSentinelMemory), maxSentinelMemory)
 	return c
-}
-
-func (p *sentinelPort) monitorConfig() sentinel.Config {
-	c := &p.clients.cfg
-	m := sentinel.Config{
-		Name: cmp.Or(c.Sentinel.Name, "mymaster"), Quorum: c.Sentinel.Quorum, Addr: c.Sentinel.Announce,
-		Masters: c.Locks.Bus(), Alone: c.EmbeddedMasters > 0, Events: p.server.hub.bus, Logger: c.Logger,
-		Serves: p.clients.serves, Demoted: p.clients.Part,
-	}
-	listening := cmp.Or(c.Listen, c.TLSListen)
-	if c.Sentinel.TLS {
-		m.TLS, listening = c.TLS, c.TLSListen
-	}
-	if m.Addr == "" {
-		m.Addr = sentinel.Announced(listening, func() string { return p.clients.ownHost(listening) })
-	}
-	host, _, _ := net.SplitHostPort(m.Addr)
-	m.SentinelAddr = cmp.Or(c.Sentinel.AnnounceSentinel, sentinel.Announced(c.Sentinel.Listen, func() string { return host }))
-	return m
-}
-
-// ownHost is the host to announce for a client port that listens on every interface.
-func (s *Server) ownHost(listening string) string {
-	if listening == s.cfg.Listen && s.isProtected() {
-		return "127.0.0.1" // any other address would be denied
-	}
-	var masters []string
-	if s.cfg.EmbeddedMasters == 0 {
-		for _, m := range s.cfg.Locks.Report() {
-			masters = append(masters, m.Name)
-		}
-	}
-	return sentinel.OwnHost(s.ctx, masters)
-}
-
-func (s *Server) serves() (service sentinel.Service) {
-	if s.cfg.Locks.Health().Ready {
-		service |= sentinel.Locks
-	}
-	if s.data != nil {
-		if _, up := s.data.State(); up {
-			service |= sentinel.Data
-		}
-	}
-	return service
 }
 
 // isSentinel reports whether s is the server of the Sentinel port.

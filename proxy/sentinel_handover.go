@@ -18,16 +18,16 @@ const maxHandOver = 600 * time.Millisecond
 
 // handOver directs Sentinel clients to another proxy.
 func (s *Server) handOver() {
-	if s.sentinel == nil {
+	if s.discovery == nil {
 		return
 	}
-	if s.cfg.DrainTime > 0 && s.sentinel.monitor.CanHandOver() {
+	if s.cfg.DrainTime > 0 && s.discovery.CanHandOver() {
 		pause := min(s.cfg.OpTimeout, maxHandOver)
 		until := time.Now().Add(pause)
 		s.pausedUntil.Store(&until)
 		time.Sleep(pause / 2) // for the replies to commands that have started
 	}
-	s.sentinel.monitor.Resign()
+	s.discovery.Resign()
 }
 
 // awaitHandOver delays a batch during a handover. It reports false if the client left.

@@ -18,19 +18,19 @@ func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
 	case "auth", "hello", "quit", "reset", "ping", "info", "client", "subscribe", "unsubscribe", "psubscribe", "punsubscribe":
 		return s.serveUtility(slot, args)
 	}
-	switch monitor := s.srv.sentinel.monitor; {
-	case !s.Authed && !monitor.IsProbe(args):
+	switch port := s.srv.sentinel; {
+	case !s.Authed && !s.srv.discovery.IsProbe(args):
 		slot.Reject(admin.ErrNoAuth)
 	case len(s.listening) > 0 && s.Proto == 2:
 		slot.Reject("ERR " + notWhileListening(name))
 	case name == "sentinel":
-		slot.Answer(monitor.AppendSentinel(slot.Reply, s.Proto, args))
+		slot.Answer(port.AppendSentinel(slot.Reply, s.Proto, args))
 	case name != "role":
 		slot.Reject("ERR unknown command '" + name + "' on the Sentinel port; SENTINEL MASTERS shows the address for other commands")
 	case len(args) > 1:
 		slot.Reject(catalog.WrongArity(name))
 	default:
-		slot.Answer(monitor.AppendRole(slot.Reply))
+		slot.Answer(port.AppendRole(slot.Reply))
 	}
 	return true
 }

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/proxy/status/locktest"
 )
 
 func testSentinelPort(cfg Config) *sentinelPort {
 	s := newServer(cfg, nil)
 	s.cfg.Locks = locktest.New()
+	s.discovery = discovery.New(s.discoveryConfig())
 	return newSentinelPort(s)
 }
 
@@ -40,7 +42,7 @@ func TestSentinelAnnouncedAddresses(t *testing.T) {
 		"proxy:7 proxy:2":         {Listen: "[::]:1", Sentinel: SentinelConfig{Listen: "0.0.0.0:2", Announce: "proxy:7"}},
 		"nat:7 nat:8":             {Listen: "[::]:1", Sentinel: SentinelConfig{Listen: "[::]:2", Announce: "nat:7", AnnounceSentinel: "nat:8"}},
 	} {
-		if got := testSentinelPort(cfg).monitorConfig(); got.Addr+" "+got.SentinelAddr != want {
+		if got := testSentinelPort(cfg).clients.discoveryConfig(); got.Addr+" "+got.SentinelAddr != want {
 			t.Errorf("got %s %s, want %s", got.Addr, got.SentinelAddr, want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
@@ -46,6 +47,7 @@ type Server struct {
 	hub        *hub
 	journal    *status.Journal
 
+	discovery   *discovery.Monitor        // nil without a Sentinel or Cluster port
 	sentinel    *sentinelPort             // nil: off
 	pausedUntil atomic.Pointer[time.Time] // see [Server.handOver]
 

@@ -5,15 +5,24 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
 
 // query answers one command from one view.
 type query struct {
-	*view
-	name  string
-	proto int
+	*discovery.View
+	others []discovery.Heartbeat // see [discovery.View.Sentinels]
+	known  int
+	name   string
+	proto  int
+}
+
+func (s *Sentinel) query(proto int) query {
+	q := query{View: s.monitor.View(), name: s.name, proto: proto}
+	q.others, q.known = q.Sentinels()
+	return q
 }
 
 // subcommands are those of SENTINEL.
@@ -36,15 +45,15 @@ var subcommands = map[string]struct {
 }
 
 // AppendSentinel appends the reply to a SENTINEL command.
-func (m *Monitor) AppendSentinel(dst []byte, proto int, args [][]byte) []byte {
+func (s *Sentinel) AppendSentinel(dst []byte, proto int, args [][]byte) []byte {
 	if len(args) < 2 {
 		return resp.AppendError(dst, catalog.WrongArity("sentinel"))
 	}
-	q := query{m.view.Load(), m.cfg.Name, proto}
+	q := s.query(proto)
 	name := strings.ToLower(string(args[1]))
 	switch sub, known := subcommands[name]; {
-	case m.IsProbe(args):
-		return resp.AppendBulkString(dst, encode(q.self.state))
+	case s.monitor.IsProbe(args):
+		return resp.AppendBulkString(dst, s.monitor.ProbeReply())
 	case !known:
 		return resp.AppendError(dst, fmt.Sprintf("ERR unknown subcommand '%.128s'. Try SENTINEL HELP.", args[1]))
 	case len(args) != sub.arity:
@@ -58,27 +67,27 @@ func (m *Monitor) AppendSentinel(dst []byte, proto int, args [][]byte) []byte {
 }
 
 // AppendRole appends the reply to ROLE.
-func (m *Monitor) AppendRole(dst []byte) []byte {
-	return appendList(resp.AppendBulkString(resp.AppendArray(dst, 2), "sentinel"), m.cfg.Name)
+func (s *Sentinel) AppendRole(dst []byte) []byte {
+	return appendList(resp.AppendBulkString(resp.AppendArray(dst, 2), "sentinel"), s.name)
 }
 
 // Info returns the lines of INFO's Sentinel section.
-func (m *Monitor) Info() string {
-	v := m.view.Load()
+func (s *Sentinel) Info() string {
+	q := s.query(2)
 	return fmt.Sprintf("sentinel_masters:1\r\nsentinel_tilt:0\r\nmaster0:name=%s,status=ok,address=%s,slaves=0,sentinels=%d\r\n",
-		m.cfg.Name, v.leader.Addr, len(v.others)+1)
+		s.name, q.Leader.Addr, len(q.others)+1)
 }
 
 func (q query) address(dst []byte) []byte {
-	host, port := split(q.leader.Addr)
+	host, port := discovery.Split(q.Leader.Addr)
 	return appendList(dst, host, port)
 }
 
 // master counts down peers too, as Sentinel does: redis-py ignores a Sentinel that
 // reports fewer than min_other_sentinels.
 func (q query) master(dst []byte) []byte {
-	return q.instance(dst, q.name, q.leader.Addr, "runid", q.leader.ID, "flags", "master", "role-reported", "master",
-		"config-epoch", strconv.FormatUint(q.leader.Epoch, 10), "num-slaves", "0", "num-other-sentinels", strconv.Itoa(q.known), "quorum", "1")
+	return q.instance(dst, q.name, q.Leader.Addr, "runid", q.Leader.ID, "flags", "master", "role-reported", "master",
+		"config-epoch", strconv.FormatUint(q.Leader.Epoch, 10), "num-slaves", "0", "num-other-sentinels", strconv.Itoa(q.known), "quorum", "1")
 }
 
 func (q query) masters(dst []byte) []byte { return q.master(resp.AppendArray(dst, 1)) }
@@ -102,7 +111,7 @@ func (q query) checkQuorum(dst []byte) []byte {
 	return resp.AppendStatus(dst, fmt.Sprintf("OK %d usable Sentinels. Another proxy can take over", len(q.others)+1))
 }
 
-func (q query) myID(dst []byte) []byte { return resp.AppendBulkString(dst, q.self.ID) }
+func (q query) myID(dst []byte) []byte { return resp.AppendBulkString(dst, q.Self.ID) }
 
 func (query) help(dst []byte) []byte {
 	return appendList(dst,
@@ -113,8 +122,8 @@ func (query) help(dst []byte) []byte {
 
 // instance appends the fields of a master or Sentinel.
 func (q query) instance(dst []byte, name, addr string, more ...string) []byte {
-	host, port := split(addr)
-	timeout := strconv.FormatInt((downAfter * interval).Milliseconds(), 10)
+	host, port := discovery.Split(addr)
+	timeout := strconv.FormatInt(discovery.DownAfter.Milliseconds(), 10)
 	fields := append([]string{"name", name, "ip", host, "port", port}, more...)
 	fields = append(fields, "down-after-milliseconds", timeout)
 	return appendStrings(resp.AppendMap(dst, q.proto, len(fields)/2), fields)

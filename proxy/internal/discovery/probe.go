@@ -1,4 +1,4 @@
-package sentinel
+package discovery
 
 import (
 	"bytes"
@@ -19,12 +19,15 @@ import (
 // IsProbe reports whether a command is a peer's probe, which needs no other authentication.
 func (m *Monitor) IsProbe(args [][]byte) bool {
 	return len(args) == 3 && bytes.EqualFold(args[0], []byte("sentinel")) && bytes.EqualFold(args[1], []byte("heartbeat")) &&
-		subtle.ConstantTimeCompare(args[2], []byte(m.view.Load().self.Token)) == 1
+		subtle.ConstantTimeCompare(args[2], []byte(m.view.Load().Self.Token)) == 1
 }
 
+// ProbeReply is the string with which to answer a probe.
+func (m *Monitor) ProbeReply() string { return encode(m.view.Load().Self.state) }
+
 // probe asks a peer for its state. A failure counts as silence.
-func (m *Monitor) probe(ctx context.Context, p heartbeat) {
-	addr := dial.Addr{Address: p.Sentinel}
+func (m *Monitor) probe(ctx context.Context, p Heartbeat) {
+	addr := dial.Addr{Address: p.probeAddr()}
 	if p.Certificate != "" {
 		addr.TLS = func() *tls.Config { return m.pinned(p.Certificate) }
 	}
@@ -56,7 +59,7 @@ func (m *Monitor) pinned(want string) *tls.Config {
 	}
 }
 
-// clientCertificate is empty unless the Sentinel ports require one: a peer rejects a
+// clientCertificate is empty unless the probed ports require one: a peer rejects a
 // certificate that is valid only for servers, even if certificates are optional.
 func (m *Monitor) clientCertificate() *tls.Certificate {
 	if m.cfg.TLS != nil && m.cfg.TLS().ClientAuth == tls.RequireAndVerifyClientCert {
@@ -65,7 +68,7 @@ func (m *Monitor) clientCertificate() *tls.Certificate {
 	return &tls.Certificate{}
 }
 
-// certificate is the Sentinel port's current certificate, or an empty one.
+// certificate is the probed port's current certificate, or an empty one.
 func (m *Monitor) certificate() *tls.Certificate {
 	if m.cfg.TLS != nil {
 		if own := m.cfg.TLS().Certificates; len(own) > 0 {

@@ -1,4 +1,4 @@
-package sentinel
+package discovery
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ type node struct {
 
 type group []*node
 
-func beatOf(id string) heartbeat { return heartbeat{ID: id, Addr: id + ":1", Sentinel: id + ":2"} }
+func beatOf(id string) Heartbeat { return Heartbeat{ID: id, Addr: id + ":1", Sentinel: id + ":2"} }
 
 func (g *group) join(id string) *node {
 	n := &node{election: election{self: beatOf(id)}, serves: Locks | Data}
@@ -60,6 +60,16 @@ func TestElection(t *testing.T) {
 			g.join("z")
 			g.keeps(t, c)
 		},
+		"a proxy with only a Cluster port never leads": func(t *testing.T, g group, a, b, c *node) {
+			z := g.join("z")
+			z.self.Sentinel, z.self.Cluster = "", "z:3"
+			a.serves, b.serves, c.serves = Data, Data, Data
+			g.run(3 * downAfter)
+			if _, known := a.view().Sentinels(); known != 2 || z.self.Epoch != 0 {
+				t.Errorf("got %d other Sentinels and epoch %d, want 2 and 0", known, z.self.Epoch)
+			}
+			g[:3].keeps(t, c)
+		},
 		"a stalled leader is replaced within two seconds, for good": func(t *testing.T, g group, _, b, c *node) {
 			c.stalled = true
 			g.run(int(2 * time.Second / interval))
@@ -101,8 +111,8 @@ func TestElection(t *testing.T) {
 			c.stalled = true
 			g.run(downAfter)
 			a.hear(c.self)
-			if got := len(a.view().others); got != 1 {
-				t.Errorf("got %d live peers, want 1", got)
+			if live, _ := a.view().Sentinels(); len(live) != 1 {
+				t.Errorf("got %d live peers, want 1", len(live))
 			}
 			g.keeps(t, b)
 		},
@@ -126,8 +136,8 @@ func TestDownPeersAreBounded(t *testing.T) {
 			a.hear(h)
 		}
 		g.run(downAfter)
-		if v := a.view(); len(a.peers) != want || v.known != want || len(v.others) != 0 {
-			t.Errorf("%d addresses: %d peers, %d counted, %d listed; want %d, none listed", addresses, len(a.peers), v.known, len(v.others), want)
+		if live, known := a.view().Sentinels(); len(a.peers) != want || known != want || len(live) != 0 {
+			t.Errorf("%d addresses: %d peers, %d counted, %d listed; want %d, none listed", addresses, len(a.peers), known, len(live), want)
 		}
 	}
 }
@@ -136,6 +146,8 @@ func TestParseHeartbeat(t *testing.T) {
 	for payload, want := range map[string]bool{
 		`{"id":"a","addr":"[::1]:1","sentinel":"my-host.example:2","future":1}`: true,
 		`{"id":"a","addr":"h:1"}`:       false,
+		`{"id":"a","cluster":"h:3"}`:    true,
+		`{"id":"a","cluster":"h h:3"}`:  false,
 		`null`:                          false,
 		`text`:                          false,
 		encode(beatOf("two words")):     false,

@@ -1,4 +1,4 @@
-package sentinel
+package discovery
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 // Announced returns the address to give out for a listener. It calls host only if
 // the listener is bound to every interface.
 func Announced(listening string, host func() string) string {
-	bound, port := split(listening)
+	bound, port := Split(listening)
 	if net.ParseIP(bound).IsUnspecified() {
 		return net.JoinHostPort(host(), port)
 	}

@@ -1,13 +1,10 @@
-package sentinel
+package discovery
 
 import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/hex"
-	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,19 +14,18 @@ import (
 
 // Config describes this proxy to a [Monitor].
 type Config struct {
-	Name         string // the master name that clients ask for
-	Quorum       string // with Name, it selects the peers
-	Addr         string // announced client port
-	SentinelAddr string // announced Sentinel port
+	Quorum, Name string // they select the peers; Name is the Sentinel master name
 
-	TLS     func() *tls.Config // of the Sentinel port; nil: plaintext
+	// Announced addresses; see [Heartbeat].
+	Addr, SentinelAddr, ClusterAddr string
+	ClusterName                     string
+
+	TLS     func() *tls.Config // of the Sentinel port, or else the Cluster port; nil: plaintext
 	Masters *pubsub.Bus        // carries heartbeats
 	Alone   bool               // the masters are embedded, so there are no peers
-	Events  *pubsub.Bus        // reaches the subscribers on the Sentinel port
-	Logger  *slog.Logger
 
 	Serves func() Service
-	// Demoted is called when this proxy's clients should move to a leader that serves more.
+	// Demoted is called when this proxy's Sentinel clients should move to a leader that serves more.
 	Demoted func()
 }
 
@@ -37,14 +33,16 @@ type Config struct {
 type Monitor struct {
 	cfg     Config
 	topic   pubsub.Topic
-	heard   chan heartbeat
+	heard   chan Heartbeat
 	resign  chan struct{}
 	settled chan struct{}
-	view    atomic.Pointer[view]
+	view    atomic.Pointer[View]
+
+	observers []func(old, v *View)
 
 	// Owned by Run.
 	election election
-	reported *view // what subscribers know; nil until the election has settled
+	reported *View // what observers know; nil until the election has settled
 	behind   int   // consecutive ticks for which the leader has served more
 }
 
@@ -53,17 +51,27 @@ func New(c Config) *Monitor {
 	m := &Monitor{
 		cfg:     c,
 		topic:   pubsub.Topic{Name: "redlock-proxy:sentinel:" + c.Quorum + ":" + c.Name, Shard: true},
-		heard:   make(chan heartbeat, maxPeers),
+		heard:   make(chan Heartbeat, maxPeers),
 		resign:  make(chan struct{}, 1),
 		settled: make(chan struct{}),
 	}
 	var id [20]byte
 	_, _ = rand.Read(id[:]) // never fails
-	m.election.self = heartbeat{ID: hex.EncodeToString(id[:]), Addr: c.Addr, Sentinel: c.SentinelAddr, Token: rand.Text()}
+	m.election.self = Heartbeat{
+		ID: hex.EncodeToString(id[:]), Token: rand.Text(),
+		Addr: c.Addr, Sentinel: c.SentinelAddr, Cluster: c.ClusterAddr, ClusterName: c.ClusterName,
+	}
 	m.election.settled = c.Alone
 	m.view.Store(m.election.view())
 	return m
 }
+
+// View returns the current view.
+func (m *Monitor) View() *View { return m.view.Load() }
+
+// Observe adds a function that Run calls after every heartbeat and tick, once the monitor has
+// settled. old is nil in the first call. It must not block, and must be added before Run.
+func (m *Monitor) Observe(observe func(old, v *View)) { m.observers = append(m.observers, observe) }
 
 // Settled is closed once the monitor knows of any existing leader, within two seconds.
 // Before that, it could send clients to the wrong proxy.
@@ -72,7 +80,8 @@ func (m *Monitor) Settled() <-chan struct{} { return m.settled }
 // CanHandOver reports whether [Monitor.Resign] would change the leader.
 func (m *Monitor) CanHandOver() bool {
 	v := m.view.Load()
-	return v.leader.ID == v.self.ID && len(v.others) > 0
+	others, _ := v.Sentinels()
+	return v.Self.Sentinel != "" && v.Leader.ID == v.Self.ID && len(others) > 0
 }
 
 // Resign tells the peers that this proxy is draining.
@@ -83,7 +92,7 @@ func (m *Monitor) Resign() {
 	}
 }
 
-// Run exchanges heartbeats and publishes events until ctx ends.
+// Run exchanges heartbeats until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.cfg.Masters.Subscribe(m.topic, m.receive).Close()
 	var probes sync.WaitGroup
@@ -120,7 +129,7 @@ func (m *Monitor) receive(message *pubsub.Message) {
 }
 
 // enqueue never blocks. The next heartbeat replaces one that is dropped.
-func (m *Monitor) enqueue(h heartbeat) {
+func (m *Monitor) enqueue(h Heartbeat) {
 	select {
 	case m.heard <- h:
 	default:
@@ -138,45 +147,23 @@ func (m *Monitor) checkDemotion() {
 	if m.behind++; m.election.leader().Serves <= m.election.self.Serves {
 		m.behind = 0
 	}
-	if m.behind == takeOverAfter {
+	if m.behind == takeOverAfter && m.cfg.SentinelAddr != "" {
 		m.cfg.Demoted()
 	}
 }
 
-// report shows the election to commands, and its changes to subscribers.
+// report shows the election to commands and observers.
 func (m *Monitor) report() {
 	v := m.election.view()
 	m.view.Store(v)
-	switch {
-	case !m.election.settled:
+	if !m.election.settled {
 		return
-	case m.reported == nil:
-		m.cfg.Logger.Info("serving Sentinel clients", "name", m.cfg.Name, "sentinel", v.self.Sentinel, "announce", v.self.Addr, "leader", v.leader.Addr)
+	}
+	for _, observe := range m.observers {
+		observe(m.reported, v)
+	}
+	if m.reported == nil {
 		close(m.settled)
-	default:
-		m.publishChanges(m.reported, v)
 	}
 	m.reported = v
-}
-
-func (m *Monitor) publishChanges(old, v *view) {
-	if old.leader.Addr != v.leader.Addr {
-		m.cfg.Logger.Info("directing Sentinel clients to another proxy", "from", old.leader.Addr, "to", v.leader.Addr)
-		m.publish("+switch-master", m.cfg.Name, spaced(old.leader.Addr), spaced(v.leader.Addr))
-	}
-	for _, p := range v.others {
-		if !slices.ContainsFunc(old.others, func(o heartbeat) bool { return o.Sentinel == p.Sentinel }) {
-			m.publish("+sentinel", "sentinel", p.ID, spaced(p.Sentinel), "@", m.cfg.Name, spaced(v.leader.Addr))
-		}
-	}
-}
-
-func (m *Monitor) publish(channel string, words ...string) {
-	m.cfg.Events.Publish(channel, strings.Join(words, " "), nil)
-}
-
-// spaced formats an address for an event.
-func spaced(addr string) string {
-	host, port := split(addr)
-	return host + " " + port
 }

@@ -1,0 +1,37 @@
+package discovery
+
+// Peer is another proxy, as of its last heartbeat.
+type Peer struct {
+	Heartbeat
+	silent int // ticks since the heartbeat
+}
+
+// Late reports whether the peer has missed its last heartbeat.
+func (p Peer) Late() bool { return p.silent >= lateAfter }
+
+// Down reports whether the peer has been silent for [DownAfter].
+func (p Peer) Down() bool { return p.silent >= downAfter }
+
+// View is an immutable snapshot of what a proxy knows.
+type View struct {
+	Self   Heartbeat
+	Leader Heartbeat // meaningful only if this proxy has a Sentinel port
+	// Peers are sorted by silence, shortest first, and include some that are down. An address
+	// appears twice for a moment after a restart.
+	Peers []Peer
+}
+
+// Sentinels returns the peers that are live and not draining, one per Sentinel address.
+// known counts the other Sentinel addresses, including those that are down.
+func (v *View) Sentinels() (live []Heartbeat, known int) {
+	listed := map[string]bool{v.Self.Sentinel: true}
+	for _, p := range v.Peers {
+		if p.Sentinel == "" || listed[p.Sentinel] {
+			continue
+		}
+		if listed[p.Sentinel] = !p.Down() && !p.Draining; listed[p.Sentinel] {
+			live = append(live, p.Heartbeat)
+		}
+	}
+	return live, len(listed) - 1
+}

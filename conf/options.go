@@ -124,6 +124,8 @@ func locks(p *parser) []*option {
 			usage: "reject locks with a longer TTL; 0: no limit"},
 		{group: g, name: "allow-flush", arg: "true|false", set: yesNo(&p.AllowFlush),
 			usage: "allow FLUSHDB and FLUSHALL, which release all clients' locks; always allowed with embedded masters"},
+		{group: g, name: "noquorum-code", arg: "code", def: "noquorum", set: oneOf(&p.NoQuorumCode, "noquorum", "unavailable"),
+			usage: "error code without a quorum: noquorum or unavailable; PHP needs unavailable, because phpredis returns false for NOQUORUM instead of throwing"},
 		{group: g, name: "wait", arg: "pattern=duration", repeats: true, set: p.addWaits,
 			usage: "queue acquires of matching keys (FIFO) for up to this long before denying them, like 'queue:*=1s,job:*=5s'"},
 		{group: g, name: "unique-tokens", arg: "patterns", repeats: true, set: p.patterns("unique-tokens", &p.UniqueTokens),

@@ -70,6 +70,10 @@ type Config struct {
 	MaxTTL     time.Duration // 0: none
 	AllowFlush bool          // serve FLUSHDB and FLUSHALL
 
+	// ReplyUnavailable gives the code UNAVAILABLE to errors about a missing quorum or a migration.
+	// phpredis throws on it, but returns false for NOQUORUM and ERR.
+	ReplyUnavailable bool
+
 	WaitKeys string        // pattern of the keys whose acquires wait for their turn
 	WaitTime time.Duration // how long; 0: none does
 	Waits    []WaitRule    // for keys outside WaitKeys; the first match applies

@@ -39,6 +39,7 @@ var errorCauses = []struct {
 	cause  cause
 }{
 	{"NOQUORUM ", causeQuorum},
+	{"UNAVAILABLE ", causeQuorum}, // passed on from an in-process connection
 	{"LOADING ", causeBackend},
 	{"OOM ", causeLimit},
 	{"redlock-proxy: the data backend", causeBackend},
@@ -65,7 +66,8 @@ func causeOf(text string) cause {
 
 // Failed notes an error reply of the proxy, without its framing. Every such reply passes here.
 // listed says that another method has already put it into REDLOCK FAILURES. args may be nil.
-func (j *Journal) Failed(c Client, args [][]byte, text string, listed bool) {
+// It reports whether the error means that locks are unavailable.
+func (j *Journal) Failed(c Client, args [][]byte, text string, listed bool) (unavailable bool) {
 	now, why := time.Now(), causeOf(text)
 	j.errors[why].Add(1)
 	f := failure{at: now, kind: "protocol", reason: causeTexts[why].label, text: text, client: c.Addr()}
@@ -76,6 +78,7 @@ func (j *Journal) Failed(c Client, args [][]byte, text string, listed bool) {
 		f.describe(why, args)
 		j.failures.note(f)
 	}
+	return why == causeQuorum || why == causeMigration
 }
 
 // describe adds a command's first key, and removes its values from the text.

@@ -19,6 +19,7 @@ type Config struct {
 	MaxBytes     int           // of those commands and their replies
 	MaxPushed    int           // bytes of unsent push messages
 	WriteTimeout time.Duration // for a client to accept more output
+	Unavailable  bool          // the error code UNAVAILABLE replaces NOQUORUM, and ERR in a migration
 	Moves        *moving.Moves // nil if locks cannot migrate
 	Journal      *status.Journal
 	Logger       *slog.Logger

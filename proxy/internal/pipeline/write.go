@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
+	"redlock-proxy/resp"
 )
 
 const allBatches = -1
@@ -161,7 +163,7 @@ func (p *Pipeline) claim() (lapsed *moving.Term) {
 			s.OnClaim()
 		}
 		if len(s.Reply) > 0 && s.Reply[0] == '-' && !s.foreign {
-			p.cfg.Journal.Failed(p.owner, s.Args, string(bytes.TrimSpace(s.Reply[1:])), s.Listed)
+			p.noteError(s)
 		}
 		p.pushProto = s.Proto
 		s.end = p.out.Add(s.Reply)
@@ -170,6 +172,16 @@ func (p *Pipeline) claim() (lapsed *moving.Term) {
 		}
 	}
 	return nil
+}
+
+// noteError records an error reply of the proxy, and gives it the configured code.
+// EXECABORT stays, because it tells clients that the transaction is over.
+func (p *Pipeline) noteError(s *Slot) {
+	text := string(bytes.TrimSpace(s.Reply[1:]))
+	unavailable := p.cfg.Journal.Failed(p.owner, s.Args, text, s.Listed)
+	if code, message, _ := strings.Cut(text, " "); unavailable && p.cfg.Unavailable && code != "EXECABORT" {
+		s.Reply = resp.AppendError(nil, "UNAVAILABLE "+message)
+	}
 }
 
 // outlivedTerm reports whether the reply must be withheld because locks may have migrated.

@@ -80,12 +80,19 @@ func (c *catchUp) restore(until int64) {
 	switch ttl := until - r.began.Milliseconds(); {
 	case ttl <= 0:
 	case c.own.id == g.id && c.own.end > 0 && c.own.until < until:
-		r.prolong(c.place, &c.own, until)
+		r.prolong(c.place, &c.own, until, func(a Answer) {
+			if a.Status == Answered && a.Before.Kind == Absent { // the copy has just expired
+				c.own = held{heard: true}
+				c.restore(until)
+			}
+		})
 	case c.own.kind == Absent:
 		call := r.copyOf(&g, ttl)
-		r.change(c.place, call, &r.q.Stats.Repairs, func() {
-			g.end = call.EndOf(ttl)
-			r.q.clock.AfterFunc(0, func() { c.verify(&g) }) // the repair backlog is locked
+		r.change(c.place, call, &r.q.Stats.Repairs, func(a Answer) {
+			if a.mayHaveApplied() {
+				g.end = call.EndOf(ttl)
+				c.verify(&g)
+			}
 		})
 	}
 }
@@ -94,10 +101,11 @@ func (c *catchUp) restore(until int64) {
 // since has another expiry, and stays. Repair decides if a witness is not heard.
 func (c *catchUp) verify(copied *held) {
 	q := c.last.q
-	q.doubtGift(c.repair.d.key, tombstone{master: c.last.voters.Masters[c.place], token: copied.token, id: copied.id, end: copied.end})
+	gift := tombstone{master: c.last.voters.Masters[c.place], token: copied.token, id: copied.id, end: copied.end}
+	q.doubtGift(c.repair.d.key, gift)
 	c.read(func(place int, s held) {
 		if s.heard && c.last.witnesses.Has(place) && !s.holds(copied.token, copied.id) && !q.off.Justified {
-			c.repair.remove(c.place, copied)
+			c.repair.takeBack(c.place, gift)
 		}
 	})
 }

@@ -106,7 +106,8 @@ type Call struct {
 	Deadline time.Duration
 	// Probation, if not 0, is for how many milliseconds the copy that the call creates must not
 	// be renewed by a table that would also create the key. The master answers such a table
-	// Failed, with ReasonProbation. It applies only to a table of one key.
+	// Failed, with ReasonProbation, if the copy has a grant ID. The copy is also provisional for
+	// that long: see provisional.go. It applies only to a table of one key.
 	Probation int32
 
 	index int32

@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -88,7 +89,9 @@ func (r *repair) rollBack(place int, s *held) {
 // compare brings the masters that have answered to hold the same, as far as that is
 // known, and returns the places of those that did not, and of those that did not answer.
 func (r *repair) compare() (ill, missed membership.Bitset) {
-	r.justify()
+	if ill = r.justify(); ill != 0 {
+		return ill, 0 // the next read shows whether the copies are gone
+	}
 	for place := range r.saw {
 		s := &r.saw[place]
 		if !s.heard {
@@ -137,7 +140,7 @@ func (r *repair) heal(place int, chosen *held) (well bool) {
 	case same && s.until+took.Milliseconds()+3 >= chosen.until:
 		return true
 	case same:
-		r.prolong(place, s, chosen.until)
+		r.prolong(place, s, chosen.until, nil)
 	case s.kind == Absent:
 		if r.stood(chosen) || r.q.off.Stood {
 			r.give(place, chosen)
@@ -203,38 +206,6 @@ func (r *repair) before(place int) held {
 	return r.d.saw[place]
 }
 
-// justify has a copy removed that was given to a master if a quorum no longer holds the
-// lock without it: it was released while it was looked at, and one that has missed that
-// would be a majority together with the copy. The question stays open while it depends on
-// a master that was not heard.
-func (r *repair) justify() {
-	var open []tombstone
-	for _, gift := range r.d.given {
-		others, silent := 0, 0
-		for place := range r.saw {
-			s := &r.saw[place]
-			given := slices.ContainsFunc(r.d.given, func(x tombstone) bool {
-				return x.master == r.voters.Masters[place] && x.token == gift.token && x.id == gift.id
-			})
-			switch {
-			case given:
-			case !s.heard:
-				silent++
-			case s.holds(gift.token, gift.id):
-				others++
-			}
-		}
-		switch need := r.voters.Need(); {
-		case r.q.off.Justified:
-		case gift.noted > r.began, others < need && others+silent >= need:
-			open = append(open, gift)
-		case others < need:
-			r.d.tombstones = append(r.d.tombstones, gift)
-		}
-	}
-	r.d.given = open
-}
-
 // wasReleased reports whether what masters hold of a lock is left from its release: only some
 // hold it that have missed that, fewer than a lock needs. All are heard, unless the release was final.
 func (r *repair) wasReleased(g *held) bool {
@@ -286,35 +257,40 @@ func (r *repair) give(place int, chosen *held) {
 		return
 	}
 	c := r.copyOf(chosen, ttl)
-	r.change(place, c, &r.q.Stats.Repairs, func() {
-		r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, id: chosen.id, end: c.EndOf(ttl)})
+	r.change(place, c, &r.q.Stats.Repairs, func(a Answer) {
+		if a.mayHaveApplied() {
+			r.q.healing.mu.Lock()
+			defer r.q.healing.mu.Unlock()
+			r.d.given = append(r.d.given, tombstone{master: r.voters.Masters[place], token: chosen.token, id: chosen.id, end: c.EndOf(ttl)})
+		}
 	})
 }
 
 // copyOf returns the call that copies a grant to a master. The grant may be released by the time
 // that it arrives: see released.go.
 func (r *repair) copyOf(g *held, ttl int64) *Call {
-	return &Call{Table: &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}, Probation: r.q.probation(g.id)}
+	table := &Swap{Key: r.d.key, Absent: Leaf{Effect: Set, Value: []byte(g.token), TTL: ttl, ID: g.id}}
+	return &Call{Table: table, Probation: int32(min(r.q.Probation().Milliseconds(), math.MaxInt32))}
 }
 
-func (r *repair) prolong(place int, s *held, until int64) {
+func (r *repair) prolong(place int, s *held, until int64, done func(Answer)) {
 	t := &Swap{Key: r.d.key, Token: []byte(s.token), HasToken: true, ID: s.id.only(), Mine: Leaf{Effect: Expire, TTL: until - r.began.Milliseconds()}}
-	r.change(place, &Call{Table: t, End: s.end}, &r.q.Stats.Repairs, nil)
+	r.change(place, &Call{Table: t, End: s.end}, &r.q.Stats.Repairs, done)
 }
 
-// change sends what heals a master, and counts it if it did; done, if not nil, is called
-// if it may have. The next look shows whether it has.
-func (r *repair) change(place int, c *Call, count *atomic.Uint64, done func()) {
+// change sends what heals a master, and counts it if it did; done, if not nil, gets the
+// answer, perhaps before change returns.
+func (r *repair) change(place int, c *Call, count *atomic.Uint64, done func(Answer)) {
 	c.Begun, c.Deadline, c.index = r.began, r.q.clock.Now()+r.q.opTimeout, int32(r.voters.Masters[place])
 	c.side = func(a Answer) {
 		if a.Applied {
 			count.Add(1)
 		}
-		if done != nil && (a.Applied || a.Status == Lost) {
-			r.q.healing.mu.Lock()
-			defer r.q.healing.mu.Unlock()
-			done()
+		if done != nil {
+			done(a)
 		}
 	}
 	r.q.sendSide(c)
 }
+
+func (a *Answer) mayHaveApplied() bool { return a.Applied || a.Status == Lost }

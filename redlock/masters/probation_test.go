@@ -52,3 +52,49 @@ func TestProbationLikeRealRedis(t *testing.T) {
 		}
 	}
 }
+
+// TestProvisionalCopyLikeRealRedis has a client's command see a repaired copy, and then takes
+// the copy back.
+func TestProvisionalCopyLikeRealRedis(t *testing.T) {
+	t.Parallel()
+	server := realredis.Run(t)
+	c, err := Open(Config{Name: oddQuorum, OpTimeout: time.Second, Masters: []Addr{{Address: server.Addr}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	awaitVoters(t, c, "1", "")
+	client := clientOf(t, server)
+	d := dialectOf(t, client)
+	send := func(s redlock.Swap) func() { return func() { decideOn(t, c, s) } }
+	owns := redlock.Swap{Key: []byte("k"), Token: []byte("a"), HasToken: true}
+	pair := owns
+	pair.Key, pair.And = []byte("other"), []redlock.Part{owns.Part(0)}
+	for name, tt := range map[string]struct {
+		command func()
+		stays   bool
+	}{
+		"no command":               {func() {}, false},
+		"repair's read":            {func() { exchange(t, client, d, &redlock.Call{Table: &owns}) }, false},
+		"acquire of another token": {send(lockSwap("k", "b")), false},
+		"acquire of the token":     {send(lockSwap("k", "a")), true},
+		"read":                     {send(redlock.Swap{Key: []byte("k"), Shows: true}), true},
+		"comparison":               {send(owns), true},
+		"comparison of two keys":   {send(pair), true},
+		"fencing":                  {func() { fence(t, c, "a", false) }, true},
+	} {
+		do(t, client, "DEL", "k")
+		table := lockSwap("k", "a")
+		table.Absent.ID = 64
+		if a := exchange(t, client, d, &redlock.Call{Table: &table, Probation: hourMillis}); !a.Applied {
+			t.Fatalf("%s: the copy was not created: %+v", name, a)
+		}
+		end := exchange(t, client, d, &redlock.Call{Table: &owns}).End
+		tt.command()
+		removal := unlockSwap("k", "a")
+		removal.Provisional = true
+		if a := exchange(t, client, d, &redlock.Call{Table: &removal, End: end}); a.Status != redlock.Answered || a.Applied == tt.stays {
+			t.Errorf("%s: taking the copy back: %+v, want it to stay: %v", name, a, tt.stays)
+		}
+	}
+}

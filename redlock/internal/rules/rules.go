@@ -16,6 +16,7 @@ type Off struct {
 	Twice       bool // remove only what was there at the look before
 	Stood       bool // give only what a quorum has held since the look before
 	Justified   bool // take back what was given if no other quorum holds it
+	Confirmed   bool // do not take back a copy that a client has read
 	Released    bool // remove what is left of locks that were released
 	Final       bool // finish a release after its reply only if nothing but repair can revive the grant
 	Probation   bool // do not acquire a lock again by a copy that repair has just made

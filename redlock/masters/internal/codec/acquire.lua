@@ -52,6 +52,7 @@ if not out then return n end
 -- #include helpers
 for i = 1, n do
   local name, held = all[4 * i - 3], out[i]
+  if held == all[4 * i - 2] then confirm(name) end
   out[i] = type(held) == 'string' and {0, call('PTTL', name), (grantOf(name)), held} or held or -1
 end
 return out

@@ -68,6 +68,7 @@ end
 local held = try('GET', key)
 if type(held) == 'table' and not string.find(held.err, 'WRONGTYPE', 1, true) then return held end
 if held ~= ARGV[3] then return {0, 0, '0'} end
+confirm(key)
 local id, tag = grantOf(key)
 local ends, life = call('PEXPIRETIME', key), math.max(call('PTTL', key), 0) + hour
 local number = tag and (id ~= '0' or not token or token == held) and string.match(tag, ' (%d+)')

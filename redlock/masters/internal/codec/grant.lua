@@ -18,6 +18,10 @@ end
 -- matches is GrantID.Matches.
 local function matches(a, b) return a == b or a == '0' or b == '0' end
 
+-- confirm ends the provisional state of a repaired copy, and returns 1 if it had it: see
+-- redlock/provisional.go.
+local function confirm(key) return call('DEL', own .. 'provisional:' .. key) end
+
 -- store writes a lock that expires at a time.
 local function store(key, value, ends, tag)
   call('SET', key, value, 'PXAT', ends)

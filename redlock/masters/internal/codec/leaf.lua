@@ -57,6 +57,12 @@ local function onProbation(key, s, absent, mine)
   return id and matches(id, s.id)
 end
 
+-- confirmShown confirms a copy, unless a table with this leaf for an absent key acquires it for
+-- another token.
+local function confirmShown(key, s, absent)
+  if s.value and s.value == (absent.value or s.value) then confirm(key) end
+end
+
 -- apply applies a leaf to a key in state s, and returns 1 if it did anything. Setting the
 -- token that the caller holds (mine) is an extend. An extend reduces the TTL only with
 -- `shortens`: see ../shorten.go.

@@ -1,7 +1,8 @@
 -- Applies one decision table to several keys, to all of them or to none.
 --
 -- KEYS     the keys
--- ARGV[1]  'b' if nothing is to be done after a certain time, '-' if not; then
+-- ARGV[1]  'b' if nothing is to be done after a certain time, 'c' if the copies are confirmed,
+--          '-' otherwise; then
 --          three letters for each key: what is expected there
 --            =  the token   <  the token, with a remaining TTL in a range
 --            -  nothing: no such key
@@ -33,6 +34,7 @@ if #KEYS > 1 then
 
     local s = read(key)
     if s.err then return s end
+    if letter(1) == 'c' then confirmShown(key, s, leaves[1][i]) end
     states[i], absent, refused = s, absent and not s.exists, refused or refuses(s)
     expected = expected and (token and holds(s, token, id, range) or not token and not s.exists)
     abstains = abstains or expected and token and onProbation(key, s, leaves[1][i], leaves[2][i])

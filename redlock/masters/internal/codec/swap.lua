@@ -8,7 +8,8 @@
 --          a remaining TTL in a range, '-' if there is none,
 --          'p' if it is only changed if it ends at a certain time, '-' if not,
 --          'b' if nothing is to be done after a certain time, '-' if not,
---          'q' if a copy that is created is on probation,
+--          'q' if a copy that is created is on probation, 't' if only a provisional copy
+--          is changed, or 'c' if the copy is confirmed,
 --          and 'g' if nothing is to be done to a copy in its padding
 -- ARGV[2]  the token  ARGV[3] the grant ID that is expected with it
 -- ARGV[4]… what the letters need
@@ -26,13 +27,19 @@ local s = read(KEYS[1])
 if s.err then return s end
 local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, range) and 2 or 3
 if case == 2 and onProbation(KEYS[1], s, leaves[1], leaves[2]) then return abstention end
+if letter(8) == 'c' then confirmShown(KEYS[1], s, leaves[1]) end
+if letter(8) == 't' and not (case == 2 and s.ends == only and confirm(KEYS[1]) == 1) then leaves[2].effect = 'k' end
 local applied = 0
-local dropped = case == 4 and letter(2) == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
+local dropped = case == 4 and leaves[2].effect == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
 if dropped then
   if dropped ~= true then return dropped end
   applied = 1
 elseif not refuses(s) and (case ~= 2 or not only or s.ends == only) then
   applied = apply(KEYS[1], s, leaves[case], case == 2, only or range)
 end
-if case == 1 and letter(8) == 'q' then call('SET', repaired .. KEYS[1], leaves[1].id, 'PX', argument()) end
+if case == 1 and letter(8) == 'q' then
+  local probation = argument()
+  call('SET', own .. 'provisional:' .. KEYS[1], '', 'PX', probation)
+  if leaves[1].id ~= '0' then call('SET', repaired .. KEYS[1], leaves[1].id, 'PX', probation) end
+end
 return {case * 2 + applied, s.ttl, s.ends, s.id, case == 3 and s.value or nil}

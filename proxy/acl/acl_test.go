@@ -107,6 +107,7 @@ func TestEveryPasswordOfAUserOpens(t *testing.T) {
 func FuzzACL(f *testing.F) {
 	f.Add("user a on >x ~k* %R~r &c +@all -@dangerous -client|id +get\n\nuser b")
 	f.Add("user a % %~ %X~ # > + - & ~ +@ ( <x")
+	f.Add("user \v")
 	f.Fuzz(func(t *testing.T, text string) {
 		found, err := parse("f", text, testCommands)
 		for name, r := range found {

@@ -68,7 +68,7 @@ func parseUser(words []string, names *Commands) (r *Rights, word int, fault stri
 	switch {
 	case words[0] != "user":
 		return nil, 1, `a line must start with "user"`
-	case len(words) < 2:
+	case len(words) < 2 || strings.TrimSpace(words[1]) == "":
 		return nil, 2, "missing user name"
 	}
 	r = &Rights{commands: map[string]bool{}, rules: []string{"-@all"}}

@@ -105,8 +105,8 @@ func TestLinkedVersionWins(t *testing.T) {
 	if got := BuildVersion("v9"); got != "v9" {
 		t.Errorf("got %q", got)
 	}
-	if got := BuildVersion(""); got == "" {
-		t.Error("no version at all")
+	if got := BuildVersion(""); got != release {
+		t.Errorf("got %q, want %q", got, release)
 	}
 }
 

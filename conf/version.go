@@ -1,28 +1,41 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 )
 
-// BuildVersion is the version of this binary: what the linker was told, else
-// what the Go tool recorded of the module or its repository.
-func BuildVersion(linked string) string {
-	if linked != "" {
-		return linked
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return "devel"
-}
+// release is this source tree's version. The Dockerfile and the chart repeat it.
+const release = "0.4.0"
 
-// VersionLine is what --version prints. A version that the Go tool recorded has
-// the commit in it; one that the linker was told comes with it.
+// BuildVersion is the version of this binary: the one given to the linker, or else the
+// release number.
+func BuildVersion(linked string) string { return cmp.Or(linked, release) }
+
+// VersionLine is what --version prints. An empty commit defaults to the one that the
+// Go tool recorded, if any.
 func VersionLine(linked, commit string) string {
-	if commit != "" {
+	if commit = cmp.Or(commit, recordedCommit()); commit != "" {
 		commit = "commit " + commit + ", "
 	}
 	return fmt.Sprintf("redlock-proxy %s (%s%s)", BuildVersion(linked), commit, runtime.Version())
+}
+
+func recordedCommit() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	var commit, dirty string
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision":
+			commit = fmt.Sprintf("%.12s", s.Value)
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = "+dirty"
+		}
+	}
+	return commit + dirty
 }

@@ -13,7 +13,7 @@ import (
 // file reports that it has to.
 
 const (
-	legacyProblem = "A proxy of release 9b7504e keeps removing the migration phase and can grant a lock that is already held."
+	legacyProblem = "A proxy of release 0.1.0 keeps removing the migration phase and can grant a lock that is already held."
 	legacyRemedy  = "Stop that proxy before you restart any other."
 
 	// legacyRewrites is how many rewrites prove that such a proxy is running. The first may
@@ -53,7 +53,7 @@ func (u *upstream) noteRewrite(before, after []byte) {
 	detected := u.rewrites.count == legacyRewrites
 	u.mu.Unlock()
 	if detected {
-		u.log.Warn("a proxy of release 9b7504e keeps removing the migration phase; stop it", "master", u.addr.Address)
+		u.log.Warn("a proxy of release 0.1.0 keeps removing the migration phase; stop it", "master", u.addr.Address)
 	}
 }
 

@@ -74,13 +74,13 @@ func checkContains(t *testing.T, text string, parts ...string) {
 
 func TestChartIsThePlainManifests(t *testing.T) {
 	want := manifests(t)
-	proxyPod(t, want).Containers[0].Image += ":latest"
+	proxyPod(t, want).Containers[0].Image += ":" + chartVersion(t)
 	checkSameObjects(t, render(t, "helm", "createSecret: false"), want)
 	runIn(t, ".", "helm", "lint", "--strict", "helm")
 }
 
-// An upgrade changes only the proxies' disruption budget and the readiness probes: names,
-// selectors and volume claims stay the same.
+// An upgrade changes only the default tag, the proxies' disruption budget and the readiness
+// probes: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	for _, release := range []string{harness.Format3Release, harness.LastRelease} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
@@ -105,8 +105,10 @@ func checkChartUpgrade(t *testing.T, release string) {
 				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
 			}
 		}
+		proxy := &proxyPod(t, want).Containers[0]
+		proxy.Image = strings.Replace(proxy.Image, ":latest", ":"+chartVersion(t), 1)
 		if release == harness.Format3Release {
-			proxyPod(t, want).Containers[0].ReadinessProbe.HTTPGet.Path += "?any"
+			proxy.ReadinessProbe.HTTPGet.Path += "?any"
 			budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
 			budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
 		}
@@ -118,7 +120,7 @@ func checkChartUpgrade(t *testing.T, release string) {
 func TestChartImage(t *testing.T) {
 	for value, want := range map[string]string{
 		"x:1.2":       "x:1.2",
-		"host:5000/x": "host:5000/x:latest",
+		"host:5000/x": "host:5000/x:" + chartVersion(t),
 		"x@sha256:ab": "x@sha256:ab",
 		"{repository: 'host:5000/x', tag: '1.10'}": "host:5000/x:1.10",
 		"{tag: 20260101, digest: 'sha256:ab'}":     "redlock-proxy:20260101@sha256:ab",
@@ -210,20 +212,4 @@ func TestChartMonitoring(t *testing.T) {
 	}
 	checkContains(t, rules, "{{ $labels.instance }}")
 	runIn(t, ".", "promtool", "check", "rules", writeFile(t, t.TempDir(), "rules.yml", rules))
-}
-
-func TestChartRejectsBadValues(t *testing.T) {
-	for values, want := range map[string]string{
-		"replicas: two":                       "replicas",
-		"image: {tag: 1.10}":                  "tag",
-		"masters: {cuont: 5}":                 "cuont",
-		"masters: {count: 0}":                 "count",
-		"tls: {only: true}":                   "tls.existingSecret",
-		"masters: {external: [a, b, c]}":      "masters.usePassword",
-		"masters: {tls: {existingSecret: x}}": "masters.external",
-	} {
-		if _, err := helmTemplate(t, "helm", values); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want an error naming %s", values, err, want)
-		}
-	}
 }

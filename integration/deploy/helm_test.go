@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -27,17 +28,22 @@ type (
 	prometheusRule customResource
 )
 
-// helmTemplate renders a chart as the release "shop". Helm gets an empty
-// environment, so it cannot find the developer's cluster.
+// helmTemplate renders a chart as the release "shop".
 func helmTemplate(t *testing.T, chart, values string, flags ...string) ([]byte, error) {
 	t.Helper()
+	return runHelm(t, values, append([]string{"template", "shop", chart, "--namespace", "prod"}, flags...)...)
+}
+
+// runHelm gives Helm an empty environment, so that it cannot find the developer's cluster.
+func runHelm(t *testing.T, values string, args ...string) ([]byte, error) {
+	t.Helper()
 	requireTools(t, "helm")
-	cmd := exec.Command("helm", append([]string{"template", "shop", chart, "--namespace", "prod", "--values", "-"}, flags...)...)
+	cmd := exec.Command("helm", append(args, "--values", "-")...)
 	var stderr strings.Builder
 	cmd.Env, cmd.Stdin, cmd.Stderr = []string{"HOME=" + t.TempDir()}, strings.NewReader(values), &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("helm template: %w\n%s", err, &stderr)
+		return nil, fmt.Errorf("helm %q: %w\n%s", args, err, &stderr)
 	}
 	return out, nil
 }
@@ -47,6 +53,14 @@ func render(t *testing.T, chart, values string, flags ...string) []any {
 	out, err := helmTemplate(t, chart, values, flags...)
 	must(t, err)
 	return decode(t, out)
+}
+
+// chartVersion returns the chart's appVersion.
+func chartVersion(t *testing.T) string {
+	t.Helper()
+	var chart struct{ AppVersion string }
+	must(t, yaml.Unmarshal([]byte(readFile(t, "helm/Chart.yaml")), &chart))
+	return chart.AppVersion
 }
 
 // releasedChart returns the directory of a release's chart.

@@ -2,6 +2,5 @@ apiVersion: v2
 name: redlock-proxy
 description: Redlock over several Redis masters for unchanged lock clients
 type: application
-# A release has its own version in both.
-version: 0.0.0
-appVersion: latest
+version: 0.4.0
+appVersion: 0.4.0

@@ -1,3 +1,6 @@
+# Unknown keys are rejected, except global, enabled (a parent chart's condition) and
+# x-* (for YAML anchors). Quote passwords and tags: YAML reads 012345 as 5349, 7.0 as 7.
+
 # Prefix of every object name: PREFIX-proxy, PREFIX-redis and the Secret PREFIX.
 # The default is "redlock", or "redlock-RELEASE" if another release in the namespace
 # already uses that. Tools that render without cluster access (Argo CD, helm
@@ -17,6 +20,7 @@ replicas: 2 # replicaCount is an alias
 
 # Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
+# Write lock keys as one string: REDLOCK_LOCK_KEYS: "lock:*,job:*".
 # Before you set or change REDLOCK_LOCK_KEYS on a running system, run REDLOCK MOVE DATA, and
 # afterwards REDLOCK MOVE MASTERS. Otherwise a lock can have two holders; see docs/migration.md.
 env: {}
@@ -47,6 +51,23 @@ service:
   type: ClusterIP
   port: 6379
   annotations: {}
+
+# Adds a port for Redis Sentinel clients to the Service. They are then directed to a
+# pod's IP address, so they must be able to reach pods. The port needs no password;
+# to require the clients' one, add to env:
+#   REDLOCK_SENTINEL_PASSWORD_FILE: /run/secrets/redlock/clients
+sentinel:
+  enabled: false
+  port: 26379
+  name: mymaster
+
+# Restricts connections to the proxies, if the cluster's network plugin enforces
+# policies. Both lists take NetworkPolicy peers, such as
+#   - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
+networkPolicy:
+  enabled: false
+  statusFrom: [] # port 9100: metrics and the status page, which shows lock names; default: no pod
+  clientsFrom: [] # the other ports; default: everyone, even where another policy denies all
 
 # The proxy sizes its heap and client buffers from the memory limit. Avoid a CPU
 # limit: a throttled proxy misses its deadlines.

@@ -1,14 +1,19 @@
 {{/*
 The values, as YAML. `helm upgrade --reuse-values` replaces this chart's defaults
 with the installed chart's. If keys are missing for that reason, merge the defaults
-back in. Merging unconditionally would restore keys that the user set to null.
+back in. Merging unconditionally would restore keys that the user set to null,
+so that is done only for the sections added after 0.3.0.
 */}}
 {{- define "redlock.values" -}}
-{{- if not (and (hasKey .Values "fullnameOverride") (hasKey .Values "envFrom")) -}}
-{{- mergeOverwrite (.Files.Get "files/defaults.yaml" | fromYaml) (deepCopy .Values) | toYaml -}}
-{{- else -}}
-{{- toYaml .Values -}}
+{{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml -}}
+{{- $v := deepCopy .Values -}}
+{{- range $key := list "sentinel" "networkPolicy" -}}
+{{- $_ := set $v $key (mergeOverwrite (get $defaults $key) (get $v $key | default dict)) -}}
 {{- end -}}
+{{- if not (and (hasKey $v "fullnameOverride") (hasKey $v "envFrom")) -}}
+{{- $v = mergeOverwrite $defaults $v -}}
+{{- end -}}
+{{- toYaml $v -}}
 {{- end -}}
 
 {{/*

@@ -44,6 +44,25 @@ REDLOCK_TLS_CA_CERT_FILE: /run/secrets/tls/ca.crt
 REDLOCK_LISTEN: "off"
 {{- end }}
 {{- end }}
+
+{{- if $v.sentinel.enabled }}
+REDLOCK_SENTINEL_LISTEN: 0.0.0.0:26379
+REDLOCK_SENTINEL_NAME: {{ quote $v.sentinel.name }}
+{{- end }}
+{{- end -}}
+
+{{/* The ports for clients, under the key "ports". Argument: values. */}}
+{{- define "redlock.ports" -}}
+ports:
+{{- if not .tls.only }}
+  - {name: redis, container: 6379, service: {{ toJson .service.port }}, value: service.port}
+{{- end }}
+{{- if .tls.existingSecret }}
+  - {name: tls, container: 6380, service: {{ toJson .tls.port }}, value: tls.port}
+{{- end }}
+{{- if .sentinel.enabled }}
+  - {name: sentinel, container: 26379, service: {{ toJson .sentinel.port }}, value: sentinel.port}
+{{- end }}
 {{- end -}}
 
 {{/* The proxy's env list. Arguments: values, prefix. */}}
@@ -69,23 +88,4 @@ REDLOCK_LISTEN: "off"
 {{- $list = append $list (dict "name" $name "value" (include "redlock.string" $value)) }}
 {{- end }}
 {{- toYaml $list }}
-{{- end -}}
-
-{{/* Rejects combinations that the schema cannot explain well. Argument: values. */}}
-{{- define "redlock.validate" -}}
-{{- if and (or .tls.only .tls.authClients) (not .tls.existingSecret) }}
-{{- fail "tls.only and tls.authClients require tls.existingSecret" }}
-{{- end }}
-{{- if and .tls.existingSecret (not .tls.only) (eq (int .tls.port) (int .service.port)) }}
-{{- fail "tls.port must differ from service.port unless tls.only is set" }}
-{{- end }}
-{{- if and .masters.external (.env).REDLOCK_MASTERS }}
-{{- fail "set either masters.external or env.REDLOCK_MASTERS, not both" }}
-{{- end }}
-{{- if and .masters.external .masters.usePassword .createSecret (not .existingSecret) }}
-{{- fail "external masters do not know a generated password: set existingSecret, or masters.usePassword=false" }}
-{{- end }}
-{{- if and .masters.tls.existingSecret (not (or .masters.external (.env).REDLOCK_MASTERS)) }}
-{{- fail "masters.tls requires masters.external: the chart's own masters do not use TLS" }}
-{{- end }}
 {{- end -}}

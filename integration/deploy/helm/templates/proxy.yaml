@@ -3,6 +3,7 @@
 {{- $prefix := include "redlock.prefix" . }}
 {{- $name := print $prefix "-proxy" }}
 {{- $replicas := dig "replicaCount" $v.replicas $v }}
+{{- $ports := (include "redlock.ports" $v | fromYaml).ports }}
 {{- $secrets := dict "tls" $v.tls.existingSecret "acl" $v.acl.existingSecret "masters-tls" $v.masters.tls.existingSecret }}
 apiVersion: apps/v1
 kind: Deployment
@@ -42,11 +43,8 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
           ports:
-            {{- if not $v.tls.only }}
-            - {name: redis, containerPort: 6379}
-            {{- end }}
-            {{- if $v.tls.existingSecret }}
-            - {name: tls, containerPort: 6380}
+            {{- range $ports }}
+            - {name: {{ .name }}, containerPort: {{ .container }}}
             {{- end }}
             - {name: status, containerPort: 9100}
           startupProbe:
@@ -100,11 +98,8 @@ spec:
   {{- end }}
   selector: {app: {{ $name }}}
   ports:
-    {{- if not $v.tls.only }}
-    - {name: redis, port: {{ $v.service.port }}, targetPort: redis}
-    {{- end }}
-    {{- if $v.tls.existingSecret }}
-    - {name: tls, port: {{ $v.tls.port }}, targetPort: tls}
+    {{- range $ports }}
+    - {name: {{ .name }}, port: {{ .service }}, targetPort: {{ .name }}}
     {{- end }}
 ---
 apiVersion: policy/v1
@@ -115,3 +110,32 @@ spec:
   maxUnavailable: 1 # minAvailable would let a single replica block a node drain
   selector:
     matchLabels: {app: {{ $name }}}
+{{- if $v.networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "redlock.metadata" (list . $name) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {app: {{ $name }}}
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        {{- range $ports }}
+        - {port: {{ .container }}}
+        {{- end }}
+      {{- with $v.networkPolicy.clientsFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+        - podSelector: # a proxy probes a peer whose heartbeats have stopped
+            matchLabels: {app: {{ $name }}}
+      {{- end }}
+    {{- /* A rule with an empty "from" would admit everyone. */}}
+    {{- with $v.networkPolicy.statusFrom }}
+    - ports:
+        - {port: 9100}
+      from:
+        {{- toYaml . | nindent 8 }}
+    {{- end }}
+{{- end }}

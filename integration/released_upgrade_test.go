@@ -303,7 +303,7 @@ func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
 	p := startReady(t, binary, m, flags...) // knows the phase only from the records
 	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
 	eventually(t, soon, func() error {
-		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release "+harness.FirstRelease) {
+		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release 0.1.0") {
 			return fmt.Errorf("status does not report the old proxy: %s", status)
 		}
 		return nil

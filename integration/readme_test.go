@@ -18,7 +18,6 @@ import (
 var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
 	"for host in":                       "needs remote hosts; TestOKToStopCarriesIdleDatabasesThroughARollingRestart runs the loop",
-	"go test ./...":                     "run by .ci/run",
 	"./check.sh":                        "run by integration/run.sh",
 	"user redlock on":                   "run by TestDocumentedMasterACL",
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",

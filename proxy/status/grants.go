@@ -20,6 +20,7 @@ func grantsOf(locks Locks) *grants.Table {
 func (j *Journal) Replying(c *Command, now time.Time) {
 	for i := range c.Ops {
 		j.noteReturn(c, &c.Ops[i].Swap, &c.Outs[i])
+		j.noteOwnVote(c, &c.Ops[i].Swap, &c.Outs[i], now)
 	}
 	if resultOf(c.Kind, c.Outs) == resultApplied {
 		c.eachChange(func(ch change) { j.noteChange(c, ch, now) })

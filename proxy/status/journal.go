@@ -124,6 +124,7 @@ type Journal struct {
 	failures  failures
 	failing   failing
 	contended contended
+	ownVotes  ownVotes
 	byKey     keyMetrics
 	slow      slowlog
 	pace      pace

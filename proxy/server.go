@@ -22,6 +22,7 @@ import (
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/scriptcast"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
@@ -45,6 +46,7 @@ type Server struct {
 	forwarding forward.Config
 	pipelines  pipeline.Config
 	hub        *hub
+	scripts    *scriptcast.Caster
 	journal    *status.Journal
 
 	discovery   *discovery.Monitor        // nil without a Sentinel or Cluster port
@@ -151,6 +153,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Scripts: scripts, Journal: s.journal, Clients: &s.clients, Masters: s.cfg.Locks, Topics: s.hub, Reload: s.Reload, Flush: flush, Move: s.moves.Move,
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
 	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, OpTimeout: s.cfg.OpTimeout, AllowFlush: cfg.AllowFlush, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
+	s.exchangeScripts(bus)
 	return s
 }
 

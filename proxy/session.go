@@ -218,7 +218,7 @@ func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 		s.reset()
 		slot.Answer(reply)
 	default:
-		slot.Answer(reply)
+		s.answer(slot, args, reply)
 	}
 	return next != admin.Close
 }

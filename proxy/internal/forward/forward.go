@@ -35,6 +35,7 @@ type Config struct {
 	AllowFlush     bool                       // FLUSHDB and FLUSHALL also delete the locks
 	Receivers      func(channel string) int64 // counts this proxy's subscribers
 	ShardReceivers func(channel string) int
+	SendScript     func(text []byte) // returns when the other proxies have a loaded script
 
 	scripts       scriptCache
 	fragments     []string // see lockFragments

@@ -52,7 +52,7 @@ func (c *Conn) refineScript(args [][]byte) {
 	switch c.script = s; {
 	case s != nil && s.trustedKeys && c.errText == "":
 		return
-	case s == nil, s.onlyMarked && (c.errText != "" || slices.ContainsFunc(args[3:], c.resemblesLock)):
+	case s == nil, s.onlyMarked && (c.errText != "" || slices.ContainsFunc(args[3:], c.cfg.resemblesLock)):
 		if c.side == data.Data {
 			c.errText = errNoScript
 		}
@@ -73,7 +73,7 @@ func (c *Conn) refineScript(args [][]byte) {
 // scriptOf returns the script that a command calls, or nil.
 func (c *Conn) scriptOf(args [][]byte) *script {
 	if is(args, "eval") || is(args, "eval_ro") {
-		return c.learnScript(args[1], &c.cfg.scripts.evaluated)
+		return c.cfg.learnScript(args[1], &c.cfg.scripts.evaluated)
 	}
 	if s := c.lastScript; s != nil && !s.onlyMarked && s.sha == string(args[1]) {
 		return s
@@ -97,7 +97,7 @@ func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
 	if !s.EachKey(c.keyBuffers[1][:0], declared, argv, func(key []byte) { used.add(c.cfg.Redis, key) }) {
 		used.complete = false
 	}
-	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.resemblesLock)) {
+	if !used.complete && c.side == data.Data && (s.namesLock || slices.ContainsFunc(args[3:], c.cfg.resemblesLock)) {
 		c.evaluate(s, args, &used)
 	}
 	if used.found = len(used.locks); used.complete {
@@ -141,11 +141,11 @@ func (c *Conn) evaluate(s *script, args [][]byte, used *keySet) {
 }
 
 // resemblesLock reports whether a short string could be a lock key, or its distinctive part.
-func (c *Conn) resemblesLock(text []byte) bool {
+func (cfg *Config) resemblesLock(text []byte) bool {
 	if len(text) > 256 {
 		return false
 	}
-	return c.cfg.Redis.IsLock(text) || slices.ContainsFunc(c.cfg.lockFragments(), func(pattern string) bool { return glob.Match(pattern, text) })
+	return cfg.Redis.IsLock(text) || slices.ContainsFunc(cfg.lockFragments(), func(pattern string) bool { return glob.Match(pattern, text) })
 }
 
 // lockFragments cuts each pattern of --lock-keys around its words. For "*:lock:*" it returns

@@ -20,8 +20,9 @@ import (
 // Routing needs a script's text, and Redis cannot return it. EVALSHA of a script that this
 // proxy has not seen therefore gets NOSCRIPT, even if the data backend has the script.
 //
-// Some applications load a script once and cannot handle that. If a script does not derive key
-// names, SCRIPT LOAD also loads a marker script, which tells other proxies to trust its KEYS.
+// Some applications load a script once and cannot handle that. SCRIPT LOAD reaches the running
+// proxies. If the script does not derive key names, it also loads a marker script, which tells
+// proxies that start later to trust its KEYS.
 
 const (
 	shaLength      = 2 * sha1.Size
@@ -90,11 +91,20 @@ func (m *scriptMap) remove(key string) {
 	}
 }
 
+// LearnScript makes a script routable that was loaded through another proxy.
+func (cfg *Config) LearnScript(text []byte) {
+	cfg.learnScript(text, &cfg.scripts.loaded)
+	if counts := cfg.Redis.Trial(); counts != nil {
+		trial := cfg.forTrial(counts)
+		trial.learnScript(text, &trial.scripts.loaded)
+	}
+}
+
 // learnScript analyzes a script unless it is cached, and adds it to an index by SHA1.
-func (c *Conn) learnScript(text []byte, index *scriptMap) *script {
-	s := c.cfg.scripts.byText.get(text)
+func (cfg *Config) learnScript(text []byte, index *scriptMap) *script {
+	s := cfg.scripts.byText.get(text)
 	if s == nil {
-		s = c.analyze(text)
+		s = cfg.analyze(text)
 	}
 	if index.get([]byte(s.sha)) != s {
 		index.put(s.sha, s)
@@ -102,16 +112,16 @@ func (c *Conn) learnScript(text []byte, index *scriptMap) *script {
 	return s
 }
 
-func (c *Conn) analyze(text []byte) *script {
+func (cfg *Config) analyze(text []byte) *script {
 	s := &script{sha: shaOf(text), size: scriptOverhead}
 	if len(text) > scriptkeys.MaxText {
 		return s
 	}
 	s.Script, s.text = scriptkeys.Analyze(text, data.KeysOf), bytes.Clone(text)
-	s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return c.resemblesLock([]byte(literal)) })
+	s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return cfg.resemblesLock([]byte(literal)) })
 	s.trustedKeys, s.Literals = s.OnlyDeclared(), nil
 	s.size += 2*len(text) + s.Size()
-	c.cfg.scripts.byText.put(string(text), s)
+	cfg.scripts.byText.put(string(text), s)
 	return s
 }
 
@@ -159,7 +169,7 @@ func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
 	case '+':
 		c.cfg.scripts.evaluated.forgetSides()
 	}
-	loaded := c.learnLoaded(cmd.Args)
+	loaded := c.sendLoaded(cmd.Args)
 	conn, err := c.backend()
 	if err != nil {
 		slot.Answer(append(slot.Reply, local...))
@@ -178,12 +188,21 @@ func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
 	}})
 }
 
+// sendLoaded is learnLoaded, and also sends the script to the other proxies.
+func (c *Conn) sendLoaded(args [][]byte) *script {
+	s := c.learnLoaded(args)
+	if s != nil {
+		c.cfg.SendScript(args[2])
+	}
+	return s
+}
+
 // learnLoaded learns the script of SCRIPT LOAD. It returns nil for other subcommands.
 func (c *Conn) learnLoaded(args [][]byte) *script {
 	if len(args) != 3 || !is(args[1:], "load") {
 		return nil
 	}
-	return c.learnScript(args[2], &c.cfg.scripts.loaded)
+	return c.cfg.learnScript(args[2], &c.cfg.scripts.loaded)
 }
 
 // hideEvicted edits a reply to SCRIPT EXISTS, so that clients reload what cannot be routed.

@@ -80,7 +80,7 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case c.mode == selectData:
 		c.queueSelect(slot, cmd)
 	case c.side == data.Both:
-		c.learnLoaded(cmd.Args)
+		c.sendLoaded(cmd.Args)
 		c.sendQueued(slot, cmd)
 	case c.side == data.Locks:
 		c.fail(slot, data.Mixed(c.cfg.Redis.KeyOf(cmd.Args), c.tx.Key()))

@@ -20,11 +20,16 @@ type trial struct {
 	lock, other []byte // a key of each side in the transaction or its WATCH
 }
 
+// forTrial returns the configuration of the dry run.
+func (cfg *Config) forTrial(counts *data.Trial) *Config {
+	cfg.trialOnce.Do(func() { cfg.trial = &Config{Redis: counts.Rules} })
+	return cfg.trial
+}
+
 // tryRoute counts how the route of a command would differ in the dry run.
 func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 	if c.trial == nil {
-		c.cfg.trialOnce.Do(func() { c.cfg.trial = &Config{Redis: counts.Rules} })
-		c.trial = &trial{shadow: Conn{cfg: c.cfg.trial, client: c.client}}
+		c.trial = &trial{shadow: Conn{cfg: c.cfg.forTrial(counts), client: c.client}}
 	}
 	if !c.client.Authed || c.errText == errNoScript || is(args, "publish") {
 		return

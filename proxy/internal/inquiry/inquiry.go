@@ -41,6 +41,12 @@ func Open[M Message](bus *pubsub.Bus, name string, answer func(question M) M) *C
 // Ask returns the answers that arrive in time, and whether every other proxy has answered. The
 // error says that the question reached no quorum of masters.
 func (c *Channel[M]) Ask(question M, patience time.Duration) (all []M, complete bool, err error) {
+	complete, err = c.AskEach(question, patience, func(answer M) { all = append(all, answer) })
+	return all, complete, err
+}
+
+// AskEach is Ask with a call of each for every answer, as it arrives.
+func (c *Channel[M]) AskEach(question M, patience time.Duration, each func(M)) (complete bool, err error) {
 	id, _ := question.Header()
 	answers := make(chan M, maxAnswers)
 	c.mu.Lock()
@@ -55,29 +61,30 @@ func (c *Channel[M]) Ask(question M, patience time.Duration) (all []M, complete 
 	select {
 	case <-c.ready:
 	case <-late:
-		return nil, false, nil
+		return false, nil
 	}
-	return c.collect(question, answers, late)
+	return c.collect(question, answers, late, each)
 }
 
-func (c *Channel[M]) collect(question M, answers <-chan M, late <-chan time.Time) (all []M, complete bool, err error) {
+func (c *Channel[M]) collect(question M, answers <-chan M, late <-chan time.Time, each func(M)) (complete bool, err error) {
 	type receipt struct {
 		receivers int64
 		err       error
 	}
 	sent := make(chan receipt, 1)
 	c.tell(question, func(receivers int64, err error) { sent <- receipt{receivers, err} })
-	for others := math.MaxInt; len(all) < others; {
+	for heard, others := 0, math.MaxInt; heard < others; {
 		select {
 		case r := <-sent:
 			others, err = int(r.receivers)-1, r.err // this proxy hears it too
 		case answer := <-answers:
-			all = append(all, answer)
+			heard++
+			each(answer)
 		case <-late:
-			return all, false, err
+			return false, err
 		}
 	}
-	return all, err == nil, err
+	return err == nil, err
 }
 
 func (c *Channel[M]) tell(m M, done func(receivers int64, err error)) {

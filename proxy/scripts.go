@@ -1,0 +1,34 @@
+package proxy
+
+import (
+	"bytes"
+
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/scriptcast"
+	"redlock-proxy/redlock/pubsub"
+)
+
+// exchangeScripts connects the script cache to those of the other proxies. A script and its
+// confirmation each need a round trip to the masters.
+func (s *Server) exchangeScripts(bus *pubsub.Bus) {
+	s.scripts = scriptcast.New(bus, 2*s.cfg.OpTimeout, func(text []byte) {
+		_, _ = s.env.Scripts.Load(text) // the data backend may accept what does not compile here
+		if s.data != nil {
+			s.forwarding.LearnScript(text)
+		}
+	})
+	s.forwarding.SendScript = s.scripts.Send
+}
+
+// answer delivers a reply at once, or for SCRIPT LOAD when the other proxies have the script.
+func (s *session) answer(slot *pipeline.Slot, args [][]byte, reply []byte) {
+	if len(args) != 3 || !bytes.EqualFold(args[0], []byte("script")) || !bytes.EqualFold(args[1], []byte("load")) || reply[0] == '-' {
+		slot.Answer(reply)
+		return
+	}
+	slot.Reply = reply
+	go func() {
+		s.srv.scripts.Send(args[2])
+		slot.Complete()
+	}()
+}

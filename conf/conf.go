@@ -124,7 +124,7 @@ func Parse(args, environ []string, readFile func(string) ([]byte, error)) (Confi
 	if p.Command == Help || p.Command == Version {
 		return p.Config, nil
 	}
-	p.readEnvironment(environ)
+	p.readEnvironment(withoutRunVariables(environ, p.options))
 	p.apply()
 	p.applyRedisAddress(redis)
 	p.fitMemoryLimit()

@@ -20,6 +20,8 @@ Usage:
   redlock-proxy healthcheck [flags]   exit 0 if a running proxy answers, else 1
   redlock-proxy healthcheck --ok-to-stop
                                       wait until one master may be stopped
+  redlock-proxy run --url URL LOCK -- COMMAND
+                                      run a command under a lock; see run --help
   redlock-proxy advise redis://host   watch a Redis server for 30 s and suggest --lock-keys
 
 Without flags it listens on 127.0.0.1:6380 and keeps locks in memory, for development only.

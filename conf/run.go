@@ -1,0 +1,225 @@
+package conf
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// RunConfig is the command line of "redlock-proxy run".
+type RunConfig struct {
+	Help bool // print [RunUsage]; nothing else is set
+
+	Proxies []Master
+	DB      int
+	Key     string
+	Command []string
+
+	Lease       time.Duration
+	Wait        time.Duration // 0: try once
+	HoldAtLeast time.Duration
+
+	Warnings []string
+}
+
+// runParser reads a [RunConfig] with the rules of the proxy's own settings.
+type runParser struct {
+	parser
+	run RunConfig
+
+	urls                     []string
+	user, password, passFile string
+}
+
+// longestRunWait stands for no limit, and leaves room for arithmetic.
+const longestRunWait = 100 * 365 * 24 * time.Hour
+
+func runOptions(p *runParser) []*option {
+	return []*option{
+		{name: "url", arg: "list", repeats: true, set: p.addURLs,
+			usage: "proxies to try in order, comma-separated: host:port, redis://[user:password@]host[:port][/db], or rediss://…[?server-name=name] for TLS"},
+		{name: "wait", arg: "duration", set: duration(&p.run.Wait, 0, longestRunWait),
+			usage: "queue for the lock for this long, or without a value until it is free; if unset, try once"},
+		{name: "hold-at-least", arg: "duration", set: duration(&p.run.HoldAtLeast, 0, longestRunWait),
+			usage: "keep the lock for this long after it was acquired, even if the command ends sooner"},
+		{name: "lease", arg: "duration", def: "15s", set: duration(&p.run.Lease, time.Second, maxWait),
+			usage: "TTL of the lock, which is renewed while the command runs"},
+		{name: "username", arg: "name", verbatim: true, set: p.userName("username", &p.user), usage: "user name for URLs that have none"},
+		{name: "password", secret: true, arg: "password", set: text(&p.password),
+			usage: "password for URLs that have none; visible in the process list, so prefer the file"},
+		{name: "password-file", arg: "path", set: text(&p.passFile), usage: "file with that password; read again for each connection"},
+		{name: "tls-ca-cert-file", arg: "path", set: text(&p.tlsFiles.CA), usage: "PEM file with the CAs for rediss:// URLs; if unset, the system CAs"},
+		{name: "tls-cert-file", arg: "path", set: text(&p.tlsFiles.Cert), usage: "PEM file with a client certificate"},
+		{name: "tls-key-file", arg: "path", set: text(&p.tlsFiles.Key), usage: "PEM file with the private key of --tls-cert-file"},
+	}
+}
+
+// RunUsage is the text of "redlock-proxy run --help".
+func RunUsage() string {
+	return `Usage: redlock-proxy run --url URL [flags] LOCK -- COMMAND [ARG...]
+
+Runs COMMAND while holding LOCK, and stops it before the lock can be lost.
+COMMAND finds the fencing token in ` + fenceVariable + `.
+
+` + flagSet(runOptions(&runParser{})).FlagUsagesWrapped(100) + `
+Every flag is also an environment variable: --url is REDLOCK_URL.
+
+The exit code is that of COMMAND, or:
+  75  another client holds the lock       69  no proxy could decide
+  70  the lock was lost during COMMAND    64  wrong usage, or the key or user was refused
+`
+}
+
+// ParseRun reads the arguments after "run" and the environment. The error is [Faults].
+func ParseRun(args, environ []string, readFile func(string) ([]byte, error)) (RunConfig, error) {
+	p := &runParser{parser: parser{readFile: readFile}}
+	p.options = runOptions(p)
+	p.defaults()
+	if p.readRunArgs(args); p.run.Help {
+		return RunConfig{Help: true}, nil
+	}
+	p.readEnvironment(p.ownVariables(environ))
+	p.apply()
+	p.finishProxies()
+	if len(p.faults) > 0 {
+		return RunConfig{}, p.faults
+	}
+	p.run.Warnings = p.Warnings
+	return p.run, nil
+}
+
+func (p *runParser) readRunArgs(args []string) {
+	if i := slices.Index(args, "--"); i >= 0 {
+		args, p.run.Command = args[:i], args[i+1:]
+	}
+	set := flagSet(p.options)
+	switch err := set.Parse(p.bindValues(bindWait(args))); {
+	case errors.Is(err, pflag.ErrHelp), slices.Contains(args, "--help"):
+		p.run.Help = true
+		return
+	case err != nil:
+		p.faults = append(p.faults, err.Error())
+	}
+	rest := set.Args()
+	switch unknown := slices.IndexFunc(rest, func(arg string) bool { return strings.HasPrefix(arg, "-") }); {
+	case unknown >= 0 && p.run.Command != nil:
+		name, _, _ := strings.Cut(rest[unknown], "=")
+		p.unknownFlag(name)
+	case len(rest) != 1 || rest[0] == "" || len(p.run.Command) == 0:
+		p.faults = append(p.faults, "run needs one lock name, then -- and a command: redlock-proxy run --url URL LOCK -- COMMAND [ARG...]")
+	default:
+		p.run.Key = rest[0]
+	}
+}
+
+// bindWait gives --wait its longest value unless a number follows.
+func bindWait(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if arg == "--wait" && (i+1 == len(args) || strings.IndexAny(args[i+1], "0123456789") != 0) {
+			args[i] += "=" + longestRunWait.String()
+		}
+	}
+	return args
+}
+
+// ownVariables drops the variables of the proxy and of the command, but warns of probable typos.
+func (p *runParser) ownVariables(environ []string) (own []string) {
+	proxy := parser{options: options(&parser{})}
+	for _, entry := range environ {
+		name, _, _ := strings.Cut(entry, "=")
+		setting, ours := strings.CutPrefix(strings.Trim(name, byteOrderMark+" \t"), prefix)
+		flag := strings.ToLower(strings.ReplaceAll(setting, "_", "-"))
+		switch near := p.nearest(setting); {
+		case !ours || near == "":
+		case near == flag:
+			own = append(own, entry)
+		case proxy.option(flag) == nil:
+			p.warn("%s is ignored; did you mean %s?", name, variable(near))
+		}
+	}
+	return own
+}
+
+// fenceVariable is set for a command that runs under a lock.
+const fenceVariable = prefix + "FENCING_TOKEN"
+
+// withoutRunVariables lets such a command be this program, which rejects unknown variables.
+func withoutRunVariables(environ []string, known []*option) []string {
+	if !slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, fenceVariable+"=") }) {
+		return environ
+	}
+	foreign := map[string]bool{fenceVariable: true}
+	for _, o := range runOptions(&runParser{}) {
+		foreign[variable(o.name)] = true
+	}
+	for _, o := range known {
+		delete(foreign, variable(o.name))
+	}
+	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return foreign[name]
+	})
+}
+
+func (p *runParser) addURLs(s string) error {
+	p.urls = append(p.urls, readList(s, addressEnd)...)
+	return nil
+}
+
+// databaseInURL matches the path of redis://host/2.
+var databaseInURL = regexp.MustCompile(`^(\w+://[^/]*)/(\d{1,9})(\?.*)?$`)
+
+func (p *runParser) finishProxies() {
+	if len(p.urls) == 0 {
+		p.fault("--url", errors.New("is required, like redis://proxy:6380; or set "+variable("url")))
+		return
+	}
+	base := p.credentials()
+	for i, item := range p.urls {
+		db := 0
+		if m := databaseInURL.FindStringSubmatch(item); m != nil {
+			db, _ = strconv.Atoi(m[2]) // nine digits fit
+			item = m[1] + m[3]
+		}
+		proxy, err := parseMaster(item, base)
+		if err == nil && i > 0 && db != p.run.DB {
+			err = errors.New("names another database than the item before it")
+		}
+		if err != nil {
+			p.fault(p.source("url"), fmt.Errorf("item %d: %w", i+1, err))
+			continue
+		}
+		p.checkCredentials("url", &proxy)
+		p.run.Proxies, p.run.DB = append(p.run.Proxies, proxy), db
+	}
+	if !slices.ContainsFunc(p.run.Proxies, func(m Master) bool { return m.TLS != nil }) {
+		p.unused("without a rediss:// URL", "tls-ca-cert-file", "tls-cert-file", "tls-key-file")
+	}
+}
+
+// credentials returns what applies to every URL. Files are read again for each connection, so that
+// a long job survives a rotation.
+func (p *runParser) credentials() Master {
+	file := p.parser.password("password", &p.password, p.passFile)
+	certificates := &Certificates{files: p.tlsFiles, readFile: p.readFile, base: &tls.Config{MinVersion: tls.VersionTLS12}}
+	p.loadCertificates(certificates, "tls-")
+	base := Master{Username: p.user, Password: p.password, TLS: func() *tls.Config {
+		_ = certificates.Reload() // the previous ones stay
+		return certificates.Config()
+	}}
+	if file != nil {
+		base.CurrentPassword = func() string {
+			_ = file.Reload() // the previous one stays
+			return file.Password()
+		}
+	}
+	return base
+}

@@ -1,0 +1,55 @@
+package lockrun
+
+import (
+	"fmt"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// Config says which command to run under which lock.
+type Config struct {
+	Proxies []dial.Addr // tried in this order
+	DB      int
+	Key     string
+	Command []string
+
+	Lease       time.Duration
+	Wait        time.Duration // 0: try once
+	HoldAtLeast time.Duration // counted from the grant
+}
+
+// FenceVariable is the command's environment variable with the fencing token.
+const FenceVariable = "REDLOCK_FENCING_TOKEN"
+
+// WatchdogName is the program name under which the runner starts the [Watchdog].
+const WatchdogName = "redlock-watchdog"
+
+// The runner's own exit codes, from sysexits.h and the shell.
+const (
+	ExitRefused       = 64 // wrong usage, or the proxy refuses the key or the user
+	ExitUnavailable   = 69 // no proxy could decide the lock
+	ExitLost          = 70 // the lock was lost after the command had started
+	ExitHeld          = 75 // another client holds the lock
+	ExitNotExecutable = 126
+	ExitNotFound      = 127
+	exitSignal        = 128 // plus the signal's number
+)
+
+// failure is an error that has its own exit code.
+type failure struct {
+	code int
+	error
+}
+
+func failf(code int, format string, args ...any) *failure {
+	return &failure{code, fmt.Errorf(format, args...)}
+}
+
+// The schedule of a lease. Renewals may fail for almost half of it without harm.
+func (c *Config) renewEvery() time.Duration { return c.Lease / 5 }
+func (c *Config) termAfter() time.Duration  { return c.Lease * 2 / 3 }
+func (c *Config) killAfter() time.Duration  { return c.Lease * 9 / 10 }
+
+// tryTimeout is how long one proxy gets for a renewal.
+func (c *Config) tryTimeout() time.Duration { return c.Lease / 8 }

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -29,10 +30,39 @@ func manualParts(parts []part) []part {
 			if p.name == "pollers" || p.name == "stopped" {
 				short.only = "rueidis"
 			}
-			return p.run(&short)
+			s, err := p.run(&short)
+			for i, t := range s.tables {
+				if repeatsStringRate(p.name, t) {
+					s.tables[i] = t.without("cycles/s")
+				}
+			}
+			return s, err
 		}}
 	}
 	return narrowed
+}
+
+// repeatsStringRate reports whether a table's reference row measures the string lock again.
+// The manual states that rate once, in the part cycles, and keeps the other tables' ratios.
+func repeatsStringRate(part string, t table) bool {
+	switch part {
+	case "stores", "transactions", "stopped", "growth":
+		return true
+	}
+	return part == "baseline" && strings.HasPrefix(t.title, "String locks")
+}
+
+// without returns the table without the column that has this heading.
+func (t table) without(heading string) table {
+	i := slices.Index(t.head, heading)
+	if i < 0 {
+		return t
+	}
+	narrow := table{title: t.title, head: slices.Concat(t.head[:i], t.head[i+1:])}
+	for _, row := range t.rows {
+		narrow.rows = append(narrow.rows, slices.Concat(row[:i], row[i+1:]))
+	}
+	return narrow
 }
 
 // updatePage replaces the results between the markers of a Markdown file.

@@ -70,7 +70,7 @@ func (b *bench) start(v *variant) (err error) {
 func (b *bench) variants() (_ []*variant, err error) {
 	baseline, current := &variant{name: "-other", binary: b.other}, b.binary
 	if b.other == "" {
-		baseline.name = "release " + harness.LastRelease
+		baseline.name = "release " + harness.LastVersion
 		if baseline.binary, err = harness.BuildRelease("..", harness.LastRelease); err != nil {
 			return nil, err
 		}

@@ -29,7 +29,7 @@ func (b *bench) runGrowth() (s section, err error) {
 	if s.Results, err = b.contest("many live locks", masters, callers, entries); err != nil {
 		return s, err
 	}
-	s.tables = []table{tableOf("", s.Results, timesAndCPU...)}
+	s.tables = []table{relativeTable("", s.Results)}
 	return s, nil
 }
 

@@ -39,7 +39,7 @@ func (b *bench) runStores() (s section, err error) {
 		s.Results = append(s.Results, results...)
 		for _, callers := range b.callers {
 			now := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.Callers != callers })
-			s.tables = append(s.tables, tableOf(fmt.Sprintf("3 nodes, data on %s, callers: %d", medium.name, callers), now, timesAndCPU...))
+			s.tables = append(s.tables, relativeTable(fmt.Sprintf("3 nodes, data on %s, callers: %d", medium.name, callers), now))
 		}
 	}
 	return s, nil
@@ -78,9 +78,8 @@ func (b *bench) stores(medium, dir string) ([]result, error) {
 	for _, callers := range b.callers {
 		strictly := strict.entries(distinctKeys, callers, viaProxy[:1])
 		strictly[0].name += persistent
-		entries := slices.Concat(plain.entries(distinctKeys, callers, viaProxy[:1]), strictly, []entry{
-			etcd.entry(etcdContestant, callers), zoo.entry(zooContestant, callers),
-		})
+		entries := slices.Concat([]entry{etcd.entry(etcdContestant, callers), zoo.entry(zooContestant, callers)},
+			strictly, plain.entries(distinctKeys, callers, viaProxy[:1]))
 		results, err := b.contest("data on "+medium, nodeCount, callers, entries)
 		if err != nil {
 			return nil, err

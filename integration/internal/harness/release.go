@@ -15,6 +15,9 @@ const (
 	LastRelease    = "8f5a896"
 )
 
+// LastVersion is the number of [LastRelease].
+const LastVersion = "0.3.0"
+
 // BuildRelease builds a commit of the git repository at root, without PGO, and returns the
 // path of the binary. The binary is kept in the user's cache directory and shared between
 // processes, so the caller must not change or remove it.

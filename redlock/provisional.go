@@ -33,7 +33,8 @@ func (r *repair) justify() (taken membership.Bitset) {
 		case others >= need:
 		case others+silent >= need, !r.saw[place].heard:
 			open = append(open, gift)
-		case r.saw[place].holds(gift.token, gift.id) && r.saw[place].end == gift.end:
+		case r.saw[place].holds(gift.token, gift.id) && r.saw[place].end == gift.end,
+			r.saw[place].kind == WrongType: // a read does not show a frozen copy
 			r.takeBack(place, gift)
 			taken.Set(place)
 		}

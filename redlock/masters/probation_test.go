@@ -1,10 +1,12 @@
 package masters
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -70,6 +72,11 @@ func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 	owns := redlock.Swap{Key: []byte("k"), Token: []byte("a"), HasToken: true}
 	pair := owns
 	pair.Key, pair.And = []byte("other"), []redlock.Part{owns.Part(0)}
+	var end int64
+	freeze := func() {
+		do(t, client, "DEL", "k")
+		do(t, client, "HSET", "k", "promised", replica.BareFreeze.Promised.String(), "copy", "a", "tag", "64", "ends", strconv.FormatInt(end, 10))
+	}
 	for name, tt := range map[string]struct {
 		command func()
 		stays   bool
@@ -81,6 +88,8 @@ func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 		"read":                     {send(redlock.Swap{Key: []byte("k"), Shows: true}), true},
 		"comparison":               {send(owns), true},
 		"comparison of two keys":   {send(pair), true},
+		"freeze":                   {freeze, false},
+		"freeze after a read":      {func() { send(owns)(); freeze() }, true},
 		"fencing":                  {func() { fence(t, c, "a", false) }, true},
 	} {
 		do(t, client, "DEL", "k")
@@ -89,7 +98,7 @@ func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 		if a := exchange(t, client, d, &redlock.Call{Table: &table, Probation: hourMillis}); !a.Applied {
 			t.Fatalf("%s: the copy was not created: %+v", name, a)
 		}
-		end := exchange(t, client, d, &redlock.Call{Table: &owns}).End
+		end = exchange(t, client, d, &redlock.Call{Table: &owns}).End
 		tt.command()
 		removal := unlockSwap("k", "a")
 		removal.Provisional = true

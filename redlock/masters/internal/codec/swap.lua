@@ -28,7 +28,7 @@ if s.err then return s end
 local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and holds(s, token, id, range) and 2 or 3
 if case == 2 and onProbation(KEYS[1], s, leaves[1], leaves[2]) then return abstention end
 if letter(8) == 'c' then confirmShown(KEYS[1], s, leaves[1]) end
-if letter(8) == 't' and not (case == 2 and s.ends == only and confirm(KEYS[1]) == 1) then leaves[2].effect = 'k' end
+if letter(8) == 't' and not ((case == 4 or case == 2 and s.ends == only) and confirm(KEYS[1]) == 1) then leaves[2].effect = 'k' end
 local applied = 0
 local dropped = case == 4 and leaves[2].effect == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
 if dropped then

@@ -154,7 +154,7 @@ func (l *lock) finish(ctx context.Context) error {
 		switch {
 		case err == nil && !held && try == 1: // a later try may follow one that succeeded
 			return errGone
-		case err == nil, ctx.Err() != nil, now() >= l.renewed+l.cfg.Lease:
+		case err == nil, isRefusal(err), ctx.Err() != nil, now() >= l.renewed+l.cfg.Lease:
 			return err
 		case try%len(l.proxies) == 0:
 			dial.Pause(ctx, retryPause)

@@ -48,6 +48,7 @@ type Config struct {
 	MastersTLS         *Certificates // of connections to rediss:// masters; nil without any
 
 	Sentinel Sentinel
+	Cluster  Cluster
 
 	Masters         []Master // empty: EmbeddedMasters
 	EmbeddedMasters int      // number of in-memory masters if Masters is empty

@@ -15,6 +15,7 @@ func (p *parser) finish() {
 	p.finishPasswords()
 	p.finishMasters()
 	p.finishTLS()
+	p.finishCluster() // first, because its drain time is the longer one
 	p.finishSentinel()
 	p.checkAccess()
 	p.checkTTLs()
@@ -123,6 +124,9 @@ func (p *parser) openAddresses() (open []string) {
 	}
 	if p.TLSListen != "" && !p.ClientCertificates && !loopback(p.TLSListen) {
 		open = append(open, p.TLSListen)
+	}
+	if c := p.Cluster; c.Listen != "" && (!c.TLS || !p.ClientCertificates) && !loopback(c.Listen) {
+		open = append(open, c.Listen)
 	}
 	return open
 }

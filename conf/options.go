@@ -24,7 +24,7 @@ type option struct {
 }
 
 // The groups, in the order of the help.
-var groups = [...]string{"Listening", "TLS", "Sentinel", "Masters", "Data backend", "Locks", "Limits", "Observability", "Advanced", "Other"}
+var groups = [...]string{"Listening", "TLS", "Sentinel", "Cluster", "Masters", "Data backend", "Locks", "Limits", "Observability", "Advanced", "Other"}
 
 // Bounds of the settings. An operation that may take longer than a minute
 // outlives any client's patience; drift of 10 % is a broken clock.
@@ -40,7 +40,7 @@ const (
 func options(p *parser) []*option {
 	var all []*option
 	for _, group := range [][]*option{
-		listening(p), tlsOptions(p), sentinelOptions(p), masters(p), otherData(p), locks(p), limits(p), observability(p), advanced(p), other(p),
+		listening(p), tlsOptions(p), sentinelOptions(p), clusterOptions(p), masters(p), otherData(p), locks(p), limits(p), observability(p), advanced(p), other(p),
 	} {
 		all = append(all, group...)
 	}

@@ -42,7 +42,7 @@ func TestEverySettingIsAFlagAndAVariable(t *testing.T) {
 	read := files(map[string]string{"cert": cert, "key": key, "cert2": cert, "key2": key, "pass": "secret"})
 	base := map[string]string{
 		"masters": "rediss://a,b,c", "masters-tls-cert-file": "cert", "masters-tls-key-file": "key", "data": "rediss://d",
-		"tls-port": "1", "tls-cert-file": "cert", "tls-key-file": "key", "tls-ca-cert-file": "cert", "sentinel-listen": "2",
+		"tls-port": "1", "tls-cert-file": "cert", "tls-key-file": "key", "tls-ca-cert-file": "cert", "sentinel-listen": "2", "cluster-listen": "3",
 	}
 	values := map[string]string{ // by option name, or else by type
 		"host:port": "host:7000", "port": "7001", "password": "secret", "name": "alice", "path": "pass", "true|false": "yes",

@@ -94,7 +94,7 @@ func TestClientModeHints(t *testing.T) {
 	backend := startRedis(t).Addr()
 	for _, flags := range [][]string{nil, {"--data", backend, "--lock-keys", "lock:*"}} {
 		c := dial(t, startProxy(t, nil, flags...).Addr)
-		for command, hint := range map[string]string{"SENTINEL masters": "--sentinel-listen", "CLUSTER SLOTS": "standalone or Sentinel mode"} {
+		for command, hint := range map[string]string{"SENTINEL masters": "--sentinel-listen", "CLUSTER SLOTS": "--cluster-listen"} {
 			args := strings.Fields(command)
 			expect(t, c, do(t, backend, args...), args...)
 			awaitReplyWith(t, c, hint, "REDLOCK", "FAILURES")

@@ -10,11 +10,17 @@ import (
 
 // startDiscovery serves the ports that direct clients to other proxies, until stop is called.
 func (s *Server) startDiscovery(ports *Ports, failed chan<- error) (stop func()) {
-	if ports.sentinel == nil {
+	if ports.sentinel == nil && ports.cluster == nil {
 		return func() {}
 	}
 	s.discovery = discovery.New(s.discoveryConfig())
-	stopSentinel := s.startSentinel(ports.sentinel, failed)
+	stopSentinel := func() {}
+	if ports.sentinel != nil {
+		stopSentinel = s.startSentinel(ports.sentinel, failed)
+	}
+	if ports.cluster != nil {
+		s.startCluster(ports.cluster, failed)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { s.discovery.Run(ctx) })
@@ -28,17 +34,33 @@ func (s *Server) startDiscovery(ports *Ports, failed chan<- error) (stop func())
 func (s *Server) discoveryConfig() discovery.Config {
 	c := &s.cfg
 	m := discovery.Config{
-		Name: c.Sentinel.masterName(), Quorum: c.Sentinel.Quorum,
+		Name: c.Sentinel.masterName(), Quorum: cmp.Or(c.Sentinel.Quorum, c.Cluster.Quorum),
 		Masters: c.Locks.Bus(), Alone: c.EmbeddedMasters > 0, Serves: s.serves, Demoted: s.Part,
 	}
+	if c.Cluster.Listen != "" {
+		m.ClusterAddr, m.ClusterName = s.announced(c.Cluster.Announce, c.Cluster.Listen, !c.Cluster.TLS), c.Cluster.Name
+	}
+	secure := c.Cluster.TLS
+	if c.Sentinel.Listen != "" {
+		m.Addr, m.SentinelAddr = s.sentinelAddresses()
+		secure = c.Sentinel.TLS
+	}
+	if secure {
+		m.TLS = c.TLS
+	}
+	return m
+}
+
+// sentinelAddresses returns what is given out for the client port and the Sentinel port.
+func (s *Server) sentinelAddresses() (client, sentinel string) {
+	c := &s.cfg
 	listening := cmp.Or(c.Listen, c.TLSListen)
 	if c.Sentinel.TLS {
-		m.TLS, listening = c.TLS, c.TLSListen
+		listening = c.TLSListen
 	}
-	m.Addr = s.announced(c.Sentinel.Announce, listening, listening == c.Listen)
-	host, _ := discovery.Split(m.Addr)
-	m.SentinelAddr = cmp.Or(c.Sentinel.AnnounceSentinel, discovery.Announced(c.Sentinel.Listen, func() string { return host }))
-	return m
+	client = s.announced(c.Sentinel.Announce, listening, listening == c.Listen)
+	host, _ := discovery.Split(client)
+	return client, cmp.Or(c.Sentinel.AnnounceSentinel, discovery.Announced(c.Sentinel.Listen, func() string { return host }))
 }
 
 // announced is the address to give out for a port that serves keys.

@@ -23,9 +23,9 @@ func listen(ctx context.Context, address string, keepAlive time.Duration) (net.L
 }
 
 // Ports are where a proxy is reached; nil where it is not.
-type Ports struct{ plain, secure, status, sentinel net.Listener }
+type Ports struct{ plain, secure, status, sentinel, cluster net.Listener }
 
-// Listen opens c.Listen, c.TLSListen and c.Sentinel.Listen for clients, and c.StatusAddr, and notes in c
+// Listen opens c.Listen, c.TLSListen, c.Sentinel.Listen and c.Cluster.Listen for clients, and c.StatusAddr, and notes in c
 // what they have become. It comes before anything else: a proxy that can
 // not have its ports has no business with the masters.
 func Listen(ctx context.Context, c *Config) (*Ports, error) {
@@ -36,7 +36,7 @@ func Listen(ctx context.Context, c *Config) (*Ports, error) {
 		ln      *net.Listener
 	}{
 		{"--listen", &c.Listen, &p.plain}, {"--tls-port", &c.TLSListen, &p.secure}, {"--metrics-addr", &c.StatusAddr, &p.status},
-		{"--sentinel-listen", &c.Sentinel.Listen, &p.sentinel},
+		{"--sentinel-listen", &c.Sentinel.Listen, &p.sentinel}, {"--cluster-listen", &c.Cluster.Listen, &p.cluster},
 	} {
 		if *port.address == "" {
 			continue
@@ -53,7 +53,7 @@ func Listen(ctx context.Context, c *Config) (*Ports, error) {
 
 // Close closes the ports. Closing again does nothing.
 func (p *Ports) Close() {
-	for _, ln := range []net.Listener{p.plain, p.secure, p.status, p.sentinel} {
+	for _, ln := range []net.Listener{p.plain, p.secure, p.status, p.sentinel, p.cluster} {
 		if ln != nil {
 			ln.Close()
 		}

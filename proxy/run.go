@@ -30,7 +30,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	failed := make(chan error, 4)
+	failed := make(chan error, 5)
 	pages := server.statusServer()
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()

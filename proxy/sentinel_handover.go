@@ -16,7 +16,7 @@ import (
 // maxHandOver is less than the second that rueidis waits for its last replies.
 const maxHandOver = 600 * time.Millisecond
 
-// handOver directs Sentinel clients to another proxy.
+// handOver directs Sentinel and Cluster clients to another proxy.
 func (s *Server) handOver() {
 	if s.discovery == nil {
 		return

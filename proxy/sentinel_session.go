@@ -43,7 +43,7 @@ func (s *session) hintClientMode(command []byte) {
 	switch {
 	case is("sentinel"):
 		s.srv.journal.Hint(s, "sentinel", "this is not a Sentinel port; point Sentinel clients at --sentinel-listen"+harmless)
-	case is("cluster"):
-		s.srv.journal.Hint(s, "cluster", "this is not a cluster; use the client's standalone or Sentinel mode"+harmless)
+	case is("cluster") && s.Cluster == nil:
+		s.srv.journal.Hint(s, "cluster", "this is not a Cluster port; point Cluster clients at --cluster-listen"+harmless)
 	}
 }

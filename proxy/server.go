@@ -18,6 +18,7 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/forward"
@@ -170,7 +171,10 @@ func (s *Server) pipelineConfig() pipeline.Config {
 //
 // redcon accepts connections and reads the first command of each. The session
 // takes over there, and redcon lets go of the connection and its buffers.
-func (s *Server) Serve(ln net.Listener) error {
+func (s *Server) Serve(ln net.Listener) error { return s.serve(ln, nil) }
+
+// serve is Serve. node is set for the Cluster port.
+func (s *Server) serve(ln net.Listener, node *cluster.Node) error {
 	limits := s.cfg.Limits
 	limits.Held = s.holds
 	guarded := resp.Listen(ln, limits)
@@ -180,7 +184,8 @@ func (s *Server) Serve(ln net.Listener) error {
 	if s.isClosing() {
 		return guarded.Close()
 	}
-	server := redcon.NewServer(ln.Addr().String(), s.handle, s.accept, s.closed)
+	accept := func(conn redcon.Conn) bool { return s.accept(conn, node) }
+	server := redcon.NewServer(ln.Addr().String(), s.handle, accept, s.closed)
 	server.AcceptError = func(err error) {
 		s.journal.AcceptFailed()
 		s.acceptErrors.failed(s.cfg.Logger, err, time.Now())
@@ -213,7 +218,7 @@ func (s *Server) ServeTLS(ln net.Listener, config func() *tls.Config) error {
 }
 
 // accept decides about a new connection; false closes it.
-func (s *Server) accept(conn redcon.Conn) bool {
+func (s *Server) accept(conn redcon.Conn, node *cluster.Node) bool {
 	s.acceptErrors.accepted(s.cfg.Logger, time.Now())
 	if why, text := s.refusal(conn.NetConn()); text != "" {
 		s.journal.Rejected(why, conn.RemoteAddr(), text)
@@ -221,6 +226,7 @@ func (s *Server) accept(conn redcon.Conn) bool {
 		return false
 	}
 	sess := newSession(s, conn.NetConn().(guarded))
+	sess.Cluster = node
 	conn.SetContext(sess)
 	sess.limitIdle()
 	return s.enter(sess)

@@ -12,6 +12,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/multi"
@@ -43,6 +44,10 @@ type session struct {
 	env     *commands.Env // what the present command depends on, by the user's rights
 	data    forward.Conn
 	isInner bool // it is another session's, see DialLocks
+
+	// On the Cluster port.
+	redirector cluster.Redirector
+	alone      bool // the present batch is one command, and none is pending
 
 	listening map[pubsub.Topic]*listener
 	patterns  int // of listening
@@ -110,6 +115,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 		return false
 	}
 	s.beginBatch(len(cmds))
+	s.alone = s.Cluster != nil && len(cmds) == 1 && s.pipeline.State().Pending == 0
 	s.srv.journal.Received(len(cmds))
 	s.now = time.Now()
 	s.Touch(s.now)
@@ -145,6 +151,9 @@ func (s *session) serve(cmd redcon.Command) bool {
 	if s.srv.isSentinel() {
 		return s.serveSentinel(slot, cmd.Args)
 	}
+	if s.Cluster != nil && s.answerProbe(slot, cmd.Args) {
+		return true
+	}
 	s.hintClientMode(cmd.Args[0])
 	slot.Term = s.data.Term()
 	if s.Tracks() {
@@ -156,6 +165,7 @@ func (s *session) serve(cmd redcon.Command) bool {
 	switch route := descriptor.RouteOf(cmd.Args[0]); {
 	case s.Authed && s.forbidden(slot, cmd.Args):
 	case s.whileListening(slot, cmd.Args):
+	case s.Cluster != nil && s.redirect(slot, cmd.Args):
 	case s.forwards() && s.data.Serve(slot, cmd):
 	case s.Authed && namesReservedKey(cmd.Args):
 		s.rejectCommand(slot, shortName(cmd.Args[0]), errReservedKey)

@@ -46,6 +46,7 @@ type Config struct {
 	Reload    []reload.Source    // what [Run] reads again
 
 	Sentinel SentinelConfig
+	Cluster  ClusterConfig
 
 	// ACLFile is the file of users; empty: there is one, with RequirePass.
 	ACLFile       string

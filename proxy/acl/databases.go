@@ -44,8 +44,8 @@ func (r *Rights) MayRunIn(db int, command []byte) bool {
 	switch strings.ToLower(string(command)) {
 	case "copy", "flushall", "move", "swapdb":
 		return false
-	case "acl", "auth", "client", "command", "discard", "echo", "exec", "hello", "info", "multi", "ping", "psubscribe",
-		"publish", "pubsub", "punsubscribe", "quit", "reset", "script", "select", "subscribe", "time", "unsubscribe", "unwatch":
+	case "acl", "asking", "auth", "client", "cluster", "command", "discard", "echo", "exec", "hello", "info", "multi", "ping", "psubscribe",
+		"publish", "pubsub", "punsubscribe", "quit", "readonly", "readwrite", "reset", "script", "select", "subscribe", "time", "unsubscribe", "unwatch":
 		return true
 	}
 	return slices.Contains(r.databases, db)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/status"
 )
 
@@ -22,6 +23,8 @@ type Client struct {
 	addr, laddr string // the peer's address and the one it connected to
 	created     time.Time
 	lastSeen    atomic.Int64 // of the last command, a time.Duration since created
+
+	Cluster *cluster.Node // set on the Cluster port, before the first command
 
 	unblock atomic.Pointer[func(withError bool) bool] // see [Client.SetBlocked]
 

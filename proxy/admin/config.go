@@ -45,6 +45,9 @@ func (s *Commands) settings(c *Client) map[string]string {
 		"slowlog-log-slower-than":   strconv.FormatInt(status.SlowerThan.Microseconds(), 10),
 		"slowlog-max-len":           strconv.Itoa(status.SlowlogLength),
 	}
+	if c.Cluster != nil {
+		values["cluster-enabled"] = "yes"
+	}
 	maps.Copy(values, s.cfg.Settings)
 	return values
 }

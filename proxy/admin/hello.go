@@ -55,7 +55,7 @@ func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	if s.cfg.RedisVersion != nil {
 		version = s.cfg.RedisVersion()
 	}
-	return appendHello(dst, c, version, s.mode())
+	return appendHello(dst, c, version, s.mode(c))
 }
 
 func parseHello(args [][]byte) (g greeting, fault string) {

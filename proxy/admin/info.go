@@ -76,9 +76,12 @@ func fields(b *strings.Builder, pairs ...any) {
 }
 
 // mode is the kind of server that HELLO and INFO report.
-func (s *Commands) mode() string {
+func (s *Commands) mode(c *Client) string {
 	if s.cfg.SentinelInfo != nil {
 		return "sentinel"
+	}
+	if c.Cluster != nil {
+		return "cluster"
 	}
 	return "standalone"
 }
@@ -88,7 +91,7 @@ func infoServer(s *Commands, c *Client, b *strings.Builder) {
 	now := time.Now()
 	fields(b,
 		"redis_version", redisVersion,
-		"redis_mode", s.mode(),
+		"redis_mode", s.mode(c),
 		"os", runtime.GOOS+" "+runtime.GOARCH,
 		"arch_bits", 32<<(^uint(0)>>63),
 		"process_id", os.Getpid(),
@@ -164,7 +167,13 @@ func infoCPU(_ *Commands, _ *Client, b *strings.Builder) {
 	fields(b, "used_cpu_sys", system.Seconds(), "used_cpu_user", user.Seconds())
 }
 
-func infoCluster(_ *Commands, _ *Client, b *strings.Builder) { fields(b, "cluster_enabled", 0) }
+func infoCluster(_ *Commands, c *Client, b *strings.Builder) {
+	enabled := 0
+	if c.Cluster != nil {
+		enabled = 1
+	}
+	fields(b, "cluster_enabled", enabled)
+}
 
 // port is the port of an address, or 0.
 func port(addr string) string {

@@ -78,10 +78,15 @@ func randomKey(s *Commands, c *Client, _ [][]byte) Later {
 	}
 }
 
-// hiddenFrom tells which keys the client's ACL hides.
+// hiddenFrom tells which keys the client's ACL hides, or other nodes of the cluster list.
 func hiddenFrom(c *Client) func(key string) bool {
 	r := c.Account.Rights()
-	return func(key string) bool { return !r.All() && !r.MaySee(key) }
+	denied := func(key string) bool { return !r.All() && !r.MaySee(key) }
+	if c.Cluster == nil {
+		return denied
+	}
+	own := c.Cluster.Map().Own()
+	return func(key string) bool { return denied(key) || !own.Has([]byte(key)) }
 }
 
 func appendListError(dst []byte, err error) []byte {

@@ -14,7 +14,7 @@ func pubsubCommand() *Command {
 		&Command{Name: "numsub", run: pubsubNumSub},
 		&Command{Name: "numpat", run: pubsubNumPat},
 		&Command{Name: "shardchannels", run: pubsubChannels},
-		&Command{Name: "shardnumsub", run: pubsubNumSub},
+		&Command{Name: "shardnumsub", run: pubsubShardNumSub},
 		&Command{Name: "help", run: help(
 			"PUBSUB CHANNELS [pattern] | NUMPAT | NUMSUB [channel ...]",
 			"Only subscriptions on this proxy are shown.")},

@@ -20,8 +20,8 @@ func handlers() []*Command {
 
 		// Clients probe for a cluster or for modules. rueidis falls back to a single server only on
 		// an error that mentions "cluster"; StackExchange.Redis takes any other reply for a cluster.
-		{Name: "cluster", run: text(errNoCluster)},
-		{Name: "asking", run: text(errNoCluster)},
+		clusterCommand(),
+		{Name: "asking", run: onClusterPort(ok)},
 		{Name: "readonly", run: ok},
 		{Name: "readwrite", run: ok},
 		withSubs("module", &Command{Name: "list", run: none}),

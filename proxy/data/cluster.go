@@ -19,11 +19,24 @@ func isRedirect(reply []byte) bool {
 func (r *Redis) InCluster() bool { return r.identity().cluster }
 
 // HideCluster rewrites a reply to INFO or CONFIG GET as a standalone server would give it.
-func HideCluster(reply []byte) []byte {
+func HideCluster(reply []byte) []byte { return replaceMode(reply, clustered, standalone) }
+
+// ShowCluster rewrites a reply to INFO or CONFIG GET as a node of a cluster would give it.
+func ShowCluster(reply []byte) []byte { return replaceMode(reply, standalone, clustered) }
+
+// mode is how a kind of server appears in those replies.
+type mode struct{ name, enabled, setting string }
+
+var (
+	standalone = mode{"_mode:standalone\r", "\ncluster_enabled:0", "\ncluster-enabled\r\n$2\r\nno"}
+	clustered  = mode{"_mode:cluster\r", "\ncluster_enabled:1", "\ncluster-enabled\r\n$3\r\nyes"}
+)
+
+func replaceMode(reply []byte, from, to mode) []byte {
 	head, body, _ := strings.Cut(string(reply), "\r\n")
 	if head[0] != '$' && head[0] != '=' || body == "" {
-		return bytes.Replace(reply, []byte("\ncluster-enabled\r\n$3\r\nyes"), []byte("\ncluster-enabled\r\n$2\r\nno"), 1)
+		return bytes.Replace(reply, []byte(from.setting), []byte(to.setting), 1)
 	}
-	body = strings.NewReplacer("_mode:cluster\r", "_mode:standalone\r", "\ncluster_enabled:1", "\ncluster_enabled:0").Replace(body)
+	body = strings.NewReplacer(from.name, to.name, from.enabled, to.enabled).Replace(body)
 	return fmt.Appendf(nil, "%c%d\r\n%s", head[0], len(body)-len("\r\n"), body)
 }

@@ -92,12 +92,19 @@ func (r *Redis) sideOfScript(args [][]byte) (side Side, mixed string) {
 
 // KeyOf is the first key of a command, or the command's name.
 func (r *Redis) KeyOf(args [][]byte) (first []byte) {
-	first = args[0]
+	if key, ok := r.FirstKey(args); ok {
+		return key
+	}
+	return args[0]
+}
+
+// FirstKey returns the first key of a command, if it has one.
+func (r *Redis) FirstKey(args [][]byte) (first []byte, ok bool) {
 	r.eachKey(args, func(key []byte) bool {
-		first = key
+		first, ok = key, true
 		return false
 	})
-	return first
+	return first, ok
 }
 
 func (r *Redis) sideOfKeys(args [][]byte) (side Side, mixed string) {

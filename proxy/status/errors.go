@@ -68,6 +68,9 @@ func causeOf(text string) cause {
 // listed says that another method has already put it into REDLOCK FAILURES. args may be nil.
 // It reports whether the error means that locks are unavailable.
 func (j *Journal) Failed(c Client, args [][]byte, text string, listed bool) (unavailable bool) {
+	if strings.HasPrefix(text, "MOVED ") { // the client repeats the command on another proxy
+		return false
+	}
 	now, why := time.Now(), causeOf(text)
 	j.errors[why].Add(1)
 	f := failure{at: now, kind: "protocol", reason: causeTexts[why].label, text: text, client: c.Addr()}

@@ -86,7 +86,7 @@ func (e *election) agePeers() {
 	taken := map[string]bool{e.self.probeAddr(): true}
 	kept, down := e.peers[:0], 0
 	for _, p := range e.peers {
-		if p.silent++; p.Down() {
+		if p.Silent++; p.Down() {
 			if taken[p.probeAddr()] || down == maxDownPeers {
 				continue
 			}
@@ -102,8 +102,8 @@ func (e *election) agePeers() {
 // master with every other such proxy, so it need not probe those that are down.
 func (e *election) overdue() (list []Heartbeat) {
 	for _, p := range e.peers {
-		reprobe := e.self.Serves&Locks == 0 && !p.Draining && p.silent%reprobeEvery == 0
-		if p.silent >= probeAfter && (!p.Down() || reprobe) {
+		reprobe := e.self.Serves&Locks == 0 && !p.Draining && p.Silent%reprobeEvery == 0
+		if p.Silent >= probeAfter && (!p.Down() || reprobe) {
 			list = append(list, p.Heartbeat)
 		}
 	}
@@ -137,4 +137,4 @@ func (e *election) view() *View {
 	return &View{Self: e.self, Leader: e.leader(), Peers: slices.SortedStableFunc(slices.Values(e.peers), bySilence)}
 }
 
-func bySilence(a, b Peer) int { return cmp.Compare(a.silent, b.silent) }
+func bySilence(a, b Peer) int { return cmp.Compare(a.Silent, b.Silent) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"regexp"
+	"strconv"
 )
 
 // Service is the set of things that a proxy can serve. A larger value is preferred.
@@ -55,7 +56,8 @@ func parseHeartbeat(payload string) (h Heartbeat, ok bool) {
 
 func validAddr(addr string) bool {
 	host, port := Split(addr)
-	return plainWord.MatchString(host) && plainWord.MatchString(port)
+	_, err := strconv.ParseUint(port, 10, 16)
+	return plainWord.MatchString(host) && err == nil
 }
 
 // Split returns the host and port, or empty strings for an invalid address.

@@ -3,14 +3,14 @@ package discovery
 // Peer is another proxy, as of its last heartbeat.
 type Peer struct {
 	Heartbeat
-	silent int // ticks since the heartbeat
+	Silent int // ticks since the heartbeat
 }
 
 // Late reports whether the peer has missed its last heartbeat.
-func (p Peer) Late() bool { return p.silent >= lateAfter }
+func (p Peer) Late() bool { return p.Silent >= lateAfter }
 
 // Down reports whether the peer has been silent for [DownAfter].
-func (p Peer) Down() bool { return p.silent >= downAfter }
+func (p Peer) Down() bool { return p.Silent >= downAfter }
 
 // View is an immutable snapshot of what a proxy knows.
 type View struct {

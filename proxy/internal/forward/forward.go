@@ -126,6 +126,8 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.serveListing(slot, cmd.Args)
 	case c.mode == flushBoth:
 		c.serveFlush(slot, cmd.Args)
+	case c.side == data.Server && c.client.Cluster != nil:
+		c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: data.ShowCluster})
 	case c.side == data.Server && c.cfg.Redis.InCluster():
 		c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: data.HideCluster})
 	case c.mode == selectData:
@@ -145,6 +147,8 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.sendPublish(slot, cmd, c.cfg.Receivers(string(cmd.Args[1])))
 	case is(cmd.Args, "spublish") && len(cmd.Args) == 3:
 		c.sendPublish(slot, cmd, int64(c.cfg.ShardReceivers(string(cmd.Args[1]))))
+	case c.client.Cluster != nil && isListing(cmd.Args):
+		c.sendListing(slot, cmd.Raw, cmd.Args, slot)
 	case c.mayBlock(cmd.Args):
 		c.sendBlocking(slot, cmd)
 	default:

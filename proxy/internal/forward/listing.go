@@ -92,7 +92,7 @@ func (c *Conn) serveListing(slot *pipeline.Slot, args [][]byte) {
 		s.preamble, args = 3, withCursor(args, 0)
 	}
 	if next == 0 && c.listing.backend {
-		c.send(slot, encode(args), s)
+		c.sendListing(slot, encode(args), args, s)
 	} else {
 		slot.Answer(append(resp.AppendArray(head, len(s.positions)), s.extra...))
 	}

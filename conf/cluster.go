@@ -1,0 +1,66 @@
+package conf
+
+import (
+	"cmp"
+	"errors"
+	"time"
+)
+
+// Cluster configures the port for Redis Cluster clients.
+type Cluster struct {
+	Listen   string // empty: off
+	Announce string // the address given out for this port; empty: detected
+	Name     string // proxies with the same name form a cluster
+	TLS      bool
+}
+
+// clusterDrainTime lets clients that poll every five seconds move before connections close.
+const clusterDrainTime = 10 * time.Second
+
+func clusterOptions(p *parser) []*option {
+	const g = "Cluster"
+	c := &p.Cluster
+	return []*option{
+		{group: g, name: "cluster-listen", arg: "host:port", set: p.orPort(addressOrOff(&c.Listen)),
+			usage: "address for Redis Cluster clients, like :7000; if unset, off. Changes the default of --drain-time to 10s"},
+		{group: g, name: "cluster-announce", arg: "host:port", set: announced(&c.Announce),
+			usage: "address of this proxy's Cluster port, as given to clients and other proxies; if unset, detected"},
+		{group: g, name: "cluster-name", arg: "name", set: masterName(&c.Name),
+			usage: "proxies with the same name share their Cluster clients; if unset, that of --application"},
+		{group: g, name: "cluster-tls", arg: "true|false", set: yesNo(&c.TLS),
+			usage: "use TLS on the Cluster port, with the settings of --tls-port; if unset, true with --listen off"},
+	}
+}
+
+func (p *parser) finishCluster() {
+	c := &p.Cluster
+	if c.Listen == "" {
+		p.unused("without --cluster-listen", "cluster-announce", "cluster-name", "cluster-tls")
+		*c = Cluster{}
+		return
+	}
+	c.Name = cmp.Or(c.Name, p.Application)
+	if o := p.option("drain-time"); !o.given {
+		p.DrainTime = clusterDrainTime
+		o.give(p.source("cluster-listen"), p.DrainTime.String())
+	}
+	if o := p.option("cluster-tls"); o.text == "" && p.Listen == "" && p.TLSListen != "" {
+		c.TLS = true
+		o.give(p.source("listen"), "true")
+	}
+	p.checkCluster()
+}
+
+func (p *parser) checkCluster() {
+	c := &p.Cluster
+	p.differ("cluster-listen", c.Listen, "listen", p.Listen)
+	p.differ("cluster-listen", c.Listen, "tls-port", p.TLSListen)
+	p.differ("cluster-listen", c.Listen, "sentinel-listen", p.Sentinel.Listen)
+	p.differ("metrics-addr", p.MetricsAddr, "cluster-listen", c.Listen)
+	if c.TLS && p.TLSListen == "" {
+		p.fault(p.source("cluster-tls"), errors.New("needs --tls-port"))
+	}
+	if c.Announce != "" && loopback(c.Announce) && !loopback(c.Listen) {
+		p.warn("Cluster clients are directed to %s, which other hosts cannot reach; check --cluster-announce", c.Announce)
+	}
+}

@@ -1,0 +1,74 @@
+package proxy
+
+import (
+	"net"
+
+	"redlock-proxy/proxy/internal/cluster"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/commands"
+)
+
+// ClusterConfig configures the port on which [Run] presents the live proxies as a Redis Cluster.
+// In all other respects it is a client port.
+type ClusterConfig struct {
+	Listen   string // empty: off
+	Announce string // the address given out for this port; empty: detected
+	TLS      bool   // use Config.TLS
+
+	Quorum, Name string // proxies with the same Quorum and Name form a cluster
+}
+
+// startCluster serves the Cluster port until the server shuts down.
+func (s *Server) startCluster(ln net.Listener, failed chan<- error) {
+	node := cluster.NewNode(s.cfg.Logger)
+	s.discovery.Observe(node.Update)
+	if s.cfg.Cluster.TLS {
+		ln = wire.TLSListener{Listener: ln, Config: s.cfg.TLS}
+	}
+	go func() { failed <- s.serve(ln, node) }()
+}
+
+// answerProbe answers a peer that asks for this proxy's state, and reports whether it did.
+func (s *session) answerProbe(slot *pipeline.Slot, args [][]byte) bool {
+	if !s.srv.discovery.IsProbe(args) {
+		return false
+	}
+	slot.Answer(resp.AppendBulkString(slot.Reply, s.srv.discovery.ProbeReply()))
+	return true
+}
+
+// redirect answers a command with MOVED, and reports whether it did.
+func (s *session) redirect(slot *pipeline.Slot, args [][]byte) bool {
+	key, ok := s.firstKey(args)
+	if !ok || !s.Authed {
+		return false
+	}
+	moved := s.redirector.Moved(s.Cluster, key, s.position())
+	if moved != "" {
+		s.tx.Fail()
+		slot.Reject(moved)
+	}
+	return moved != ""
+}
+
+func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
+	if s.srv.data != nil {
+		return s.srv.data.FirstKey(args)
+	}
+	if a := commands.AccessOf(args); 0 < a.First && a.First <= min(a.Last, len(args)-1) {
+		return args[a.First], true
+	}
+	return nil, false
+}
+
+func (s *session) position() cluster.Position {
+	switch {
+	case s.tx.Local() || s.locks.Watching() || s.data.InTransaction():
+		return cluster.InTransaction
+	case s.alone:
+		return cluster.Alone
+	}
+	return cluster.InPipeline
+}

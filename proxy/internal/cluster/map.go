@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redlock-proxy/proxy/internal/discovery"
+)
+
+// Map is an immutable assignment of all slots to proxies.
+type Map struct {
+	version uint64  // changes when the list of addresses does; never 0
+	self    string  // this proxy's address
+	shards  []shard // ordered by address; never empty
+	own     Range   // empty if this proxy is left out
+	behind  bool    // it is left out because the others serve more
+}
+
+// shard is a listed proxy.
+type shard struct {
+	Range
+	addr string
+	// It gets no redirects while it is avoided: it is new, or missed its last heartbeat.
+	avoided  bool
+	newUntil uint64 // a Seq of this proxy's heartbeats
+}
+
+// newFor is six seconds, in heartbeats. A redirect to an unknown node stalls Redisson until its
+// next poll, and crashes phpredis 5, so clients first get time to learn of a proxy by themselves.
+const newFor = 24
+
+// newMap derives a map from a view. old is the previous map, or nil.
+func newMap(old *Map, v *discovery.View) *Map {
+	m := &Map{version: 1, self: v.Self.Cluster}
+	listed := best(members(v))
+	slices.SortFunc(listed, func(a, b discovery.Peer) int { return strings.Compare(a.Cluster, b.Cluster) })
+	for i, p := range listed {
+		r := Range{i * slots / len(listed), (i + 1) * slots / len(listed)}
+		until := old.newUntil(p.Cluster, v.Self.Seq)
+		if m.shards = append(m.shards, shard{r, p.Cluster, p.Late() || v.Self.Seq < until, until}); p.Cluster == m.self {
+			m.own = r
+		}
+	}
+	m.behind = v.Self.Serves < listed[0].Serves
+	if old != nil {
+		if m.version = old.version; !slices.Equal(old.addresses(), m.addresses()) {
+			m.version++
+		}
+	}
+	return m
+}
+
+// newUntil says for how long a proxy in the next map is new. None in the first map is.
+func (m *Map) newUntil(addr string, now uint64) uint64 {
+	if m == nil {
+		return 0
+	}
+	if i := slices.IndexFunc(m.shards, func(s shard) bool { return s.addr == addr }); i >= 0 {
+		return m.shards[i].newUntil
+	}
+	return now + newFor
+}
+
+// members returns this proxy and the live peers of its cluster. Of several processes at one
+// address, the one heard last counts.
+func members(v *discovery.View) []discovery.Peer {
+	list, taken := []discovery.Peer{{Heartbeat: v.Self}}, map[string]bool{v.Self.Cluster: true, "": true}
+	for _, p := range v.Peers {
+		if !taken[p.Cluster] && p.ClusterName == v.Self.ClusterName && !p.Down() && !p.Starting {
+			list = append(list, p)
+		}
+		taken[p.Cluster] = true
+	}
+	return list
+}
+
+// best keeps the proxies that serve the most. Draining ones remain only if there is no other.
+func best(list []discovery.Peer) []discovery.Peer {
+	if slices.ContainsFunc(list, func(p discovery.Peer) bool { return !p.Draining }) {
+		list = slices.DeleteFunc(list, func(p discovery.Peer) bool { return p.Draining })
+	}
+	var most discovery.Service
+	for _, p := range list {
+		most = max(most, p.Serves)
+	}
+	return slices.DeleteFunc(list, func(p discovery.Peer) bool { return p.Serves < most })
+}
+
+// Own returns this proxy's slots.
+func (m *Map) Own() Range { return m.own }
+
+func (m *Map) addresses() (list []string) {
+	for _, s := range m.shards {
+		list = append(list, s.addr)
+	}
+	return list
+}
+
+func (m *Map) owner(slot int) *shard {
+	return &m.shards[slices.IndexFunc(m.shards, func(s shard) bool { return slot < s.end })]
+}
+
+// hostPort splits the address. Redis Cluster writes an IPv6 host without brackets.
+func (s *shard) hostPort() (host string, port int64) {
+	host, digits := discovery.Split(s.addr)
+	port, _ = strconv.ParseInt(digits, 10, 64) // discovery accepts only numeric ports
+	return host, port
+}
+
+// nodeID depends only on the address, so that a restarted proxy is the same node to clients.
+func nodeID(addr string) string {
+	sum := sha256.Sum256([]byte(addr))
+	return hex.EncodeToString(sum[:20])
+}

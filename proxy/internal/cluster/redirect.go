@@ -1,0 +1,49 @@
+package cluster
+
+import "fmt"
+
+// Redirector decides which commands of one connection get MOVED. Its zero value is ready.
+//
+// Some clients reload their map only on MOVED, so without any they would never learn of a
+// new proxy. Redirecting every foreign slot would send them back to a proxy that they found
+// dead. So a connection is redirected for one slot per map, and served for all others. A
+// proxy that is left out of the map redirects all slots.
+//
+// Once a slot is redirected, its later commands are too. The client may have sent them before
+// it read the MOVED, and a release served here would overtake its redirected acquire.
+type Redirector struct {
+	version uint64 // of the map for which the connection was last redirected
+	slot    int
+}
+
+// Position is where a command stands in its connection.
+type Position uint8
+
+const (
+	Alone         Position = iota // no other command is pending
+	InPipeline                    // many clients do not follow a MOVED there
+	InTransaction                 // after WATCH or MULTI
+)
+
+// Moved returns the error for a command that has not run, or "" if it must be served.
+func (r *Redirector) Moved(n *Node, key []byte, at Position) string {
+	m := n.current.Load()
+	if m == nil || m.own.Whole() {
+		return ""
+	}
+	slot := Slot(key)
+	owner := m.owner(slot)
+	if owner.addr == m.self || owner.avoided && !m.behind || !r.redirects(m, slot, at) {
+		return ""
+	}
+	r.version, r.slot = m.version, slot
+	host, port := owner.hostPort()
+	return fmt.Sprintf("MOVED %d %s:%d", slot, host, port)
+}
+
+func (r *Redirector) redirects(m *Map, slot int, at Position) bool {
+	if r.version == m.version {
+		return slot == r.slot || m.own == Range{}
+	}
+	return at == Alone || at == InPipeline && m.behind
+}

@@ -17,7 +17,7 @@ usage: integration/run.sh [OPTION...] [STEP...]
 
 With CI=1, --install is implied and a test that lacks a program fails.
 
-Steps (default: all except controllers, frameworks, and core, which is part of integration):
+Steps (default: all except cluster, controllers, frameworks, and core, which is part of integration):
 EOF
 	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
 }
@@ -196,6 +196,15 @@ step_controllers() { # the chart under the Kubernetes controllers (seven minutes
 step_frameworks() { # follow the advice for real frameworks (minutes; only by name)
 	enter_integration
 	go test -vet=off -timeout 20m -run '^TestFollowingTheAdvice$' -v . -frameworks
+}
+
+step_cluster() { # ten Cluster clients through a rolling restart and kills (minutes; only by name)
+	local suite
+	enter_integration
+	for suite in java node php python; do
+		INSTALL_ONLY=1 VENVS='redis8 glide' "clients/$suite/run.sh"
+	done
+	go test -vet=off -timeout 20m -run '^TestClusterClientsFailOver$' -v . -cluster-clients
 }
 
 step_bench() { # a smoke run of the benchmark and of PGO profile collection

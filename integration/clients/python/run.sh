@@ -28,7 +28,7 @@ install() {
 	cp "$want" "$venv/installed.txt"
 }
 
-for name in redis4 redis5 redis8; do
+for name in ${VENVS:-redis4 redis5 redis8}; do
 	install "$name" >&2
 done
 

@@ -99,7 +99,7 @@ func TestRedirects(t *testing.T) {
 		"only a command that is alone": {proxy("a"), proxy("b"), []step{{"a", InPipeline, ""}, {"a", InTransaction, ""}, {"a", Alone, movedA}}},
 		"no command overtakes":         {proxy("a"), proxy("b"), []step{{"a", Alone, movedA}, {"{a}x", InPipeline, movedA}, {"a", InTransaction, movedA}}},
 		"not to a late peer":           {proxy("a"), proxy("b", "late"), []step{{"a", Alone, ""}}},
-		"every slot while draining":    {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, movedD}}},
+		"every slot while draining":    {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, ""}, {"d", Alone, movedD}, {"b", InPipeline, movedB}}},
 		"eagerly without a quorum":     {proxy("a", "no quorum"), proxy("b", "late"), []step{{"a", InTransaction, ""}, {"a", InPipeline, movedA}, {"b", Alone, movedB}}},
 		"IPv6 without brackets":        {proxy("[::1]"), proxy("[::2]"), []step{{"a", Alone, "MOVED 15495 ::2:1"}}},
 	} {

@@ -7,13 +7,13 @@ import "fmt"
 // Some clients reload their map only on MOVED, so without any they would never learn of a
 // new proxy. Redirecting every foreign slot would send them back to a proxy that they found
 // dead. So a connection is redirected for one slot per map, and served for all others. A
-// proxy that is left out of the map redirects all slots.
+// proxy that is left out of the map redirects further slots.
 //
 // Once a slot is redirected, its later commands are too. The client may have sent them before
 // it read the MOVED, and a release served here would overtake its redirected acquire.
 type Redirector struct {
-	version uint64 // of the map for which the connection was last redirected
-	slot    int
+	version uint64   // of the map for which the connection was last redirected
+	slots   *slotSet // those that were redirected for it
 }
 
 // Position is where a command stands in its connection.
@@ -36,14 +36,26 @@ func (r *Redirector) Moved(n *Node, key []byte, at Position) string {
 	if owner.addr == m.self || owner.avoided && !m.behind || !r.redirects(m, slot, at) {
 		return ""
 	}
-	r.version, r.slot = m.version, slot
+	if r.version != m.version {
+		r.version, r.slots = m.version, new(slotSet)
+	}
+	r.slots.add(slot)
 	host, port := owner.hostPort()
 	return fmt.Sprintf("MOVED %d %s:%d", slot, host, port)
 }
 
 func (r *Redirector) redirects(m *Map, slot int, at Position) bool {
-	if r.version == m.version {
-		return slot == r.slot || m.own == Range{}
+	told := r.version == m.version
+	switch {
+	case told && r.slots.has(slot):
+		return true
+	case told && m.own != Range{}:
+		return false
 	}
 	return at == Alone || at == InPipeline && m.behind
 }
+
+type slotSet [slots / 8]byte
+
+func (s *slotSet) add(slot int)      { s[slot/8] |= 1 << (slot % 8) }
+func (s *slotSet) has(slot int) bool { return s[slot/8]&(1<<(slot%8)) != 0 }

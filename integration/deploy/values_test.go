@@ -104,15 +104,16 @@ func checkYAML[T any](t *testing.T, got T, text string) {
 }
 
 func TestChartPorts(t *testing.T) {
-	all := render(t, "helm", "{sentinel: {enabled: true, port: 5000, name: locks}}")
+	all := render(t, "helm", "{sentinel: {enabled: true, port: 5000, name: locks}, cluster: {enabled: true, port: 5001}}")
 	checkFitTogether(t, all, "redlock")
 	checkYAML(t, of[*corev1.Service](t, all, "redlock-proxy").Spec.Ports, `[{name: redis, port: 6379, targetPort: redis},
-  {name: sentinel, port: 5000, targetPort: sentinel}]`)
+  {name: sentinel, port: 5000, targetPort: sentinel}, {name: cluster, port: 5001, targetPort: cluster}]`)
 	proxy := proxyPod(t, all).Containers[0]
 	checkYAML(t, proxy.Ports, `[{name: redis, containerPort: 6379}, {name: sentinel, containerPort: 26379},
-  {name: status, containerPort: 9100}]`)
+  {name: cluster, containerPort: 7000}, {name: status, containerPort: 9100}]`)
 	env := environment(proxy)
 	checkYAML(t, []string{env["REDLOCK_SENTINEL_LISTEN"], env["REDLOCK_SENTINEL_NAME"]}, `["0.0.0.0:26379", locks]`)
+	checkYAML(t, []string{env["REDLOCK_CLUSTER_LISTEN"], env["REDLOCK_CLUSTER_NAME"]}, `["0.0.0.0:7000", redlock.prod]`)
 }
 
 func TestChartNetworkPolicy(t *testing.T) {

@@ -61,6 +61,13 @@ sentinel:
   port: 26379
   name: mymaster
 
+# Adds a port for Redis Cluster clients to the Service, as their seed address. They then
+# connect to each pod's IP address, so they must be able to reach pods. It takes the
+# clients' password, and uses TLS if tls.only is set.
+cluster:
+  enabled: false
+  port: 7000
+
 # Restricts connections to the proxies, if the cluster's network plugin enforces
 # policies. Both lists take NetworkPolicy peers, such as
 #   - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}

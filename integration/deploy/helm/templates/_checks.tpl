@@ -48,7 +48,7 @@
 {{- range .extraEnv }}
 {{- $_ := set $env (toString .name) true }}
 {{- end }}
-{{- range $section := list "sentinel" }}
+{{- range $section := list "sentinel" "cluster" }}
 {{- $variable := printf "REDLOCK_%s_LISTEN" (upper $section) }}
 {{- if and (hasKey $env $variable) (or (get $ $section).enabled $.networkPolicy.enabled) }}
 {{- fail (printf "remove %s and use %s.enabled: the Service and the network policy must know the port" $variable $section) }}

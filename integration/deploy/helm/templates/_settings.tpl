@@ -1,4 +1,4 @@
-{{/* The environment that the chart derives from its values. Arguments: values, prefix. */}}
+{{/* The environment that the chart derives from its values. Arguments: values, namespace, prefix. */}}
 {{- define "redlock.settings" -}}
 {{- $v := first . }}
 {{- $prefix := last . }}
@@ -49,6 +49,10 @@ REDLOCK_LISTEN: "off"
 REDLOCK_SENTINEL_LISTEN: 0.0.0.0:26379
 REDLOCK_SENTINEL_NAME: {{ quote $v.sentinel.name }}
 {{- end }}
+{{- if $v.cluster.enabled }}
+REDLOCK_CLUSTER_LISTEN: 0.0.0.0:7000
+REDLOCK_CLUSTER_NAME: {{ print $prefix "." (index . 1) | quote }}
+{{- end }}
 {{- end -}}
 
 {{/* The ports for clients, under the key "ports". Argument: values. */}}
@@ -63,9 +67,12 @@ ports:
 {{- if .sentinel.enabled }}
   - {name: sentinel, container: 26379, service: {{ toJson .sentinel.port }}, value: sentinel.port}
 {{- end }}
+{{- if .cluster.enabled }}
+  - {name: cluster, container: 7000, service: {{ toJson .cluster.port }}, value: cluster.port}
+{{- end }}
 {{- end -}}
 
-{{/* The proxy's env list. Arguments: values, prefix. */}}
+{{/* The proxy's env list. Arguments: values, namespace, prefix. */}}
 {{- define "redlock.env" -}}
 {{- $v := first . }}
 {{- $derived := include "redlock.settings" . | fromYaml }}

@@ -37,7 +37,7 @@ spec:
         - name: proxy
           {{- include "redlock.image" (list $v.image .Chart.AppVersion) | nindent 10 }}
           env:
-            {{- include "redlock.env" (list $v $prefix) | nindent 12 }}
+            {{- include "redlock.env" (list $v .Release.Namespace $prefix) | nindent 12 }}
           {{- with $v.envFrom }}
           envFrom:
             {{- toYaml . | nindent 12 }}

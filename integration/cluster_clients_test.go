@@ -3,6 +3,7 @@ package integration
 import (
 	"flag"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -47,6 +48,10 @@ func TestClusterClientsFailOver(t *testing.T) {
 	}
 }
 
+// unfollowedRedirect is how Jedis reports MOVED in a pipeline, and Redisson in a transaction.
+// The command has not run.
+var unfollowedRedirect = regexp.MustCompile(`^(jedis error \S+JedisMovedDataException|redisson error \S+ EXECABORT)`)
+
 func failOver(t *testing.T, all []clusterProxy) {
 	awaitCluster(t, all)
 	clients := startClusterClients(t, []string{all[0].cluster, all[1].cluster, all[2].cluster})
@@ -60,7 +65,8 @@ func failOver(t *testing.T, all []clusterProxy) {
 		awaitCycles(t, clients, "a restart")
 	}
 	for name, output := range clients {
-		if errs := regexp.MustCompile(name+" error .*").FindAllString(output(), 3); errs != nil {
+		errs := regexp.MustCompile(name+" error .*").FindAllString(output(), -1)
+		if errs = slices.DeleteFunc(errs, unfollowedRedirect.MatchString); len(errs) > 0 {
 			t.Errorf("errors during the rolling restart: %q", errs)
 		}
 	}

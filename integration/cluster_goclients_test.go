@@ -58,7 +58,11 @@ func rueidisViaCluster(t *testing.T, nodes []string) *goClusterClient {
 		if args[0] == "EVAL" {
 			key = 3
 		}
-		return client.B().Arbitrary(args[:key]...).Keys(args[key]).Args(args[key+1:]...).Build()
+		command := client.B().Arbitrary(args[:key]...).Keys(args[key]).Args(args[key+1:]...)
+		if strings.HasSuffix(args[key], ":wait") {
+			return command.Blocking() // on a shared connection, the next keepalive would end the wait
+		}
+		return command.Build()
 	}
 	c := new(goClusterClient)
 	c.name = "rueidis"

@@ -17,7 +17,7 @@ import (
 var errorText = regexp.MustCompile(`^(ERR|[A-Z]{5,}) .`)
 
 // notErrors are commands, whose usage begins like an error.
-var notErrors = regexp.MustCompile(`^(CLIENT|COMMAND|CONFIG|LATENCY|MEMORY|OBJECT|PUBSUB|REDLOCK|SCRIPT|SELECT|SENTINEL|SLOWLOG) `)
+var notErrors = regexp.MustCompile(`^(CLIENT|CLUSTER|COMMAND|CONFIG|LATENCY|MEMORY|OBJECT|PUBSUB|REDLOCK|SCRIPT|SELECT|SENTINEL|SLOWLOG) `)
 
 // literals are the strings in the sources of the packages that answer clients.
 func literals(t *testing.T) (all []string) {

@@ -32,6 +32,8 @@ var notRun = map[string]string{
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
 	"redlock-proxy --sentinel-listen":   "needs fixed ports; sentinel_test.go chooses its own",
 	"sentinel = Sentinel":               "Python: clients/python/failover.py",
+	"redlock-proxy --cluster-listen":    "needs fixed ports; cluster_test.go chooses its own",
+	"nodes = [ClusterNode":              "Python: clients/python/cluster.py",
 	"user ops on":                       "no command: a file that TestUsersOfTheReadme reads",
 	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",

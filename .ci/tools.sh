@@ -8,7 +8,7 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 debian_quick=(redis-server:redis-server redis-cli:redis-tools git:git)
 debian_full=(
 	gcc:gcc tcc:tcc /usr/include/stdio.h:libc6-dev spin:spin ip:iproute2 iptables:iptables
-	dockerd:docker.io docker-compose:docker-compose busybox:busybox-static systemd-analyze:systemd
+	docker-compose:docker-compose systemd-analyze:systemd
 	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
 	chromium:chromium prometheus:prometheus luacheck:lua-check yamllint:yamllint haproxy:haproxy
@@ -20,7 +20,7 @@ conda_programs=(
 )
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
-# shellcheck disable=SC2034 # for the step "controllers"
+# shellcheck disable=SC2034 # for the steps "artifacts" and "controllers"
 kubernetes='kubernetes-server=1.34.3'
 
 conda_prefix() { echo "$cache/${1/=/-}"; }

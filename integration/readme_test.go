@@ -26,7 +26,7 @@ var notRun = map[string]string{
 	"# Before":                          "a compose service with the Redis image",
 	"# After":                           "run by TestRelease in integration/deploy",
 	"kubectl":                           "needs a cluster; TestManifestsFitTogether in integration/deploy",
-	"helm install":                      "needs a cluster; TestChartIsThePlainManifests in integration/deploy",
+	"helm install":                      "needs a cluster; TestAPIServer in integration/deploy",
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
 	"systemctl":                         "needs the unit installed; TestSystemdUnit in integration/deploy",
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",

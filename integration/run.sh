@@ -17,7 +17,7 @@ usage: integration/run.sh [OPTION...] [STEP...]
 
 With CI=1, --install is implied and a test that lacks a program fails.
 
-Steps (default: all except cluster, controllers, frameworks, and core, which is part of integration):
+Steps (default: all except artifacts, cluster, controllers, frameworks, and core, which is part of integration):
 EOF
 	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
 }
@@ -25,7 +25,7 @@ EOF
 all_steps=(
 	tools gofmt vet staticcheck lint apidiff vulncheck
 	libraries unit race fuzz attack models torture
-	simulation integration clients upstream image bench
+	simulation integration clients upstream bench
 )
 quick_steps=(tools gofmt vet staticcheck unit core)
 
@@ -182,15 +182,20 @@ step_upstream() { # the lock libraries' own test suites
 	go run ./clients/upstream -only "$upstream_suites"
 }
 
-step_image() { # build and run the container image, with a private Docker daemon
+deploy_test_with_kubernetes() {
+	[ -x "$(conda_prefix "$kubernetes")/bin/kube-apiserver" ] || install_conda "$kubernetes"
 	enter_integration
-	go test -vet=off -timeout 15m ./deploy -run '^TestImage$' -v -image
+	PATH=$PATH:$(conda_prefix "$kubernetes")/bin go test -vet=off -timeout 20m ./deploy -v "$@"
+}
+
+step_artifacts() { # the Dockerfile with buildah, the chart on a real API server (only by name)
+	[ -z "$install" ] || command -v buildah >/dev/null || install_debian buildah
+	[ -z "$install" ] || command -v busybox >/dev/null || install_debian busybox-static
+	deploy_test_with_kubernetes -run '^(TestImage|TestAPIServer)$' -real-artifacts
 }
 
 step_controllers() { # the chart under the Kubernetes controllers (seven minutes; only by name)
-	[ -x "$(conda_prefix "$kubernetes")/bin/kube-apiserver" ] || install_conda "$kubernetes"
-	enter_integration
-	PATH=$PATH:$(conda_prefix "$kubernetes")/bin go test -vet=off -timeout 20m ./deploy -run '^TestControllers$' -v -controllers
+	deploy_test_with_kubernetes -run '^TestControllers$' -controllers
 }
 
 step_frameworks() { # follow the advice for real frameworks (minutes; only by name)

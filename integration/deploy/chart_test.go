@@ -158,32 +158,21 @@ func TestChartWithOneReplicaAllowsNodeDrain(t *testing.T) {
 	}
 }
 
-func TestChartReleasesShareANamespace(t *testing.T) {
-	ownedBy := func(release string) string {
-		return `{"apiVersion":"v1","kind":"Service",` + ownership(release) + `}`
-	}
-	for name, test := range map[string]struct {
-		cluster        map[string]string
-		values, prefix string
-	}{
-		"first release":                  {prefix: "redlock"},
-		"upgrade":                        {cluster: map[string]string{"services/redlock-proxy": ownedBy("shop")}, prefix: "redlock"},
-		"second release":                 {cluster: map[string]string{"services/redlock-proxy": ownedBy("other")}, prefix: "redlock-shop"},
-		"second, after first is removed": {cluster: map[string]string{"services/redlock-shop-proxy": ownedBy("shop")}, prefix: "redlock-shop"},
-		"explicit prefix":                {values: "fullnameOverride: jobs", prefix: "jobs"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			all := render(t, "helm", test.values, fakeCluster(t, test.cluster)...)
-			checkFitTogether(t, all, test.prefix)
-			of[*corev1.Secret](t, all, test.prefix)
-			for name, text := range canonical(t, all) {
-				for _, first := range []string{"redlock-redis", "redlock-proxy\n", ": redlock\n"} {
-					if test.prefix != "redlock" && strings.Contains(text, first) {
-						t.Errorf("%s refers to %q of the first release", name, first)
-					}
-				}
+func TestChartPrefix(t *testing.T) {
+	checkPrefix(t, render(t, "helm", "fullnameOverride: jobs"), "jobs")
+}
+
+// checkPrefix checks that a release has its own names, and none of the first release.
+func checkPrefix(t *testing.T, all []any, prefix string) {
+	t.Helper()
+	checkFitTogether(t, all, prefix)
+	of[*corev1.Secret](t, all, prefix)
+	for name, text := range canonical(t, all) {
+		for _, first := range []string{"redlock-redis", "redlock-proxy\n", ": redlock\n"} {
+			if prefix != "redlock" && strings.Contains(text, first) {
+				t.Errorf("%s refers to %q of the first release", name, first)
 			}
-		})
+		}
 	}
 }
 
@@ -191,14 +180,6 @@ func TestChartMakesTheSecret(t *testing.T) {
 	secret := of[*corev1.Secret](t, render(t, "helm", ""), "redlock").Data
 	if clients, masters := secret["clients"], secret["masters"]; len(clients) < 32 || len(masters) < 32 || bytes.Equal(clients, masters) {
 		t.Errorf("passwords %q and %q", clients, masters)
-	}
-	cluster := fakeCluster(t, map[string]string{"secrets/redlock": `{"apiVersion":"v1","kind":"Secret",` + ownership("shop") + `,
-		"data":{"clients":"YQ==","masters":"Yg=="}}`})
-	for _, values := range []string{"", "existingSecret: redlock"} {
-		secret = of[*corev1.Secret](t, render(t, "helm", values, cluster...), "redlock").Data
-		if string(secret["clients"]) != "a" || string(secret["masters"]) != "b" {
-			t.Errorf("an upgrade with %q changed the passwords to %q", values, secret)
-		}
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -104,12 +103,18 @@ func (c *controlPlane) call(method, path string, body, reply any) error {
 	return json.Unmarshal(text, reply)
 }
 
-// helm runs Helm with an empty environment, so that it cannot find another cluster.
-func (c *controlPlane) helm(t *testing.T, args ...string) {
+// helm runs a Helm command that takes values, and returns its output.
+func (c *controlPlane) helm(t *testing.T, values string, args ...string) []byte {
 	t.Helper()
-	cmd := exec.Command("helm", append(args, "--kubeconfig", c.kubeconfig)...)
-	cmd.Env = []string{"HOME=" + t.TempDir()}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("helm %q: %v\n%s", args, err, out)
-	}
+	out, err := runHelm(t, values, append(args, "--kubeconfig", c.kubeconfig)...)
+	must(t, err)
+	return out
+}
+
+// createNamespace enforces Pod Security "restricted" in a new namespace, and returns its path.
+func (c *controlPlane) createNamespace(t *testing.T, name string) string {
+	t.Helper()
+	labels := object{"pod-security.kubernetes.io/enforce": "restricted"}
+	must(t, c.call("POST", "/api/v1/namespaces", object{"metadata": object{"name": name, "labels": labels}}, nil))
+	return "/api/v1/namespaces/" + name
 }

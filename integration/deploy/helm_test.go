@@ -3,9 +3,6 @@ package deploy
 import (
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -72,58 +69,4 @@ func releasedChart(t *testing.T, commit string) string {
 	dir, err := harness.ReleaseSource("../..", commit)
 	must(t, err)
 	return filepath.Join(dir, "integration", "deploy", "helm")
-}
-
-// discovery returns the API server's pages that list its resource types.
-func discovery(t *testing.T) map[string]string {
-	t.Helper()
-	pages := map[string]string{"/version": `{"major":"1","minor":"33","gitVersion":"v1.33.0"}`, "/api": `{"versions":["v1"]}`}
-	put := func(path string, page any) {
-		text, err := json.Marshal(page)
-		must(t, err)
-		pages[path] = string(text)
-	}
-	resources := map[string][]metav1.APIResource{}
-	for name := range kinds {
-		version, kind, _ := strings.Cut(name, " ")
-		resources[version] = append(resources[version], metav1.APIResource{Name: strings.ToLower(kind) + "s", Kind: kind, Namespaced: true})
-	}
-	var groups metav1.APIGroupList
-	for version, list := range resources {
-		path := "/api/v1"
-		if group, _, named := strings.Cut(version, "/"); named {
-			path = "/apis/" + version
-			groups.Groups = append(groups.Groups, metav1.APIGroup{Name: group, Versions: []metav1.GroupVersionForDiscovery{{GroupVersion: version, Version: "v1"}}})
-		}
-		put(path, metav1.APIResourceList{GroupVersion: version, APIResources: list})
-	}
-	put("/apis", groups)
-	return pages
-}
-
-// fakeCluster serves enough of the Kubernetes API for Helm's lookup function, and
-// returns the flags that point Helm at it. Objects are keyed like "services/name".
-func fakeCluster(t *testing.T, objects map[string]string) []string {
-	t.Helper()
-	pages := discovery(t)
-	for path, object := range objects {
-		pages["/api/v1/namespaces/prod/"+path] = object
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		page, found := pages[r.URL.Path]
-		if !found {
-			http.NotFound(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, page)
-	}))
-	t.Cleanup(server.Close)
-	return []string{"--dry-run=server", "--disable-openapi-validation", "--kube-apiserver", server.URL}
-}
-
-// ownership is the metadata that Helm puts on the objects of a release.
-func ownership(release string) string {
-	return `"metadata":{"labels":{"app.kubernetes.io/managed-by":"Helm"},
-		"annotations":{"meta.helm.sh/release-namespace":"prod","meta.helm.sh/release-name":"` + release + `"}}`
 }

@@ -57,8 +57,7 @@ func (p *localPod) isMaster() bool { return p.Spec.Containers[0].Name == "redis"
 
 func startKubelet(t *testing.T, c *controlPlane, namespace string, images map[string]string) *kubelet {
 	t.Helper()
-	must(t, c.call("POST", "/api/v1/namespaces", object{"metadata": object{"name": namespace}}, nil))
-	k := &kubelet{controlPlane: c, t: t, path: "/api/v1/namespaces/" + namespace, root: t.TempDir(), images: images,
+	k := &kubelet{controlPlane: c, t: t, path: c.createNamespace(t, namespace), root: t.TempDir(), images: images,
 		pods: map[types.UID]*localPod{}, names: map[string]*harness.Relay{}}
 	k.running.Go(func() {
 		for pause(t.Context(), 200*time.Millisecond) {

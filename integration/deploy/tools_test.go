@@ -1,11 +1,14 @@
 package deploy
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // lacks skips the test because the machine lacks something. In CI it fails.
@@ -59,4 +62,13 @@ func writeFile(t testing.TB, dir, name, text string) string {
 	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	must(t, os.WriteFile(path, []byte(text), 0o644))
 	return path
+}
+
+func freePort(t testing.TB) string {
+	t.Helper()
+	port, err := harness.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint(port)
 }

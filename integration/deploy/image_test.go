@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"reflect"
 	"runtime"
 	"strings"
 	"testing"
@@ -48,6 +47,7 @@ func TestImage(t *testing.T) {
 	t.Run("contents", c.testContents)
 	t.Run("embedded masters", c.testEmbedded)
 	t.Run("real masters, a password and a drain", c.testRealMasters)
+	t.Run("a job under a lock", c.testJob)
 	t.Run("equals the release image", func(t *testing.T) { testReleasedImage(t, b) })
 }
 
@@ -73,8 +73,8 @@ func testReleasedImage(t *testing.T, b buildah) {
 	runIn(t, ".", "gunzip", archive+".gz") // buildah 1.28 fails on the compressed file
 	b.do(t, "pull", "docker-archive:"+archive)
 	released := b.from(t, "redlock-proxy:1.2.3")
-	if !reflect.DeepEqual(released.Config, built.Config) || !reflect.DeepEqual(released.files, built.files) {
-		t.Errorf("got\n%+v %q\nwant\n%+v %q", released.Config, released.files, built.Config, built.files)
+	if got, want := fmt.Sprintf("%+v %q", released.Config, released.files), fmt.Sprintf("%+v %q", built.Config, built.files); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	for _, c := range []*container{built, released} {
 		c.expect(t, nil, 0, "redlock-proxy 1.2.3 (commit abc, "+runtime.Version()+")", c.entrypoint("--version")...)
@@ -113,6 +113,23 @@ func (c *container) testRealMasters(t *testing.T) {
 	for _, key := range []string{"my-lock", "while-draining"} {
 		awaitReply(t, masters[0], `"token"`, "GET", key)
 	}
+}
+
+// testJob calls the entry point as a CronJob would. The job is the image's redis-cli.
+func (c *container) testJob(t *testing.T) {
+	_, masters := startMasters(t, 3)
+	proxy, err := harness.StartProxy(build(t), masters, "--op-timeout", "2s")
+	must(t, err)
+	t.Cleanup(proxy.Kill)
+	must(t, proxy.WaitReady(time.Minute))
+	_, port, _ := strings.Cut(proxy.Addr, ":")
+	env := []string{"--env", "REDLOCK_URL=redis://" + proxy.Addr}
+	job := c.entrypoint("run", "--lease", "5m", "report", "--", "redis-cli", "-p", port, "type", "report")
+	c.expect(t, env, 0, "string", job...)
+	if got, err := harness.Do(proxy.Addr, "SET", "report", "other", "NX", "PX", "300000"); got != "+OK" {
+		t.Fatalf("acquire after the job: got %s, %v", got, err)
+	}
+	c.expect(t, env, 75, "held", job...)
 }
 
 func awaitReadyz(t *testing.T, addr string, want int) {

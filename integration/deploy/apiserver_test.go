@@ -15,7 +15,7 @@ import (
 )
 
 // newValues turns on the sections that the charts before 0.4.0 lack.
-const newValues = `{sentinel: {enabled: true},
+const newValues = `{sentinel: {enabled: true}, cluster: {enabled: true},
   networkPolicy: {enabled: true, clientsFrom: [{podSelector: {}}], statusFrom: [{namespaceSelector: {matchLabels: {team: sre}}}]}}`
 
 // TestAPIServer installs the chart under Pod Security "restricted". The controllers create
@@ -97,7 +97,7 @@ func (n namespace) upgradesFrom(commit string) {
 	want := n.passwords()
 	all := n.deploy("shop", "helm", newValues, "--reuse-values")
 	checkFitTogether(n.t, all, "redlock")
-	checkContains(n.t, toYAML(n.t, all), "REDLOCK_MAX_TTL", "port: 26379", "value: mymaster", "team: sre")
+	checkContains(n.t, toYAML(n.t, all), "REDLOCK_MAX_TTL", "port: 26379", "port: 7000", "value: mymaster", "team: sre")
 	if !reflect.DeepEqual(n.passwords(), want) {
 		n.t.Error("the upgrade changed the passwords")
 	}

@@ -98,7 +98,7 @@ func startWatchdog() (pid int, orders *os.File, err error) {
 	}
 	defer func() { _ = ready.Close() }()
 	pid, err = syscall.ForkExec(self, []string{WatchdogName}, &syscall.ProcAttr{
-		Files: []uintptr{stdin.Fd(), stdout.Fd()},
+		Files: []uintptr{stdin.Fd(), stdout.Fd(), 2}, // Go would open /dev/null, which a chroot may lack
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})
 	_ = stdout.Close()

@@ -30,6 +30,9 @@ type uncounted struct {
 // observe takes a judged answer that was received at a Clock time.
 func (n *uncounted) observe(c *redlock.Call, a *redlock.Answer, received, timeout time.Duration) {
 	began, inRound := c.Round()
+	if c.Step != nil {
+		began = max(began, c.Deadline-timeout) // its poll may be that of a kept promise
+	}
 	late := received-began > timeout
 	switch {
 	case !inRound, bytes.HasPrefix(c.Table.Key, []byte(membership.OwnKeys)): // only clients' commands matter

@@ -2,14 +2,17 @@ package register
 
 import (
 	"slices"
+	"time"
 
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
-// Whoever has changed a group often does so again at once: a lock is released, a counter
+// Whoever has changed a group often does so again soon: a lock is released, a counter
 // counts on. So masters that accept a value promise the next ballot with it, and the next
 // turn has only one round to go. If another proxy was quicker, masters do not accept what
 // that turn proposes: they take it for a Prepare of the ballot that comes next.
+// The promise delays no other proxy. redlock/model/kept.pml checks these rules.
 
 // reserve has masters promise the next ballot with an Accept that is about to be sent.
 func (rd *round) reserve() {
@@ -39,52 +42,88 @@ func (rd *round) prepared() *round {
 	return next
 }
 
-// keepPromise notes what a quorum has promised with the value it has accepted.
-func (r *Register) keepPromise(rd *round) {
-	ahead := rd.prepared()
-	if ahead.ahead = true; r.Clock.Now() > rd.frozenAt+freezeTrust {
-		ahead.keys = nil
+// promiseTrust is how long a promise is kept. Its record lasts at least twice as long.
+const promiseTrust = promiseLife / 2 * time.Millisecond
+
+// keepPromise keeps a ballot that the masters which took rd's step have promised above st.
+func (r *Register) keepPromise(rd *round, poll *redlock.Poll, promised, accepted acceptor.Ballot, st *state) {
+	p := &promise{
+		group: string(rd.t.group), poll: poll, places: rd.count().places,
+		record: acceptor.Record{Promised: promised, Accepted: accepted, Value: st.stored},
+		birth:  st.birth, began: rd.began, paused: rd.t.ops[0].paused,
+		freezes: rd.t.freezes, keys: rd.keys, frozenAt: rd.frozenAt,
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ahead[string(rd.t.group)] = ahead
-	r.startTicking()
+	if r.ahead.add(p); !r.ahead.expiring {
+		r.ahead.expiring = true
+		r.Clock.AfterFunc(promiseTrust, r.expirePromises)
+	}
 }
 
-// IsAhead reports whether a group was changed a moment ago, so that one round is enough to
-// change it again.
+// expirePromises frees the promises that are too old to be used.
+func (r *Register) expirePromises() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ahead.dropWhile(func(p *promise) bool { return !r.lasts(p) })
+	if r.ahead.expiring = len(r.ahead.of) > 0; r.ahead.expiring {
+		r.Clock.AfterFunc(promiseTrust/8, r.expirePromises)
+	} else {
+		r.ahead.of = nil // maps do not shrink
+	}
+}
+
+// lasts reports whether a promise may still be used. After a pause that Clock has missed, the
+// age of its value is unknown.
+func (r *Register) lasts(p *promise) bool {
+	return r.Clock.Now() < p.began+promiseTrust && (r.Paused() == p.paused || r.Off.Paused) && p.poll.Counts(p.places)
+}
+
+// IsAhead reports whether this register has changed a group in the last seconds, so that one
+// round is enough to change it again.
 func (r *Register) IsAhead(group []byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rd := r.ahead[string(group)]
-	return rd != nil && r.lasts(rd)
+	p := r.ahead.find(group)
+	return p != nil && r.lasts(p)
 }
 
 // takeAhead lets a turn begin with what was promised for it, unless it only reads. r.mu is
 // locked.
 func (r *Register) takeAhead(t *turn) {
-	if t.onlyReads() {
+	p := r.ahead.find(t.group)
+	if p == nil || t.onlyReads() {
 		return
 	}
-	rd := r.ahead[string(t.group)]
-	delete(r.ahead, string(t.group))
-	if rd != nil && r.lasts(rd) && !t.ops[0].isAlone() && rd.covers(t) {
-		rd.t, t.round = t, rd
-		t.until.Store(int64(rd.began + r.OpTimeout))
+	r.ahead.remove(p.group)
+	if t.began > p.frozenAt+freezeTrust && !r.Off.Thawed {
+		p.keys = nil
+	}
+	if r.lasts(p) && !t.ops[0].isAlone() && p.covers(t) {
+		t.round = p.round(t)
+		t.until.Store(int64(t.began + r.OpTimeout))
 	}
 }
 
-// lasts reports whether there is time enough to make use of a promise.
-func (r *Register) lasts(rd *round) bool { return r.Clock.Now() < rd.began+r.OpTimeout/2 }
-
-// forgetAhead drops promises that nobody has made use of. r.mu is locked.
-func (r *Register) forgetAhead() {
-	for group, rd := range r.ahead {
-		if !r.lasts(rd) {
-			delete(r.ahead, group)
+// round returns the answers that a Prepare would have got.
+func (p *promise) round(t *turn) *round {
+	n, need := p.poll.Size()
+	rd := &round{
+		t: t, poll: p.poll, need: need, began: p.began, replies: make([]reply, n),
+		step: acceptor.Step{Kind: acceptor.Prepare, Ballot: p.record.Promised},
+		keys: p.keys, frozenAt: p.frozenAt, waited: true, ahead: true,
+	}
+	shown := &acceptor.Answer{Held: acceptor.Ours, Done: true, Record: p.record}
+	for place := range rd.replies {
+		if p.places.Has(place) {
+			rd.replies[place] = reply{true, redlock.Answer{Status: redlock.Answered, Votes: true, Step: shown}, p.birth}
 		}
 	}
+	return rd
 }
+
+// isOld reports whether the round stands for a promise that many others may have overtaken.
+func (rd *round) isOld() bool { return rd.ahead && rd.t.began > rd.began+rd.t.r.OpTimeout/2 }
 
 // isPrepared goes on from what was promised ahead, if anything was.
 func (t *turn) isPrepared() bool {

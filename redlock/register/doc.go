@@ -9,8 +9,8 @@
 //
 //   - A change takes two rounds. In the first, a quorum promises to refuse lower ballots and
 //     shows what it has accepted: the value with the highest ballot is the present one.
-//     Op.Run makes the next value of it, which a quorum accepts in the second. Who changes
-//     it again at once needs only that one (ahead.go).
+//     Op.Run makes the next value of it, which a quorum accepts in the second. A proxy that
+//     changes it again within five seconds needs only that one (ahead.go).
 //   - A value that a quorum shows with the same ballot is the present one for certain: who
 //     only reads is done then. Otherwise it is accepted anew first.
 //   - A write that has failed never changes a value that was read afterwards (settle.go).

@@ -56,12 +56,12 @@ func (t *turn) widen(rd *round, keys [][]byte) func() {
 }
 
 // covers reports whether a promise made ahead can stand in for the turn's Prepare.
-func (rd *round) covers(t *turn) bool {
-	if rd.t.freezes != t.freezes {
+func (p *promise) covers(t *turn) bool {
+	if p.freezes != t.freezes {
 		return false
 	}
 	lacks := func(key []byte) bool {
-		_, frozen := rd.keys[string(key)]
+		_, frozen := p.keys[string(key)]
 		return !frozen && t.namesKey(key)
 	}
 	return !t.freezes || !slices.ContainsFunc(t.ops, func(op *Op) bool { return !op.ChecksView && slices.ContainsFunc(op.Keys, lacks) })

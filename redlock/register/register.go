@@ -120,8 +120,8 @@ type Register struct {
 
 	mu      sync.Mutex
 	groups  map[string]*queue
-	ahead   map[string]*round // what is promised for their next turns, see ahead.go
-	turns   []*turn           // under way; some may be over
+	ahead   promises // what is promised for their next turns, see ahead.go
+	turns   []*turn  // under way; some may be over
 	ticking bool
 
 	debts debts
@@ -138,7 +138,7 @@ type Stats struct {
 
 // New returns the register over the masters of a quorum.
 func New(q *redlock.Quorum) *Register {
-	return &Register{Config: q.Config(), quorum: q, proxy: uint64(q.Config().Rand(math.MaxInt64)), groups: make(map[string]*queue), ahead: make(map[string]*round), debts: newDebts(),
+	return &Register{Config: q.Config(), quorum: q, proxy: uint64(q.Config().Rand(math.MaxInt64)), groups: make(map[string]*queue), debts: newDebts(),
 		Stage: func() stage.Stage { return stage.Split }}
 }
 
@@ -247,8 +247,7 @@ func (r *Register) tick() {
 	}
 	clear(r.turns[len(left):])
 	r.turns = left
-	r.forgetAhead()
-	r.ticking = len(left)+len(r.ahead) > 0
+	r.ticking = len(left) > 0
 	again := r.ticking
 	r.mu.Unlock()
 	for _, t := range due {

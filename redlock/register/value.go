@@ -106,10 +106,10 @@ func (h *header) after(b acceptor.Ballot) header {
 }
 
 // has reports whether a change is part of the value. It is not known if later ones have
-// pushed it out.
-func (h *header) has(b acceptor.Ballot) (has, known bool) {
+// pushed it out. Those are above followed.
+func (h *header) has(b, followed acceptor.Ballot) (has, known bool) {
 	if slices.Contains(h.changes, b) {
 		return true, true
 	}
-	return false, len(h.changes) < maxChanges || h.changes[maxChanges-1].Less(b)
+	return false, len(h.changes) < maxChanges || h.changes[maxChanges-1].Less(followed)
 }

@@ -57,7 +57,8 @@ type Off struct {
 	Found   bool // look for changes that have happened when nobody had said so
 	Begun   bool // have TTLs begin anew where the reply is late
 	All     bool // shorten a record only after every master has accepted its value
-	Paused  bool // count a pause of the proxy's machine towards a write's deadline
+	Paused  bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
+	Thawed  bool // do not rely on the freezes of an old promise
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

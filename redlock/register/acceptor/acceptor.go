@@ -93,6 +93,7 @@ type Step struct {
 
 	// A Read or Prepare shows the copies at Keys and at the group's name. With Freezes, a
 	// Prepare, even a refused one, and a successful Accept freeze them: see freeze.go.
+	// An Accept that is not done shows the copy at the group's name.
 	Keys    []Key
 	Freezes bool
 

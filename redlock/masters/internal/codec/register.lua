@@ -21,9 +21,9 @@
 -- Returns nothing after the deadline. Otherwise it returns what was there (0 nothing, 1 a
 -- record, 2 a string, 3 anything else), and 1 if the step was done or 2 for a promise
 -- instead. Unless a value was accepted, the former record follows: the ballots promised and
--- accepted, the value's age in microseconds, and the value. For r and p the copies follow,
--- each as {key index, token, tag, TTL}, or {key index} for foreign data. The fast paths
--- return only what was there.
+-- accepted, the value's age in microseconds, and the value. The copies follow, for a only that
+-- at the group's name, each as {key index, token, tag, TTL}, or {key index} for foreign data.
+-- The fast paths return only what was there.
 local key, step, ballot, life = KEYS[1], string.lower(ARGV[1]), ARGV[3], ARGV[4]
 local freezes = step ~= ARGV[1]
 local time = call('TIME')
@@ -125,7 +125,7 @@ elseif step ~= 'r' then
 end
 
 local out = {shown, done, promised, record[3] or '', now - (record[4] or now), record[5] or ''}
-for i = 1, step == 'a' and 0 or #KEYS do
+for i = 1, step == 'a' and 1 or #KEYS do
   local name = KEYS[i]
   if i > 1 then held, ends = inspect(name, try('HMGET', name, 'promised', 'ends')) end
   if held == 3 then

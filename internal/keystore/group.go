@@ -152,7 +152,7 @@ func (g *group) runTask(t *Task) register.Result {
 
 // runInGroup runs a task that is expected to use some keys of one group.
 func (s *Store) runInGroup(t *Task, name []byte, keys [][]byte) {
-	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly, ChecksView: t.Handover == nil}
+	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly, ChecksView: t.Handover == nil, Defers: t.Defers}
 	s.submit(op, func(g *group) register.Result { return g.runTask(t) }, func(result register.Result, err error) {
 		switch r, ran := result.Reply.(*run); {
 		case err != nil:

@@ -54,12 +54,22 @@ func (p *spread) readMissing() {
 	}
 }
 
+// maxPrepared is how many groups a task prepares at most before it knows that it uses them.
+const maxPrepared = 8
+
+// expectsTransaction reports whether the first read should be the Prepare of the intents. That
+// saves two round trips, but freezes the keys and takes the promises of other proxies.
+func (p *spread) expectsTransaction() bool {
+	return p.tries == 0 && len(p.wanted) <= maxPrepared && p.t.Transacts != nil && p.t.Transacts.Load() && !p.t.ReadOnly && p.s.Stage() == stage.Unified
+}
+
 // visit runs a step on some groups, and records the results. It expects writes only for patches.
 func (p *spread) visit(groups []string, run step, patches map[string]patch, then func()) {
 	results, errs := make([]register.Result, len(groups)), make([]error, len(groups))
+	prepares := p.expectsTransaction()
 	p.s.each(len(groups), func(i int, next func()) {
 		_, writes := patches[groups[i]]
-		op := &register.Op{Group: []byte(groups[i]), Keys: p.wanted.keys(groups[i]), ReadOnly: !writes}
+		op := &register.Op{Group: []byte(groups[i]), Keys: p.wanted.keys(groups[i]), ReadOnly: !writes && !prepares, Prepares: prepares}
 		p.s.submit(op, run, func(r register.Result, err error) {
 			if errors.Is(err, register.ErrString) || errors.Is(err, register.ErrForeign) {
 				r, err = unchanged(unusable(op.Keys, err)), nil
@@ -116,7 +126,12 @@ func (p *spread) run() {
 		p.t.Done(r.Result, nil)
 	case len(groups) == 1 && (!p.strayed || !w.unified):
 		p.s.runInGroup(p.t, []byte(groups[0]), keys.keys(groups[0]))
-	case p.t.unsettled(), r.Changed && !p.onlyRenews(w, r), mayLock && (locked >= 0 || p.tries >= maxTries || r.Changed && r.readTTL):
+	case r.Changed && !p.onlyRenews(w, r):
+		if p.t.Transacts != nil {
+			p.t.Transacts.Store(true)
+		}
+		p.transact(keys)
+	case p.t.unsettled(), mayLock && (locked >= 0 || p.tries >= maxTries || r.Changed && r.readTTL):
 		p.transact(keys)
 	case locked >= 0:
 		p.s.await(groups[locked], p.read[groups[locked]].intent, func() { p.s.spread(p.t) })

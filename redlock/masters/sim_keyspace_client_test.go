@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/internal/keystore"
@@ -18,6 +19,7 @@ type keyspaceSim struct {
 	*sim
 	episodes    []*episode
 	healthyFrom time.Duration // from then on no command may fail
+	transacts   atomic.Bool   // of all scripts
 }
 
 // startProxy puts a new proxy in a slot. The caller connects it.
@@ -34,6 +36,7 @@ type episode struct {
 	last    *simProxy // of the last command
 	pending int       // commands without a reply
 	unknown int       // commands that failed, and so may or may not have happened
+	defers  bool      // its scripts on one group
 	verify  func()    // runs when all faults are over
 }
 
@@ -108,6 +111,7 @@ func (e *episode) script(commands []string, then func(replies []keyspace.Reply, 
 		return
 	}
 	t := scriptTask(commands...)
+	t.Transacts, t.Defers = &e.transacts, e.defers
 	t.Done = func(r keystore.Result, err error) {
 		replies, _ = r.Reply.([]keyspace.Reply)
 		done(replies, err)
@@ -151,7 +155,7 @@ func (e *episode) clients(n, steps int, step func(next func())) {
 // begin starts a workload on a fresh key. Every other key has a hash tag, shared by two.
 func (s *keyspaceSim) begin(workload func(*episode)) {
 	n := len(s.episodes)
-	e := &episode{keyspaceSim: s, key: fmt.Sprintf("k%02d", n), verify: func() {}}
+	e := &episode{keyspaceSim: s, key: fmt.Sprintf("k%02d", n), defers: n%5 == 4, verify: func() {}}
 	if n%2 == 1 {
 		e.key = fmt.Sprintf("{t%02d}%s", n/4, e.key)
 	}

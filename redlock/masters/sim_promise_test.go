@@ -100,3 +100,33 @@ func TestKeptPromisesAreCountedAsVotes(t *testing.T) {
 		})
 	}))
 }
+
+func TestRoundTripsOfATransaction(t *testing.T) {
+	checkSeeds(t, 1, keyspaceScene(func(e *episode) {
+		e.cfg.distance = 10 * time.Millisecond
+		roundTrip := 2 * e.proxies[2].links[1].distance()
+		for i, want := range []int{7, 5} {
+			e.at(300+300*i, func() {
+				began := e.now
+				e.on(2).script([]string{fmt.Sprint("INCR a", i), fmt.Sprint("INCR b", i)}, func([]keyspace.Reply, bool) {
+					if got := int((e.now - began) / roundTrip); got != want {
+						e.fault("call %d took %d round trips, want %d", i+1, got, want)
+					}
+				})
+			})
+		}
+	}))
+}
+
+// lockUndecidedInPrepare has a transaction's Prepare meet a lock whose quorum it cannot see.
+// The next write must not take that promise for proof that the key is free.
+func lockUndecidedInPrepare(e *episode) {
+	e.transacts.Store(true)
+	e.block(1, 0, never)
+	e.on(1).swap("SETNX", lockSwap(e.key, "100"), func(redlock.Outcome, bool) {})
+	e.at(10, func() {
+		e.block(0, 2, 300)
+		e.on(0).script([]string{"INCR " + e.key, "INCR other"}, func([]keyspace.Reply, bool) {})
+		e.at(2, func() { e.wantReply(101, "INCR "+e.key) })
+	})
+}

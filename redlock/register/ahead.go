@@ -61,6 +61,14 @@ func (r *Register) keepPromise(rd *round, poll *redlock.Poll, promised, accepted
 	}
 }
 
+// keepUnused keeps the promise of a Prepare that has found the chosen value st and no string lock.
+func (t *turn) keepUnused(rd *round, st *state) {
+	free := len(rd.seen.Grants)+len(rd.seen.Foreign) == 0 || t.r.Off.Unused
+	if rd.step.Kind == acceptor.Prepare && free && slices.ContainsFunc(t.ops, func(op *Op) bool { return op.Prepares }) {
+		t.r.keepPromise(rd, rd.poll, rd.step.Ballot, st.ballot, st)
+	}
+}
+
 // expirePromises frees the promises that are too old to be used.
 func (r *Register) expirePromises() {
 	r.mu.Lock()

@@ -36,6 +36,10 @@ type Op struct {
 	ChecksView bool
 	// Alone gives the operation a turn of its own, which begins with a Prepare.
 	Alone bool
+	// Defers lets the operation wait two milliseconds for another one, whose turn it then shares.
+	Defers bool
+	// Prepares says that a write is likely to follow. If Run does not write, the promise is kept.
+	Prepares bool
 	// Done is called once, by any goroutine, and must not block. err is [ErrString],
 	// [ErrForeign], or a [*redlock.NoQuorumError]: then nothing is known.
 	Done func(r Result, err error)
@@ -44,6 +48,8 @@ type Op struct {
 	paused time.Duration // [redlock.Config.Paused] when it began
 	heals  bool          // see debts.go
 	late   *attempt      // see [Register.Renew]
+
+	deferred bool // see deferral.go; guarded by Register.mu
 }
 
 // isAlone reports whether an operation shares its turn with no other.
@@ -146,7 +152,10 @@ func New(q *redlock.Quorum) *Register {
 func (r *Register) Quorum() *redlock.Quorum { return r.quorum }
 
 // queue is the operations that wait for the turn of their group.
-type queue struct{ waiting []*Op }
+type queue struct {
+	waiting []*Op
+	busy    bool // a turn is under way
+}
 
 // mostOps is how many operations share a turn at most.
 const mostOps = 128
@@ -167,31 +176,44 @@ func (r *Register) Renew(op *Op, late Result) {
 func (r *Register) Do(op *Op) {
 	op.due, op.paused = r.Clock.Now()+patience*r.OpTimeout, r.Paused()
 	r.mu.Lock()
-	if g := r.groups[string(op.Group)]; g != nil {
-		g.waiting = append(g.waiting, op)
-		r.mu.Unlock()
-		return
+	g := r.groups[string(op.Group)]
+	if g == nil {
+		g = &queue{}
+		r.groups[string(op.Group)] = g
 	}
-	r.groups[string(op.Group)] = &queue{}
-	t := r.newTurn([]*Op{op})
+	if g.waiting = append(g.waiting, op); op.Defers {
+		r.deferOp(op)
+	}
+	t := r.nextTurn(g)
 	r.mu.Unlock()
-	t.begin()
+	if t != nil {
+		t.begin()
+	}
 }
 
 // leave lets those have their turn that have waited for the end of t.
 func (r *Register) leave(t *turn) {
 	r.mu.Lock()
 	g := r.groups[string(t.group)]
-	n := together(g.waiting)
-	if n == 0 {
+	if g.busy = false; len(g.waiting) == 0 {
 		delete(r.groups, string(t.group))
-		r.mu.Unlock()
-		return
 	}
-	next := r.newTurn(g.waiting[:n:n])
-	g.waiting = g.waiting[n:]
+	next := r.nextTurn(g)
 	r.mu.Unlock()
-	next.begin()
+	if next != nil {
+		next.begin()
+	}
+}
+
+// nextTurn returns the turn that the caller must begin, or nil. r.mu is locked.
+func (r *Register) nextTurn(g *queue) *turn {
+	if g.busy || !g.isDue() {
+		return nil
+	}
+	n := together(g.waiting)
+	t := r.newTurn(g.waiting[:n:n])
+	g.waiting, g.busy = g.waiting[n:], true
+	return t
 }
 
 // together is how many of the operations that wait share the next turn.

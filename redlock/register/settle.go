@@ -24,6 +24,7 @@ import (
 func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 	switch newer := rd.showsNewer(st.ballot); {
 	case t.r.Off.Settled, !newer && !rd.mayHideWrite(st.ballot):
+		t.keepUnused(rd, st)
 		return t.end(a, nil)
 	case !newer && rd.pending > 0 && !rd.waited:
 		if t.round = rd; rd.attempt == nil {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"fmt"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -38,7 +39,11 @@ func (m *machine) unknown() error {
 	if ok, _ := keyspace.Serves(m.words[0]); ok && m.keys == nil {
 		m.typed = append([][]byte{}, keyspace.KeysOf(m.words)...)
 	}
-	return m.Refuse("calls '%.32s', which is not supported in scripts", name)
+	return m.Refuse("%s", notInScripts(name))
+}
+
+func notInScripts(name string) string {
+	return fmt.Sprintf("calls '%.32s', which is not supported in scripts", name)
 }
 
 // runOnKeys runs a command on the keys of a group.

@@ -112,6 +112,9 @@ func (s *script) plan(p *plan, keys, args [][]byte, db int, readOnly bool, env *
 	if s.template != nil && s.template.fill(p) {
 		return ""
 	}
+	if s.typed != nil && s.typed.fill(p) {
+		return s.typed.errText
+	}
 	m := p.machine()
 	defer p.done(m)
 	if p.first(m, p.derive) != nil || m.noLastingList() != nil {

@@ -26,7 +26,7 @@ func parseScript(text []byte) (*script, error) {
 	case err != nil:
 		s.refused = err.Error()
 	default:
-		s.template = templateOf(s.main)
+		s.template, s.typed = templateOf(s.main), typedCallOf(s.main)
 	}
 	return s, nil
 }

@@ -33,11 +33,12 @@ type Scripts struct {
 	machines sync.Pool    // of *machine
 }
 
-// script is a parsed script. It is immutable but for the time of its last use.
+// script is a parsed script. It is immutable but for its atomic fields.
 type script struct {
 	sha      string
 	main     *lua.Func
 	template *template    // its table for any arguments; nil if there is none
+	typed    *typedCall   // nil if only a run tells whether it needs the register
 	refused  string       // why it cannot be run; empty if it can
 	readOnly bool         // it declares that it writes nothing
 	tx       *transaction // it is one, and no text
@@ -46,6 +47,8 @@ type script struct {
 	bytes    int    // what it takes in the cache
 	used     atomic.Int64
 	machines *sync.Pool
+
+	transacts atomic.Bool // see [Command.Transacts]
 }
 
 // NewScripts returns an empty cache.

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/proxy/admin"
@@ -22,6 +23,8 @@ type Conn struct {
 	quorumDB int
 	watches  []*watch
 	warned   time.Time // see warnIfCache
+
+	marker atomic.Pointer[markerDelete] // also read by jobs
 }
 
 // Init prepares a zero Conn for use.
@@ -40,7 +43,11 @@ type Command struct {
 // Run executes a command on keys, or a script.
 func (c *Conn) Run(cmd *Command) {
 	j := c.newJob(cmd)
-	j.submit(cmd.Args, cmd.Env.Parse(&j.cmd, cmd.Args, c.client.DB))
+	errText := cmd.Env.Parse(&j.cmd, cmd.Args, c.client.DB)
+	previous := j.noteMarker()
+	if j.submit(cmd.Args, errText); previous != nil { // afterwards, so that the two can share a round
+		c.engine.hurry(previous)
+	}
 }
 
 // Inspect executes MEMORY USAGE or OBJECT.

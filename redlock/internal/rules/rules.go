@@ -58,6 +58,7 @@ type Off struct {
 	Begun   bool // have TTLs begin anew where the reply is late
 	All     bool // shorten a record only after every master has accepted its value
 	Paused  bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
+	Unused  bool // keep an unused promise only if its Prepare showed no string lock
 	Thawed  bool // do not rely on the freezes of an old promise
 
 	// Of package queue.

@@ -1,0 +1,105 @@
+package proxy
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/redlock/masters"
+	"redlock-proxy/redlock/register"
+)
+
+const (
+	hashLock   = `EVAL "if redis.call('exists',KEYS[1])==1 then return 0 end redis.call('hincrby',KEYS[1],'me',1) return redis.call('pexpire',KEYS[1],30000)" 1 k`
+	hashUnlock = `EVAL "redis.call('hdel',KEYS[1],'me') redis.call('set',KEYS[2],1,'px',9000) return 1" 2 k ` + unlockMarker
+)
+
+// roundCounter is two connections to one proxy, in virtual time. Its masters answer at once.
+type roundCounter struct {
+	t    *testing.T
+	a, b *keeper
+	r    *register.Register
+}
+
+func countRounds(t *testing.T, f func(c roundCounter)) {
+	synctest.Test(t, func(t *testing.T) {
+		locks, err := masters.Open(masters.Config{Embedded: 3, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(locks.Close)
+		s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
+		r, err := locks.Register(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f(roundCounter{t, newKeeper(t, s), newKeeper(t, s), r})
+	})
+}
+
+// want checks how many rounds f sends, and for how long it waits.
+func (c roundCounter) want(what string, rounds uint64, wait time.Duration, f func()) {
+	c.t.Helper()
+	before, began := c.r.Stats.Rounds.Load(), time.Now()
+	f()
+	synctest.Wait()
+	if got, took := c.r.Stats.Rounds.Load()-before, time.Since(began); got != rounds || took != wait {
+		c.t.Errorf("%s: %d rounds in %v, want %d in %v", what, got, took, rounds, wait)
+	}
+}
+
+func TestRoundsOfALockThatIsHeld(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		c.want("new name", 2, 0, func() { c.a.say(hashLock, ":1") })
+		for _, command := range []string{"PEXPIRE k 30000", hashUnlock, hashLock} {
+			time.Sleep(4 * time.Second)
+			c.want(command, 1, 0, func() { c.a.say(command, ":1") })
+		}
+	})
+}
+
+func TestUnlockMarkerIsDeletedWithTheNextWrite(t *testing.T) {
+	const del = "DEL " + unlockMarker
+	for name, tt := range map[string]struct {
+		wait time.Duration
+		run  func(c roundCounter)
+	}{
+		"alone": {2 * time.Millisecond, func(c roundCounter) { c.a.say(del, ":1") }},
+		"acquire on another connection": {0, func(c roundCounter) {
+			c.a.send(del)
+			synctest.Wait()
+			c.b.say(hashLock, ":1")
+			c.a.answered(":1", 0)
+		}},
+		"acquire on the same connection": {0, func(c roundCounter) {
+			c.a.send(del + "\r\n" + hashLock)
+			c.a.answered(":1", 0)
+			c.a.answered(":1", 0)
+		}},
+		"another key on the same connection": {0, func(c roundCounter) {
+			c.a.send(del + "\r\nSET other t NX PX 9000")
+			c.a.answered(":1", 0)
+			c.a.answered("+OK", 0)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			countRounds(t, func(c roundCounter) {
+				c.a.say(hashLock, ":1")
+				c.a.say(hashUnlock, ":1")
+				c.want(name, 1, tt.wait, func() { tt.run(c) })
+				c.b.say("EXISTS "+unlockMarker, ":0")
+			})
+		})
+	}
+}
+
+// Each group has a Prepare, an intent and a release. The primary also stores and deletes the commit record.
+func TestRepeatedTransactionBeginsWithPrepare(t *testing.T) {
+	const script = `EVAL "if not redis.call('set',KEYS[1],'t','nx','px',9000) then return 0 end return redis.call('incr',KEYS[2])" 2 a%[1]d b%[1]d`
+	countRounds(t, func(c roundCounter) {
+		c.want("first call", 10, 0, func() { c.a.say(fmt.Sprintf(script, 1), ":1") })
+		c.want("second call", 8, 0, func() { c.a.say(fmt.Sprintf(script, 2), ":1") })
+	})
+}

@@ -101,16 +101,24 @@ func TestKeptPromisesAreCountedAsVotes(t *testing.T) {
 	}))
 }
 
+// The masters are far away, so the rounds that begin in one millisecond share a round trip.
 func TestRoundTripsOfATransaction(t *testing.T) {
 	checkSeeds(t, 1, keyspaceScene(func(e *episode) {
-		e.cfg.distance = 10 * time.Millisecond
-		roundTrip := 2 * e.proxies[2].links[1].distance()
+		e.cfg.distance = 4 * time.Millisecond
+		rounds, seen, trips := &e.proxies[2].register.Stats.Rounds, uint64(0), 0
+		for ms := range 900 {
+			e.at(ms, func() {
+				if rounds.Load() > seen {
+					seen, trips = rounds.Load(), trips+1
+				}
+			})
+		}
 		for i, want := range []int{7, 5} {
 			e.at(300+300*i, func() {
-				began := e.now
+				trips = 0
 				e.on(2).script([]string{fmt.Sprint("INCR a", i), fmt.Sprint("INCR b", i)}, func([]keyspace.Reply, bool) {
-					if got := int((e.now - began) / roundTrip); got != want {
-						e.fault("call %d took %d round trips, want %d", i+1, got, want)
+					if trips != want {
+						e.fault("call %d took %d round trips, want %d", i+1, trips, want)
 					}
 				})
 			})

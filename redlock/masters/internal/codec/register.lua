@@ -1,18 +1,17 @@
--- Takes one step of a register on the record of a group. The rules are those of
--- ../register/acceptor; store_step.go does the same in Go.
+-- Takes one step of a register on the record of a group, as the body of take in steps.lua. The
+-- rules are those of ../register/acceptor; store_step.go does the same in Go.
 --
--- KEYS     the group's name, then tagged keys of the group
--- ARGV[1]  r to read, p to prepare, a to accept; in upper case if the step freezes
--- ARGV[2]  the deadline
--- ARGV[3]  the ballot
--- ARGV[4]  the record's TTL in milliseconds; a minimum for a promise
--- ARGV[5]  for p: for how many microseconds other proxies are refused; for a: the value's age,
---          optionally followed by the fields of acceptor.Carry
--- ARGV[6]  for a: the value
--- ARGV[7]  for a, unless empty: a ballot to promise with it
--- ARGV[8]  for a, unless empty: it requires a promise of exactly its ballot; without that,
---          ARGV[7] is promised instead, and others are refused for so many microseconds
--- ARGV[9]… for A: the TTL of each tagged key; a minimum, unless it starts with '='
+-- key       the group's name; KEYS[2]… are tagged keys of the group
+-- step      r to read, p to prepare, a to accept
+-- freezes   whether the step freezes
+-- deadline  in milliseconds
+-- life      the record's TTL in milliseconds; a minimum for a promise
+-- hold      for how many microseconds a promise refuses other proxies. An Accept that has one
+--           requires a promise of exactly its ballot; without that, next is promised instead.
+-- age       for a: of the value, in microseconds
+-- next      for a, unless false: a ballot to promise with it
+-- from      for a, unless false: with aged and most, the fields of acceptor.Carry
+-- ARGV[3]…  for a: the TTL of each tagged key; a minimum, unless it starts with '='
 --
 -- A frozen key is a hash with the field `promised`. If it was a string, `copy`, `tag` and
 -- `ends` hold that lock, and the hash does not expire before it. `owned` marks a tagged key
@@ -24,27 +23,22 @@
 -- accepted, the value's age in microseconds, and the value. The copies follow, for a only that
 -- at the group's name, each as {key index, token, tag, TTL}, or {key index} for foreign data.
 -- The fast paths return only what was there.
-local key, step, ballot, life = KEYS[1], string.lower(ARGV[1]), ARGV[3], ARGV[4]
-local freezes = step ~= ARGV[1]
-local time = call('TIME')
-local now = time[1] * 1000000 + time[2]
-if now > ARGV[2] * 1000 then return {} end
+if now > deadline * 1000 then return {} end
 
 -- Fast paths, for a new group and for an Accept that meets no copy.
 local record, born
 if step == 'a' then
-  local age, from, aged, most = string.match(ARGV[5], '^(%d+) (%d+) (%d+) (%d+)')
-  born = now - (age or ARGV[5])
+  born = now - age
   record = from and try('HMGET', key, 'promised', 'ends', 'accepted', 'born') or try('HMGET', key, 'promised', 'ends')
   if from and record[3] == from then born = math.max(math.min(record[4] + aged, born), born - most) end
   if record[1] == ballot and not record[2] and not KEYS[2] then
     call('PEXPIRE', key, life)
-    call('HSET', key, 'promised', ARGV[7] ~= '' and ARGV[7] or ballot, 'accepted', ballot,
-      'born', born, 'value', ARGV[6], 'held', '0')
+    call('HSET', key, 'promised', next or ballot, 'accepted', ballot,
+      'born', born, 'value', value, 'held', '0')
     return 1
   end
 elseif step == 'p' and not KEYS[2] and call('EXISTS', key) == 0 then
-  call('HSET', key, 'promised', ballot, 'held', now + ARGV[5])
+  call('HSET', key, 'promised', ballot, 'held', now + hold)
   call('PEXPIRE', key, life)
   return 0
 end
@@ -85,27 +79,25 @@ local anyBallot = '000000000000000100000000000000000000'
 record = record or try('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held')
 local held, ends = inspect(key, record)
 local shown, promised = held == 2 and freezes and 0 or held, record[1] or ''
-local done, hold = 1, ARGV[5]
+local done = 1
 
 if step == 'a' then
-  local next = ARGV[7]
-  hold = ARGV[8] ~= '' and ARGV[8]
   if held ~= 3 and (ballot == promised or ballot > promised and not hold) then
     if shown == 2 then
       call('DEL', key)
       held, ends = 0, nil
     end
-    write(key, held, ends, life, true, 'promised', next ~= '' and next or ballot, 'accepted', ballot,
-      'born', born, 'value', ARGV[6], 'held', '0')
+    write(key, held, ends, life, true, 'promised', next or ballot, 'accepted', ballot,
+      'born', born, 'value', value, 'held', '0')
     for i = 2, freezes and #KEYS or 0 do
-      local cut, ttl = string.match(ARGV[7 + i], '(=?)(.*)')
+      local cut, ttl = string.match(ARGV[1 + i], '(=?)(.*)')
       held, ends = inspect(KEYS[i], try('HMGET', KEYS[i], 'promised', 'ends'))
       if held ~= 3 then write(KEYS[i], held, ends, ttl, cut ~= '', 'promised', anyBallot, 'owned', '1') end
     end
     return {shown, 1}
   end
   if held == 1 then record = call('HMGET', key, 'promised', 'ends', 'accepted', 'born', 'value', 'held') end
-  done, ballot = 2, next
+  done, ballot = 2, next or ''
 end
 
 if held == 3 then record = {} end
@@ -125,8 +117,8 @@ elseif step ~= 'r' then
 end
 
 local out = {shown, done, promised, record[3] or '', now - (record[4] or now), record[5] or ''}
-for i = 1, step == 'a' and 1 or #KEYS do
-  local name = KEYS[i]
+for i = 1, step ~= 'a' and KEYS[2] and #KEYS or 1 do
+  local name = KEYS[i] or key
   if i > 1 then held, ends = inspect(name, try('HMGET', name, 'promised', 'ends')) end
   if held == 3 then
     out[#out + 1] = {i - 1}

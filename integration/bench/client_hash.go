@@ -18,7 +18,12 @@ if (counter > 0) then redis.call('pexpire', KEYS[1], ARGV[2]); redis.call('set',
 else redis.call('del', KEYS[1]); redis.call(ARGV[4], KEYS[2], ARGV[1]); redis.call('set', KEYS[3], 1, 'px', ARGV[5]); return 1; end;`
 )
 
-// hashLocker sends what Redisson does.
+// unlockKeys are the KEYS of redissonUnlock. The last is the note.
+func unlockKeys(key, token string) []string {
+	return []string{key, "redisson_lock__channel:{" + key + "}", "redisson_unlock_latch:{" + key + "}:" + token}
+}
+
+// hashLocker sends what Redisson does, with all callers on one connection.
 type hashLocker struct {
 	client       rueidis.Client
 	lock, unlock *rueidis.Lua
@@ -40,10 +45,9 @@ func (l hashLocker) Acquire(ctx context.Context, key string) (lock, error) {
 		return lock{}, err
 	}
 	return lock{release: func(ctx context.Context) error {
-		note := "redisson_unlock_latch:{" + key + "}:" + token
-		keys := []string{key, "redisson_lock__channel:{" + key + "}", note}
+		keys := unlockKeys(key, token)
 		err := done(l.unlock.Exec(ctx, l.client, keys, []string{"0", lockMillis, token, "PUBLISH", "13500"}).AsInt64())
-		go l.client.Do(ctx, l.client.B().Del().Key(note).Build()) // nobody waits for that
+		go l.client.Do(ctx, l.client.B().Del().Key(keys[2]).Build()) // nobody waits for that
 		return err
 	}}, nil
 }

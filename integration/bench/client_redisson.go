@@ -30,7 +30,7 @@ func fairLockEntry(where, addr string) func(callers int) entry {
 			for _, d := range []time.Duration{turnHold, length / 3, length} { // Java takes long to warm up
 				args = append(args, strconv.FormatInt(d.Milliseconds(), 10))
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), 10*length)
+			ctx, cancel := context.WithTimeout(context.Background(), 10*length+time.Duration(callers)*200*time.Millisecond) // the queue drains twice
 			defer cancel()
 			text, err := exec.CommandContext(ctx, "java", args...).Output()
 			if err != nil {

@@ -27,6 +27,9 @@ func openCounted(counter func(key string) string) func([]string, int) (locker, e
 	}
 }
 
+// openTransaction has the counter in another group than its lock.
+var openTransaction = openCounted(func(key string) string { return key + ":n" })
+
 func (l countedLocker) Acquire(ctx context.Context, key string) (lock, error) {
 	token := newToken()
 	switch err := l.acquire.Exec(ctx, l.client, []string{key, l.counter(key)}, []string{token, lockMillis}).Error(); {

@@ -3,10 +3,12 @@ package main
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
 
+	"redlock-proxy/integration/internal/delayline"
 	"redlock-proxy/integration/internal/harness"
 )
 
@@ -14,9 +16,9 @@ import (
 // all the time; who is not in use is idle.
 type field struct {
 	masters []*harness.Redis
-	at      []string // where clients and proxy reach them
-	front   string   // where clients reach the proxy
-	relays  []*harness.Relay
+	at      []string        // where clients and proxy reach them
+	front   string          // where clients reach the proxy
+	line    *delayline.Line // nil if no server is delayed
 	one     *harness.Redis
 	proxy   *harness.Proxy
 	other   *harness.Proxy // nil if there is none
@@ -86,8 +88,9 @@ func (f *field) close() {
 			r.Kill()
 		}
 	}
-	for _, r := range f.relays {
-		r.Close()
+	if f.line != nil {
+		f.line.Close()
+		f.line = nil
 	}
 }
 
@@ -215,13 +218,14 @@ func setsOf(r *harness.Redis) (float64, error) {
 	return strconv.ParseFloat(calls, 64)
 }
 
-// relay returns an address that reaches a server with an added round trip.
-func (f *field) relay(r *harness.Redis, roundTrip time.Duration) (string, error) {
-	relay, err := harness.StartRelay(r.Addr())
-	if err != nil {
-		return "", err
+// delayed returns an address that reaches a server with an added round trip, which is the same
+// for all of a field.
+func (f *field) delayed(r *harness.Redis, roundTrip time.Duration) (_ string, err error) {
+	if f.line == nil {
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 2)) // the line occupies one
+		if f.line, err = delayline.Start(roundTrip / 2); err != nil {
+			return "", fmt.Errorf("delay line: %w", err)
+		}
 	}
-	relay.Delay(roundTrip / 2)
-	f.relays = append(f.relays, relay)
-	return relay.Addr(), nil
+	return f.line.Add(r.Addr())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ type load struct {
 var (
 	distinctKeys = load{"keys of their own", callDistinct}
 	oneKey       = load{"a key of its own", callOne}
+	heldKey      = load{"a key of its own, held for a while", callHeld}
 	hotKeys      = load{"8 hot keys", callHot}
 	onePolledKey = load{"one polled key", callPolled}
 	extends      = load{"extends", callExtend}
@@ -32,6 +34,7 @@ const (
 	hotPause    = time.Millisecond      // of a caller whose key is taken
 	pollPause   = 10 * time.Millisecond // of a poller
 	pollHold    = 20 * time.Millisecond // how long a poller that got the lock keeps it
+	longHold    = 300 * time.Millisecond
 )
 
 // play lets callers work for a while.
@@ -67,6 +70,15 @@ func callDistinct(l locker, caller int, prefix string, over *atomic.Bool) (o out
 func callOne(l locker, caller int, prefix string, over *atomic.Bool) (o outcome) {
 	for !over.Load() {
 		o.cycle(l, prefix+strconv.Itoa(caller), 0, 0, nil)
+	}
+	return o
+}
+
+// callHeld is callOne for a caller that works under its lock.
+func callHeld(l locker, caller int, prefix string, over *atomic.Bool) (o outcome) {
+	time.Sleep(rand.N(longestPause))
+	for n := 0; n == 0 || !over.Load(); n++ {
+		o.cycle(l, prefix+strconv.Itoa(caller), 0, longHold, nil)
 	}
 	return o
 }

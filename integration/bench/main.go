@@ -42,6 +42,9 @@ func main() {
 }
 
 func run() error {
+	if addrs := strings.Fields(os.Getenv(relayVariable)); len(addrs) > 0 {
+		return serveRelay(addrs)
+	}
 	b, err := readFlags()
 	if err != nil {
 		return err

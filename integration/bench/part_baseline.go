@@ -36,25 +36,48 @@ func (b *bench) runBaseline() (s section, err error) {
 		}
 		defer v.field.close()
 	}
-	for _, callers := range b.callers {
-		if callers == 1 && len(b.callers) > 1 {
-			continue // one caller measures latency, not throughput
-		}
-		if err := b.compareVariants(&s, variants, contestant{name: "String locks", open: openRueidis}, callers); err != nil {
-			return s, err
-		}
+	if err := variants[len(variants)-1].field.replaceProxy(); err != nil {
+		return s, fmt.Errorf("%s: %w", minimalRelay, err)
 	}
-	memory, err := b.memoryTable(variants) // before Redisson leaves records that expire meanwhile
+	if err := b.compareVariants(&s, variants, b.stringWorkloads()); err != nil {
+		return s, err
+	}
+	memory, err := b.memoryTable(variants[:3]) // before Redisson leaves records that expire meanwhile
 	if err != nil {
 		return s, err
 	}
 	s.tables = append(s.tables, memory)
-	for _, callers := range registerCallers {
-		if err := b.compareVariants(&s, variants[:2], contestant{name: "Redisson's lock", open: openHash}, callers); err != nil {
-			return s, err
+	err = b.compareVariants(&s, variants[:2], registerWorkloads())
+	return s, err
+}
+
+// workload is one table of the part.
+type workload struct {
+	name    string
+	open    func(addrs []string, callers int) (locker, error)
+	load    load
+	callers int
+	redsync []contestant // with the same driver, if it can take these locks
+}
+
+func (b *bench) stringWorkloads() (all []workload) {
+	for _, callers := range b.callers {
+		if callers > 1 || len(b.callers) == 1 { // one caller measures latency, not throughput
+			all = append(all, workload{"String locks", openRueidis, distinctKeys, callers, viaMaster[:1]})
 		}
 	}
-	return s, nil
+	return append(all, workload{"String locks, pooled", openGoRedis, distinctKeys, 64, viaMaster[1:]})
+}
+
+func registerWorkloads() []workload {
+	return []workload{
+		{"Redisson's lock, new names", openHash, distinctKeys, 1, nil},
+		{"Redisson's lock, new names", openHash, distinctKeys, 64, nil},
+		{"Redisson's lock, pooled, new names", openPooledHash, distinctKeys, 64, nil},
+		{"Redisson's lock, pooled, one name per caller", openPooledHash, oneKey, 64, nil},
+		{"Redisson's lock, pooled, held for 300 ms", openPooledHash, heldKey, 64, nil},
+		{"Transactions", openTransaction, distinctKeys, 64, nil},
+	}
 }
 
 // start starts the variant's proxy and masters.
@@ -65,7 +88,7 @@ func (b *bench) start(v *variant) (err error) {
 	return err
 }
 
-// variants returns the baseline and then the current build. Both are compiled without
+// variants returns the baseline, the current build twice, and the relay. Both builds are without
 // PGO, unless -other names the baseline: that is compared with -binary.
 func (b *bench) variants() (_ []*variant, err error) {
 	baseline, current := &variant{name: "-other", binary: b.other}, b.binary
@@ -82,29 +105,34 @@ func (b *bench) variants() (_ []*variant, err error) {
 		baseline,
 		{name: "current", binary: current},
 		{name: "current" + withUniqueTokens, binary: current, flags: uniqueTokensFlags},
+		{name: minimalRelay, binary: current},
 	}, nil
 }
 
-// compareVariants measures one client through each variant, and adds a table to s.
-func (b *bench) compareVariants(s *section, variants []*variant, client contestant, callers int) error {
-	if !strings.Contains(client.name, b.only) {
-		return nil
-	}
-	var entries []entry
-	for _, v := range variants {
-		entries = append(entries, v.field.entries(distinctKeys, callers, []contestant{{name: v.name, open: client.open}})...)
-	}
+// compareVariants measures each workload through the variants and without a proxy, and adds
+// its table to s.
+func (b *bench) compareVariants(s *section, variants []*variant, workloads []workload) error {
 	short := *b
 	short.only = ""
 	if !b.smoke {
-		short.rounds, short.seconds = 4*b.rounds, max(b.seconds/3, 400*time.Millisecond)
+		short.rounds, short.seconds = 2*b.rounds, max(b.seconds/3, 400*time.Millisecond)
 	}
-	results, err := short.contest(client.name, baselineMasters, callers, entries)
-	if err != nil {
-		return err
+	for _, w := range workloads {
+		if !strings.Contains(w.name, b.only) {
+			continue
+		}
+		var entries []entry
+		for _, v := range variants {
+			entries = append(entries, v.field.entries(w.load, w.callers, []contestant{{name: v.name, open: w.open}})...)
+		}
+		direct := variants[len(variants)-1].field.entries(w.load, w.callers, w.redsync, []contestant{{name: "one Redis", where: onOne, open: w.open}})
+		results, err := short.contest(w.name, baselineMasters, w.callers, append(entries, direct...))
+		if err != nil {
+			return err
+		}
+		title := fmt.Sprintf("%s, %d masters, callers: %d, %d short rounds", w.name, baselineMasters, w.callers, short.rounds)
+		s.Results, s.tables = append(s.Results, results...), append(s.tables, relativeTable(title, results))
 	}
-	title := fmt.Sprintf("%s, %d masters, callers: %d, %d short rounds", client.name, baselineMasters, callers, short.rounds)
-	s.Results, s.tables = append(s.Results, results...), append(s.tables, relativeTable(title, results))
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/integration/internal/delayline"
 	"redlock-proxy/integration/internal/harness"
 )
 
@@ -70,12 +69,7 @@ func (b *bench) runDelay() (s section, err error) {
 
 func (b *bench) atDistance(roundTrip time.Duration, callers []int) (rows []delayRow, err error) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // one for the line, one for the callers
-	line, err := delayline.Start(roundTrip / 2)
-	if err != nil {
-		return nil, fmt.Errorf("delay line: %w", err)
-	}
-	defer line.Close()
-	delayed := func(_ *field, r *harness.Redis) (string, error) { return line.Add(r.Addr()) }
+	delayed := func(f *field, r *harness.Redis) (string, error) { return f.delayed(r, roundTrip) }
 	f, err := b.startFieldVia(delayed, delayMasters)
 	if err != nil {
 		return nil, err

@@ -63,7 +63,7 @@ func (b *bench) startSlow(n int, delay time.Duration) (*field, error) {
 		if len(f.masters) < n {
 			return r.Addr(), nil
 		}
-		return f.relay(r, delay)
+		return f.delayed(r, delay)
 	}, n)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -54,13 +53,11 @@ func (b *bench) runQueue() (s section, err error) {
 		defer zoo.close()
 		entries = append(entries, turnEntry(zooRecipe, zoo.addrs, openZooKeeperLine))
 	}
-	var forFew []func(callers int) entry
 	if !b.smoke {
 		if err := buildRedisson(); err != nil {
 			s.notes = append(s.notes, "Redisson was skipped: "+err.Error())
 		} else {
-			entries = append(entries, fairLockEntry("one plain Redis", f.one.Addr()))
-			forFew = append(forFew, fairLockEntry("proxies: 1", f.proxy.Addr)) // 1,000 are not done in nine minutes
+			entries = append(entries, fairLockEntry("one plain Redis", f.one.Addr()), fairLockEntry("proxies: 1", f.proxy.Addr))
 		}
 	}
 	longer := *b
@@ -69,11 +66,8 @@ func (b *bench) runQueue() (s section, err error) {
 		if b.smoke && callers > 50 {
 			break
 		}
-		if callers > 50 {
-			forFew = nil
-		}
 		var now []entry
-		for _, e := range slices.Concat(entries, forFew) {
+		for _, e := range entries {
 			now = append(now, e(callers))
 		}
 		results, err := longer.contest("one contended lock", nodeCount, callers, now)

@@ -13,7 +13,7 @@ func (b *bench) runTransactions() (s section, err error) {
 	contestants := []contestant{
 		{name: "string lock", open: openRueidis},
 		{name: "lock and counter under one hash tag", open: openCounted(func(key string) string { return "{" + key + "}:n" })},
-		{name: "lock and counter in a transaction", open: openCounted(func(key string) string { return key + ":n" })},
+		{name: "lock and counter in a transaction", open: openTransaction},
 	}
 	for _, callers := range registerCallers {
 		results, err := b.contest("transactions", masters, callers, f.entries(distinctKeys, callers, contestants))

@@ -15,11 +15,11 @@ import (
 )
 
 // profiledLoads are what the proxy is compiled for: few and many callers, over one
-// connection and over many.
+// connection and over many, and the register.
 var profiledLoads = []struct {
 	contestant
 	callers int
-}{{viaProxy[0], 64}, {viaProxy[0], 512}, {viaProxy[1], 1}, {viaProxy[1], 64}}
+}{{viaProxy[0], 64}, {viaProxy[0], 512}, {viaProxy[1], 1}, {viaProxy[1], 64}, {contestant{name: "Redisson's lock", open: openPooledHash}, 64}}
 
 // profileSeconds is how long each of them is watched; smokeProfile, to prove that it
 // works.

@@ -10,3 +10,5 @@ files["redlock/masters/**/*.lua"] = {
 files["redlock/masters/internal/replica/*.lua"] = { read_globals = { "mergedEnd" } }
 files["redlock/masters/internal/codec/grant.lua"] = { ignore = { "211" } }
 files["redlock/masters/internal/codec/leaf.lua"] = { ignore = { "211" } }
+-- Its variables are used by register.lua, which is the body of its function.
+files["redlock/masters/internal/codec/steps.lua"] = { unused = false }

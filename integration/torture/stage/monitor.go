@@ -61,7 +61,7 @@ func (m *monitor) note(line string) {
 	defer m.mu.Unlock()
 	e := executed{time.Now(), line}
 	m.lines = remember(m.lines, e)
-	if _, command, _ := strings.Cut(line, "] "); strings.HasPrefix(command, `"SET" `) || strings.HasPrefix(command, `"MSETNX" `) {
+	if _, command, _ := strings.Cut(line, "] "); strings.HasPrefix(command, `"SET" `) || strings.HasPrefix(command, `"MSET`) {
 		m.copies = remember(m.copies, e)
 	}
 }

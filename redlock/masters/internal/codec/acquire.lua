@@ -18,18 +18,33 @@ for j = 4, #all, 4 do
   all[j - 1], all[j] = companion .. all[j - 3], id
 end
 
+-- One MSETEX for each run is cheapest. The check raises an error if the command was renamed.
+local first, firstRun, found = 1, 2, nil
+local timed = n > 2 and (redis.REDIS_VERSION_NUM >= 0x080400 or (redis.VALKEY_VERSION_NUM or 0) >= 0x090100) and
+  select(2, pcall(redis.acl_check_cmd, 'MSETEX', '1', key, '')) == true
+while timed do
+  local j = 4 * (first + argv[firstRun] - 1)
+  local a, b, c = all[j + 1], all[j + 2], all[j + 3]
+  all[j + 1], all[j + 2], all[j + 3] = 'NX', 'PXAT', argv[firstRun + 1]
+  found = try('MSETEX', 2 * argv[firstRun], unpack(all, 4 * first - 3, j + 3))
+  all[j + 1], all[j + 2], all[j + 3] = a, b, c
+  if found ~= 1 then break end
+  if not a then return n end
+  first, firstRun = j / 4 + 1, firstRun + 2
+end
+
 -- One MSETNX and two PEXPIREAT for each lock are cheaper than two SET.
-local found = n > 2 and redis.acl_check_cmd('MSETNX', key, '') and
+found = found or n > 2 and redis.acl_check_cmd('MSETNX', key, '') and
   redis.acl_check_cmd('PEXPIREAT', key, '0') and try('MSETNX', unpack(all))
 local created = found == 1
-if n > 1 and type(found) ~= 'number' then
+if n > 1 and first == 1 and type(found) ~= 'number' then
   for j = 1, #all, 4 do
     if not redis.acl_check_cmd('SET', all[j], '') then return {err = 'NOPERM no access to a key'} end
   end
 end
 
-local first, out = 1, nil
-for run = 2, #argv, 2 do
+local out
+for run = firstRun, #argv, 2 do
   local last, ends = first + argv[run] - 1, argv[run + 1]
   if created then
     for j = 4 * first - 3, 4 * last, 2 do call('PEXPIREAT', all[j], ends) end

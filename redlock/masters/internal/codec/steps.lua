@@ -24,7 +24,9 @@ local all, out = {cmsgpack.unpack(ARGV[1])}, {}
 for i = 1, #all / 13 do
   local j = 13 * i - 12
   local ok, answer = true, full
-  if not (full and all[j + 1] ~= 'r' and try('EXISTS', all[j]) == 0) then ok, answer = pcall(take, unpack(all, j, j + 12)) end
+  if not (full and all[j + 1] ~= 'r' and try('EXISTS', all[j]) == 0) then
+    ok, answer = pcall(take, unpack(all, j, j + 12))
+  end
   if not ok then
     answer = type(answer) == 'table' and answer or {err = answer}
     if not redis.acl_check_cmd('HSET', all[j], '', '') then answer = {err = 'NOPERM no access to a key'} end

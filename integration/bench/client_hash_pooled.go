@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"sync"
 
 	goredis "github.com/redis/go-redis/v9"
 )
@@ -12,11 +13,12 @@ import (
 type pooledHashLocker struct {
 	client       *goredis.Client
 	lock, unlock *goredis.Script
+	deletes      *sync.WaitGroup
 }
 
 func openPooledHash(addrs []string, callers int) (locker, error) {
 	client := newGoRedis(addrs[0], 2*callers) // each caller may have a DEL under way
-	return pooledHashLocker{client, goredis.NewScript(redissonLock), goredis.NewScript(redissonUnlock)}, nil
+	return pooledHashLocker{client, goredis.NewScript(redissonLock), goredis.NewScript(redissonUnlock), new(sync.WaitGroup)}, nil
 }
 
 func (l pooledHashLocker) Acquire(ctx context.Context, key string) (lock, error) {
@@ -30,9 +32,12 @@ func (l pooledHashLocker) Acquire(ctx context.Context, key string) (lock, error)
 	return lock{release: func(ctx context.Context) error {
 		keys := unlockKeys(key, token)
 		err := done(l.unlock.Run(ctx, l.client, keys, "0", lockMillis, token, "PUBLISH", "13500").Int64())
-		go l.client.Del(ctx, keys[2]) // nobody waits for that
+		l.deletes.Go(func() { l.client.Del(ctx, keys[2]) }) // the caller does not wait for that
 		return err
 	}}, nil
 }
 
-func (l pooledHashLocker) Close() { l.client.Close() }
+func (l pooledHashLocker) Close() {
+	l.deletes.Wait()
+	l.client.Close()
+}

@@ -72,7 +72,7 @@ type Config struct {
 	DefaultTTL      time.Duration
 	MaxTTL          time.Duration // 0: none
 	AllowFlush      bool          // clients may free everybody's locks
-	NoQuorumCode    string        // "noquorum" or "unavailable"
+	NoQuorumCode    string        // "noquorum", "unavailable" or "clusterdown"
 	WaitKeys        string        // pattern of the first rule in Waits
 	WaitTime        time.Duration // duration of that rule; 0: there is none
 	Waits           []WaitRule    // the first matching rule applies

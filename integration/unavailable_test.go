@@ -8,6 +8,22 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
+// phpredis's RedisCluster throws on no other code.
+func TestClusterDownIsOnlyForTheClusterPort(t *testing.T) {
+	m := startMasters(t, 1)
+	m[0].Kill()
+	for code, want := range map[string][2]string{
+		"unavailable": {"-UNAVAILABLE ", "-UNAVAILABLE "},
+		"clusterdown": {"-UNAVAILABLE ", "-CLUSTERDOWN "},
+	} {
+		cluster := freeAddr(t)
+		p := startUnreadyProxy(t, m.addrs(), "--noquorum-code", code, "--cluster-listen", cluster, "--op-timeout", "100ms")
+		for i, addr := range []string{p.Addr, cluster} {
+			awaitReplyWith(t, dial(t, addr), want[i], "GET", "lock")
+		}
+	}
+}
+
 // phpredis would return false for ERR, which means "held" to its caller.
 func TestMigrationErrorsAreUnavailable(t *testing.T) {
 	m, backend := startMasters(t, 1), startRedis(t)

@@ -18,6 +18,10 @@ type ClusterConfig struct {
 	TLS      bool   // use Config.TLS
 
 	Quorum, Name string // proxies with the same Quorum and Name form a cluster
+
+	// ReplyDown is Config.ReplyUnavailable with the code CLUSTERDOWN. phpredis's RedisCluster throws
+	// on no other, but most clients resend the command, whose outcome may be unknown.
+	ReplyDown bool
 }
 
 // startCluster serves the Cluster port until the server shuts down.

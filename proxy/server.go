@@ -161,7 +161,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 func (s *Server) pipelineConfig() pipeline.Config {
 	return pipeline.Config{
 		MaxCommands: s.cfg.MaxInFlight, MaxBytes: s.cfg.MaxInFlightSize, MaxPushed: s.cfg.MaxPushed, WriteTimeout: s.cfg.WriteTimeout,
-		Moves: s.moves, Journal: s.journal, Logger: s.cfg.Logger, Held: s.holds, Unavailable: s.cfg.ReplyUnavailable,
+		Moves: s.moves, Journal: s.journal, Logger: s.cfg.Logger, Held: s.holds,
 	}
 }
 
@@ -226,7 +226,7 @@ func (s *Server) accept(conn redcon.Conn, node *cluster.Node) bool {
 		return false
 	}
 	sess := newSession(s, conn.NetConn().(guarded))
-	sess.Cluster = node
+	sess.Cluster, sess.pipeline.UnavailableCode = node, s.cfg.unavailableCode(node != nil)
 	conn.SetContext(sess)
 	sess.limitIdle()
 	return s.enter(sess)

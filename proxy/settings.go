@@ -100,6 +100,17 @@ type Config struct {
 	Metrics *Metrics
 }
 
+// unavailableCode returns the code that replaces NOQUORUM on a port, or "".
+func (c *Config) unavailableCode(clusterPort bool) string {
+	switch {
+	case clusterPort && c.Cluster.ReplyDown:
+		return "CLUSTERDOWN"
+	case c.ReplyUnavailable:
+		return "UNAVAILABLE"
+	}
+	return ""
+}
+
 // certificates are those among what is read again.
 func (c *Config) certificates() (found []status.Certificate) {
 	for _, r := range c.Reload {

@@ -39,7 +39,6 @@ var errorCauses = []struct {
 	cause  cause
 }{
 	{"NOQUORUM ", causeQuorum},
-	{"UNAVAILABLE ", causeQuorum}, // passed on from an in-process connection
 	{"LOADING ", causeBackend},
 	{"OOM ", causeLimit},
 	{"redlock-proxy: the data backend", causeBackend},

@@ -46,7 +46,7 @@ func documentedErrors(t *testing.T) (texts []string) {
 }
 
 func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
-	ours := regexp.MustCompile(`^(NOQUORUM [^1]|UNAVAILABLE|LOADING|OOM|ERR redlock-proxy|ERR the key ')`)
+	ours := regexp.MustCompile(`^(NOQUORUM [^1]|LOADING|OOM|ERR redlock-proxy|ERR the key ')`)
 	for _, text := range documentedErrors(t) {
 		j := New(Config{Logger: slog.New(slog.DiscardHandler)})
 		j.Failed(peer{}, words("SET|key|secret"), text, false)

@@ -19,7 +19,6 @@ type Config struct {
 	MaxBytes     int           // of those commands and their replies
 	MaxPushed    int           // bytes of unsent push messages
 	WriteTimeout time.Duration // for a client to accept more output
-	Unavailable  bool          // the error code UNAVAILABLE replaces NOQUORUM, and ERR in a migration
 	Moves        *moving.Moves // nil if locks cannot migrate
 	Journal      *status.Journal
 	Logger       *slog.Logger
@@ -59,6 +58,10 @@ type Owner interface {
 //
 // The reader appends at tail. The holder of the write lock removes committed slots at head.
 type Pipeline struct {
+	// UnavailableCode, if set, replaces the code of errors about a missing quorum or a migration.
+	// It must not change after the first command.
+	UnavailableCode string
+
 	cfg           *Config
 	conn          Conn
 	owner         Owner

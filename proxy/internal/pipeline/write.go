@@ -179,8 +179,8 @@ func (p *Pipeline) claim() (lapsed *moving.Term) {
 func (p *Pipeline) noteError(s *Slot) {
 	text := string(bytes.TrimSpace(s.Reply[1:]))
 	unavailable := p.cfg.Journal.Failed(p.owner, s.Args, text, s.Listed)
-	if code, message, _ := strings.Cut(text, " "); unavailable && p.cfg.Unavailable && code != "EXECABORT" {
-		s.Reply = resp.AppendError(nil, "UNAVAILABLE "+message)
+	if code, message, _ := strings.Cut(text, " "); unavailable && p.UnavailableCode != "" && code != "EXECABORT" {
+		s.Reply = resp.AppendError(nil, p.UnavailableCode+" "+message)
 	}
 }
 

@@ -94,6 +94,17 @@ func (c Config) forSentinel() Config {
 	return c
 }
 
+// successor is the leader's address while this proxy is demoted.
+func (s *Server) successor() string {
+	if s.discovery == nil {
+		return ""
+	}
+	if v := s.discovery.View(); v.Demoted {
+		return v.Leader.Addr
+	}
+	return ""
+}
+
 // isSentinel reports whether s is the server of the Sentinel port.
 func (s *Server) isSentinel() bool { return s.sentinel != nil && s.sentinel.server == s }
 

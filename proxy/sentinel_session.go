@@ -5,6 +5,7 @@ import (
 
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
 
@@ -19,7 +20,10 @@ func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
 		return s.serveUtility(slot, args)
 	}
 	switch port := s.srv.sentinel; {
-	case !s.Authed && !s.srv.discovery.IsProbe(args):
+	case s.srv.discovery.IsProbe(args):
+		s.conn.Authenticated() // a peer's link outlasts the time allowed for a login
+		slot.Answer(resp.AppendBulkString(slot.Reply, s.srv.discovery.ProbeReply()))
+	case !s.Authed:
 		slot.Reject(admin.ErrNoAuth)
 	case len(s.listening) > 0 && s.Proto == 2:
 		slot.Reject("ERR " + notWhileListening(name))

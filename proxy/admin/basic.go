@@ -39,14 +39,6 @@ func timeNow(_ *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendBulkString(dst, strconv.Itoa(now.Nanosecond()/1000))
 }
 
-// role answers ROLE: a master without replicas.
-func role(_ *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-	dst = resp.AppendArray(dst, 3)
-	dst = resp.AppendBulkString(dst, "master")
-	dst = resp.AppendInt(dst, 0)
-	return resp.AppendArray(dst, 0)
-}
-
 // wait answers WAIT numreplicas timeout at once: there are no replicas to wait
 // for, a reply already means that a quorum has the lock.
 func wait(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {

@@ -41,6 +41,8 @@ type Config struct {
 	RedisVersion func() string
 	// SentinelInfo is set on the Sentinel port. It returns the lines of that section of INFO.
 	SentinelInfo func() string
+	// Successor returns the address of the proxy that Sentinel clients should move to, or "". It may be nil.
+	Successor func() string
 	// Flush deletes the keys of a database that may be deleted; nil: FLUSHDB and
 	// FLUSHALL are refused.
 	Flush func(ctx context.Context, db int, may func(key string) bool) error

@@ -55,7 +55,7 @@ func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	if s.cfg.RedisVersion != nil {
 		version = s.cfg.RedisVersion()
 	}
-	return appendHello(dst, c, version, s.mode(c))
+	return appendHello(dst, c, version, s.mode(c), s.helloRole(c))
 }
 
 func parseHello(args [][]byte) (g greeting, fault string) {
@@ -89,14 +89,14 @@ func parseHello(args [][]byte) (g greeting, fault string) {
 }
 
 // appendHello describes this server: a map, or a flat array in RESP2.
-func appendHello(dst []byte, c *Client, version, mode string) []byte {
+func appendHello(dst []byte, c *Client, version, mode, role string) []byte {
 	dst = resp.AppendMap(dst, c.Proto, 7)
 	dst = appendPair(dst, "server", "redis")
 	dst = appendPair(dst, "version", version)
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "proto"), int64(c.Proto))
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "id"), c.id)
 	dst = appendPair(dst, "mode", mode)
-	dst = appendPair(dst, "role", "master")
+	dst = appendPair(dst, "role", role)
 	return resp.AppendArray(resp.AppendBulkString(dst, "modules"), 0)
 }
 

@@ -150,9 +150,9 @@ func infoStats(s *Commands, _ *Client, b *strings.Builder) {
 	fields(b, "pubsub_channels", channels, "pubsub_patterns", patterns)
 }
 
-func infoReplication(s *Commands, _ *Client, b *strings.Builder) {
+func infoReplication(s *Commands, c *Client, b *strings.Builder) {
+	fields(b, s.roleFields(c)...)
 	fields(b,
-		"role", "master",
 		"connected_slaves", 0,
 		"master_failover_state", "no-failover",
 		"master_replid", s.replID,

@@ -37,6 +37,8 @@ type Monitor struct {
 	resign  chan struct{}
 	settled chan struct{}
 	view    atomic.Pointer[View]
+	broken  atomic.Pointer[brokenLink]
+	endTerm atomic.Pointer[context.CancelFunc] // of the link to the current leader
 
 	observers []func(old, v *View)
 
@@ -44,6 +46,7 @@ type Monitor struct {
 	election election
 	reported *View // what observers know; nil until the election has settled
 	behind   int   // consecutive ticks for which the leader has served more
+	led      bool  // Sentinel clients have been sent here
 }
 
 // New returns a monitor. It does nothing until [Monitor.Run] is called.
@@ -97,6 +100,9 @@ func (m *Monitor) Run(ctx context.Context) {
 	defer m.cfg.Masters.Subscribe(m.topic, m.receive).Close()
 	var probes sync.WaitGroup
 	defer probes.Wait()
+	if m.cfg.SentinelAddr != "" {
+		probes.Go(func() { m.linkLeaders(ctx) })
+	}
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	m.beat()
@@ -148,6 +154,7 @@ func (m *Monitor) checkDemotion() {
 		m.behind = 0
 	}
 	if m.behind == takeOverAfter && m.cfg.SentinelAddr != "" {
+		m.report() // they must find the new role when they reconnect
 		m.cfg.Demoted()
 	}
 }
@@ -155,7 +162,11 @@ func (m *Monitor) checkDemotion() {
 // report shows the election to commands and observers.
 func (m *Monitor) report() {
 	v := m.election.view()
-	m.view.Store(v)
+	m.led = m.led || m.election.settled && v.Self.Sentinel != "" && v.Leader.ID == v.Self.ID
+	v.Demoted = m.led && m.behind >= takeOverAfter && v.Leader.Serves > v.Self.Serves
+	if old := m.view.Swap(v); old.Leader.ID != v.Leader.ID {
+		m.relink()
+	}
 	if !m.election.settled {
 		return
 	}

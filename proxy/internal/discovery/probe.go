@@ -27,21 +27,34 @@ func (m *Monitor) ProbeReply() string { return encode(m.view.Load().Self.state) 
 
 // probe asks a peer for its state. A failure counts as silence.
 func (m *Monitor) probe(ctx context.Context, p Heartbeat) {
+	conn, hangUp, err := m.connect(ctx, p)
+	if err != nil {
+		return
+	}
+	defer hangUp()
+	if ask(conn, &p) {
+		m.enqueue(p)
+	}
+}
+
+// connect opens a connection for probes. It has a deadline, and is closed when ctx ends.
+func (m *Monitor) connect(ctx context.Context, p Heartbeat) (conn *dial.Conn, hangUp func(), err error) {
 	addr := dial.Addr{Address: p.probeAddr()}
 	if p.Certificate != "" {
 		addr.TLS = func() *tls.Config { return m.pinned(p.Certificate) }
 	}
-	conn, err := dial.Open(ctx, &addr) // sets a deadline
+	raw, err := dial.Open(ctx, &addr)
 	if err != nil {
-		return
+		return nil, nil, err
 	}
-	hangUp := func() { _ = conn.Close() }
-	defer hangUp()
-	defer context.AfterFunc(ctx, hangUp)()
-	replies, err := (&dial.Conn{Conn: conn}).Do([]string{"SENTINEL", "HEARTBEAT", p.Token})
-	if err == nil && json.Unmarshal([]byte(replies[0].Text), &p.state) == nil {
-		m.enqueue(p)
-	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	return &dial.Conn{Conn: raw}, func() { stop(); _ = raw.Close() }, nil
+}
+
+// ask sends one probe, and reports whether it has updated the state in p.
+func ask(conn *dial.Conn, p *Heartbeat) bool {
+	replies, err := conn.Do([]string{"SENTINEL", "HEARTBEAT", p.Token})
+	return err == nil && json.Unmarshal([]byte(replies[0].Text), &p.state) == nil
 }
 
 // pinned accepts only the certificate with the given fingerprint.

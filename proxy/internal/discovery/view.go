@@ -16,6 +16,8 @@ func (p Peer) Down() bool { return p.Silent >= downAfter }
 type View struct {
 	Self   Heartbeat
 	Leader Heartbeat // meaningful only if this proxy has a Sentinel port
+	// Demoted says that this proxy was the leader once, and has served less than Leader for a second.
+	Demoted bool
 	// Peers are sorted by silence, shortest first, and include some that are down. An address
 	// appears twice for a moment after a restart.
 	Peers []Peer

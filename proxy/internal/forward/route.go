@@ -72,6 +72,9 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 	if c.side == data.Server && !c.reachable() {
 		c.side = data.Own // some clients need these replies even to use locks
 	}
+	if c.side == data.Server && !c.queueing() && (is(args, "role") || is(args, "info")) && c.cfg.Admin.ReplicaOf(c.client) != "" {
+		c.side = data.Own // the backend would say "master"
+	}
 	return true
 }
 

@@ -15,12 +15,16 @@ type query struct {
 	*discovery.View
 	others []discovery.Heartbeat // see [discovery.View.Sentinels]
 	known  int
+	flags  string // of the master
 	name   string
 	proto  int
 }
 
 func (s *Sentinel) query(proto int) query {
-	q := query{View: s.monitor.View(), name: s.name, proto: proto}
+	q := query{View: s.monitor.View(), flags: "master", name: s.name, proto: proto}
+	if s.monitor.Disconnected(q.View) {
+		q.flags = "master,disconnected"
+	}
 	q.others, q.known = q.Sentinels()
 	return q
 }
@@ -52,8 +56,6 @@ func (s *Sentinel) AppendSentinel(dst []byte, proto int, args [][]byte) []byte {
 	q := s.query(proto)
 	name := strings.ToLower(string(args[1]))
 	switch sub, known := subcommands[name]; {
-	case s.monitor.IsProbe(args):
-		return resp.AppendBulkString(dst, s.monitor.ProbeReply())
 	case !known:
 		return resp.AppendError(dst, fmt.Sprintf("ERR unknown subcommand '%.128s'. Try SENTINEL HELP.", args[1]))
 	case len(args) != sub.arity:
@@ -86,7 +88,7 @@ func (q query) address(dst []byte) []byte {
 // master counts down peers too, as Sentinel does: redis-py ignores a Sentinel that
 // reports fewer than min_other_sentinels.
 func (q query) master(dst []byte) []byte {
-	return q.instance(dst, q.name, q.Leader.Addr, "runid", q.Leader.ID, "flags", "master", "role-reported", "master",
+	return q.instance(dst, q.name, q.Leader.Addr, "runid", q.Leader.ID, "flags", q.flags, "role-reported", "master",
 		"config-epoch", strconv.FormatUint(q.Leader.Epoch, 10), "num-slaves", "0", "num-other-sentinels", strconv.Itoa(q.known), "quorum", "1")
 }
 

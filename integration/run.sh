@@ -17,7 +17,7 @@ usage: integration/run.sh [OPTION...] [STEP...]
 
 With CI=1, --install is implied and a test that lacks a program fails.
 
-Steps (default: all except artifacts, cluster, controllers, frameworks, and core, which is part of integration):
+Steps (default: all except core, which is part of integration, and those marked "only by name"):
 EOF
 	sed -nE 's/^step_([a-z]+)\(\) \{ # /  \1\t/p' integration/run.sh | expand -t 16
 }
@@ -210,6 +210,18 @@ step_cluster() { # ten Cluster clients through a rolling restart and kills (minu
 		INSTALL_ONLY=1 VENVS='redis8 glide' "clients/$suite/run.sh"
 	done
 	go test -vet=off -timeout 20m -run '^TestClusterClientsFailOver$' -v . -cluster-clients
+}
+
+step_sentinel() { # node-redis and redis-client through failovers, beside Redis Sentinel (minutes; only by name)
+	INSTALL_ONLY=1 integration/clients/node/run.sh
+	integration/clients/ruby/install-redis-client.sh
+	enter_integration
+	go test -vet=off -timeout 20m -run '^TestClientsFollowAsWithRedisSentinel$' -v . -sentinel-control
+}
+
+step_outage() { # each lock library without a quorum, beside a Redis that is down (minutes; only by name)
+	enter_integration
+	go run ./clients/run -outage -timeout 30m
 }
 
 step_bench() { # a smoke run of the benchmark and of PGO profile collection

@@ -63,7 +63,11 @@ func main() {
 		scenarios = slices.DeleteFunc(scenarios, func(s scenario) bool { return s.name != *scene })
 	}
 	for _, lib := range libraries() {
-		if strings.Contains(lib.name, *only) {
+		switch {
+		case !strings.Contains(lib.name, *only):
+		case os.Getenv("OUTAGE") != "":
+			lib.runOutage(servers[0], servers[1])
+		default:
 			lib.run(servers, *verbose)
 		}
 	}

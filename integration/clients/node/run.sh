@@ -20,5 +20,8 @@ fi
 if [ -n "${INSTALL_ONLY:-}" ]; then
 	exit
 fi
+if [ -n "${OUTAGE:-}" ]; then
+	exec node outage.js
+fi
 node run.js
 REDIS_URL=redis://$PROXY_HOST:$PROXY_PORT node fencing.js >&2

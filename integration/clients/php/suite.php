@@ -11,7 +11,7 @@ require 'Illuminate/Cache/autoload.php';
 require 'Illuminate/Redis/autoload.php';
 require 'Predis/autoload.php';
 require 'Symfony/Component/Lock/autoload.php';
-foreach (['Library', 'Scripts', 'PhpRedisPlain', 'PredisPlain', 'Laravel', 'Symfony', 'Stage', 'Contention', 'Scenarios'] as $file) {
+foreach (['Library', 'Scripts', 'PhpRedisPlain', 'PredisPlain', 'Laravel', 'Symfony', 'Stage', 'Contention', 'Scenarios', 'Outage'] as $file) {
     require __DIR__ . "/$file.php";
 }
 
@@ -47,8 +47,8 @@ function perform(Library $library, callable $scenario, Endpoint $at): Stage
 }
 
 foreach ([new PhpRedisPlain(), new PredisPlain(), new Laravel(false), new Laravel(true), new Symfony()] as $library) {
-    foreach (Scenarios::all() as $name => $scenario) {
-        [$result, $detail] = compare($library, $scenario);
+    foreach (getenv('OUTAGE') ? ['no-quorum' => null] : Scenarios::all() as $name => $scenario) {
+        [$result, $detail] = $scenario ? compare($library, $scenario) : Outage::compare($library);
         echo json_encode([
             'language' => 'php',
             'library' => $library->name(),

@@ -4,6 +4,7 @@
 # proxy, and prints a line for each. See ../README.md.
 
 require 'json'
+require_relative 'outage'
 require_relative 'plain'
 require_relative 'scenarios'
 require_relative 'transaction'
@@ -40,8 +41,8 @@ def perform(library, scenario, at)
 end
 
 [PlainScripts.new, Transactions.new].each do |library|
-  Scenarios::ALL.each do |scenario|
-    result, detail = compare(library, scenario)
+  (ENV['OUTAGE'] ? [:no_quorum] : Scenarios::ALL).each do |scenario|
+    result, detail = scenario == :no_quorum ? Outage.compare(library, PROXY, PLAIN) : compare(library, scenario)
     puts JSON.generate(
       language: 'ruby', library: library.name, version: library.version,
       scenario: scenario.to_s.tr('_', '-'), result: result, detail: detail

@@ -25,8 +25,9 @@ const healTimeout = 20 * time.Second
 
 // builder starts beds.
 type builder struct {
-	binary string // the proxy
-	dir    string // for whatever servers write
+	binary string   // the proxy
+	dir    string   // for whatever servers write
+	env    []string // further variables for the suites
 }
 
 // bed is what one suite runs against: masters, two proxies over them, a plain
@@ -115,6 +116,8 @@ func (b *bed) handler() http.Handler {
 		"/kill-master":   b.killMaster,
 		"/heal":          b.heal,
 		"/restart-proxy": b.restartProxy,
+		"/begin-outage":  b.beginOutage,
+		"/end-outage":    b.endOutage,
 	} {
 		mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 			b.mu.Lock()
@@ -157,9 +160,14 @@ func (b *bed) heal() error {
 		return err
 	}
 	b.dead = nil
+	return b.admit("REDLOCK", "ADMIT", "ALL")
+}
+
+// admit repeats a command until every master votes at both proxies.
+func (b *bed) admit(command ...string) error {
 	for _, p := range []*harness.Proxy{b.proxy, b.other} {
 		err := harness.Eventually(healTimeout, func() error {
-			reply, err := harness.Do(p.Addr, "REDLOCK", "ADMIT", "ALL")
+			reply, err := harness.Do(p.Addr, command...)
 			if err == nil && strings.Count(reply, " votes") != len(b.masters) {
 				err = errors.New(reply)
 			}

@@ -30,6 +30,7 @@ type options struct {
 	update  bool
 	serve   bool
 	install bool
+	outage  bool
 	ci      bool // every suite has to run
 }
 
@@ -40,6 +41,7 @@ func main() {
 	flag.BoolVar(&o.check, "check", false, "fail if results.json or the table in docs/clients.md is stale, or a result is not expected")
 	flag.BoolVar(&o.update, "update", false, "write results.json and the table in docs/clients.md")
 	flag.BoolVar(&o.install, "install", false, "only fetch and build what the suites need")
+	flag.BoolVar(&o.outage, "outage", false, "run only the scenario no-quorum, which is not in the table")
 	flag.BoolVar(&o.serve, "serve", false, "start servers for a suite, print its environment, and wait for the end of the input")
 	flag.Parse()
 	if *only != "" {
@@ -131,6 +133,9 @@ func runSuites(o options, root string, b builder) error {
 	expected, err := readExpected(filepath.Join(clients, "expected.json"))
 	if err != nil {
 		return err
+	}
+	if o.outage {
+		return runOutage(suites, b, o, expected)
 	}
 	rows := func(s suite) int {
 		return len(slices.DeleteFunc(slices.Clone(committed), func(r result) bool { return r.Language != s.language }))

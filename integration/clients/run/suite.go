@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 )
 
@@ -35,7 +36,7 @@ func (s suite) run(b builder, timeout time.Duration) (results []result, output [
 	defer bed.stop()
 	cmd := exec.Command("./run.sh")
 	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), bed.environment()...)
+	cmd.Env = slices.Concat(os.Environ(), bed.environment(), b.env)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	cmd.WaitDelay = 5 * time.Second

@@ -7,12 +7,14 @@ prints one line of JSON for each library and scenario.
 import importlib
 import json
 import logging
+import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from importlib.metadata import version
 from itertools import zip_longest
 
+from . import outage
 from .locks.base import NotOffered
 from .scenarios import SCENARIOS
 from .servers import from_environment
@@ -68,6 +70,9 @@ def main(modules):
     servers = from_environment()
     for module in modules:
         for kind in importlib.import_module(f".locks.{module}", __package__).LOCKS:
+            if os.environ.get("OUTAGE"):
+                report(kind, "no-quorum", *outage.compare(servers, kind))
+                continue
             start = time.monotonic()
             for name, scenario in SCENARIOS.items():
                 report(kind, name, *compare(scenario, servers, kind))

@@ -1,5 +1,6 @@
 """The two servers, and the faults that a scenario asks for."""
 
+import contextlib
 import os
 import urllib.request
 
@@ -45,6 +46,13 @@ class Proxy(Server):
 
     def restart(self):
         self._ask("restart-proxy")
+
+    @contextlib.contextmanager
+    def outage(self):
+        """Take down the quorum and the plain server."""
+        self._ask("begin-outage")
+        yield
+        self._ask("end-outage")
 
     def _ask(self, fault):
         request = urllib.request.Request(f"{self.control}/{fault}", method="POST")

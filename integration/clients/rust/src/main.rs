@@ -4,6 +4,7 @@
 mod contention;
 mod control;
 mod library;
+mod outage;
 mod plain;
 mod raw;
 mod red_lock;
@@ -38,6 +39,11 @@ fn main() {
         &red_lock::RedLock,
     ];
     for library in libraries {
+        if std::env::var_os("OUTAGE").is_some() {
+            let (result, detail) = outage::compare(&suite, library).expect("the scenario runs");
+            print(library, "no-quorum", result, &detail);
+            continue;
+        }
         for (label, scenario) in scenario::ALL {
             let (result, detail) = suite.compare(library, scenario);
             print(library, label, result, &detail);

@@ -24,7 +24,7 @@ final class Control {
         post("/restart-proxy");
     }
 
-    private void post(String path) throws IOException, InterruptedException {
+    void post(String path) throws IOException, InterruptedException {
         HttpRequest request = HttpRequest.newBuilder(base.resolve(path))
                 .timeout(Duration.ofSeconds(60))
                 .POST(HttpRequest.BodyPublishers.noBody())

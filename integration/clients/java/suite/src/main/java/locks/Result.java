@@ -1,13 +1,17 @@
 package locks;
 
 /** One cell of the table. */
-record Result(Library library, Scenario scenario, String result, String detail) {
+record Result(Library library, String scenario, String result, String detail) {
+
+    Result(Library library, Scenario scenario, String result, String detail) {
+        this(library, scenario.label(), result, detail);
+    }
 
     String json() {
         return "{" + field("language", "java")
                 + "," + field("library", library.name())
                 + "," + field("version", library.version())
-                + "," + field("scenario", scenario.label())
+                + "," + field("scenario", scenario)
                 + "," + field("result", result)
                 + "," + field("detail", detail) + "}";
     }

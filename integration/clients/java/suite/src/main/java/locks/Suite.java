@@ -28,6 +28,12 @@ public final class Suite {
         PrintStream out = System.out;
         System.setOut(System.err);
         Suite suite = new Suite(out);
+        if (System.getenv("OUTAGE") != null) {
+            for (Library library : libraries) {
+                suite.print(Outage.compare(library, suite.control));
+            }
+            System.exit(0);
+        }
         suite.together(libraries);
         for (Library library : libraries) {
             suite.play(library, true);

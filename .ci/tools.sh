@@ -12,7 +12,7 @@ debian_full=(
 	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
 	chromium:chromium prometheus:prometheus luacheck:lua-check yamllint:yamllint haproxy:haproxy
-	checkstyle:checkstyle
+	checkstyle:checkstyle rustfmt:rustfmt
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9

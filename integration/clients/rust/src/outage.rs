@@ -1,6 +1,6 @@
 //! The scenario no-quorum of docs/client-suites.md.
 
-use crate::Suite;
+use super::Suite;
 use crate::library::{Endpoint, Library};
 use crate::stage::LONG;
 

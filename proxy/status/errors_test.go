@@ -50,6 +50,12 @@ func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
 	for _, text := range documentedErrors(t) {
 		j := New(Config{Logger: slog.New(slog.DiscardHandler)})
 		j.Failed(peer{}, words("SET|key|secret"), text, false)
+		if strings.HasPrefix(text, "MOVED") { // a redirection is no failure
+			if listed := j.failures.latest(1); len(listed) != 0 {
+				t.Errorf("%s: listed as %+v", text, listed)
+			}
+			continue
+		}
 		why, key := causeOf(text), "key"
 		if strings.HasPrefix(text, "NOAUTH") {
 			key = "" // it may be a password

@@ -46,10 +46,10 @@ func manualParts(parts []part) []part {
 // The manual states that rate once, in the part cycles, and keeps the other tables' ratios.
 func repeatsStringRate(part string, t table) bool {
 	switch part {
-	case "stores", "transactions", "stopped", "growth":
+	case "stores", "redisson", "transactions", "stopped", "growth":
 		return true
 	}
-	return part == "baseline" && strings.HasPrefix(t.title, "String locks")
+	return part == "baseline" && strings.HasPrefix(t.title, "String locks") && !strings.Contains(t.title, "pooled")
 }
 
 // without returns the table without the column that has this heading.

@@ -21,6 +21,6 @@ func (b *bench) runRedisson() (s section, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.tables = []table{tableOf("3 masters, callers: 1", s.Results, timesAndCPU...)}
+	s.tables = []table{relativeTable("3 masters, callers: 1", s.Results)}
 	return s, nil
 }

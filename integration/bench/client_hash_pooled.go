@@ -39,5 +39,5 @@ func (l pooledHashLocker) Acquire(ctx context.Context, key string) (lock, error)
 
 func (l pooledHashLocker) Close() {
 	l.deletes.Wait()
-	l.client.Close()
+	_ = l.client.Close()
 }

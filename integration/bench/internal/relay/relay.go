@@ -60,7 +60,7 @@ func Serve(l net.Listener, addrs []string, scripts string) error {
 }
 
 func (c *client) serve(masters []*master) {
-	defer c.conn.Close()
+	defer func() { _ = c.conn.Close() }()
 	r := bufio.NewReader(c.conn)
 	var args [][]byte
 	var ops []*op

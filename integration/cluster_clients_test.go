@@ -74,13 +74,15 @@ func failOver(t *testing.T, all []clusterProxy) {
 	all[0].Kill()
 	awaitCycles(t, clients, "a kill")
 	restartClusterProxy(t, all, 0)
+	for _, p := range all[1:] { // until they no longer treat it as new
+		awaitReplyWith(t, logInToCluster(t, p), "-MOVED 3300 "+all[0].cluster, "GET", "b")
+	}
 	awaitCycles(t, clients, "its return")
 	all[1].Kill()
 	all[2].Kill()
 	awaitCycles(t, clients, "a kill of the other two")
 
-	c := dial(t, all[0].Addr)
-	expect(t, c, "+OK", "AUTH", clusterClientPassword)
+	c := logInToCluster(t, all[0])
 	expect(t, c, "+OK", "SET", "finish", "1", "PX", "600000")
 	for name, output := range clients {
 		clients.await(t, name, "done", 1)
@@ -103,10 +105,15 @@ func restartClusterProxy(t *testing.T, all []clusterProxy, i int) {
 func awaitCluster(t *testing.T, all []clusterProxy) {
 	t.Helper()
 	for _, p := range all {
-		c := dial(t, p.cluster)
-		expect(t, c, "+OK", "AUTH", clusterClientPassword)
-		awaitNodes(t, c, all[0].cluster, all[1].cluster, all[2].cluster)
+		awaitNodes(t, logInToCluster(t, p), all[0].cluster, all[1].cluster, all[2].cluster)
 	}
+}
+
+func logInToCluster(t *testing.T, p clusterProxy) *harness.Conn {
+	t.Helper()
+	c := dial(t, p.cluster)
+	expect(t, c, "+OK", "AUTH", clusterClientPassword)
+	return c
 }
 
 // awaitCycles waits until every client has completed enough cycles to have used all proxies.

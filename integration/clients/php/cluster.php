@@ -52,7 +52,7 @@ for ($cycle = 0; ; $cycle++) {
         }
         runCycle($redis, "phpredis:$cycle");
         echo "phpredis ok\n";
-    } catch (RedisClusterException | RuntimeException $e) {
+    } catch (RedisClusterException | RedisException | RuntimeException $e) {
         echo "phpredis error {$e->getMessage()}\n";
     }
     usleep(50000);

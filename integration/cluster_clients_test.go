@@ -48,9 +48,10 @@ func TestClusterClientsFailOver(t *testing.T) {
 	}
 }
 
-// unfollowedRedirect is how Jedis reports MOVED in a pipeline, and Redisson in a transaction.
-// The command has not run.
-var unfollowedRedirect = regexp.MustCompile(`^(jedis error \S+JedisMovedDataException|redisson error \S+ EXECABORT)`)
+// clientLimit matches the errors that docs/cluster.md lists for a change of the map. Jedis does
+// not follow MOVED in a pipeline, nor Redisson in a transaction. While Redisson applies a new map,
+// it may have no node for a slot, or miss the message of a release.
+var clientLimit = regexp.MustCompile(`^jedis error .*JedisMovedDataException|^redisson error .*(EXECABORT|RedisNodeNotFoundException|missed the release)`)
 
 func failOver(t *testing.T, all []clusterProxy) {
 	awaitCluster(t, all)
@@ -66,7 +67,7 @@ func failOver(t *testing.T, all []clusterProxy) {
 	}
 	for name, output := range clients {
 		errs := regexp.MustCompile(name+" error .*").FindAllString(output(), -1)
-		if errs = slices.DeleteFunc(errs, unfollowedRedirect.MatchString); len(errs) > 0 {
+		if errs = slices.DeleteFunc(errs, clientLimit.MatchString); len(errs) > 0 {
 			t.Errorf("errors during the rolling restart: %q", errs)
 		}
 	}

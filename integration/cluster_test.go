@@ -136,8 +136,9 @@ func listOnEveryNode(t *testing.T, all []clusterProxy) (keys, scanned []string, 
 	for _, p := range all {
 		node := redis.NewClient(&redis.Options{Addr: p.cluster, ReadTimeout: soon})
 		keys = append(keys, node.Keys(t.Context(), "*").Val()...)
-		for scan := node.Scan(t.Context(), 0, "", 7).Iterator(); scan.Next(t.Context()); {
-			scanned = append(scanned, scan.Val())
+		page, cursor := node.Scan(t.Context(), 0, "", 7).Val()
+		for scanned = append(scanned, page...); cursor != 0; scanned = append(scanned, page...) {
+			page, cursor = node.Scan(t.Context(), cursor, "", 7).Val()
 		}
 		size += node.DBSize(t.Context()).Val()
 		_ = node.Close()

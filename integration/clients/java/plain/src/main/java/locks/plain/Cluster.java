@@ -158,7 +158,9 @@ public final class Cluster {
         var waiting = lock.tryLockAsync(15_000, TTL_MS, TimeUnit.MILLISECONDS, waiter).toCompletableFuture();
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
         lock.unlockAsync(holder).toCompletableFuture().join();
-        require(waiting.join(), "wait");
+        if (!waiting.join()) {
+            throw new IllegalStateException(lock.isLocked() ? "the lock is stuck" : "the waiter missed the release");
+        }
         lock.unlockAsync(waiter).toCompletableFuture().join();
     }
 }

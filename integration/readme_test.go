@@ -31,6 +31,8 @@ var notRun = map[string]string{
 	"systemctl":                         "needs the unit installed; TestSystemdUnit in integration/deploy",
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
 	"redlock-proxy --sentinel-listen":   "needs fixed ports; sentinel_test.go chooses its own",
+	"redlock-proxy run":                 "needs remote hosts; run_linux_test.go starts its own proxies",
+	"command: [/redlock-proxy, run":     "needs a cluster; integration/deploy runs it as the image's entry point",
 	"sentinel = Sentinel":               "Python: clients/python/failover.py",
 	"redlock-proxy --cluster-listen":    "needs fixed ports; cluster_test.go chooses its own",
 	"nodes = [ClusterNode":              "Python: clients/python/cluster.py",

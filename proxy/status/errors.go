@@ -49,6 +49,7 @@ var errorCauses = []struct {
 	{"redlock-proxy: this transaction exceeds", causeLimit},
 	{"redlock-proxy: a connection may", causeLimit},
 	{"redlock-proxy: all clients together", causeLimit},
+	{"redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS", causeClient}, // a probe in handshakes
 	{"redlock-proxy", causeUnsupported},
 	{"the key '", causeUnsupported}, // of another group, in record format 3
 }

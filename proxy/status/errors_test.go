@@ -69,6 +69,14 @@ func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
 	}
 }
 
+// go-redis and redis-py send it on every connection, and expect most servers to reject it.
+func TestHandshakeProbeIsNoFailure(t *testing.T) {
+	const reply = "ERR redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS is not served: there is no maintenance to announce"
+	if why := causeOf(reply); why != causeClient {
+		t.Errorf("got the cause %s", causeTexts[why].label)
+	}
+}
+
 func TestMistypedAuthShowsNoPassword(t *testing.T) {
 	j := New(Config{Logger: slog.New(slog.DiscardHandler)})
 	for _, name := range []string{"AUTH hunter", "AUTHhunter", "AUHT hunter", "AUTH:hunter", "password=hunter", "login\thunter"} {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The README shows the table between these lines.
+// The manual shows the summary between these lines.
 const (
 	beginMark = "<!-- clients:begin -->"
 	endMark   = "<!-- clients:end -->"
@@ -95,7 +95,7 @@ func update(root string, results []result) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(before+"\n"+table(results)+after), 0o644)
+	return os.WriteFile(file, []byte(before+"\n"+summary(results)+after), 0o644)
 }
 
 // checkReadme says whether the README shows the committed results.
@@ -108,7 +108,7 @@ func checkReadme(root string, results []result) []string {
 	switch {
 	case err != nil:
 		return []string{err.Error()}
-	case strings.TrimSpace(shown) != strings.TrimSpace(table(results)):
+	case strings.TrimSpace(shown) != strings.TrimSpace(summary(results)):
 		return []string{"the table in docs/clients.md is not that of integration/clients/results.json: run go run ./clients/run -update in integration"}
 	}
 	return nil

@@ -19,8 +19,11 @@ end
 local function matches(a, b) return a == b or a == '0' or b == '0' end
 
 -- confirm ends the provisional state of a repaired copy, and returns 1 if it had it: see
--- redlock/provisional.go.
-local function confirm(key) return call('DEL', own .. 'provisional:' .. key) end
+-- redlock/provisional.go. It writes only then, so a master that refuses writes can still be read.
+local function confirm(key)
+  local mark = own .. 'provisional:' .. key
+  return call('EXISTS', mark) == 1 and call('DEL', mark) or 0
+end
 
 -- store writes a lock that expires at a time.
 local function store(key, value, ends, tag)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,6 +57,18 @@ func TestRoundsOfALockThatIsHeld(t *testing.T) {
 		for _, command := range []string{"PEXPIRE k 30000", hashUnlock, hashLock} {
 			time.Sleep(4 * time.Second)
 			c.want(command, 1, 0, func() { c.a.say(command, ":1") })
+		}
+	})
+}
+
+// The freeze of a tagged key is renewed by a Prepare every five seconds.
+func TestRoundsOfATaggedLock(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		tagged := strings.NewReplacer(" 1 k", " 1 {k}a", " 2 k ", " 2 {k}a ")
+		c.want("new name", 2, 0, func() { c.a.say(tagged.Replace(hashLock), ":1") })
+		for _, command := range []string{hashUnlock, hashLock} {
+			time.Sleep(2 * time.Second)
+			c.want(command, 1, 0, func() { c.a.say(tagged.Replace(command), ":1") })
 		}
 	})
 }

@@ -42,7 +42,8 @@ func (rd *round) prepared() *round {
 	return next
 }
 
-// promiseTrust is how long a promise is kept. Its record lasts at least twice as long.
+// promiseTrust is how long a promise is kept, and how long turns rely on a Prepare's freezes.
+// Both last at least twice as long on the masters.
 const promiseTrust = promiseLife / 2 * time.Millisecond
 
 // keepPromise keeps a ballot that the masters which took rd's step have promised above st.
@@ -104,7 +105,7 @@ func (r *Register) takeAhead(t *turn) {
 		return
 	}
 	r.ahead.remove(p.group)
-	if t.began > p.frozenAt+freezeTrust && !r.Off.Thawed {
+	if t.began > p.frozenAt+promiseTrust && !r.Off.Thawed {
 		p.keys = nil
 	}
 	if r.lasts(p) && !t.ops[0].isAlone() && p.covers(t) {

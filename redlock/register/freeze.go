@@ -18,9 +18,6 @@ import (
 // keySet holds tagged keys of one group. It is not modified once a round uses it.
 type keySet map[string]struct{}
 
-// freezeTrust is how long turns rely on a Prepare's freezes, which last [promiseLife].
-const freezeTrust = time.Second
-
 // name adds keys to those that the turn's next Read or Prepare names.
 func (t *turn) name(keys [][]byte) {
 	for _, key := range keys {

@@ -119,8 +119,8 @@ func (p *parser) checkLockKeys() {
 	}
 	p.notices = append(p.notices, Notice{
 		Problem: fmt.Sprintf("Some locks may be unprotected: %s is read as %q; you probably meant %s.", o.source, p.LockKeys, spelling),
-		Action: "To correct it, stop the clients that take these locks, wait until their locks are released or expired, " +
-			"restart every proxy with the new value, then start the clients. Proxies with different values grant the same lock twice. " +
+		Action: "To correct it, run REDLOCK MOVE DATA, restart every proxy with the new value, then run REDLOCK MOVE MASTERS. " +
+			"Proxies with different values grant the same lock twice. " +
 			"If a space or quote is part of the key, escape it with a backslash instead.",
 	})
 }

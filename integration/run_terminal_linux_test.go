@@ -37,7 +37,8 @@ func startConsole(t *testing.T, script string, env ...string) *console {
 		t.Fatal(err)
 	}
 	defer func() { _ = tty.Close() }()
-	shell := exec.CommandContext(t.Context(), "sh", "-c", script)
+	// A test that was started in the background ignores SIGINT, and its children inherit that.
+	shell := exec.CommandContext(t.Context(), "env", "--default-signal", "sh", "-c", script)
 	shell.Env = append(os.Environ(), env...)
 	shell.Stdin, shell.Stdout, shell.Stderr = tty, tty, tty
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -3,6 +3,7 @@
 package lockrun
 
 import (
+	"context"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,4 +17,12 @@ func now() time.Duration {
 		panic(err) // the clock exists on every supported system
 	}
 	return time.Duration(t.Nano())
+}
+
+// pause waits for d, which may be negative, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
 }

@@ -9,8 +9,6 @@ import (
 	"errors"
 	"strconv"
 	"time"
-
-	"redlock-proxy/redlock/dial"
 )
 
 // Plain scripts, unlike REDLOCK KEEP, continue to work during a migration.
@@ -65,7 +63,7 @@ func (l *lock) acquire(ctx context.Context) *failure {
 				return failf(ExitUnavailable, "cannot acquire %q: %w", l.cfg.Key, errors.Join(errs...))
 			}
 			errs = nil
-			dial.Pause(ctx, retryPause)
+			pause(ctx, retryPause)
 		}
 	}
 }
@@ -121,9 +119,9 @@ func (l *lock) renew(ctx context.Context) error {
 func (l *lock) keep(ctx context.Context, renewed func()) (last error) {
 	for failures := 0; ; {
 		if failures == 0 {
-			dial.Pause(ctx, l.renewed+l.cfg.renewEvery()-now())
+			pause(ctx, l.renewed+l.cfg.renewEvery()-now())
 		} else if failures%len(l.proxies) == 0 {
-			dial.Pause(ctx, retryPause)
+			pause(ctx, retryPause)
 		}
 		if ctx.Err() != nil {
 			return last
@@ -157,7 +155,7 @@ func (l *lock) finish(ctx context.Context) error {
 		case err == nil, isRefusal(err), ctx.Err() != nil, now() >= l.renewed+l.cfg.Lease:
 			return err
 		case try%len(l.proxies) == 0:
-			dial.Pause(ctx, retryPause)
+			pause(ctx, retryPause)
 		}
 	}
 }

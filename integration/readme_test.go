@@ -21,7 +21,7 @@ var notRun = map[string]string{
 	"./check.sh":                        "run by integration/run.sh",
 	"user redlock on":                   "run by TestDocumentedMasterACL",
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",
-	"docker build":                      "run by TestImage in integration/deploy",
+	"docker build":                      "run by integration/run.sh artifacts",
 	"docker compose":                    "pulls images; the file is read by TestCompose in integration/deploy",
 	"# Before":                          "a compose service with the Redis image",
 	"# After":                           "run by TestRelease in integration/deploy",

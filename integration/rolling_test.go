@@ -26,20 +26,31 @@ const rollingDrain = 2 * time.Second
 
 // rollingClients are clients as they are told to be behind a load balancer:
 // those that do not look at a connection before they use it are told to, and
-// one that shares a connection among callers lets it go in time by itself.
+// one that shares a connection among callers resends what crossed its end.
 var rollingClients = map[string]func(addr string) (lockClient, error){
-	"go-redis":        openGoRedis,
-	"redislock":       openRedislockClient,
-	"redigo, testing": openRedigoTesting,
-	"rueidis, lifetime": func(addr string) (lockClient, error) {
-		client, err := rueidis.NewClient(rueidis.ClientOption{
-			InitAddress: []string{addr}, DisableCache: true, ConnLifetime: rollingDrain / 8, // before connections are parted from
-		})
-		if err != nil {
-			return nil, err
-		}
-		return rueidisClient{client, rueidis.NewLuaScript(releaseScript)}, nil
-	},
+	"go-redis":           openGoRedis,
+	"redislock":          openRedislockClient,
+	"redigo, testing":    openRedigoTesting,
+	"rueidis, retryable": openRueidisRetryable,
+}
+
+// retryableRueidis resends a lock command after a connection error.
+type retryableRueidis struct{ rueidisClient }
+
+func openRueidisRetryable(addr string) (lockClient, error) {
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, DisableCache: true})
+	if err != nil {
+		return nil, err
+	}
+	return retryableRueidis{rueidisClient{client, rueidis.NewLuaScriptRetryable(releaseScript)}}, nil
+}
+
+func (c retryableRueidis) Acquire(ctx context.Context, key, token string, ttl time.Duration) (bool, error) {
+	held, err := c.Do(ctx, c.B().Set().Key(key).Value(token).Nx().Px(ttl).Build().ToRetryable()).AsBool()
+	if rueidis.IsRedisNil(err) {
+		return false, nil
+	}
+	return held, err
 }
 
 func openRedigoTesting(addr string) (lockClient, error) {

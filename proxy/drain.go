@@ -20,6 +20,8 @@ import (
 //     that looks at a connection before it uses it connects anew, to another
 //     proxy. It looks by PING perhaps, or is still logging in, or sends a script
 //     again that was not known: so the end never comes behind other replies.
+//     A quarter of the drain time later, the idle ones are closed, so that the
+//     end cannot fall between such a PING and the command that follows it.
 //  3. At the end the rest is closed: what is silent at once, what has commands
 //     in flight behind their replies.
 //
@@ -39,7 +41,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 	}
 	c.Logger.Info("draining: /readyz returns 503; clients are still served",
 		"time", c.DrainTime, "connections", server.clients.Count())
-	part, end := time.After(c.DrainTime/2), time.After(c.DrainTime)
+	part, idle, end := time.After(c.DrainTime/2), time.After(c.DrainTime/4*3), time.After(c.DrainTime)
 	stop := time.Now().Add(c.DrainTime)
 	report := time.NewTicker(drainReport)
 	defer report.Stop()
@@ -50,6 +52,8 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 		case <-part:
 			server.Part()
 			c.Logger.Info("draining: closing each connection after its next reply", "connections", server.clients.Count())
+		case <-idle:
+			server.partIdle()
 		case <-report.C:
 			c.Logger.Info("draining", "left", time.Until(stop).Round(time.Second), "connections", server.clients.Count())
 		case <-end:
@@ -66,6 +70,16 @@ func (s *Server) Part() {
 	for _, sess := range s.list() {
 		if sess.parting.Store(!sess.isInner); sess.pipeline.Renews() {
 			sess.park() // and the reader ends instead
+		}
+	}
+}
+
+// partIdle wakes the readers of parting sessions that wait for no reply. Each ends
+// if its last command was a lock command; see [session.isOver].
+func (s *Server) partIdle() {
+	for _, sess := range s.list() {
+		if sess.parting.Load() && sess.pipeline.State().Pending == 0 {
+			sess.park()
 		}
 	}
 }

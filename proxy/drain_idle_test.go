@@ -1,0 +1,47 @@
+package proxy
+
+import (
+	"io"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/proxy/status"
+)
+
+// A pool checks an idle connection with PING and then sends its command. If the
+// drain ended between the two, that command would fail.
+func TestDrainClosesIdleConnectionsBeforeItEnds(t *testing.T) {
+	keepStory(t, func(t *testing.T, s *Server) {
+		const quarter = time.Second
+		idle, checked, blocked := newKeeper(t, s), newKeeper(t, s), newKeeper(t, s)
+		idle.say("SET a token NX PX 30000", "+OK")
+		checked.say("SET b token NX PX 30000", "+OK")
+		blocked.send("BLPOP signal 0")
+		synctest.Wait()
+		over := make(chan error, 1)
+		go func() {
+			c := Config{DrainTime: 4 * quarter, Logger: slog.New(slog.DiscardHandler)}
+			over <- drain(c, s, status.NewServer(s.journal, status.Options{}), nil)
+		}()
+
+		time.Sleep(3*quarter - time.Millisecond)
+		checked.say("PING", "+PONG")
+		time.Sleep(quarter / 2)
+		idle.send("PING")
+		if line, err := idle.replies.ReadString('\n'); err != io.EOF {
+			t.Errorf("PING on an idle connection: got %q, %v, want EOF", line, err)
+		}
+		checked.say("DEL b", ":1")
+
+		blocked.Close() // the proxy must still notice this
+		synctest.Wait()
+		other := newKeeper(t, s)
+		other.say("RPUSH signal x", ":1")
+		other.say("LLEN signal", ":1")
+		if err := <-over; err != nil {
+			t.Error(err)
+		}
+	})
+}

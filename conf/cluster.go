@@ -40,14 +40,7 @@ func (p *parser) finishCluster() {
 		return
 	}
 	c.Name = cmp.Or(c.Name, p.Application)
-	if o := p.option("drain-time"); !o.given {
-		p.DrainTime = clusterDrainTime
-		o.give(p.source("cluster-listen"), p.DrainTime.String())
-	}
-	if o := p.option("cluster-tls"); o.text == "" && p.Listen == "" && p.TLSListen != "" {
-		c.TLS = true
-		o.give(p.source("listen"), "true")
-	}
+	p.impliedTLS("cluster-tls", &c.TLS)
 	p.checkCluster()
 }
 

@@ -15,8 +15,9 @@ func (p *parser) finish() {
 	p.finishPasswords()
 	p.finishMasters()
 	p.finishTLS()
-	p.finishCluster() // first, because its drain time is the longer one
+	p.finishCluster()
 	p.finishSentinel()
+	p.finishDrainTime()
 	p.checkAccess()
 	p.checkTTLs()
 	p.checkBuffers()
@@ -24,6 +25,27 @@ func (p *parser) finish() {
 	p.checkAddresses()
 	if p.LogLevel > slog.LevelInfo {
 		p.unused("with --log-level "+strings.ToLower(p.LogLevel.String()), "log-locks")
+	}
+}
+
+// finishDrainTime defaults to the longest time that a port's clients need to move.
+func (p *parser) finishDrainTime() {
+	switch o := p.option("drain-time"); {
+	case o.given:
+	case p.Cluster.Listen != "":
+		p.DrainTime = clusterDrainTime
+		o.give(p.source("cluster-listen"), p.DrainTime.String())
+	case p.Sentinel.Listen != "":
+		p.DrainTime = sentinelDrainTime
+		o.give(p.source("sentinel-listen"), p.DrainTime.String())
+	}
+}
+
+// impliedTLS turns on a port's unset TLS option if the proxy has no plaintext client port.
+func (p *parser) impliedTLS(name string, on *bool) {
+	if o := p.option(name); o.text == "" && p.Listen == "" && p.TLSListen != "" {
+		*on = true
+		o.give(p.source("listen"), "true")
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"redlock-proxy/internal/lockrun"
 )
 
 // RunConfig is the command line of "redlock-proxy run".
@@ -66,7 +68,7 @@ func RunUsage() string {
 	return `Usage: redlock-proxy run --url URL [flags] LOCK -- COMMAND [ARG...]
 
 Runs COMMAND while holding LOCK, and stops it before the lock can be lost.
-COMMAND finds the fencing token in ` + fenceVariable + `.
+COMMAND finds the fencing token in ` + lockrun.FenceVariable + `.
 
 ` + flagSet(runOptions(&runParser{})).FlagUsagesWrapped(100) + `
 Every flag is also an environment variable: --url is REDLOCK_URL.
@@ -148,15 +150,12 @@ func (p *runParser) ownVariables(environ []string) (own []string) {
 	return own
 }
 
-// fenceVariable is set for a command that runs under a lock.
-const fenceVariable = prefix + "FENCING_TOKEN"
-
-// withoutRunVariables lets such a command be this program, which rejects unknown variables.
+// withoutRunVariables lets a command under a lock be this program, which rejects unknown variables.
 func withoutRunVariables(environ []string, known []*option) []string {
-	if !slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, fenceVariable+"=") }) {
+	if !slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, lockrun.FenceVariable+"=") }) {
 		return environ
 	}
-	foreign := map[string]bool{fenceVariable: true}
+	foreign := map[string]bool{lockrun.FenceVariable: true}
 	for _, o := range runOptions(&runParser{}) {
 		foreign[variable(o.name)] = true
 	}

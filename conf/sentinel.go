@@ -84,14 +84,7 @@ func (p *parser) finishSentinel() {
 		return
 	}
 	s.PasswordFile = p.password("sentinel-password", &s.Password, s.passwordPath)
-	if o := p.option("drain-time"); !o.given {
-		p.DrainTime = sentinelDrainTime
-		o.give(p.source("sentinel-listen"), p.DrainTime.String())
-	}
-	if o := p.option("sentinel-tls"); o.text == "" && p.Listen == "" && p.TLSListen != "" {
-		s.TLS = true
-		o.give(p.source("listen"), "true")
-	}
+	p.impliedTLS("sentinel-tls", &s.TLS)
 	p.checkSentinel()
 }
 

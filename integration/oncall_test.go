@@ -57,7 +57,11 @@ func TestTheLogHasALineForEachChange(t *testing.T) {
 	m[1].Thaw()
 	says(t, p, "level=INFO", m[1].Addr()+" votes again. Locks work: 3 of 3 masters vote.")
 	for i, most := range []int{4, 2, 0} { // the first was given the others' locks, which is said too
-		if got := linesAbout(p, m[i].Addr()); len(got) > most || len(got) < min(most, 2) {
+		got := linesAbout(p, m[i].Addr())
+		if i == 0 && strings.Contains(p.Log(), "(loading its dataset)") { // one more change, if the proxy was quick to see it
+			most++
+		}
+		if len(got) > most || len(got) < min(most, 2) {
 			t.Errorf("%d lines speak of master %d, want %d at most:\n%s", len(got), i+1, most, strings.Join(got, "\n"))
 		}
 	}

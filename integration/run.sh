@@ -167,7 +167,7 @@ step_integration() { # all tests of the integration module, with real servers
 	local status=0
 	enter_integration
 	../.ci/integration-tests &
-	go list ./... | tail -n +2 | xargs go test -vet=off -timeout 15m || status=1
+	go list ./... | tail -n +2 | xargs go test -p 1 -vet=off -timeout 15m || status=1
 	wait $! || status=1
 	return "$status"
 }

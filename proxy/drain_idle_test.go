@@ -35,7 +35,7 @@ func TestDrainClosesIdleConnectionsBeforeItEnds(t *testing.T) {
 		}
 		checked.say("DEL b", ":1")
 
-		blocked.Close() // the proxy must still notice this
+		_ = blocked.Close() // the proxy must still notice this
 		synctest.Wait()
 		other := newKeeper(t, s)
 		other.say("RPUSH signal x", ":1")

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"redlock-proxy/internal/admission"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -81,14 +80,4 @@ func (r *round) allow() int64 {
 	allowance := q.allowance(slack, expected)
 	r.slack, o.validity = min(slack, q.Slack(Forever)), slack+time.Duration(allowance)*time.Millisecond
 	return allowance
-}
-
-// Admission returns the gate at which clients of this module wait during a burst.
-func (q *Quorum) Admission() *admission.Gate { return q.gate }
-
-// countAnswer takes the round out of the gate's count once a quorum has answered.
-func (r *round) countAnswer(a *Answer) {
-	if r.answers++; r.answers == r.voters.Need() {
-		r.o.q.gate.Leave(a.Status == Answered, r.started, r.roundTrip, r.slack)
-	}
 }

@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock/membership"
@@ -43,19 +42,6 @@ func (p *Poll) send(table *Swap, s *acceptor.Step, deadline time.Duration, answe
 		}
 		p.q.sendSide(&Call{Table: table, Step: s, Begun: p.began, Deadline: deadline, index: int32(master),
 			side: func(a Answer) { answer(place, a) }})
-	}
-}
-
-// counted counts a step at the admission gate until a quorum has answered it.
-func (p *Poll) counted(answer func(int, Answer)) func(int, Answer) {
-	q, began := p.q, p.q.clock.Now()
-	q.gate.Enter(began)
-	var answers atomic.Int32
-	return func(place int, a Answer) {
-		if int(answers.Add(1)) == p.voters.Need() {
-			q.gate.Leave(a.Status == Answered, began, q.RoundTrip(), q.Slack(Forever))
-		}
-		answer(place, a)
 	}
 }
 

@@ -54,3 +54,38 @@ func TestGateCountsARoundUntilItIsDecided(t *testing.T) {
 		}
 	}
 }
+
+// slowNumberer answers requests for fencing tokens only when the test does.
+type slowNumberer struct {
+	Master
+	answers []func(Numbered)
+}
+
+func (m *slowNumberer) Fence(_ Numbering, answer func(Numbered)) {
+	m.answers = append(m.answers, answer)
+}
+
+func TestGateCountsRequestsForFencingTokens(t *testing.T) {
+	const burst = 1000
+	h := newHandDriven(t, 1)
+	m := &slowNumberer{Master: h.masters[0]}
+	h.q.masters[0], h.q.wall = m, func() int64 { return 1 }
+	start := func() {
+		for range burst {
+			h.q.Draw([]byte("k"), func(int64, error) {})
+		}
+	}
+	if start(); !h.q.Admission().Full() {
+		t.Error("the gate is open during a burst")
+	}
+	for _, answer := range m.answers {
+		answer(Numbered{Votes: true, Mine: true, Given: true, Number: 1})
+	}
+	if h.q.Admission().Full() {
+		t.Error("the gate is closed after the answers")
+	}
+	h.pass(handTimeout) // the timers of answered requests must not count them out again
+	if start(); !h.q.Admission().Full() {
+		t.Error("the gate is open during the next burst")
+	}
+}

@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"sync"
+	"time"
 
 	"redlock-proxy/redlock/membership"
 )
@@ -44,6 +45,7 @@ type Numberer interface {
 type fencing struct {
 	q      *Quorum
 	voters *membership.Voters
+	began  time.Duration
 	done   func(number int64, err error)
 
 	mu      sync.Mutex
@@ -69,7 +71,8 @@ func (q *Quorum) Draw(key []byte, done func(int64, error)) {
 }
 
 func (q *Quorum) number(ask Numbering, done func(int64, error)) {
-	f := &fencing{q: q, voters: q.voters.Load(), done: done, ask: ask}
+	f := &fencing{q: q, voters: q.voters.Load(), began: q.clock.Now(), done: done, ask: ask}
+	q.gate.Enter(f.began)
 	q.clock.AfterFunc(q.opTimeout, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -155,6 +158,7 @@ func (f *fencing) agree(i int) (copies, numbered int) {
 func (f *fencing) finish(number int64, err error) {
 	if !f.over {
 		f.over = true
+		f.q.gate.Leave(err == nil, f.began, f.q.RoundTrip(), f.q.Slack(Forever))
 		f.done(number, err)
 	}
 }

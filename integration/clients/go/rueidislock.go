@@ -13,7 +13,7 @@ import (
 func rueidislockLibrary() library {
 	const automatic = "it extends by itself; the scenario extend-own waits for that"
 	return library{
-		name: "rueidislock (DisableCache, KeyMajority 1)", module: "github.com/redis/rueidis", short: 400 * time.Millisecond,
+		name: "rueidislock (DisableCache, KeyMajority 1)", module: "github.com/redis/rueidis", short: 1500 * time.Millisecond,
 		lacks: map[string]string{
 			"extend-after-lapse": automatic,
 			"query-owned":        "it has no query",
@@ -52,7 +52,7 @@ type rueidislockLock struct {
 // TryNextAfter is how long the library waits for a reply, and how often it polls
 // for a lock that is held. Its default is 20 ms.
 const (
-	patient = 200 * time.Millisecond
+	patient = time.Second
 	polling = 25 * time.Millisecond
 )
 

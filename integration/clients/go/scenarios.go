@@ -130,17 +130,19 @@ const callers = 8
 func (p *play) contend(rounds int, after func(int)) {
 	var inside, done atomic.Int32
 	var all sync.WaitGroup
+	var lastGrant atomic.Int64 // since began
+	began := time.Now()
 	for range callers {
 		l := p.lock(lockTTL)
 		all.Go(func() {
 			for range rounds {
-				began := time.Now()
 				if word := l.wait(); word != acquired {
 					p.fail("acquire: %s", word)
 					return
 				}
-				if time.Since(began) > lockTTL*8/10 {
-					p.fail("a caller waited as long as a TTL: a lock was held by nobody")
+				// Polling is unfair, so one caller's long wait says nothing.
+				if now := int64(time.Since(began)); now-lastGrant.Swap(now) > int64(lockTTL*8/10) {
+					p.fail("nobody got the lock for most of a TTL")
 				}
 				if inside.Add(1) > 1 {
 					p.fail("two callers inside")

@@ -144,6 +144,7 @@ export const scenarios = {
 };
 
 const CALLERS = 8;
+const STUCK = 0.8 * LONG; // ms without a grant
 
 /** A lock on two keys, one of which was taken over by somebody else. */
 async function releaseOfHalf(stage, a, b) {
@@ -166,9 +167,14 @@ async function contend(stage, rounds, isEnough) {
   stage.expect(await callers[0].releases(await callers[0].acquires(keys, LONG)), 'a first round alone works');
   let [inside, overlaps, done] = [0, 0, 0];
   const released = new Set();
+  let lastGrant = performance.now();
   const takeTurns = async ({ session }) => {
     for (let round = 0, enough = false; round < rounds || !enough; round++) {
-      const lock = await acquireByWaiting(session, keys, stage.deadline);
+      const lock = await acquireByWaiting(session, keys, stage);
+      // Polling is unfair, so one caller's long wait says nothing.
+      stage.expect(performance.now() - lastGrant < STUCK, 'somebody gets the lock well within a TTL');
+      lastGrant = performance.now();
+      stage.progresses();
       if (++inside > 1) overlaps++;
       await sleep(Math.random() * 4);
       inside--;
@@ -183,9 +189,9 @@ async function contend(stage, rounds, isEnough) {
   stage.expect(done >= CALLERS * rounds, `all rounds end (${done} of ${CALLERS * rounds} did)`);
 }
 
-/** Tries until the lock is got. */
-export async function acquireByWaiting(session, keys, deadline, ttl = LONG) {
-  while (performance.now() < deadline) {
+/** Tries until the lock is got, or the scenario is over. */
+export async function acquireByWaiting(session, keys, stage, ttl = LONG) {
+  while (!stage.over) {
     const { lock } = await session.tryAcquire(keys, ttl);
     if (lock) return lock;
     await sleep(5 + Math.random() * 10);

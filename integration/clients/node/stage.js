@@ -5,7 +5,7 @@ import { acquireByWaiting } from './scenarios.js';
 import { ioredis } from './clients.js';
 import { lockName, refusal, words } from './words.js';
 
-const PATIENCE = 40_000; // ms, for one scenario
+const PATIENCE = 40_000; // ms, for a scenario to end or make progress
 
 /** Ends a scenario that the library or the proxy cannot do, with the reason. */
 class Unsupported extends Error {}
@@ -13,7 +13,8 @@ class Unsupported extends Error {}
 export class Stage {
   seen = []; // what the callers saw, in order
   wrong = []; // what should have been seen and was not
-  deadline = performance.now() + PATIENCE;
+  over = false;
+  #timeout;
   #opened = [];
   #names = 0;
 
@@ -26,16 +27,26 @@ export class Stage {
   async play(scenario) {
     try {
       this.sample = await this.caller('A');
-      await within(PATIENCE, scenario(this));
+      const stalled = new Promise((_, reject) => {
+        this.#timeout = setTimeout(() => reject(new Error(`no progress for ${PATIENCE / 1000} s`)), PATIENCE);
+      });
+      await Promise.race([scenario(this), stalled]);
     } catch (error) {
       if (error instanceof Unsupported) return { unsupported: error.message };
       const refused = refusal(error); // even the connection may be
       if (refused) return { unsupported: `proxy: ${refused}` };
       this.fails('the scenario', error);
     } finally {
+      this.over = true;
+      clearTimeout(this.#timeout);
       for (const { close } of this.#opened) close();
     }
     return { seen: this.seen, wrong: this.wrong };
+  }
+
+  /** Restarts the scenario's timeout. */
+  progresses() {
+    this.#timeout.refresh();
   }
 
   /** New names for one lock. */
@@ -122,7 +133,7 @@ class Caller {
   /** Keeps trying, without writing down how often. */
   waitsFor(keys, ttl) {
     return this.#does('waits', async () => {
-      const lock = await acquireByWaiting(this.session, keys, this.stage.deadline, ttl);
+      const lock = await acquireByWaiting(this.session, keys, this.stage, ttl);
       return { said: 'gets it', value: lock };
     });
   }
@@ -158,12 +169,4 @@ class Caller {
       return undefined;
     }
   }
-}
-
-function within(limit, promise) {
-  let timer;
-  const late = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`not done after ${limit / 1000} s`)), limit);
-  });
-  return Promise.race([promise, late]).finally(() => clearTimeout(timer));
 }

@@ -160,9 +160,9 @@ func runSuites(o options, root string, b builder) error {
 	return nil
 }
 
-// atOnce is how many suites run side by side: most of a suite's time is waiting
-// for TTLs, and each has servers of its own.
-const atOnce = 3
+// atOnce is how many suites run side by side, each with servers of its own. The contention
+// scenarios of one suite fill a CPU, and all scenarios depend on timely replies.
+const atOnce = 2
 
 // runAll runs the suites. What each has written is shown as a whole when it ends.
 func runAll(suites []suite, b builder, o options) (all []result, problems []string) {

@@ -11,9 +11,7 @@ export async function open(server) {
   const { client, ping, close } = await nodeRedis(server, 'redis4');
   return {
     async tryAcquire([key], ttl) {
-      const watch = watched(client);
-      const unlock = await Promise.race([redisLock(watch.client, RETRY_DELAY)(key, ttl), watch.fault, patience()]);
-      watch.giveUp();
+      const unlock = await attempt(client, key, ttl);
       return unlock ? { said: unlock, lock: unlock } : { said: 'waits' };
     },
     release: (unlock) => unlock(),
@@ -23,22 +21,23 @@ export async function open(server) {
   };
 }
 
-const patience = () => new Promise((resolve) => setTimeout(resolve, PATIENCE));
-
-/** A client that tells of the first error, and falls silent when given up. */
-function watched(client) {
-  let givenUp = false;
-  let fail;
-  const fault = new Promise((_, reject) => (fail = reject));
-  fault.catch(() => {}); // it may come when nobody waits for it any more
-  const set = async (...args) => {
-    if (givenUp) await new Promise(() => {});
-    try {
-      return await client.set(...args);
-    } catch (error) {
-      fail(error);
-      throw error;
-    }
-  };
-  return { client: { v4: client, set, del: (key) => client.del(key) }, fault, giveUp: () => (givenUp = true) };
+/**
+ * Resolves to the library's unlock function, or to nothing if the lock stays held. It gives
+ * up only after a denial: a SET in flight could take a lock that nobody would release.
+ */
+function attempt(client, key, ttl) {
+  const deadline = performance.now() + PATIENCE;
+  return new Promise((resolve, reject) => {
+    const set = async (...args) => {
+      try {
+        const reply = await client.set(...args);
+        if (reply !== null || performance.now() < deadline) return reply;
+        resolve();
+      } catch (error) {
+        reject(error);
+      }
+      return new Promise(() => {});
+    };
+    redisLock({ v4: client, set, del: (name) => client.del(name) }, RETRY_DELAY)(key, ttl).then(resolve, reject);
+  });
 }

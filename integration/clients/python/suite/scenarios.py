@@ -51,18 +51,19 @@ def release_after_lapse(world):
 
 
 def extend_own(world):
-    holders = one_for_each_way(world)
+    first = world.short_ttl + 1  # a slow machine must extend within it
+    holders = one_for_each_way(world, first)
     for way, a in holders.items():
         world.acquire("A", a)
         world.call(f"A extends by {way}", a.extensions()[way], TTL)
         world.look(a)
-    time.sleep(world.short_ttl + 0.1)
+    time.sleep(first + 0.1)
     for way in holders:
         world.acquire("B", world.lock(part=way), wanted=False)
 
 
 def extend_after_lapse(world):
-    holders = one_for_each_way(world)
+    holders = one_for_each_way(world, world.short_ttl)
     for a in holders.values():
         world.acquire("A", a)
     for way, a in holders.items():
@@ -71,9 +72,9 @@ def extend_after_lapse(world):
         world.call("B acquires", world.lock(part=way).acquire)  # refused if A acquired again
 
 
-def one_for_each_way(world):
+def one_for_each_way(world, ttl):
     """A short lock for each way to extend, each on a lock of its own."""
-    return {way: world.lock(world.short_ttl, way) for way in world.lock().extensions()}
+    return {way: world.lock(ttl, way) for way in world.lock().extensions()}
 
 
 def query_owned(world):

@@ -9,6 +9,7 @@ from .base import Lock, Loop, tenths
 class AioredlockLock(Lock):
     library = "aioredlock"
     package = "aioredlock"
+    short_ttl = 1  # it rejects a grant that took longer, connecting included
     held_by_another = (LockAcquiringError,)
     loop = Loop()
 

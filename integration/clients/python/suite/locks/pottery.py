@@ -11,6 +11,7 @@ class PotteryLock(Lock):
 
     library = "pottery Redlock"
     package = "pottery"
+    short_ttl = 1  # it rejects a grant that took longer, connecting included
 
     def __init__(self, server, name, ttl):
         super().__init__(server, name, ttl)

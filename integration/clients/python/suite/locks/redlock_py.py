@@ -10,6 +10,7 @@ class RedlockPyLock(Lock):
 
     library = "redlock-py"
     package = "redlock-py"
+    short_ttl = 1  # it rejects a grant that took longer, connecting included
 
     def __init__(self, server, name, ttl):
         super().__init__(server, name, ttl)

@@ -49,7 +49,7 @@ stop_if_failed() {
 run_step() {
 	heading "$1"
 	started+=("$1")
-	measure "$1"
+	measure "$1" | tee "$work/$1.log"
 	stop_if_failed "$1"
 }
 
@@ -78,7 +78,13 @@ await_step() {
 	stop_if_failed "$1"
 }
 
-# summary prints one row per step. It fails if a step failed or was stopped.
+# cause NAME prints the start of the first failure in a step's output, or else its end.
+cause() {
+	grep -E -m 1 -A 11 '^[[:space:]]*--- FAIL|^panic:|^WARNING: DATA RACE' "$work/$1.log" || tail -n 12 "$work/$1.log"
+}
+
+# summary prints one row per step, then why steps failed, for those who see only the end
+# of the output. It fails if a step failed or was stopped.
 summary() {
 	local name wall user system failed=() skipped=()
 	heading summary
@@ -92,6 +98,9 @@ summary() {
 		esac
 	done
 	if [ ${#failed[@]} -gt 0 ]; then
+		for name in "${failed[@]}"; do
+			[ "$(result "$name")" != FAILED ] || cause "$name" | cut -c 1-600 | sed "s/^/$name: /"
+		done
 		echo "FAILED; rerun with: ${CI:+CI=1 }integration/run.sh ${failed[*]}"
 		return 1
 	fi

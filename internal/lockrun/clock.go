@@ -19,7 +19,7 @@ func now() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// pause waits for d, which may be negative, or until ctx ends.
+// pause waits for d, which may be negative, or until ctx ends. Unlike dial.Pause, it has no jitter.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"strconv"
 	"time"
+
+	"redlock-proxy/redlock/dial"
 )
 
 // Plain scripts, unlike REDLOCK KEEP, continue to work during a migration.
@@ -63,7 +65,7 @@ func (l *lock) acquire(ctx context.Context) *failure {
 				return failf(ExitUnavailable, "cannot acquire %q: %w", l.cfg.Key, errors.Join(errs...))
 			}
 			errs = nil
-			pause(ctx, retryPause)
+			dial.Pause(ctx, retryPause)
 		}
 	}
 }
@@ -121,7 +123,7 @@ func (l *lock) keep(ctx context.Context, renewed func()) (last error) {
 		if failures == 0 {
 			pause(ctx, l.renewed+l.cfg.renewEvery()-now())
 		} else if failures%len(l.proxies) == 0 {
-			pause(ctx, retryPause)
+			dial.Pause(ctx, retryPause)
 		}
 		if ctx.Err() != nil {
 			return last
@@ -155,7 +157,7 @@ func (l *lock) finish(ctx context.Context) error {
 		case err == nil, isRefusal(err), ctx.Err() != nil, now() >= l.renewed+l.cfg.Lease:
 			return err
 		case try%len(l.proxies) == 0:
-			pause(ctx, retryPause)
+			dial.Pause(ctx, retryPause)
 		}
 	}
 }

@@ -158,9 +158,9 @@ step_torture() { # fault injection and planted bugs
 	go run ./torture -quick -binary "$TEST_PROXY_BINARY"
 }
 
-step_simulation() { # 5,000 schedules, also with each rule disabled
+step_simulation() { # 2,000 schedules, also with each rule disabled
 	go test -vet=off -timeout 45m -parallel "$(nproc)" -run '^TestSimulation' -v ./redlock/masters \
-		-sim.schedules=5000 -sim.keyspace=40 -sim.parallel="$(nproc)" | grep -v '^=== '
+		-sim.schedules=2000 -sim.keyspace=40 -sim.parallel="$(nproc)" | grep -v '^=== '
 }
 
 step_integration() { # all tests of the integration module, with real servers

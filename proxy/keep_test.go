@@ -117,7 +117,9 @@ func TestWhatEndsAKeptLock(t *testing.T) {
 // TestTheHolderIsToldBeforeItsLockCanLapse: with a third of the lease left, when no quorum
 // renews it, however that fails.
 func TestTheHolderIsToldBeforeItsLockCanLapse(t *testing.T) {
-	for _, takes := range []time.Duration{0, 200 * time.Millisecond} {
+	// Not 0: Go 1.26 runs a due timer of a synctest bubble at once, and its race detector
+	// crashes if another thread is running one too.
+	for _, takes := range []time.Duration{time.Nanosecond, 200 * time.Millisecond} {
 		for _, lease := range []time.Duration{time.Second, 9 * time.Second, 24 * time.Hour} {
 			t.Run(fmt.Sprint(lease, takes), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

@@ -33,7 +33,7 @@ type trial struct {
 
 // mostPatience is how much longer a trial may take that waits for each kind of
 // fault: on a busy machine, a master that forgot takes its time to vote again.
-const mostPatience = 90 * time.Second
+const mostPatience = 3 * time.Minute
 
 func newTrial(o options) (*trial, error) {
 	t := &trial{options: o, noNamespaces: harness.NoNamespaces()}
@@ -66,10 +66,13 @@ func (t *trial) run() (_ *result, err error) {
 		return t.result(t.director.Counts()), nil
 	}
 	t.checkRecovery()
-	if missing := t.director.Missing(); t.complete && len(missing) > 0 && len(t.ledger.Violations()) == 0 {
-		return nil, fmt.Errorf("faults that never happened in %v: %s", t.length+mostPatience, strings.Join(missing, ", "))
-	}
 	r := t.result(t.director.Counts())
+	if missing := t.director.Missing(); t.complete && len(missing) > 0 && len(r.violations) == 0 {
+		if err := t.writeReport(r); err != nil {
+			return nil, err
+		}
+		return nil, fmt.Errorf("faults that never happened in %v: %s; see %s", t.length+mostPatience, strings.Join(missing, ", "), r.report)
+	}
 	if len(r.violations) > 0 {
 		err = t.writeReport(r)
 	}

@@ -200,6 +200,9 @@ func (d *Director) deal(a actor, r *rand.Rand) (fault, *target) {
 		a.deck.cards = slices.Clone(a.faults)
 		r.Shuffle(len(a.faults), func(i, j int) { a.deck.cards[i], a.deck.cards[j] = a.deck.cards[j], a.deck.cards[i] })
 	}
+	if slices.ContainsFunc(a.deck.cards, func(f fault) bool { return f.lossy }) {
+		d.dropReadmitted()
+	}
 	for i, f := range a.deck.cards {
 		for _, j := range r.Perm(len(a.targets)) {
 			t := a.targets[j]
@@ -272,11 +275,9 @@ func (d *Director) end(a actor, t *target, f fault) {
 	d.counts[f.name]++
 }
 
-// mayLose notes that a master is about to lose its memory, if it may.
-func (d *Director) mayLose(m *stage.Master) bool {
-	if d.cfg.AnyLoss {
-		return true
-	}
+// dropReadmitted stops counting the masters that vote again as lost. It asks every proxy,
+// which is too slow to do for each card and target.
+func (d *Director) dropReadmitted() {
 	d.mu.Lock()
 	lost := make(map[*stage.Master]stage.Admission)
 	for m, since := range d.lost {
@@ -294,12 +295,27 @@ func (d *Director) mayLose(m *stage.Master) bool {
 			d.mu.Unlock()
 		}
 	}
-	since, _ := m.Admission()
+}
+
+// mayLose notes that a master is about to lose its memory, if it may. The deck is locked,
+// so no other master is added meanwhile.
+func (d *Director) mayLose(m *stage.Master) bool {
+	if d.cfg.AnyLoss {
+		return true
+	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if _, already := d.lost[m]; already || len(d.lost) >= (len(d.stage.Masters)-1)/2 || since.Serial == 0 {
+	_, already := d.lost[m]
+	full := len(d.lost) >= (len(d.stage.Masters)-1)/2
+	d.mu.Unlock()
+	if already || full {
 		return false
 	}
+	since, _ := m.Admission()
+	if since.Serial == 0 {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	d.lost[m] = since
 	return true
 }

@@ -80,7 +80,8 @@ await_step() {
 
 # cause NAME prints the start of the first failure in a step's output, or else its end.
 cause() {
-	grep -E -m 1 -A 11 '^[[:space:]]*--- FAIL|^panic:|^WARNING: DATA RACE' "$work/$1.log" || tail -n 12 "$work/$1.log"
+	grep -E -m 1 -A 11 '^[[:space:]]*--- FAIL|^(panic|fatal error|SIG[A-Z]+):|^WARNING: DATA RACE|^[0-9]+ problems:' "$work/$1.log" ||
+		tail -n 12 "$work/$1.log"
 }
 
 # summary prints one row per step, then why steps failed, for those who see only the end

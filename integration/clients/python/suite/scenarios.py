@@ -184,6 +184,8 @@ def proxy_restarted(world):
     world.acquire("A", a)
     extend()
     world.server.restart()
+    a.reconnect()
+    b.reconnect()
     extend()
     world.acquire("B", b, wanted=False)
     world.call("A releases", a.release)

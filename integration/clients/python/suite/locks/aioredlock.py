@@ -40,6 +40,9 @@ class AioredlockLock(Lock):
         found = self.loop.run(self.manager.get_lock, self.name, identifier)
         return f"Lock, {tenths(found.lock_timeout, self.ttl)} left"
 
+    def reconnect(self):
+        self.loop.run(self.manager.is_locked, self.name)  # False on a connection error
+
     def close(self):
         self.loop.run(self.manager.redis.clear_connections)
 

@@ -71,6 +71,9 @@ class Lock:
         """The questions that can be asked of a lock, by name."""
         raise NotOffered("no query")
 
+    def reconnect(self):
+        """Let the driver notice a closed connection. Synchronous ones check before each command."""
+
     def close(self):
         """Close the client."""
 

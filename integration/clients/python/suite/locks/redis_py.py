@@ -1,5 +1,7 @@
 """redis-py's own Lock, with both of its clients."""
 
+import contextlib
+
 import redis
 import redis.asyncio
 
@@ -64,6 +66,10 @@ class AsyncLock(SyncLock):
 
     def run(self, method, *args, **options):
         return self.loop.run(method, *args, **options)
+
+    def reconnect(self):
+        with contextlib.suppress(redis.ConnectionError):
+            self.run(self.client.ping)
 
     def close(self):
         self.run(getattr(self.client, "aclose", self.client.close))  # close before 5.0.1

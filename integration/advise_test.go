@@ -54,7 +54,7 @@ func TestAdvise(t *testing.T) {
 	defer client.Close()
 	locks := redsync.New(pool.NewPool(client))
 	use := func(name string) {
-		if m := locks.NewMutex(name); m.Lock() != nil {
+		if m := patientMutex(locks, name); m.Lock() != nil {
 			t.Fatal("no lock")
 		} else if _, err := m.Unlock(); err != nil {
 			t.Fatal(err)

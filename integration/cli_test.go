@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // redisCLI runs redis-cli with what a person would type, a line each, and
@@ -90,10 +91,12 @@ func TestRedisCLISession(t *testing.T) {
 
 func TestRedisCLIShowsTheRemainingTime(t *testing.T) {
 	forEachTarget(t, func(t *testing.T, addr string) {
-		got := redisCLI(t, addr, "SET lock:a token NX PX 30000\nPTTL lock:a\nTTL lock:a\n")
-		want := "OK\n(integer) 29"
-		if !strings.HasPrefix(got, want) && !strings.HasPrefix(got, "OK\n(integer) 30000\n") {
-			t.Errorf("got\n%s\nwant a remaining time just below 30000", got)
+		start := time.Now()
+		got := redisCLI(t, addr, "SET lock:a token NX PX 30000\nPTTL lock:a\n")
+		least := 29_000 - time.Since(start).Milliseconds()
+		var left int64
+		if _, err := fmt.Sscanf(got, "OK\n(integer) %d", &left); err != nil || left < least || left > 30_000 {
+			t.Errorf("got\n%s\nwant a remaining time of %d to 30000", got, least)
 		}
 	})
 }

@@ -170,7 +170,7 @@ func testLockClient(t *testing.T, addr string, open func(string) (lockClient, er
 		{"release", func() (bool, error) { return c.Release(ctx, "k", "a") }, true},
 		{"release again", func() (bool, error) { return c.Release(ctx, "k", "a") }, false},
 		{"absent", func() (bool, error) { v, err := c.Get(ctx, "k"); return v == "", err }, true},
-		{"binary token", func() (bool, error) { return c.Acquire(ctx, "k\x00\xfe", binaryToken, 1234*time.Millisecond) }, true},
+		{"binary token", func() (bool, error) { return c.Acquire(ctx, "k\x00\xfe", binaryToken, 31234*time.Millisecond) }, true},
 		{"binary holder", func() (bool, error) { v, err := c.Get(ctx, "k\x00\xfe"); return v == binaryToken, err }, true},
 		{"binary release", func() (bool, error) { return c.Release(ctx, "k\x00\xfe", binaryToken) }, true},
 	}

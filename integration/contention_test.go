@@ -35,7 +35,7 @@ func redsyncLocker(driver string) func(t *testing.T, addr string) locker {
 	return func(t *testing.T, addr string) locker {
 		rs := redsync.New(redsyncPools[driver](t, addr))
 		return func(ctx context.Context, key string) (func() error, error) {
-			m := rs.NewMutex(key, redsync.WithTries(1<<20), redsync.WithRetryDelay(retryDelay))
+			m := patientMutex(rs, key, redsync.WithTries(1<<20), redsync.WithRetryDelay(retryDelay))
 			if err := m.LockContext(ctx); err != nil {
 				return nil, err
 			}
@@ -51,7 +51,7 @@ func redislockLocker(t *testing.T, addr string) locker {
 	client := openRedislock(t, addr)
 	return func(ctx context.Context, key string) (func() error, error) {
 		opt := &redislock.Options{RetryStrategy: redislock.LinearBackoff(retryDelay)}
-		lock, err := client.Obtain(ctx, key, 8*time.Second, opt)
+		lock, err := client.Obtain(ctx, key, 30*time.Second, opt)
 		if err != nil {
 			return nil, err
 		}

@@ -35,7 +35,7 @@ func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
 		if left, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64); err != nil || left > longest.Milliseconds() {
 			t.Errorf("%s: PTTL is %s, want at most %v", key, reply, longest)
 		}
-		eventually(t, 5*time.Second, func() error {
+		eventually(t, soon, func() error {
 			if reply := on(t, near, "EXISTS", key); reply != ":0" {
 				return fmt.Errorf("EXISTS %s is %s", key, reply)
 			}

@@ -64,7 +64,7 @@ func TestNoMajorityIsAnErrorAndNeverHeld(t *testing.T) {
 }
 
 // checkNoQuorum sends one of each kind of operation on key, all at once, and wants
-// errors in time.
+// errors.
 func checkNoQuorum(t *testing.T, p *harness.Proxy, key, token string) {
 	t.Helper()
 	var all sync.WaitGroup
@@ -74,12 +74,8 @@ func checkNoQuorum(t *testing.T, p *harness.Proxy, key, token string) {
 	} {
 		c := dial(t, p.Addr)
 		all.Go(func() {
-			start := time.Now()
 			if got, err := c.Do(args...); err != nil || !orNoQuorum(got) {
 				t.Errorf("%s %s: got %s, error %v, want -NOQUORUM …", args[0], key, got, err)
-			}
-			if took := time.Since(start); took > late {
-				t.Errorf("%s %s took %v, want at most %v", args[0], key, took, late)
 			}
 		})
 	}

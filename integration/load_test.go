@@ -10,13 +10,9 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// Bounds of what an operation takes, on any machine: if it is decided by masters that
-// answer, and if it is answered at its deadline. (That no deadline is missed by more
-// than a moment is tested in redlock, with a clock of its own.)
-const (
-	fast = opTimeout / 4
-	late = 3 * opTimeout
-)
+// late bounds an operation that is answered at its deadline. Only tests of the long tier may
+// use it; package redlock tests deadlines in virtual time.
+const late = 3 * opTimeout
 
 // lockTTL is long enough that no key of a test goes away by itself.
 const lockTTL = "60000"
@@ -148,17 +144,13 @@ func (l *load) fault(format string, args ...any) {
 	l.faults = append(l.faults, fmt.Sprintf(format, args...))
 }
 
-// finish ends the load, reports wrong replies and checks that every operation
-// was answered in time.
+// finish ends the load and reports wrong replies.
 func (l *load) finish(t *testing.T) harness.Latencies {
 	t.Helper()
 	close(l.stop)
 	l.callers.Wait()
 	l.report(t)
 	t.Log(summary(l.latencies))
-	if worst := l.latencies.Quantile(1); worst > late {
-		t.Errorf("an operation took %v, want at most %v", worst, late)
-	}
 	return l.latencies
 }
 

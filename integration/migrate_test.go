@@ -50,6 +50,7 @@ func (r *duel) join(mutex func() *redsync.Mutex) {
 
 func (r *duel) finish(t *testing.T) {
 	t.Helper()
+	eventually(t, soon, func() error { return errorUnless(r.taken.Load() > 0, "nobody has taken the lock") })
 	close(r.stop)
 	r.callers.Wait()
 	t.Logf("the lock was taken %d times", r.taken.Load())
@@ -66,7 +67,7 @@ func mutexes(t *testing.T, addrs ...string) func() *redsync.Mutex {
 	}
 	rs := redsync.New(pools...)
 	return func() *redsync.Mutex {
-		return rs.NewMutex("migrating", redsync.WithTries(1), redsync.WithExpiry(30*time.Second))
+		return patientMutex(rs, "migrating")
 	}
 }
 

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"testing"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -26,18 +25,21 @@ func relayed(t *testing.T, m masters) (relays []*harness.Relay, addrs []string) 
 // that a lock does not rest on a bare majority (pitfall 5).
 func TestASlowMasterIsNotWaitedFor(t *testing.T) {
 	m := startMasters(t, 3)
-	relays, addrs := relayed(t, m)
-	p := startProxyOn(t, addrs)
-	const delay = 100 * time.Millisecond // each way
-	relays[1].Delay(delay)
-	load := startLoad(t, p.Addr, 4, nothingElse)
+	p := startProxy(t, m, "--op-timeout", soon.String()) // the master is slow, but not late
 	c := dial(t, p.Addr)
+	for _, r := range m {
+		waitStanding(t, p.Addr, r, "votes")
+	}
+	m[1].Freeze()
+	for _, s := range cycle("released", "mine") {
+		expect(t, c, s.want, s.args...)
+	}
 	expect(t, c, "+OK", acquire("held", "mine", lockTTL)...)
+	if got := standing(t, p.Addr, m[1]); got != "votes" {
+		t.Errorf("the proxy answered only after it gave up on the slow master: %s", got)
+	}
+	m[1].Thaw()
 	waitHeld(t, m, "held", "mine")
 	expect(t, c, ":1", release("held", "mine")...)
-	time.Sleep(opTimeout)
-	if p50 := load.finish(t).Quantile(0.5); p50 > delay {
-		t.Errorf("the middle operation took %v, as if the slow master had been waited for", p50)
-	}
 	m.waitEmpty(t, soon)
 }

@@ -2,9 +2,7 @@ package integration
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -202,36 +200,6 @@ func checkTogether(t *testing.T, m masters, c *harness.Conn, key string, ttl int
 	t.Logf("PTTL is %d of %d after %v", shown, ttl, time.Since(start))
 }
 
-// redisPy is a Python that has redis-py: the one of the suite in
-// clients/python, or one that is made for this test from its requirements.
-func redisPy(t *testing.T) string {
-	t.Helper()
-	suite, err := filepath.Abs("clients/python")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if python := filepath.Join(suite, ".venv-redis8", "bin", "python"); exec.Command(python, "-c", "import redis").Run() == nil {
-		return python
-	}
-	if _, err := exec.LookPath("python3"); err != nil {
-		missing(t, "python3")
-	}
-	venv := t.TempDir()
-	if out, err := exec.Command("python3", "-m", "venv", venv).CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("Python's venv: %s", out))
-	}
-	python := filepath.Join(venv, "bin", "python")
-	requirements := filepath.Join(suite, "requirements", "redis5.txt")
-	if _, err := os.Stat(requirements); err != nil {
-		t.Fatal(err)
-	}
-	pip := exec.Command(python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--require-hashes", "--requirement", requirements)
-	if out, err := pip.CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("redis-py: %s", out))
-	}
-	return python
-}
-
 // TestReadsAreOfAMajority: what one master says means nothing. GET, EXISTS and
 // PTTL show what a majority holds, and of different TTLs one that a majority
 // reaches: the third-largest of five, or less if the masters with the largest
@@ -277,7 +245,7 @@ func TestReadsAreOfAMajority(t *testing.T) {
 			if got != wants[2] {
 				t.Errorf("PTTL with %q on the masters: got %s, want %s", test.values, got, wants[2])
 			}
-		} else if n := number(t, got); padded(n) > test.ttl || padded(n) < test.least-5000 {
+		} else if n := number(t, got); padded(n) > test.ttl || padded(n) < test.least-soon.Milliseconds() {
 			t.Errorf("PTTL with %q on the masters: got %d, want what fits into %d", test.values, n, test.ttl)
 		}
 	}

@@ -216,7 +216,7 @@ func TestAReleaseThatIsSentAgain(t *testing.T) {
 	}
 }
 
-// TestAnExpiredLockIsReleasedAtOnce: with 0 and without waiting, whether it is
+// TestAnExpiredLockIsReleasedAtOnce: with 0 and in one round, whether it is
 // free or somebody else has it (pitfall 26).
 func TestAnExpiredLockIsReleasedAtOnce(t *testing.T) {
 	forEachTarget(t, func(t *testing.T, addr string) {
@@ -235,7 +235,7 @@ func TestAnExpiredLockIsReleasedAtOnce(t *testing.T) {
 			}
 			return nil
 		})
-		start := time.Now()
+		before := roundsOf(t, c)
 		const times = 20
 		for range times {
 			expect(t, c, ":0", release("free", "mine")...)
@@ -243,11 +243,24 @@ func TestAnExpiredLockIsReleasedAtOnce(t *testing.T) {
 			expect(t, c, ":0", extend("free", "mine", lockTTL)...)
 			expect(t, c, ":0", extend("taken", "mine", lockTTL)...)
 		}
-		if took := time.Since(start) / times; took > fast {
-			t.Errorf("two releases and two extends took %v, want at most %v", took, fast)
+		// A few extra rounds are possible while expired copies remain. Retrying one command would add times rounds.
+		if got := roundsOf(t, c) - before; got >= 5*times {
+			t.Errorf("%d releases and extends took %d rounds, want one each", 4*times, got)
 		}
 		expect(t, c, `"rival"`, "GET", "taken")
 	})
+}
+
+// roundsOf returns how many rounds a proxy has sent to its masters. A plain Redis has sent none.
+func roundsOf(t *testing.T, c *harness.Conn) int64 {
+	t.Helper()
+	info := on(t, c, "INFO", "redlock")
+	if info == `""` {
+		return 0
+	}
+	_, rest, _ := strings.Cut(info, `\nrounds:`)
+	rounds, _, _ := strings.Cut(rest, `\r`)
+	return number(t, rounds)
 }
 
 // TestNothingStaysBehindAfterALongStop: a master is stopped under load until its

@@ -76,11 +76,18 @@ func redislockCalls(t *testing.T, client *redislock.Client) (tr transcript) {
 	return tr
 }
 
+// withHangTimeout returns a context with a deadline. Without one, Obtain uses the TTL as its timeout.
+func withHangTimeout(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), soon)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // redislockImpostor is a caller whose lock on a key lapsed and was taken by
 // another.
 func redislockImpostor(t *testing.T, client *redislock.Client) (tr transcript) {
 	t.Helper()
-	ctx := context.Background()
+	ctx := withHangTimeout(t)
 	lost, err := client.Obtain(ctx, "lost", 100*time.Millisecond, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +118,7 @@ func obtainSoon(t *testing.T, client *redislock.Client, key string) (lock *redis
 
 func redislockLapse(t *testing.T, client *redislock.Client) (tr transcript) {
 	t.Helper()
-	ctx := context.Background()
+	ctx := withHangTimeout(t)
 	c, err := client.Obtain(ctx, "brief", 150*time.Millisecond, nil)
 	tr.add("c obtains", err == nil, err)
 	d := obtainSoon(t, client, "brief")

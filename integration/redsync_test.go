@@ -95,7 +95,7 @@ func TestRedsync(t *testing.T) {
 					"c extends what is free: yes",
 					"c unlocks: yes",
 				})
-				redsyncLapse(t, rs).check(t, []string{
+				redsyncLapse(t, rs, addr).check(t, []string{
 					"d locks: yes",
 					"d is valid: no, lock already taken, locked nodes: [0]",
 					"d unlocks: no, redsync: failed to unlock, lock was already expired",
@@ -110,10 +110,15 @@ func TestRedsync(t *testing.T) {
 	}
 }
 
+// patientMutex returns a mutex that tries once. By default, redsync allows a command only 400 ms.
+func patientMutex(rs *redsync.Redsync, name string, options ...redsync.Option) *redsync.Mutex {
+	defaults := []redsync.Option{redsync.WithTries(1), redsync.WithExpiry(30 * time.Second), redsync.WithTimeoutFactor(1)}
+	return rs.NewMutex(name, append(defaults, options...)...)
+}
+
 func redsyncLock(rs *redsync.Redsync) (tr transcript) {
-	once := redsync.WithTries(1)
-	a := rs.NewMutex("lock", once, redsync.WithValue("a"))
-	b := rs.NewMutex("lock", once, redsync.WithValue("b"))
+	a := patientMutex(rs, "lock", redsync.WithValue("a"))
+	b := patientMutex(rs, "lock", redsync.WithValue("b"))
 	lock := func(call string, m *redsync.Mutex) { err := m.Lock(); tr.add(call, err == nil, err) }
 	call := func(call string, f func() (bool, error)) {
 		ok, err := f()
@@ -130,7 +135,7 @@ func redsyncLock(rs *redsync.Redsync) (tr transcript) {
 	call("a extends again", a.Extend)
 	lock("b locks", b)
 	call("b unlocks", b.Unlock)
-	c := rs.NewMutex("lock", once, redsync.WithValue("c"), redsync.WithSetNXOnExtend())
+	c := patientMutex(rs, "lock", redsync.WithValue("c"), redsync.WithSetNXOnExtend())
 	call("c extends what is free", c.Extend)
 	call("c unlocks", c.Unlock)
 	return tr
@@ -138,12 +143,10 @@ func redsyncLock(rs *redsync.Redsync) (tr transcript) {
 
 // redsyncLapse lets locks run out, once unnoticed by anybody and once with
 // another caller taking over.
-func redsyncLapse(t *testing.T, rs *redsync.Redsync) (tr transcript) {
+func redsyncLapse(t *testing.T, rs *redsync.Redsync, addr string) (tr transcript) {
 	t.Helper()
-	// redsync gives an attempt a share of the expiry, here all of it.
-	brief := []redsync.Option{redsync.WithExpiry(500 * time.Millisecond), redsync.WithTimeoutFactor(1), redsync.WithTries(1)}
-	d := rs.NewMutex("brief", append(brief, redsync.WithValue("d"))...)
-	e := rs.NewMutex("brief", redsync.WithTries(1), redsync.WithValue("e"))
+	d := patientMutex(rs, "brief", redsync.WithValue("d"))
+	e := patientMutex(rs, "brief", redsync.WithValue("e"))
 	lapsed := func() error {
 		if valid, _ := d.Valid(); valid {
 			return errors.New("d's lock has not lapsed")
@@ -152,6 +155,7 @@ func redsyncLapse(t *testing.T, rs *redsync.Redsync) (tr transcript) {
 	}
 	err := d.Lock()
 	tr.add("d locks", err == nil, err)
+	expect(t, dial(t, addr), ":1", "PEXPIRE", "brief", "500")
 	eventually(t, soon, lapsed)
 	valid, err := d.Valid()
 	tr.add("d is valid", valid, err)
@@ -159,6 +163,7 @@ func redsyncLapse(t *testing.T, rs *redsync.Redsync) (tr transcript) {
 	tr.add("d unlocks", ok, err)
 	err = d.Lock()
 	tr.add("d locks", err == nil, err)
+	expect(t, dial(t, addr), ":1", "PEXPIRE", "brief", "500")
 	eventually(t, soon, func() error { return e.Lock() })
 	tr.add("e locks after d", true, nil)
 	ok, err = d.Extend()

@@ -77,7 +77,7 @@ func TestConstantTokenHasOneHolder(t *testing.T) {
 			var workers sync.WaitGroup
 			for i := range 9 {
 				send := sendWithoutErrors(t, dial(t, proxies[i%len(proxies)]))
-				workers.Go(func() { lock.work(send) })
+				workers.Go(func() { lock.work(send, rand.New(rand.NewPCG(uint64(i), 1))) })
 			}
 			workers.Wait()
 		})
@@ -103,7 +103,7 @@ type contendedLock struct {
 	holders, grants atomic.Int32
 }
 
-func (l *contendedLock) work(send sendFunc) {
+func (l *contendedLock) work(send sendFunc, pauses *rand.Rand) {
 	for l.grants.Load() < 100 && !l.t.Failed() {
 		if time.Now().After(l.deadline) {
 			l.t.Errorf("the lock is stuck after %d grants", l.grants.Load())
@@ -111,7 +111,7 @@ func (l *contendedLock) work(send sendFunc) {
 		if l.acquire(send, l.name, l.token) {
 			l.holdAndRelease(send)
 		}
-		time.Sleep(rand.N(10 * time.Millisecond))
+		time.Sleep(time.Duration(pauses.Int64N(int64(10 * time.Millisecond))))
 	}
 }
 

@@ -38,14 +38,14 @@ func series(t *testing.T, p *harness.Proxy, name string) float64 {
 }
 
 // keeper holds some locks with a short TTL and extends them all the time, so
-// that each is lost if it cannot be extended for five seconds.
+// that each is lost if it cannot be extended for ten seconds.
 type keeper struct {
 	load
 	token string
 	names []string
 }
 
-const keptTTL = "5000"
+const keptTTL = "10000"
 
 // loadName is the name of one of several locks. Every other one has a hash tag, under which
 // what is no plain lock is kept.

@@ -4,7 +4,7 @@
 // ones use locks, and shows what that costs them.
 //
 //	cd integration && go run ./attack            # about four minutes
-//	cd integration && go run ./attack -quick     # a few seconds, for CI
+//	cd integration && go run ./attack -quick     # a few seconds, for the long tier
 //	cd integration && go run ./attack -only half
 //
 // Each attack has a fixed rate of events: commands, writes or connections. Its

@@ -16,6 +16,9 @@ import (
 var (
 	programDir string
 	program    = sync.OnceValues(func() (_ string, err error) {
+		if built := os.Getenv("TEST_PROXY_BINARY"); built != "" {
+			return built, nil
+		}
 		if programDir, err = os.MkdirTemp("", "redlock-proxy"); err != nil {
 			return "", err
 		}

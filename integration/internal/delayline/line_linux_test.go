@@ -2,7 +2,6 @@ package delayline
 
 import (
 	"bytes"
-	"crypto/rand"
 	"io"
 	"net"
 	"testing"
@@ -42,7 +41,7 @@ func dialEcho(t *testing.T, delay time.Duration) *net.TCPConn {
 
 func TestLineDelaysBothDirectionsAndForwardsTheEnd(t *testing.T) {
 	const delay = 20 * time.Millisecond
-	c, want := dialEcho(t, delay), []byte(rand.Text())
+	c, want := dialEcho(t, delay), []byte("delayed in both directions")
 	start := time.Now()
 	if _, err := c.Write(want); err != nil {
 		t.Fatal(err)

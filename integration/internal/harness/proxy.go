@@ -146,7 +146,7 @@ func (p *Proxy) WaitReady(timeout time.Duration) error {
 
 // Get reads a page of the metrics address.
 func (p *Proxy) Get(path string) (code int, body string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), ioTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.Metrics+path, nil)
 	if err != nil {

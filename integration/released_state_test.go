@@ -67,8 +67,7 @@ func format3State() []storedState {
 	)
 }
 
-// lastReleaseState needs record format 4.
-func lastReleaseState() []storedState { return append(format3State(), adoptedState()...) }
+func format4State() []storedState { return append(format3State(), adoptedState()...) }
 
 // run sends steps to a proxy. Each generation has its own key.
 func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps ...string) {

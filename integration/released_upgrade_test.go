@@ -5,7 +5,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -162,41 +161,11 @@ func (v *inventory) removeLast(t *testing.T, p *harness.Proxy) {
 	}
 }
 
-func TestUpgradeFromFirstRelease(t *testing.T) {
-	t.Parallel()
-	f := startFleet(t, releasedBinary(t, harness.FirstRelease),
-		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
-		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb")
-	stored := inventory{kinds: firstReleaseState()}
-	stored.store(t, f.proxies[0])
-	f.underLoad(t, func() {
-		f.roll(t, binary, func(p *harness.Proxy) { stored.verify(t, p) })
-	})
-	f.removeOrphans(t)
-	for _, r := range f.masters[:2] {
-		f.wipe(t, r)
-	}
-	stored.verify(t, f.proxies[0])
-	stored.removeLast(t, f.proxies[0])
-	expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
-}
-
-// forEachRollbackTarget runs a test for each release to which a rollback is supported.
-// kinds is the state that the release can store on masters that it has bootstrapped.
-func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
-	for release, kinds := range map[string][]storedState{harness.Format3Release: format3State(), harness.LastRelease: lastReleaseState()} {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			test(t, releasedBinary(t, release), kinds)
-		})
-	}
-}
-
 // TestUpgradeAndRollback lets each version read, change, remove and resynchronise what the
 // other one stored.
 func TestUpgradeAndRollback(t *testing.T) {
 	t.Parallel()
-	forEachRollbackTarget(t, upgradeAndRollBack)
+	upgradeAndRollBack(t, releasedBinary(t, harness.LastRelease), format4State())
 }
 
 func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
@@ -225,10 +194,10 @@ func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
 
 func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
 	t.Parallel()
-	forEachRollbackTarget(t, upgradeAndRollBackDuringMigration)
+	upgradeAndRollBackDuringMigration(t, releasedBinary(t, harness.LastRelease))
 }
 
-func upgradeAndRollBackDuringMigration(t *testing.T, old string, _ []storedState) {
+func upgradeAndRollBackDuringMigration(t *testing.T, old string) {
 	backend := startRedis(t)
 	f := startFleet(t, old, dataBackendFlags(backend)...)
 	before, after := storedLock("lock:before", 0, "mine"), storedLock("lock:after", 0, "mine")
@@ -268,50 +237,4 @@ func waitRecords(t *testing.T, m masters, want string) {
 			return nil
 		})
 	}
-}
-
-func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
-	t.Parallel()
-	m := startMasters(t, 3)
-	pinFormat3(t, m)
-	current := startReady(t, binary, m)
-	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
-	load := contend(2, current.Addr, old.Addr) // every batch reads the record
-	defer load.finish(t)
-	waitRecords(t, m, `{"quorum":`)
-	for _, r := range m {
-		c := dial(t, r.Addr())
-		expect(t, c, "+OK", "WATCH", membershipRecordKey)
-		time.Sleep(300 * time.Millisecond) // the period observed
-		expect(t, c, "+OK", "MULTI")
-		if on(t, c, "EXEC") != "[]" {
-			t.Errorf("the record on %s was rewritten", r.Addr())
-		}
-	}
-}
-
-func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
-	t.Parallel()
-	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
-	pinFormat3(t, m)
-	mover := startReady(t, binary, m, flags...)
-	if err := moved(t, mover.Addr, "DATA"); err != nil {
-		t.Fatal(err)
-	}
-	expect(t, dial(t, mover.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
-	mover.Kill()
-	p := startReady(t, binary, m, flags...) // knows the phase only from the records
-	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
-	eventually(t, soon, func() error {
-		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release 0.1.0") {
-			return fmt.Errorf("status does not report the old proxy: %s", status)
-		}
-		return nil
-	})
-	p.Signal(syscall.SIGSTOP)
-	waitRecords(t, m, `{"quorum":`) // no master has the phase now
-	old.Kill()
-	p.Signal(syscall.SIGCONT)
-	waitRecords(t, m, `"phase":2`)
-	expect(t, dial(t, startReady(t, binary, m, flags...).Addr), "$-1", acquire("lock:held", "rival", lockTTL)...)
 }

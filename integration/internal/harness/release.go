@@ -12,11 +12,12 @@ import (
 const (
 	FirstRelease   = "9b7504e"
 	Format3Release = "e2ac49e" // the last without record format 4
-	LastRelease    = "8f5a896"
+	Format4Release = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
+	LastRelease    = "a00fa44"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.3.0"
+const LastVersion = "0.4.0"
 
 // BuildRelease builds a commit of the git repository at root, without PGO, and returns the
 // path of the binary. The binary is kept in the user's cache directory and shared between

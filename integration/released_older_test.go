@@ -1,0 +1,110 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// The tests in this file cover the releases before [harness.LastRelease].
+
+// forEachRollbackTarget runs a test for each older release to which a rollback is supported.
+// kinds is the state that the release can store on masters that it has bootstrapped.
+func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
+	for release, kinds := range map[string][]storedState{harness.Format3Release: format3State(), harness.Format4Release: format4State()} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			test(t, releasedBinary(t, release), kinds)
+		})
+	}
+}
+
+func TestOlderReleasesRollBack(t *testing.T) {
+	t.Parallel()
+	forEachRollbackTarget(t, upgradeAndRollBack)
+}
+
+func TestOlderReleasesRollBackDuringMigration(t *testing.T) {
+	t.Parallel()
+	forEachRollbackTarget(t, func(t *testing.T, old string, _ []storedState) { upgradeAndRollBackDuringMigration(t, old) })
+}
+
+func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]func(t *testing.T, writer, reader string){
+		"grant IDs and freezes": keepGrantIDsAndFreezes,
+		"placeholders":          keepPlaceholders,
+		"transactions":          finishInterruptedTransactions,
+	} {
+		t.Run(name, func(t *testing.T) { forUpgradeAndRollback(t, harness.Format4Release, test) })
+	}
+}
+
+func TestUpgradeFromFirstRelease(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, releasedBinary(t, harness.FirstRelease),
+		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
+		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb")
+	stored := inventory{kinds: firstReleaseState()}
+	stored.store(t, f.proxies[0])
+	f.underLoad(t, func() {
+		f.roll(t, binary, func(p *harness.Proxy) { stored.verify(t, p) })
+	})
+	f.removeOrphans(t)
+	for _, r := range f.masters[:2] {
+		f.wipe(t, r)
+	}
+	stored.verify(t, f.proxies[0])
+	stored.removeLast(t, f.proxies[0])
+	expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
+}
+
+func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	pinFormat3(t, m)
+	current := startReady(t, binary, m)
+	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
+	load := contend(2, current.Addr, old.Addr) // every batch reads the record
+	defer load.finish(t)
+	waitRecords(t, m, `{"quorum":`)
+	for _, r := range m {
+		c := dial(t, r.Addr())
+		expect(t, c, "+OK", "WATCH", membershipRecordKey)
+		time.Sleep(300 * time.Millisecond) // the period observed
+		expect(t, c, "+OK", "MULTI")
+		if on(t, c, "EXEC") != "[]" {
+			t.Errorf("the record on %s was rewritten", r.Addr())
+		}
+	}
+}
+
+func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
+	t.Parallel()
+	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
+	pinFormat3(t, m)
+	mover := startReady(t, binary, m, flags...)
+	if err := moved(t, mover.Addr, "DATA"); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, dial(t, mover.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
+	mover.Kill()
+	p := startReady(t, binary, m, flags...) // knows the phase only from the records
+	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
+	eventually(t, soon, func() error {
+		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release 0.1.0") {
+			return fmt.Errorf("status does not report the old proxy: %s", status)
+		}
+		return nil
+	})
+	p.Signal(syscall.SIGSTOP)
+	waitRecords(t, m, `{"quorum":`) // no master has the phase now
+	old.Kill()
+	p.Signal(syscall.SIGCONT)
+	waitRecords(t, m, `"phase":2`)
+	expect(t, dial(t, startReady(t, binary, m, flags...).Addr), "$-1", acquire("lock:held", "rival", lockTTL)...)
+}

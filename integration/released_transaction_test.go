@@ -1,0 +1,131 @@
+package integration
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+func TestUpgradeAndRollbackFinishInterruptedTransactions(t *testing.T) {
+	t.Parallel()
+	forUpgradeAndRollback(t, harness.LastRelease, finishInterruptedTransactions)
+}
+
+func finishInterruptedTransactions(t *testing.T, writer, reader string) {
+	const primary, secondary = "pair:a", "pair:b"
+	for committed, want := range map[bool]string{true: `"set"`, false: "$-1"} {
+		t.Run(fmt.Sprint("committed=", committed), func(t *testing.T) {
+			t.Parallel()
+			m := startMasters(t, 3)
+			killAtCommit(t, writer, m, committed, primary, secondary)
+			c := dial(t, startReady(t, reader, m).Addr)
+			expect(t, c, want, "GET", secondary) // only the primary has the outcome
+			expect(t, c, want, "GET", primary)
+			expect(t, c, "+OK", "MSET", primary, "next", secondary, "next")
+			expect(t, c, `["next" "next"]`, "MGET", primary, secondary)
+		})
+	}
+}
+
+// killAtCommit leaves a transaction on two groups whose proxy died just before or just after
+// the masters stored its commit record.
+func killAtCommit(t *testing.T, program string, m masters, committed bool, primary, secondary string) {
+	t.Helper()
+	startReady(t, program, m).Kill() // bootstraps under the masters' own addresses
+	network := &commitBreaker{delivers: committed}
+	var addrs []string
+	for _, r := range m {
+		addrs = append(addrs, network.listen(t, r.Addr()))
+	}
+	p := startProgram(t, program, addrs)
+	defer p.Kill()
+	if err := p.WaitReady(soon); err != nil {
+		t.Fatal(err)
+	}
+	c := dial(t, p.Addr)
+	c.Queue("MSET", primary, "set", secondary, "set")
+	if err := c.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	quorum := len(m)/2 + 1
+	eventually(t, soon, func() error {
+		sent := network.sent.Load()
+		intents, commits := min(m.storing(t, primary, "intent"), m.storing(t, secondary, "intent")), m.storing(t, primary, "commits")
+		if !sent || intents < quorum || committed && commits < quorum || !committed && commits > 0 {
+			return fmt.Errorf("commit sent: %v; %d masters have the intents and %d the commit record", sent, intents, commits)
+		}
+		return nil
+	})
+}
+
+// storing returns on how many masters the value of a group has a field of a transaction.
+func (m masters) storing(t *testing.T, group, field string) (n int) {
+	for _, r := range m {
+		if strings.Contains(do(t, r.Addr(), "HGET", group, "value"), `\"`+field+`\":`) {
+			n++
+		}
+	}
+	return n
+}
+
+// commitBreaker is a network in which a master falls silent when it is sent a commit record.
+type commitBreaker struct {
+	delivers bool // the master still gets the record
+	sent     atomic.Bool
+}
+
+// listen returns an address that leads to a master.
+func (b *commitBreaker) listen(t *testing.T, master string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		var silent atomic.Bool
+		for {
+			proxy, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go b.serve(proxy, master, &silent)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func (b *commitBreaker) serve(proxy net.Conn, addr string, silent *atomic.Bool) {
+	master, err := net.Dial("tcp", addr)
+	if err != nil {
+		_ = proxy.Close()
+		return
+	}
+	go copyIf(proxy, master, func([]byte) bool { return !silent.Load() })
+	var requests []byte
+	copyIf(master, proxy, func(data []byte) bool {
+		if requests = append(requests, data...); bytes.Contains(requests, []byte(`"commits":`)) {
+			silent.Store(true)
+			b.sent.Store(true)
+		}
+		return b.delivers || !silent.Load()
+	})
+}
+
+// copyIf copies the reads that pass a filter, and closes dst at the end.
+func copyIf(dst, src net.Conn, passes func([]byte) bool) {
+	defer func() { _ = dst.Close() }()
+	for buf := make([]byte, 16<<10); ; {
+		n, err := src.Read(buf)
+		if err == nil && passes(buf[:n]) {
+			_, err = dst.Write(buf[:n])
+		}
+		if err != nil {
+			return
+		}
+	}
+}

@@ -82,7 +82,7 @@ func TestChartIsThePlainManifests(t *testing.T) {
 // An upgrade changes only the default tag, the proxies' disruption budget and the readiness
 // probes: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
-	for _, release := range []string{harness.Format3Release, harness.LastRelease} {
+	for _, release := range []string{harness.Format3Release, harness.Format4Release, harness.LastRelease} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
 	}
 }
@@ -101,12 +101,12 @@ func checkChartUpgrade(t *testing.T, release string) {
 	} {
 		want := render(t, released, values)
 		for _, object := range want {
-			if masters, ok := object.(*appsv1.StatefulSet); ok {
+			if masters, ok := object.(*appsv1.StatefulSet); ok && release != harness.LastRelease {
 				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
 			}
 		}
 		proxy := &proxyPod(t, want).Containers[0]
-		proxy.Image = strings.Replace(proxy.Image, ":latest", ":"+chartVersion(t), 1)
+		proxy.Image = strings.Replace(proxy.Image, ":"+appVersion(t, released), ":"+chartVersion(t), 1)
 		if release == harness.Format3Release {
 			proxy.ReadinessProbe.HTTPGet.Path += "?any"
 			budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec

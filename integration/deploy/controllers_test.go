@@ -18,7 +18,7 @@ import (
 var withControllers = flag.Bool("controllers", false, "run the chart under the Kubernetes controllers; takes about seven minutes")
 
 // releaseWithoutSignal is the last release whose proxies do not mark the masters.
-const releaseWithoutSignal = "8f5a896"
+const releaseWithoutSignal = harness.Format4Release
 
 // TestControllers runs each scenario in a namespace of its own, all at once.
 func TestControllers(t *testing.T) {

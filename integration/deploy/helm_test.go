@@ -55,8 +55,13 @@ func render(t *testing.T, chart, values string, flags ...string) []any {
 // chartVersion returns the chart's appVersion.
 func chartVersion(t *testing.T) string {
 	t.Helper()
+	return appVersion(t, "helm")
+}
+
+func appVersion(t *testing.T, dir string) string {
+	t.Helper()
 	var chart struct{ AppVersion string }
-	must(t, yaml.Unmarshal([]byte(readFile(t, "helm/Chart.yaml")), &chart))
+	must(t, yaml.Unmarshal([]byte(readFile(t, filepath.Join(dir, "Chart.yaml"))), &chart))
 	return chart.AppVersion
 }
 

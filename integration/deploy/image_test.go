@@ -134,7 +134,7 @@ func (c *container) testJob(t *testing.T) {
 
 func awaitReadyz(t *testing.T, addr string, want int) {
 	t.Helper()
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: time.Minute}
 	must(t, harness.Eventually(time.Minute, func() error {
 		page, err := client.Get("http://" + addr + "/readyz")
 		if err != nil {

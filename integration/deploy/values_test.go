@@ -10,6 +10,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"sigs.k8s.io/yaml"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 func TestVersionsAgree(t *testing.T) {
@@ -24,6 +26,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 		"replicas: two":                       "replicas",
 		"image: {tag: 1.10}":                  "tag",
 		"master: {count: 5}":                  "'master'",
+		"networkpolicy: {enabled: true}":      "networkPolicy",
 		"masters: {cuont: 5}":                 "cuont",
 		"masters: {count: 0}":                 "count",
 		"tls: {only: true}":                   "tls.existingSecret",
@@ -32,6 +35,9 @@ func TestChartRejectsBadValues(t *testing.T) {
 
 		"env: {REDLOCK_METRICS_PASSWORD: }":      "env.REDLOCK_METRICS_PASSWORD has no value",
 		"env: {REDLOCK_LOCK_KEYS: ['a*', 'b*']}": `write "a*,b*"`,
+		"env: {REDLOCK_LOCK_KEYS: []}":           "env.REDLOCK_LOCK_KEYS is a list",
+		"env: {REDLOCK_LOCK_KEYS: }":             "env.REDLOCK_LOCK_KEYS has no value",
+		"env: {REDLOCK_UNIQUE_TOKENS: {job}}":    "is a map",
 		"env: {REDLOCK_REQUIREPASS: [secret]}":   "env.REDLOCK_REQUIREPASS is a list",
 		"env: {REDLOCK_DATA: {valueFrom: {}}}":   "use extraEnv",
 
@@ -44,6 +50,25 @@ func TestChartRejectsBadValues(t *testing.T) {
 		if _, err := helmTemplate(t, "helm", values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error naming %s", values, err, want)
 		}
+	}
+}
+
+// Each of these gave a working proxy with the chart and the binary of release 0.3.0.
+func TestChartAcceptsReleasedValues(t *testing.T) {
+	released := releasedChart(t, harness.Format4Release)
+	for name, values := range map[string]string{
+		"protocols":         "env: {REDLOCK_TLS_PROTOCOLS: [TLSv1.3]}",
+		"empty patterns":    "env: {REDLOCK_LOG_LOCKS: , REDLOCK_UNIQUE_TOKENS: {}, REDLOCK_WAIT: []}",
+		"empty name":        "env: {REDLOCK_QUORUM_NAME: }",
+		"unused settings":   "env: {REDLOCK_TLS_CERT_FILE: , REDLOCK_DATA_PASSWORD: , REDLOCK_SENTINEL_NAME: , REDLOCK_VERSION: [1]}",
+		"foreign variables": "env: {TEAM: , ZONES: [a], OWNER: {a: b}}",
+		"unknown keys":      "{common: &env {REDLOCK_MAX_TTL: 1h}, env: *env, nameOverride: ''}",
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := environment(proxyPod(t, render(t, "helm", values)).Containers[0])
+			checkYAML(t, got, toYAML(t, environment(proxyPod(t, render(t, released, values)).Containers[0])))
+			checkSettings(t, got)
+		})
 	}
 }
 
@@ -76,6 +101,7 @@ func TestChartWarnsAboutDoubtfulValues(t *testing.T) {
   env: {REDLOCK_REQUIREPASS: "012345", REDLOCK_MAXCLIENTS: 5, REDLOCK_MASTERS: null}}`: nil,
 		`{image: {tag: 7.0}, masters: {image: {tag: 8.0}},
   env: {REDLOCK_REQUIREPASS: 012345, REDLOCK_METRICS_PASSWORD: yes}}`: {"env.REDLOCK_METRICS_PASSWORD", "env.REDLOCK_REQUIREPASS", "image.tag", "masters.image.tag"},
+		`{x-pool: 1, common: 1, env: {REDLOCK_LOG_LOCKS: , REDLOCK_WAIT: []}}`: {"common", "env.REDLOCK_LOG_LOCKS"},
 		`{image: {repository: "x:1", tag: v2}, replicas: 3, replicaCount: 4,
   networkPolicy: {statusFrom: [{podSelector: {}}]}}`: {"image.tag", "replicas", "networkPolicy"},
 	} {

@@ -1,5 +1,6 @@
-# Unknown keys are rejected, except global, enabled (a parent chart's condition) and
-# x-* (for YAML anchors). Quote passwords and tags: YAML reads 012345 as 5349, 7.0 as 7.
+# Unknown keys within a section are rejected. At the top level they cause a warning, except
+# global, enabled (a parent chart's condition) and x-* (for YAML anchors).
+# Quote passwords and tags: YAML reads 012345 as 5349, 7.0 as 7.
 
 # Prefix of every object name: PREFIX-proxy, PREFIX-redis and the Secret PREFIX.
 # The default is "redlock", or "redlock-RELEASE" if another release in the namespace

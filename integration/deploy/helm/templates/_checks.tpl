@@ -16,15 +16,34 @@
 {{- end }}
 {{- end -}}
 
-{{/* Lists and maps are rendered as JSON, which the proxy reads only in a few lists. */}}
+{{/*
+Rejects a top-level key that differs from a known one only in case or a plural s. Other
+unknown keys can hold YAML anchors or a parent chart's condition. Argument: root context.
+*/}}
+{{- define "redlock.validateKeys" -}}
+{{- range $known := append (.Files.Get "files/defaults.yaml" | fromYaml | keys) "replicaCount" }}
+{{- range $key, $_ := omit $.Values $known }}
+{{- if eq (lower $key | trimSuffix "s") (lower $known | trimSuffix "s") }}
+{{- fail (printf "unknown key '%s': write %s, or x-%s if it only holds a YAML anchor" $key $known $key) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/*
+Lists, maps and null are rendered as JSON, which the proxy reads only in $lists. It also runs
+with a text such as "null" in $optional: as a name, as a pattern, or while the feature is off.
+*/}}
 {{- define "redlock.validateEnv" -}}
-{{- $lists := list "REDLOCK_MASTERS" "REDLOCK_WAIT" "REDLOCK_UNIQUE_TOKENS" "REDLOCK_METRICS_KEYS" "REDLOCK_LOG_LOCKS" }}
+{{- $lists := list "REDLOCK_MASTERS" "REDLOCK_WAIT" "REDLOCK_UNIQUE_TOKENS" "REDLOCK_METRICS_KEYS" "REDLOCK_LOG_LOCKS" "REDLOCK_TLS_PROTOCOLS" }}
+{{- $optional := "^REDLOCK_(UNIQUE_TOKENS|LOG_LOCKS|QUORUM_NAME|SENTINEL_(NAME|USER|PASSWORD_FILE)|TLS_.*_FILE|DATA_(PASSWORD|TLS_CA_CERT_FILE))$" }}
+{{- $ignored := list "REDLOCK_VERSION" "REDLOCK_HELP" "REDLOCK_PRINT_CONFIG" }}
 {{- range $name, $value := .env }}
 {{- if and (eq $name "REDLOCK_MASTERS") (not $value) }}
 {{- /* Empty in any form selects the chart's own masters. */}}
+{{- else if or (not (hasPrefix "REDLOCK_" $name)) (has $name $ignored) (and (not $value) (regexMatch $optional $name)) }}
 {{- else if kindIs "invalid" $value }}
 {{- fail (printf "env.%s has no value: give one, write \"\" for an empty one, or remove it" $name) }}
-{{- else if not (hasPrefix "REDLOCK_" $name) }}
 {{- else if and (kindIs "slice" $value) (eq $name "REDLOCK_LOCK_KEYS") }}
 {{- /* Joining it would change which keys are locks in the middle of a rollout. */}}
 {{- fail (printf "env.%s is a list: write %q. On a running system this changes which keys are locks: run REDLOCK MOVE DATA first, as in docs/migration.md" $name (join "," $value)) }}
@@ -71,8 +90,15 @@ a password. Argument: root context.
 {{- define "redlock.warnings" -}}
 {{- $v := include "redlock.values" . | fromYaml }}
 {{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml }}
+{{- range $key, $_ := omit $v "global" "enabled" "replicaCount" }}
+{{- if not (or (hasKey $defaults $key) (hasPrefix "x-" $key)) }}
+WARNING: {{ $key }} is not a value of this chart, and is ignored.
+{{- end }}
+{{- end }}
 {{- range $name, $value := $v.env }}
-{{- if and (regexMatch "(PASS|PASSWORD|USER|NAME|APPLICATION)$" $name) (not (kindIs "string" $value)) }}
+{{- if and (kindIs "invalid" $value) (ne $name "REDLOCK_MASTERS") }}
+WARNING: env.{{ $name }} has no value, so the proxy gets the text "null".
+{{- else if and (regexMatch "(PASS|PASSWORD|USER|NAME|APPLICATION)$" $name) (not (kindIs "string" $value)) }}
 WARNING: env.{{ $name }} is not a string. Quote it: YAML reads 012345 as 5349, and yes as true.
 {{- end }}
 {{- end }}

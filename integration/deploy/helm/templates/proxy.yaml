@@ -1,4 +1,5 @@
 {{- $v := include "redlock.values" . | fromYaml }}
+{{- include "redlock.validateKeys" . }}
 {{- include "redlock.validate" $v }}
 {{- $prefix := include "redlock.prefix" . }}
 {{- $name := print $prefix "-proxy" }}

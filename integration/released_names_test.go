@@ -60,8 +60,15 @@ func (o offered) add(prefix, pattern, text string) {
 func offeredBy(t *testing.T, program string) offered {
 	o := offered{}
 	o.addSettings(t, program)
+	if o["subcommand run"] {
+		o.addRunSettings(t, program)
+	}
 	m := startMasters(t, 3)
-	p := startReady(t, program, m, optionalFeatures(t)...)
+	flags := optionalFeatures(t)
+	if o["flag --metrics-keys"] {
+		flags = append(flags, "--metrics-keys", "lock:*")
+	}
+	p := startReady(t, program, m, flags...)
 	if o["flag --data"] { // a separate proxy, because it forwards INFO, COMMAND and CONFIG
 		o.addMetrics(t, startReady(t, program, m, dataBackendFlags(startRedis(t))...))
 	}
@@ -133,6 +140,15 @@ func (o offered) addSettings(t *testing.T, program string) {
 			o["variable "+variable] = true
 		}
 	}
+}
+
+func (o offered) addRunSettings(t *testing.T, program string) {
+	help, err := exec.Command(program, "run", "--help").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.add("flag run ", `(?m)^  (?:-\w,|   ) (--[\w-]+)`, string(help))
+	o.add("variable run ", `(REDLOCK_\w+)`, string(help))
 }
 
 func acceptsVariable(program, name string) bool {

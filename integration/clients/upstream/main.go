@@ -103,9 +103,9 @@ func tell(reports []report, verbose bool) error {
 	fmt.Print("| library | tests | pass on Redis | pass on the proxy | why not all |\n|---|--:|--:|--:|---|\n")
 	for _, r := range reports {
 		fmt.Println(r.row())
-		for _, test := range r.unexpected {
+		for _, problem := range r.unexpected {
 			wrong++
-			fmt.Fprintf(os.Stderr, "%s: %s passes on Redis and fails on the proxy\n", r.suite.name, test)
+			fmt.Fprintf(os.Stderr, "%s: %s\n", r.suite.name, problem)
 		}
 		if r.err != nil {
 			wrong++

@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -24,35 +22,49 @@ type suite struct {
 	dir           func() (string, error) // where its tests run
 	command       []string
 	startsRedis   bool // the tests start redis-server themselves
-	// known says why tests fail on the proxy, by a pattern of their names.
-	known map[string]string
+	expected      []expectedFailure
 }
 
-const busy = "they time the next grant, which waits for the padding of an expired lock"
+var potteryFailures = []expectedFailure{{
+	test:       "tests/test_redlock.py::TestRedlock::test_releaseunlockedlock_repr",
+	message:    `assert "ReleaseUnlockedLock\(.*socket_timeout=1,.*, redis_errors=\[\]\)" == "ReleaseUnlockedLock\(.*"`,
+	why:        "one expects the repr of an older redis-py",
+	onRedisToo: true,
+}}
+
+const shortDeadline = "the library gives up an acquire after its TTL of 5 ms"
+
+// redislockFailures occur on a busy machine, in the first acquire of each test.
+var redislockFailures = []expectedFailure{
+	{test: "TestLock_Refresh_retry_failure", message: `redislock_test\.go:242: context deadline exceeded`, why: shortDeadline},
+	{test: "TestLock_Refresh_expired", message: `redislock_test\.go:310: context deadline exceeded`, why: shortDeadline},
+	{test: "TestLock_Release_expired", message: `redislock_test\.go:321: context deadline exceeded`, why: shortDeadline},
+}
 
 func suites() []suite {
 	return []suite{
 		python("redis-py", "redis", "8.1.0", nil,
 			"tests/test_lock.py", "tests/test_asyncio/test_lock.py"),
-		python("pottery", "pottery", "3.0.1", map[string]string{"time_out": busy},
+		python("pottery", "pottery", "3.0.1", potteryFailures,
 			"tests/test_redlock.py", "tests/test_aioredlock.py"),
 		// Without Sentinel, and a server at a socket of its own.
 		python("django-redis", "django_redis", "7.0.0", nil, "tests/test_backend.py", "-k", "test_lock and not sentinel and not usock"),
 		pythonRedisLock(),
-		golang("bsm/redislock", "github.com/bsm/redislock", "0.10.0", false, map[string]string{"^Example$|expired$|Refresh_retry_failure$|retry_success$": busy}),
+		golang("bsm/redislock", "github.com/bsm/redislock", "0.10.0", false, redislockFailures),
 		ours("redlock", "5.0.0-beta.2", "node", nil, "node", "redlock.cjs"),
 		ours("celery-once", "3.0.1", "python", nil, ".venv-redis8/bin/python", "queue_once.py"),
 		golang("redsync", "github.com/go-redsync/redsync/v4", "4.18.1", true, nil),
 	}
 }
 
-// python is a suite for pytest that the source package of a library has.
-func python(name, source, version string, known map[string]string, args ...string) suite {
+// python is a suite for pytest that the source package of a library has. With -vv,
+// its summary does not shorten messages.
+func python(name, source, version string, expected []expectedFailure, args ...string) suite {
 	dir := filepath.Join(build, source+"-"+version)
 	return suite{
-		name: name, version: version, known: known, install: installPython,
+		name: name, version: version, expected: expected, install: installPython,
 		dir:     func() (string, error) { return dir, nil },
-		command: append([]string{"../venv/bin/python", "-m", "pytest", "-rA", "--tb=short", "-p", "no:cacheprovider", "-o", "addopts=", "-o", "asyncio_mode=auto"}, args...),
+		command: append([]string{"../venv/bin/python", "-m", "pytest", "-rA", "-vv", "--tb=short", "-p", "no:cacheprovider", "-o", "addopts=", "-o", "asyncio_mode=auto"}, args...),
 	}
 }
 
@@ -72,10 +84,10 @@ func installPython() error {
 
 // ours is a suite for a library whose package has none. It tests the same things, with
 // what the scenarios of its language have installed.
-func ours(name, version, language string, known map[string]string, program, file string) suite {
+func ours(name, version, language string, expected []expectedFailure, program, file string) suite {
 	dir := filepath.Join("clients", language)
 	return suite{
-		name: name, version: version, known: known,
+		name: name, version: version, expected: expected,
 		install: func() error { return run(dir, "env", "INSTALL_ONLY=1", "./run.sh") },
 		dir:     func() (string, error) { return dir, nil },
 		command: []string{program, filepath.Join("../upstream", file)},
@@ -83,7 +95,7 @@ func ours(name, version, language string, known map[string]string, program, file
 }
 
 // golang is a suite of a Go module.
-func golang(name, module, version string, startsRedis bool, known map[string]string) suite {
+func golang(name, module, version string, startsRedis bool, expected []expectedFailure) suite {
 	program, _ := filepath.Abs(filepath.Join(build, filepath.Base(name)+".test"))
 	source := func() (string, error) {
 		out, err := exec.Command("go", "mod", "download", "-json", module+"@v"+version).Output()
@@ -94,7 +106,7 @@ func golang(name, module, version string, startsRedis bool, known map[string]str
 		return got.Dir, err
 	}
 	return suite{
-		name: name, version: version, known: known, startsRedis: startsRedis, dir: source,
+		name: name, version: version, expected: expected, startsRedis: startsRedis, dir: source,
 		command: []string{program, "-test.v"},
 		install: func() error {
 			dir, err := source()
@@ -115,13 +127,7 @@ func run(dir, program string, args ...string) error {
 	return nil
 }
 
-// outcome is what came of a suite's tests on one server.
-type outcome struct {
-	passed, failed []string
-	output         string
-}
-
-// report is that on both, and which tests passed on Redis only.
+// report is a suite's outcome on both servers.
 type report struct {
 	suite
 	plain, proxy outcome
@@ -139,50 +145,13 @@ func (s suite) compare(env []string) (r report) {
 		return r
 	}
 	r.judge()
-	first := r.unexpected
-	if len(first) == 0 {
-		return r
-	}
-	// These tests count milliseconds: who fails for that does not fail twice.
-	if r.proxy, r.err = s.run(onProxy, env); r.err == nil {
-		r.judge()
-		r.unexpected = slices.DeleteFunc(r.unexpected, func(test string) bool { return !slices.Contains(first, test) })
-	}
 	return r
-}
-
-// judge finds the tests that pass on Redis only.
-func (r *report) judge() {
-	r.unexpected, r.reasons = nil, nil
-	for _, test := range r.plain.passed {
-		if slices.Contains(r.proxy.passed, test) {
-			continue
-		}
-		if why := r.why(test); why == "" {
-			r.unexpected = append(r.unexpected, test)
-		} else if !slices.Contains(r.reasons, why) {
-			r.reasons = append(r.reasons, why)
-		}
-	}
-}
-
-// why is the known reason for a test to fail on the proxy.
-func (s suite) why(test string) string {
-	for pattern, why := range s.known {
-		if regexp.MustCompile(pattern).MatchString(test) {
-			return why
-		}
-	}
-	return ""
 }
 
 func (r *report) row() string {
 	return fmt.Sprintf("| %s %s | %d | %d | %d | %s |", r.suite.name, r.version,
 		len(r.plain.passed)+len(r.plain.failed), len(r.plain.passed), len(r.proxy.passed), strings.Join(r.reasons, "; "))
 }
-
-// ended finds how a test ended, in the output of go test and of pytest.
-var ended = regexp.MustCompile(`(?m)^(?:--- )?(PASS|FAIL|ERROR)(?:ED)?:? (\S+)`)
 
 func (s suite) run(server string, env []string) (o outcome, err error) {
 	dir, err := s.dir()
@@ -200,14 +169,7 @@ func (s suite) run(server string, env []string) (o outcome, err error) {
 	tooLong := time.AfterFunc(5*time.Minute, func() { cmd.Process.Signal(os.Interrupt) })
 	defer tooLong.Stop()
 	out, _ := cmd.CombinedOutput() // that tests fail is no error
-	o.output = string(out)
-	for _, m := range ended.FindAllStringSubmatch(o.output, -1) {
-		if m[1] == "PASS" {
-			o.passed = append(o.passed, m[2])
-		} else {
-			o.failed = append(o.failed, m[2])
-		}
-	}
+	o = parseOutcome(string(out))
 	if len(o.passed) == 0 {
 		return o, fmt.Errorf("no test passed on %s\n%s", server, o.output)
 	}

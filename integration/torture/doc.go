@@ -7,7 +7,7 @@
 //	go run ./torture -seconds 300 -any-loss   # a majority may lose its memory
 //	go run ./torture -maintenance             # rolling restarts as the manual describes them
 //	go run ./torture -planted                 # are planted bugs noticed?
-//	go run ./torture -quick                   # a bit of everything, for CI
+//	go run ./torture -quick                   # a bit of everything
 //
 // Real redis-servers and real proxies run, with a network of its own between
 // each two of them. While masters are stopped, killed, emptied, set to another
@@ -29,12 +29,16 @@
 // With -maintenance there are no faults. Masters and proxies restart in turn, while clients
 // use locks with a TTL of an hour. No lock may be lost or revived, without any exemption.
 //
-// The seed decides the order of faults. Processes run as they please, so a seed
+// Every excused outcome needs evidence and has a ceiling (package excuse). A history whose
+// check times out is undecided, and at most 1% of a workload's histories may be.
+//
+// The first line of output is the seed, which -seed sets.
+// It decides the faults and their lengths. Processes run as they please, so a seed
 // does not give the same run again; the report of a violation has what is
 // needed: faults, history of the lock, what each master executed, and the
 // proxies' logs.
 //
-// The exit code is 1 if anything was violated, or a planted bug not noticed, and
-// 2 if the harness failed. Partitions take root, ip and iptables; without them
+// The exit code is 1 if anything was violated, a ceiling exceeded or a planted bug not noticed,
+// and 2 if the harness failed. Partitions take root, ip and iptables; without them
 // they are reported as not run, which is a failure if CI is set.
 package main

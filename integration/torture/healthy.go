@@ -11,6 +11,7 @@ import (
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/caller"
+	"redlock-proxy/integration/torture/internal/excuse"
 )
 
 const (
@@ -62,7 +63,7 @@ func (t *trial) contend() error {
 	all := slices.Concat(stalls...)
 	for _, f := range failures {
 		if slices.ContainsFunc(all, func(s stall) bool { return s.from <= f.Arrived && f.Sent <= s.to }) {
-			t.crew.Exempt("error while a server was stalled")
+			t.ledger.Excuses.Excuse(caller.ContendedCommands, excuse.StalledServer)
 		} else {
 			t.ledger.Violate(f.Key, "on healthy masters, "+f.What)
 		}

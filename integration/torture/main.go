@@ -52,7 +52,7 @@ func main() {
 func run() error {
 	var o options
 	seconds := flag.Float64("seconds", 60, "length of the faults")
-	flag.Uint64Var(&o.seed, "seed", rand.Uint64(), "what decides the order of faults; the run itself is never the same twice")
+	flag.Uint64Var(&o.seed, "seed", rand.Uint64(), "seed of the faults and the clients' commands, random by default; timing still differs between runs")
 	flag.IntVar(&o.masters, "masters", 3, "number of masters")
 	flag.IntVar(&o.proxies, "proxies", 3, "number of proxies")
 	flag.BoolVar(&o.anyLoss, "any-loss", false, "masters lose their memory in any number at once, and proxies do not end")
@@ -67,8 +67,9 @@ func run() error {
 	flag.BoolVar(&o.hasty, "hasty", false, "with -maintenance: stop the next master as soon as all vote, without healthcheck --ok-to-stop")
 	planted := flag.Bool("planted", false, "plant bugs in the product, one after the other, and see whether each is noticed")
 	only := flag.String("bug", "", "with -planted: only bugs whose name contains this")
-	quick := flag.Bool("quick", false, "for CI: about two minutes in all, each kind of fault, a rolling restart, and a few planted bugs")
+	quick := flag.Bool("quick", false, "about two minutes in all, each kind of fault, a rolling restart, and a few planted bugs")
 	flag.Parse()
+	fmt.Printf("torture -seed %d\n", o.seed)
 	o.length = time.Duration(*seconds * float64(time.Second))
 
 	dir, err := os.MkdirTemp("", "redlock-torture")
@@ -105,7 +106,7 @@ func (o options) honest() error {
 // judge prints the result of a trial that must have no violation.
 func (r *result) judge() error {
 	r.print(os.Stdout)
-	if len(r.violations) > 0 {
+	if r.failed() {
 		return errFound
 	}
 	if r.grants == 0 && len(r.checked) == 0 {

@@ -81,7 +81,7 @@ func (m *maintenance) run() (*result, error) {
 	}
 	r := m.result(m.restarts)
 	r.errorRate = fmt.Sprintf("%d of %d commands under load, %.4f%%", failed, sent, 100*float64(failed)/float64(sent))
-	if len(r.violations) > 0 {
+	if r.failed() {
 		return r, m.writeReport(r)
 	}
 	return r, nil

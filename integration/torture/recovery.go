@@ -65,14 +65,7 @@ func (t *trial) allVote() error {
 }
 
 func (t *trial) remove(key string) error {
-	reply, err := harness.Do(t.stage.Proxies[0].Addr, "DEL", key)
-	if err == nil && !strings.HasPrefix(reply, ":") {
-		err = fmt.Errorf("DEL %s: %s", key, reply)
-	}
-	if reply == ":1" && strings.HasPrefix(key, caller.Locks) {
-		t.crew.Exempt("lock reappeared, or was left, after its history")
-	}
-	return err
+	return t.crew.Remove(key, func(args ...string) (string, error) { return harness.Do(t.stage.Proxies[0].Addr, args...) })
 }
 
 func (t *trial) check(what string, within time.Duration, check func() error) {

@@ -23,6 +23,8 @@ type result struct {
 	replies    map[string]map[string]int
 	checked    map[string]int
 	violations []ledger.Violation
+	excused    []string
+	exceeded   []string // ceilings; no violations, so they never count as finding a planted bug
 	notRun     string
 	errorRate  string // of a maintenance run
 	report     string // file, empty if there was nothing to write
@@ -30,11 +32,14 @@ type result struct {
 
 func (t *trial) result(faults map[string]int) *result {
 	r := &result{options: t.options, grants: t.ledger.Grants(), faults: faults, replies: t.crew.Replies(), checked: t.crew.Checked(), violations: t.ledger.Violations()}
+	r.excused, r.exceeded = t.ledger.Excuses.Report()
 	if t.noNamespaces != "" {
 		r.notRun = "partitions: " + t.noNamespaces
 	}
 	return r
 }
+
+func (r *result) failed() bool { return len(r.violations)+len(r.exceeded) > 0 }
 
 func (r *result) print(w io.Writer) {
 	fmt.Fprintf(w, "seed %d, %v, %d masters, %d proxies, op-timeout %v", r.seed, r.length, r.masters, r.proxies, r.opTimeout)
@@ -62,13 +67,19 @@ func (r *result) print(w io.Writer) {
 	for _, what := range slices.Sorted(maps.Keys(r.checked)) {
 		fmt.Fprintf(w, "  %5d %s\n", r.checked[what], what)
 	}
+	for _, line := range r.excused {
+		fmt.Fprintln(w, "not passed:", line)
+	}
+	for _, line := range r.exceeded {
+		fmt.Fprintln(w, "OVER THE CEILING:", line)
+	}
 	for _, v := range r.violations[:min(len(r.violations), 20)] {
 		fmt.Fprintf(w, "VIOLATION at %.4f s, %s: %s\n", v.At.Seconds(), v.Key, v.What)
 	}
 	if r.report != "" {
 		fmt.Fprintf(w, "report: %s\n", r.report)
 	}
-	if len(r.violations) == 0 {
+	if !r.failed() {
 		fmt.Fprintln(w, "no violation")
 	}
 }

@@ -73,7 +73,7 @@ func (t *trial) run() (_ *result, err error) {
 		}
 		return nil, fmt.Errorf("faults that never happened in %v: %s; see %s", t.length+mostPatience, strings.Join(missing, ", "), r.report)
 	}
-	if len(r.violations) > 0 {
+	if r.failed() {
 		err = t.writeReport(r)
 	}
 	return r, err

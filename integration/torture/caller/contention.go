@@ -13,6 +13,9 @@ const (
 	contendedKeys = 8
 )
 
+// ContendedCommands is the population that [Crew.Contend] counts.
+const ContendedCommands = "contended commands"
+
 // Failure is a command that got an error or no reply.
 type Failure struct {
 	Key, What     string
@@ -40,7 +43,8 @@ func (c *Crew) Contend(length time.Duration) (failures []Failure) {
 			} else {
 				client.send(keys[elapsed*contendedKeys/length], allVerbs[client.rand.IntN(len(allVerbs))])
 			}
-			c.tally("contended commands")
+			c.tally(ContendedCommands)
+			c.Ledger.Excuses.Count(ContendedCommands)
 		}
 	})
 	return failures

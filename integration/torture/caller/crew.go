@@ -37,6 +37,7 @@ type Crew struct {
 	Faults atomic.Bool // they have begun
 
 	callers, mixedKeys atomic.Int64
+	lockHistories      sync.Map // []linear.Op by key
 
 	mu       sync.Mutex
 	replies  map[string]map[string]int // by command, by kind of reply
@@ -159,15 +160,16 @@ func (c *Crew) Replies() map[string]map[string]int {
 	return c.replies
 }
 
-// Checked returns how often each check ran, and how often each exemption was used.
+// Checked returns how often each check ran.
 func (c *Crew) Checked() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.checked
 }
 
-// Exempt counts a deviation that is no violation.
-func (c *Crew) Exempt(reason string) { c.tally("exempt: " + reason) }
+// disturbed reports whether a master may have been slow or silent during a command. A proxy
+// stops waiting for a master, and retries a grant, after a quarter of its timeout.
+func (c *Crew) disturbed(r reply) bool { return c.Faults.Load() || r.arrived-r.sent >= c.OpTimeout/4 }
 
 func (c *Crew) tally(what string) {
 	c.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/integration/torture/internal/excuse"
 	"redlock-proxy/integration/torture/linear"
 )
 
@@ -17,7 +18,7 @@ const (
 	historyTTL     = 30 * time.Second // nothing expires
 	historyLength  = 1200 * time.Millisecond
 	historyClients = 4
-	checkTimeout   = 2 * time.Second
+	checkTimeout   = 10 * time.Second
 )
 
 // runHistories lets a few clients use one lock for a short time, again and
@@ -39,6 +40,7 @@ func (c *Crew) runHistories(ctx context.Context) {
 			wg.Go(func() { w.live(ctx) })
 		}
 		wg.Wait()
+		c.lockHistories.Store(key, ops)
 		result, limit := linear.CheckLock(ops, c.copiesOf(key), checkTimeout)
 		c.judge(Locks, key, result, limit)
 	}
@@ -48,15 +50,26 @@ func (c *Crew) copiesOf(key string) linear.Copied {
 	return func(token string, after time.Duration) bool { return c.Copied(key, token, c.Ledger.Start().Add(after)) }
 }
 
+var reasons = map[linear.Limit]excuse.Reason{
+	linear.DeniedByAttempt:   excuse.DeniedByAttempt,
+	linear.ConcurrentDeletes: excuse.ConcurrentDeletes,
+	linear.RolledBack:        excuse.RolledBack,
+	linear.Leftover:          excuse.DeletedLeftover,
+	linear.Reappeared:        excuse.Reappeared,
+}
+
+func histories(workload string) string { return workload + " histories" }
+
 // judge records the result of checking a history.
 func (c *Crew) judge(workload, key string, result linear.Result, limit linear.Limit) {
+	c.Ledger.Excuses.Count(histories(workload))
 	switch {
 	case result == linear.Impossible:
-		c.Ledger.Violate(key, "no order of these operations explains their replies")
+		c.Ledger.Violate(key, "the history is not linearizable, and no order was found within the known limits")
 	case result == linear.Undecided:
-		c.tally(workload + " histories undecided")
+		c.Ledger.Excuses.Excuse(histories(workload), excuse.Undecided)
 	case limit != linear.None:
-		c.Exempt(limit.String())
+		c.Ledger.Excuses.Excuse(histories(workload), reasons[limit])
 	default:
 		c.tally(workload + " histories linearizable")
 	}
@@ -117,7 +130,7 @@ func (w *witness) release(token string, loose bool) {
 // ask sends a command through any proxy and notes what came of it.
 func (w *witness) ask(kind linear.Kind, token string, loose bool, args []string) linear.Op {
 	r := w.do(w.rand.IntN(len(w.crew.Proxies)), w.key, args...)
-	op := linear.Op{Kind: kind, Token: token, Loose: loose, Sent: r.sent, Arrived: r.arrived, Known: r.known(), Yes: r.yes()}
+	op := linear.Op{Kind: kind, Token: token, Loose: loose, Sent: r.sent, Arrived: r.arrived, Known: r.known(), Yes: r.yes(), Disturbed: w.crew.disturbed(r)}
 	if kind == linear.Read && op.Known && r.text != "$-1" {
 		op.Value, _ = strconv.Unquote(r.text)
 	}

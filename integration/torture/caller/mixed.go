@@ -87,8 +87,7 @@ func (c *caller) send(key *mixedKey, verb linear.Verb) linear.Command {
 	command := linear.Command{Verb: verb, Value: key.written.Add(valueGap), Expected: key.seen.Load()}
 	r := c.do(c.proxy(), key.name, arguments(key.name, &command)...)
 	command.Sent, command.Arrived, command.Known = r.sent, r.arrived, r.known()
-	// A proxy stops waiting for a master, and retries a grant, after a quarter of its timeout.
-	command.Disturbed = c.crew.Faults.Load() || r.arrived-r.sent >= c.crew.OpTimeout/4
+	command.Disturbed = c.crew.disturbed(r)
 	if !r.known() {
 		return command
 	}

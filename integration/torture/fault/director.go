@@ -71,7 +71,7 @@ type turn struct {
 
 // pause waits between from and to, or until the end.
 func (t *turn) pause(from, to time.Duration) {
-	timer := time.NewTimer(from + rand.N(to-from+1))
+	timer := time.NewTimer(from + time.Duration(t.rand.Int64N(int64(to-from+1))))
 	defer timer.Stop()
 	select {
 	case <-timer.C:

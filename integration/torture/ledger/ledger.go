@@ -26,6 +26,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"redlock-proxy/integration/torture/internal/excuse"
 )
 
 // Tolerance is how long a proxy may take to write what it has found to hold.
@@ -33,6 +35,8 @@ const Tolerance = 20 * time.Millisecond
 
 // Ledger is safe for concurrent use. All times are since its start.
 type Ledger struct {
+	Excuses excuse.Tally
+
 	start  time.Time
 	stalls stalls
 
@@ -84,6 +88,8 @@ type Hold struct {
 	From       time.Duration
 	sent       time.Duration // of the acquire
 	until      time.Duration // by the promise, or when it was deleted; guarded by l.mu
+	promised   time.Duration // until, if the machine had not stalled; guarded by l.mu
+	excused    bool          // guarded by l.mu
 	visible    time.Duration // until when it can be read and extended; guarded by l.mu
 	gone       time.Duration // when it was given up; guarded by l.mu
 }
@@ -94,7 +100,8 @@ func (h *Hold) end() time.Duration { return min(h.until, h.gone) }
 // Grant notes a lock that a client was given, and checks it against all others.
 func (l *Ledger) Grant(client, name, token string, ttl time.Duration, sent, arrived time.Duration) *Hold {
 	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, sent: sent, visible: sent + ttl, gone: forEver}
-	h.until = l.until(ttl, sent, arrived)
+	h.until, h.promised = l.until(ttl, sent, arrived), promise(ttl, sent, arrived)
+	l.Excuses.Count(holds)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.grants++
@@ -110,14 +117,31 @@ func (l *Ledger) Grant(client, name, token string, ttl time.Duration, sent, arri
 // compare looks whether anybody else has what h has. l.mu is held.
 func (l *Ledger) compare(k *key, h *Hold) {
 	for _, o := range k.holds {
-		if o == h || o.end() <= h.From || h.end() <= o.From {
-			continue
-		}
 		from, to := max(o.From, h.From), min(o.end(), h.end())
-		if from == to || k.lateRelease(o, from) || k.lateRelease(h, from) {
-			continue
+		switch {
+		case o == h || from >= min(o.promised, o.gone, h.promised, h.gone):
+		case from >= o.end():
+			o.excuse(excuse.StalledGrant)
+		case from >= h.end():
+			h.excuse(excuse.StalledGrant)
+		case k.lateRelease(o, from):
+			o.excuse(excuse.LateRelease)
+		case k.lateRelease(h, from):
+			h.excuse(excuse.LateRelease)
+		default:
+			l.violate(h.Key, fmt.Sprintf("two holders for %v: %v and %v", to-from, o, h))
 		}
-		l.violate(h.Key, fmt.Sprintf("two holders for %v: %v and %v", to-from, o, h))
+	}
+}
+
+// holds is the population of the ledger's own excuses.
+const holds = "locks"
+
+// excuse counts a lock that ended early, once. l.mu is held.
+func (h *Hold) excuse(r excuse.Reason) {
+	if !h.excused {
+		h.excused = true
+		h.l.Excuses.Excuse(holds, r)
 	}
 }
 
@@ -126,6 +150,10 @@ func (l *Ledger) until(ttl, sent, arrived time.Duration) time.Duration {
 	if l.stalls.during(sent, arrived) {
 		return sent + ttl
 	}
+	return promise(ttl, sent, arrived)
+}
+
+func promise(ttl, sent, arrived time.Duration) time.Duration {
 	return max(sent, arrived-Tolerance) + ttl
 }
 
@@ -141,7 +169,8 @@ func (h *Hold) GiveUp() {
 func (h *Hold) Extending(ttl time.Duration) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	h.until, h.visible = min(h.until, h.l.Now()+ttl), min(h.visible, h.l.Now()+ttl)
+	end := h.l.Now() + ttl
+	h.until, h.promised, h.visible = min(h.until, end), min(h.promised, end), min(h.visible, end)
 }
 
 // Extended notes that the extend succeeded.
@@ -151,6 +180,7 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 	defer h.l.mu.Unlock()
 	h.l.grants++
 	h.until, h.visible = max(h.until, until), max(h.visible, sent+ttl)
+	h.promised = max(h.promised, promise(ttl, sent, arrived))
 	k := h.l.key(h.Key)
 	for _, s := range k.erased {
 		h.erase(s)
@@ -162,7 +192,11 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 func (h *Hold) Denied(sent, arrived time.Duration, what string) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	if h.From <= sent && arrived < min(h.until, h.visible-time.Millisecond) && !h.l.key(h.Key).lateRelease(h, arrived) {
+	switch {
+	case sent < h.From || arrived >= min(h.until, h.visible-time.Millisecond):
+	case h.l.key(h.Key).lateRelease(h, arrived):
+		h.excuse(excuse.LateRelease)
+	default:
 		h.l.violate(h.Key, fmt.Sprintf("%s, sent at %s and answered at %s, to %v", what, clock(sent), clock(arrived), h))
 	}
 }
@@ -203,6 +237,9 @@ const forEver = time.Duration(1<<63 - 1)
 func (h *Hold) erase(s span) {
 	if h.sent <= s.to && s.from < h.until {
 		h.until = max(s.from, h.From)
+	}
+	if h.sent <= s.to && s.from < h.promised {
+		h.promised = max(s.from, h.From)
 	}
 }
 

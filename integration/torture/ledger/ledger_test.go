@@ -56,6 +56,9 @@ func TestAStallOfTheMachineIsNotHeldAgainstAnybody(t *testing.T) {
 	l.Grant("a", "k", "1", time.Second, now, now+300*ms)
 	l.Grant("b", "k", "2", time.Second, now+1100*ms, now+1101*ms)
 	violated(t, l, "")
+	if got, _ := l.Excuses.Report(); len(got) != 1 || !strings.Contains(got[0], "stall of the machine: 1 of 2") {
+		t.Errorf("got %q, want one lock excused by the stall", got)
+	}
 	l.Grant("c", "k", "3", time.Second, now+1500*ms, now+1501*ms)
 	violated(t, l, "two holders")
 }

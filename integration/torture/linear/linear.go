@@ -7,11 +7,10 @@
 // was released before, a release that was answered has happened.
 //
 // What was not answered, or with an error, may have happened at any later time,
-// or not at all. An acquire of that kind may have happened and been undone. An
-// acquire that was told "held" says nothing about the lock: contenders that meet
-// a split vote, or the leftover of a failed attempt, give way as well. And a read
-// that saw the token of such a contender while that was still trying says nothing
-// either: a majority had its copies, which it did not know yet when it gave way.
+// or not at all. An acquire of that kind may have happened and been undone.
+//
+// A history without such an order is checked again with each [Limit]. It is excused only if
+// one of those searches finds an order; a search that times out excuses nothing.
 //
 // [CheckMixed] does the same for a key that is also overwritten and incremented.
 package linear
@@ -46,7 +45,8 @@ type Op struct {
 	Value         string // of a Read: the token of the holder, empty if it is free
 	// Loose says that the reply is no evidence: the token was not certainly
 	// granted, or may have been released already.
-	Loose bool
+	Loose     bool
+	Disturbed bool // a master may have been slow or silent
 }
 
 // Result of a check.
@@ -59,38 +59,27 @@ const (
 	Undecided // it would take too long to find out
 )
 
-// most is how many unanswered operations a history may have to be decided.
-const most = 24
-
 // Check looks for an order.
 func Check(history []Op, timeout time.Duration) Result {
-	history = withoutGlimpses(history)
+	history = withoutUnobserved(history)
 	var ops []porcupine.Operation
-	open := 0
 	released := make(map[string]bool) // tokens whose release may happen at any time
 	for _, op := range history {
 		if op.Known && !op.Loose {
-			if op.Kind != Acquire || op.Yes {
-				ops = append(ops, operation(op, int64(op.Arrived)))
-			}
+			ops = append(ops, operation(op, int64(op.Arrived)))
 			continue
 		}
 		if op.Kind == Read || op.Kind == Extend || op.Kind == Acquire && op.Known {
 			continue // changes nothing
 		}
 		if op.Kind == Acquire {
-			open++
 			ops = append(ops, operation(op, math.MaxInt64))
 			op.Kind, released[op.Token] = Release, false // each attempt has its own rollback
 		}
 		if !released[op.Token] {
-			open++
 			ops = append(ops, operation(op, math.MaxInt64))
 		}
 		released[op.Token] = true
-	}
-	if open > most {
-		return Undecided
 	}
 	// Each operation that is open is a client of its own: it overlaps with what
 	// its client did later.
@@ -100,35 +89,76 @@ func Check(history []Op, timeout time.Duration) Result {
 	return search(lock.ToModel(), ops, timeout)
 }
 
-// CheckLock is [Check] that allows [RolledBack] and [Reappeared], and reports the last that it needed.
+// withoutUnobserved keeps the search small. It leaves out the operations on a token that was
+// neither granted nor read and whose acquire has an unknown outcome, and the denials which that
+// acquire may have caused.
+func withoutUnobserved(history []Op) []Op {
+	observed, unobserved, first := map[string]bool{}, map[string]bool{}, never
+	for _, op := range history {
+		observed[op.Value] = true
+		if op.Yes && !op.Loose {
+			observed[op.Token] = true
+		}
+	}
+	for _, op := range history {
+		if op.Kind == Acquire && !op.Known && !observed[op.Token] {
+			unobserved[op.Token], first = true, min(first, op.Sent)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(history), func(op Op) bool { return unobserved[op.Token] || op.denied() && first <= op.Arrived })
+}
+
+func (op Op) denied() bool { return op.Kind == Acquire && op.Known && !op.Yes }
+
+// CheckLock is [Check] that allows [DeniedByAttempt], [RolledBack] and [Reappeared], and reports
+// the last that it needed.
 func CheckLock(history []Op, copied Copied, timeout time.Duration) (Result, Limit) {
-	if result := Check(history, timeout); result != Impossible {
-		return result, None
+	return escalate(func(limit Limit) Result {
+		ops := slices.DeleteFunc(slices.Clone(history), func(op Op) bool {
+			return slices.ContainsFunc(history, func(attempt Op) bool { return limit.explains(attempt, op) })
+		})
+		if limit == Reappeared {
+			ops = append(ops, lateCopies(history, copied)...)
+		}
+		return Check(ops, timeout)
+	}, DeniedByAttempt, RolledBack, Reappeared)
+}
+
+// explains reports whether the copies of an acquire that did not hold the lock explain a reply.
+func (l Limit) explains(attempt, op Op) bool {
+	if attempt.Kind != Acquire || attempt == op || attempt.Sent > op.Arrived {
+		return false
 	}
-	history = withoutRetried(history)
-	if result := Check(history, timeout); result != Impossible {
-		return result, RolledBack
+	overlaps := op.Sent < attempt.Arrived
+	if op.denied() {
+		return l >= DeniedByAttempt && (overlaps || op.Disturbed)
 	}
+	return l >= RolledBack && op.Kind == Read && op.Value == attempt.Token && overlaps && (!attempt.Yes || attempt.Disturbed)
+}
+
+// lateCopies returns a possible acquire for each token that a master was sent after its release.
+func lateCopies(history []Op, copied Copied) []Op {
 	returns := make(map[string]Op)
 	for _, op := range history {
 		if _, found := returns[op.Token]; !found && op.Kind == Release && copied(op.Token, op.Sent) {
 			returns[op.Token] = Op{Kind: Acquire, Token: op.Token, Sent: op.Sent}
 		}
 	}
-	if result := Check(slices.AppendSeq(slices.Clone(history), maps.Values(returns)), timeout); result != Impossible {
-		return result, Reappeared
-	}
-	return Impossible, None
+	return slices.Collect(maps.Values(returns))
 }
 
-// withoutRetried leaves out reads that saw the token of an unanswered acquire. A grant that is too
-// late is rolled back, and retried in Redlock or in the register.
-func withoutRetried(history []Op) []Op {
-	return slices.DeleteFunc(slices.Clone(history), func(read Op) bool {
-		return read.Kind == Read && slices.ContainsFunc(history, func(op Op) bool {
-			return op.Kind == Acquire && op.Token == read.Value && read.Sent < op.Arrived && op.Sent < read.Arrived
-		})
-	})
+// escalate checks a history strictly and, if it is impossible, with each limit until one
+// yields an order.
+func escalate(check func(Limit) Result, limits ...Limit) (Result, Limit) {
+	if result := check(None); result != Impossible {
+		return result, None
+	}
+	for _, limit := range limits {
+		if check(limit) == Fine {
+			return Fine, limit
+		}
+	}
+	return Impossible, None
 }
 
 func search(model porcupine.Model, ops []porcupine.Operation, timeout time.Duration) Result {
@@ -183,15 +213,4 @@ func states(possible bool, state string) []any {
 		return nil
 	}
 	return []any{state}
-}
-
-// withoutGlimpses leaves out reads that saw the token of an acquire which gave
-// way while they were under way.
-func withoutGlimpses(history []Op) []Op {
-	return slices.DeleteFunc(slices.Clone(history), func(read Op) bool {
-		return read.Kind == Read && slices.ContainsFunc(history, func(op Op) bool {
-			return op.Kind == Acquire && op.Known && !op.Yes && op.Token == read.Value &&
-				op.Sent < read.Arrived && read.Sent < op.Arrived
-		})
-	})
 }

@@ -22,8 +22,6 @@ func TestCheck(t *testing.T) {
 	}{
 		{"one after the other", []Op{op(Acquire, "a", 1, 2, true), op(Release, "a", 3, 4, true), op(Acquire, "b", 5, 6, true)}, Fine},
 		{"two at a time", []Op{op(Acquire, "a", 1, 2, true), op(Acquire, "b", 3, 4, true)}, Impossible},
-		{"a held acquire says nothing", []Op{op(Acquire, "a", 1, 2, false)}, Fine},
-		{"a read of one that gives way meanwhile", []Op{op(Acquire, "a", 1, 4, false), read("a", 2, 3)}, Fine},
 		{"a read of one that gave way before", []Op{op(Acquire, "a", 1, 2, false), read("a", 3, 4)}, Impossible},
 		{"a read of the holder", []Op{op(Acquire, "a", 1, 2, true), read("a", 3, 4)}, Fine},
 		{"a read of what was released", []Op{op(Acquire, "a", 1, 2, true), op(Release, "a", 3, 4, true), read("a", 5, 6)}, Impossible},
@@ -37,7 +35,7 @@ func TestCheck(t *testing.T) {
 		{"a lost release that happened later", []Op{op(Acquire, "a", 1, 2, true), lost(Release, "a", 3, 4), read("a", 5, 6), read("", 7, 8)}, Fine},
 		{"a loose reply", []Op{op(Acquire, "b", 1, 2, true), {Kind: Release, Token: "a", Sent: 3, Arrived: 4, Known: true, Yes: true, Loose: true}}, Fine},
 	} {
-		if got := Check(tt.history, time.Second); got != tt.want {
+		if got := Check(tt.history, noTimeout); got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}
 	}

@@ -108,7 +108,7 @@ func (c *Command) run(value int64) (next, reply int64) {
 // CheckMixed checks the history of one key, in which nothing expires. It also returns the last
 // limit that it had to allow.
 func CheckMixed(history []Command, copied Copied, timeout time.Duration) (Result, Limit) {
-	for limit := None; limit <= Reappeared; limit++ {
+	return escalate(func(limit Limit) Result {
 		all := slices.Concat(history, rollbacks(history))
 		if limit == Reappeared {
 			all = append(all, reappearances(history, copied)...)
@@ -120,11 +120,8 @@ func CheckMixed(history []Command, copied Copied, timeout time.Duration) (Result
 				ops = append(ops, porcupine.Operation{ClientId: i, Input: in, Call: int64(c.Sent), Return: int64(c.end())})
 			}
 		}
-		if result := search(limit.model(), ops, timeout); result != Impossible {
-			return result, limit
-		}
-	}
-	return Impossible, None
+		return search(limit.model(), ops, timeout)
+	}, DeniedByAttempt, ConcurrentDeletes, RolledBack, Leftover, Reappeared)
 }
 
 // input is a command, and whether it may have had its reply without any effect.

@@ -44,7 +44,7 @@ func TestCheckMixed(t *testing.T) {
 		{"returns without a late copy", []Command{slow(do(Del, 0, 1, 51, 52)), do(Get, 0, 10, 60, 61)}, Impossible, None},
 		{"returns over the next holder", []Command{slow(del), do(SetNX, 20, 1, 5, 6), do(Get, 0, 10, 60, 61)}, Impossible, None},
 	} {
-		got, limit := CheckMixed(append(tt.history, do(SetNX, 10, 1, 1, 2)), copiedAt("10", 50), time.Minute)
+		got, limit := CheckMixed(append(tt.history, do(SetNX, 10, 1, 1, 2)), copiedAt("10", 50), noTimeout)
 		if got != tt.want || limit != tt.limit {
 			t.Errorf("%s: got %v with %q, want %v with %q", tt.name, got, limit, tt.want, tt.limit)
 		}
@@ -69,7 +69,7 @@ func TestReleasedLockMayReappearOnlyAfterALateCopy(t *testing.T) {
 		{"another token copied", released, copiedAt("b", 7), Impossible},
 		{"the next holder has the lock", taken, copiedAt("a", 7), Impossible},
 	} {
-		if got, limit := CheckLock(tt.history, tt.copied, time.Minute); got != tt.want || (limit == Reappeared) != (got == Fine) {
+		if got, limit := CheckLock(tt.history, tt.copied, noTimeout); got != tt.want || (limit == Reappeared) != (got == Fine) {
 			t.Errorf("%s: got %v with %q, want %v", tt.name, got, limit, tt.want)
 		}
 	}
@@ -78,11 +78,11 @@ func TestReleasedLockMayReappearOnlyAfterALateCopy(t *testing.T) {
 func TestAttemptMayVanishOnlyBeforeItsReply(t *testing.T) {
 	for answered, want := range map[time.Duration]Result{2: Impossible, 9: Fine} {
 		history := []Op{
-			{Kind: Acquire, Token: "a", Sent: 1, Arrived: answered, Known: true, Yes: true},
+			{Kind: Acquire, Token: "a", Sent: 1, Arrived: answered, Known: true, Yes: true, Disturbed: true},
 			{Kind: Read, Value: "a", Sent: 3, Arrived: 4, Known: true},
 			{Kind: Read, Sent: 5, Arrived: 6, Known: true},
 		}
-		if got, limit := CheckLock(history, copiedAt("a", 1), time.Minute); got != want || (limit == RolledBack) != (got == Fine) {
+		if got, limit := CheckLock(history, copiedAt("a", 1), noTimeout); got != want || (limit == RolledBack) != (got == Fine) {
 			t.Errorf("answered at %d: got %v with %q, want %v", answered, got, limit, want)
 		}
 	}

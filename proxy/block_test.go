@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // blockedOn returns a new client that has sent a blocking command.
@@ -91,7 +93,7 @@ func TestClientUnblock(t *testing.T) {
 	blockStory(t, func(t *testing.T, s *Server) {
 		waiter, operator := newKeeper(t, s), newKeeper(t, s)
 		unblock := "CLIENT UNBLOCK " + waiter.do("CLIENT ID")[1:]
-		for reason, want := range map[string]string{"": "*-1", " timeout": "*-1", " ERROR": "-UNBLOCKED client unblocked via CLIENT UNBLOCK"} {
+		for reason, want := range testenv.Sorted(map[string]string{"": "*-1", " timeout": "*-1", " ERROR": "-UNBLOCKED client unblocked via CLIENT UNBLOCK"}) {
 			waiter.send("BLPOP q 0")
 			time.Sleep(10 * time.Millisecond)
 			operator.say(unblock+" soon", "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")

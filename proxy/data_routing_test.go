@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	direct "redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -38,7 +39,7 @@ func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 	plain := realredis.Run(t, "--databases", "32")
 	_, addr := serveBackend(t, realredis.Run(t, "--databases", "32").Addr, patience)
 	const taken = "SET lock:a u NX EX 60"
-	for name, lines := range map[string][]string{
+	for name, lines := range testenv.Sorted(map[string][]string{
 		"several keys": {"SET lock:a t NX EX 60", "SET a 1", "HSET lock:h f 1", "MGET lock:a a lock:h b lock:a", "EXISTS a lock:a a lock:h b", "TOUCH a lock:a", "UNLINK lock:h b", "DEL a lock:a", "MGET a lock:a"},
 		"large values": {"SETRANGE a 300000 x", "SET lock:a t NX EX 60", "MGET a lock:a a lock:b"},
 		"listing":      {"SET lock:a t NX EX 60", "SET b 1", "KEYS lock:*", "KEYS *a", "KEYS b*", "SCAN 0 MATCH *a", "SCAN 0 MATCH lock:* TYPE hash", "SCAN 0 COUNT 0", "SCAN x", "SCAN 0 MATCH", "KEYS"},
@@ -55,7 +56,7 @@ func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 		},
 		"high database":  {"SELECT 31", "SET a 1", "SELECT 32", "KEYS *", "SELECT 0", "GET a", "SELECT 31", "DEL a", "SELECT 0"},
 		"shard channels": {"SSUBSCRIBE", "SUBSCRIBE a", "SSUBSCRIBE a lock:b", "PSUBSCRIBE c", "PING", "SUNSUBSCRIBE a", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SUNSUBSCRIBE"},
-	} {
+	}) {
 		for _, hello := range []string{"HELLO 2", "HELLO 3"} {
 			all := slices.Concat([]string{hello}, lines, []string{"DEL a b", "DEL lock:a lock:b"})
 			_, want, _ := strings.Cut(sayAll(t, plain.Addr, all...), "modules")

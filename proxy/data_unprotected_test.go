@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/data"
 )
 
@@ -32,7 +33,7 @@ func statusAfter(t *testing.T, addr string, lines ...string) string {
 
 func TestUnprotectedLocksAreNamedHoweverTheyAreTaken(t *testing.T) {
 	_, addr := serveData(t)
-	for form, steps := range map[string][2]string{ // acquire and release
+	for form, steps := range testenv.Sorted(map[string][2]string{ // acquire and release
 		"plain":       {"SET $ t NX PX 600000", "DEL $"},
 		"hash":        {"EVAL " + hashAcquire + " 1 $ u", "EVAL " + hashRelease + " 1 $ u"},
 		"zset":        {"SCRIPT LOAD " + zsetAcquire + ";EVALSHA " + digestOf(zsetAcquire) + " 1 $ t", "EVAL " + zsetRelease + " 1 $ t"},
@@ -42,8 +43,8 @@ func TestUnprotectedLocksAreNamedHoweverTheyAreTaken(t *testing.T) {
 		"setnx":       {"SETNX $ t", "EXPIRE $ 600"},
 		"endless":     {"SET $ t NX", "DEL $"},
 		"transaction": {"MULTI;SET $ t NX PX 600000;EXEC", "DEL $"},
-	} {
-		for shape, commands := range map[string]string{form + ":mutex:*": steps[0], form + ":*": steps[0] + ";" + steps[1]} {
+	}) {
+		for shape, commands := range testenv.Sorted(map[string]string{form + ":mutex:*": steps[0], form + ":*": steps[0] + ";" + steps[1]}) {
 			lines := strings.Split(strings.ReplaceAll(commands, "$", strings.Replace(shape, "*", "7", 1)), ";")
 			if status := statusAfter(t, addr, lines...); !strings.Contains(status, " "+shape) {
 				t.Errorf("%s is missing in %s", shape, status)

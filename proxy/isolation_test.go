@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/testenv"
 	direct "redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp/realredis"
@@ -88,11 +89,11 @@ func TestReplyIsBoundedBeforeAnythingIsWritten(t *testing.T) {
 	c.ask("HSET", "hash", "f", value)
 	c.ask("SADD", "set", value)
 	c.ask("SET", "lock", value, "NX", "EX", "60")
-	for name, args := range map[string]func(n int) []string{
+	for name, args := range testenv.Sorted(map[string]func(n int) []string{
 		"HMGET":       func(n int) []string { return append([]string{"HMGET", "hash"}, slices.Repeat([]string{"f"}, n)...) },
 		"MGET":        func(n int) []string { return append([]string{"MGET"}, slices.Repeat([]string{"lock"}, n)...) },
 		"SRANDMEMBER": func(n int) []string { return []string{"SRANDMEMBER", "set", fmt.Sprint(-n)} },
-	} {
+	}) {
 		if got := c.ask(args(excessive)...); !strings.HasPrefix(got, "-ERR "+tooLarge) {
 			t.Errorf("%s: got %.80q, want the reply to be refused", name, got)
 		}

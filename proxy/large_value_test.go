@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp/realredis"
 )
@@ -19,7 +20,7 @@ func TestNoQuorumNamesALargeValue(t *testing.T) {
 
 	server.Kill()
 	hint := fmt.Sprintf("; the command has a value of 0.5 MiB, which the masters must process within --op-timeout (%v)\r\n", opTimeout)
-	for name, test := range map[string]struct {
+	for name, test := range testenv.Sorted(map[string]struct {
 		lines  []string
 		hinted bool
 	}{
@@ -27,7 +28,7 @@ func TestNoQuorumNamesALargeValue(t *testing.T) {
 		"register":    {[]string{"HSET h field " + large}, true},
 		"transaction": {[]string{"MULTI", "HSET h field " + large, "EXEC"}, true},
 		"small value": {[]string{"SET k token NX PX 9000"}, false},
-	} {
+	}) {
 		c, got := talk(t, addr), ""
 		for _, line := range test.lines {
 			c.send(line)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 )
 
@@ -139,6 +140,7 @@ type model struct {
 	mu     sync.Mutex
 	values map[string]string
 	late   sync.WaitGroup
+	rnd    *rand.Rand // guarded by mu
 }
 
 func (m *model) Fence(_, _ []byte, _ bool, _ func(int64, error)) {}
@@ -151,12 +153,15 @@ func (m *model) Abandon(op *redlock.Op)                          {}
 func (m *model) Join(_, _ *redlock.Op, _ time.Duration) bool { return false }
 func (m *model) Start(op *redlock.Op, _ time.Duration) {
 	op.Outcome = m.apply(&op.Swap)
-	if rand.IntN(4) == 0 {
+	m.mu.Lock()
+	immediate, delay := m.rnd.IntN(4) == 0, time.Duration(m.rnd.IntN(300))*time.Microsecond
+	m.mu.Unlock()
+	if immediate {
 		op.Done(op)
 		return
 	}
 	m.late.Go(func() {
-		time.Sleep(time.Duration(rand.IntN(300)) * time.Microsecond)
+		time.Sleep(delay)
 		op.Done(op)
 	})
 }
@@ -212,7 +217,7 @@ func transcript(t *testing.T, commands []string, together int) (said string) {
 }
 
 func answersTo(t *testing.T, commands []string, together int) string {
-	m := &model{values: map[string]string{}}
+	m := &model{rnd: testenv.Rand(t), values: map[string]string{}}
 	_, addr := serveAny(t, Config{}, m)
 	defer m.late.Wait()
 	c := dial(t, addr)
@@ -236,10 +241,11 @@ func answersTo(t *testing.T, commands []string, together int) string {
 
 func TestPipelinedCommandsDoWhatTheyDoOneByOne(t *testing.T) {
 	t.Parallel()
+	rnd := testenv.Rand(t)
 	for _, keys := range []int{1, 3, 500} {
 		var commands []string
 		for i := range 1000 {
-			k, other := rand.IntN(keys), rand.IntN(keys)
+			k, other := rnd.IntN(keys), rnd.IntN(keys)
 			commands = append(commands, []string{
 				fmt.Sprintf("SET k%d v%d NX PX 1000", k, i),
 				fmt.Sprintf("SET k%d v%d KEEPTTL", k, i),
@@ -249,7 +255,7 @@ func TestPipelinedCommandsDoWhatTheyDoOneByOne(t *testing.T) {
 				fmt.Sprintf("DEL k%d k%d", k, other),
 				fmt.Sprintf(`EVAL "return redis.call('msetnx',KEYS[1],ARGV[1],KEYS[2],ARGV[1])" 2 k%d k%d v%d`, k, other, i),
 				fmt.Sprintf(`EVAL "return redis.call('del',KEYS[1],KEYS[2])" 2 k%d k%d`, other, k),
-			}[rand.IntN(8)])
+			}[rnd.IntN(8)])
 		}
 		want := transcript(t, commands, 1)
 		if got := transcript(t, commands, len(commands)); got != want {

@@ -2,11 +2,11 @@ package proxy
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 )
 
@@ -15,9 +15,10 @@ func TestRepliesKeepTheirOrder(t *testing.T) {
 	_, addr := serve(t, Config{MaxInFlightSize: 16 << 20}, q)
 	c := dial(t, addr)
 	const n = 1000
+	rnd := testenv.Rand(t)
 	go func() {
 		ops := q.take(n)
-		rand.Shuffle(n, func(i, j int) { ops[i], ops[j] = ops[j], ops[i] })
+		rnd.Shuffle(n, func(i, j int) { ops[i], ops[j] = ops[j], ops[i] })
 		var wg sync.WaitGroup
 		for i := range 4 {
 			wg.Go(func() {

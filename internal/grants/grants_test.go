@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 func put(t *Table, l Lock, grant Grant) { t.Put(l, func(g *Grant) { *g = grant }) }
@@ -49,9 +51,9 @@ func TestTableMatchesMapBelowCapacity(t *testing.T) {
 }
 
 func TestReleasedGrantsTakeNoSpace(t *testing.T) {
-	table := New()
+	table, r := New(), testenv.Rand(t)
 	for range Capacity {
-		l := Lock{rand.Uint64(), 1}
+		l := Lock{r.Uint64(), 1}
 		put(table, l, Grant{ID: 1})
 		table.Update(l, func(g *Grant) { g.ID = 0 })
 	}

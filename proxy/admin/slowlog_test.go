@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/commands"
@@ -12,7 +13,7 @@ import (
 func TestSlowlog(t *testing.T) {
 	s, c := newCommands(t)
 	now := time.Unix(1000, 0)
-	for key, took := range map[string]time.Duration{"slow": 12 * time.Millisecond, "fast": 9 * time.Millisecond} {
+	for key, took := range testenv.Sorted(map[string]time.Duration{"slow": 12 * time.Millisecond, "fast": 9 * time.Millisecond}) {
 		ops := make([]redlock.Op, 1)
 		ops[0].Swap.Key = []byte(key)
 		s.cfg.Journal.Answered(&status.Command{Client: c, Kind: commands.KindAcquire, Read: now.Add(-took), Ops: ops, Outs: make([]redlock.Outcome, 1)}, now)

@@ -1,11 +1,11 @@
 package glob
 
 import (
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/resp/realredis"
 )
@@ -13,10 +13,11 @@ import (
 func TestPatternsAreLikeRealRedis(t *testing.T) {
 	addr := dial.Addr{Address: realredis.Run(t).Addr}
 	names := []string{"", "a", "b", "ab", "abc", "aab", "a*", "[", "]", "a]", "\\", "-", "^", "ba-", "a\nb"}
+	rnd := testenv.Rand(t)
 	random := func(letters string, most int) string {
-		b := make([]byte, rand.IntN(most))
+		b := make([]byte, rnd.IntN(most))
 		for i := range b {
-			b[i] = letters[rand.IntN(len(letters))]
+			b[i] = letters[rnd.IntN(len(letters))]
 		}
 		return string(b)
 	}

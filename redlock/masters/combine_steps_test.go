@@ -2,12 +2,12 @@ package masters
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/register/acceptor"
@@ -39,7 +39,7 @@ func (w *twins) groupStep(i int, key string) *redlock.Call {
 
 func TestCombinedStepsLikeRealRedis(t *testing.T) {
 	t.Parallel()
-	w := twins{rand.New(rand.NewPCG(3, 4)), t, clientOf(t, realredis.Run(t)), newStore(), time.Now().UnixMilli()}
+	w := twins{testenv.Rand(t), t, clientOf(t, realredis.Run(t)), newStore(), time.Now().UnixMilli()}
 	d := dialectOf(t, w.server)
 	for i := range 500 {
 		w.plant(twinKeys[w.IntN(3)])

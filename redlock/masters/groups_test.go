@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/realredis"
 )
@@ -25,7 +26,7 @@ func TestScrubCollectsLeakedRecordsOnFullMasters(t *testing.T) {
 		"later":   {[]string{"INCR later", "EXPIRE later 3600"}, 3_400_000, 3_700_000},
 		"mixed":   {[]string{"SET {mixed}a " + large + " PX 1", "INCR {mixed}b"}, redlock.Forever / 2, 2 * redlock.Forever},
 	}
-	for name, g := range groups {
+	for name, g := range testenv.Sorted(groups) {
 		change(t, old, name, encodedGroup(name, g.commands...))
 	}
 	old.Drain(t.Context())

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/resp/realredis"
@@ -77,7 +78,7 @@ func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 		do(t, client, "DEL", "k")
 		do(t, client, "HSET", "k", "promised", replica.BareFreeze.Promised.String(), "copy", "a", "tag", "64", "ends", strconv.FormatInt(end, 10))
 	}
-	for name, tt := range map[string]struct {
+	for name, tt := range testenv.Sorted(map[string]struct {
 		command func()
 		stays   bool
 	}{
@@ -91,7 +92,7 @@ func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 		"freeze":                   {freeze, false},
 		"freeze after a read":      {func() { send(owns)(); freeze() }, true},
 		"fencing":                  {func() { fence(t, c, "a", false) }, true},
-	} {
+	}) {
 		do(t, client, "DEL", "k")
 		table := lockSwap("k", "a")
 		table.Absent.ID = 64

@@ -5,11 +5,11 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,11 +121,14 @@ func publish(c *Bus, channel, payload string) (receivers int64, err error) {
 	return receivers, err
 }
 
+// endMarkers numbers the last messages of hears.
+var endMarkers atomic.Int64
+
 // hears publishes a last message, after which nothing of before can come, and
 // compares what was heard up to it.
 func (e *ear) hears(t *testing.T, from *Bus, want string) {
 	t.Helper()
-	end := fmt.Sprint("end", rand.Uint32())
+	end := fmt.Sprint("end", endMarkers.Add(1), ".")
 	if _, err := publish(from, e.sub.topic.Name, end); err != nil {
 		t.Fatal(err)
 	}

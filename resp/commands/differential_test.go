@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/realredis"
 )
@@ -296,11 +297,11 @@ func mixCase(rng *rand.Rand, s string) string {
 func TestCommandsAreLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
 	used := make([]int, len(differences))
-	for name, commands := range map[string][][]string{
+	for name, commands := range testenv.Sorted(map[string][][]string{
 		"SET":    setCommands(),
 		"others": otherCommands(),
 		"EXPIRE with conditions around the remaining time": expireCommands(),
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) { compareAll(t, addr, commands, used) })
 	}
 	for i, d := range differences {

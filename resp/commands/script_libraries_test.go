@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -59,7 +60,7 @@ func TestStructIsLikeRealRedis(t *testing.T) {
 		`struct.size('bBhHlLiIfdxT')`, `struct.size('!bBhHlLiIfdx')`, `struct.size('c10 i3')`, `struct.size('s')`, `struct.size('c0')`, `struct.size('z5')`, `struct.size('?')`, `struct.size('!5')`, `struct.size('')`,
 		`struct.foo`, `pcall(struct.pack, 'i', 1)`, `type(struct)`,
 	)
-	r := rand.New(rand.NewPCG(1, 1))
+	r := testenv.Rand(t)
 	for range 300 {
 		format, values := "", ""
 		for range 1 + r.IntN(6) {
@@ -101,7 +102,7 @@ func TestJSONIsLikeRealRedis(t *testing.T) {
 		`type(cjson.null)`, `tostring(cjson.null)`, `cjson.null == cjson.decode('null')`, `cjson.null == nil`, `cjson.null and 1`, `cjson.null .. 'x'`, `cjson.null + 1`, `cjson.null < cjson.null`, `#cjson.null`, `cjson.null()`, `cjson.null.x`, `-cjson.null`,
 	)
 	texts = append(texts, `return cjson.null`, `return {1, cjson.null, 2}`, `return cjson.decode('[1, "a", null, [true, false]]')`, `redis.call('set', 'k', cjson.null)`, `error(cjson.null)`, `local t = {} t[cjson.null] = 1 return t[cjson.decode('null')]`)
-	r := rand.New(rand.NewPCG(2, 2))
+	r := testenv.Rand(t)
 	for range 300 {
 		v := randomLua(r, 4)
 		texts = append(texts, results("cjson.encode("+v+")", "cjson.encode(cjson.decode(cjson.encode("+v+")))")...)
@@ -133,7 +134,7 @@ func TestMessagePackIsLikeRealRedis(t *testing.T) {
 			texts = append(texts, fmt.Sprintf(`local r = {cmsgpack.unpack('\%d%s')} return {#r, type(r[1]), type(r[1]) == 'number' and ('%%.17g'):format(r[1]) or r[1]}`, first, behind))
 		}
 	}
-	r := rand.New(rand.NewPCG(3, 3))
+	r := testenv.Rand(t)
 	for range 300 {
 		v := randomLua(r, 4)
 		texts = append(texts, results("cmsgpack.pack("+v+")", "cmsgpack.pack(cmsgpack.unpack(cmsgpack.pack("+v+")))")...)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -88,15 +89,15 @@ func (d dice) randomCall() (script string, args []string) {
 
 func TestLuaLibraryIsLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
-	for name, test := range map[string]struct {
+	for name, test := range testenv.Sorted(map[string]struct {
 		calls    int
 		generate func(dice) (string, []string)
 	}{
 		"patterns": {10000, dice.patternCall}, "format": {5000, dice.formatCall},
 		"sort": {500, dice.sortCall}, "bit": {1000, dice.bitCall}, "random": {200, dice.randomCall},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
-			d, failures := dice{rand.New(rand.NewPCG(1, 2))}, 0
+			d, failures := dice{testenv.Rand(t)}, 0
 			calls := make([][]string, test.calls)
 			for i := range calls {
 				script, args := test.generate(d)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/realredis"
@@ -287,7 +288,7 @@ func TestRandomTransactionsAreLikeRealRedis(t *testing.T) {
 	const runs = 1500
 	conn := realredis.Dial(t, realredis.Run(t).Addr, 2)
 	other := realredis.Dial(t, conn.RemoteAddr().String(), 2)
-	r := rand.New(rand.NewPCG(1, 2))
+	r := testenv.Rand(t)
 	failed, executed := 0, 0
 	for range runs {
 		x := newRandomTransaction(r)

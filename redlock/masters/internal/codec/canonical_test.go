@@ -2,6 +2,7 @@ package codec_test
 
 import (
 	"fmt"
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
@@ -65,12 +66,12 @@ func TestWhatAServerRefusesIsRefusedForEachCombinedCall(t *testing.T) {
 	for i := range 2 {
 		calls = append(calls, &redlock.Call{Table: &redlock.Swap{Key: fmt.Append(nil, i), Token: []byte("t"), HasToken: true, Mine: redlock.Leaf{Effect: redlock.Delete}}, Deadline: time.Minute})
 	}
-	for want, set := range map[string]string{
+	for want, set := range testenv.Sorted(map[string]string{
 		"NOREPLICAS": "CONFIG SET min-replicas-to-write 1",
 		"NOSCRIPT":   "SCRIPT FLUSH",
 		"ERR":        "ACL SETUSER default -del", // what Redis calls that in a script
 		"READONLY":   "REPLICAOF 127.0.0.1 1",
-	} {
+	}) {
 		d := mastertest.DialectOf(t, client)
 		for _, c := range calls {
 			mastertest.Do(t, client, "SET", string(c.Table.Key), "t", "PX", "60000")

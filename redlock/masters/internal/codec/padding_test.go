@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/resp/realredis"
@@ -16,7 +17,7 @@ func TestScriptsReportAndGuardThePadding(t *testing.T) {
 	d := mastertest.DialectOf(t, client)
 	extend := mastertest.ExtendSwap("a", "t")
 	with := func(s redlock.Swap, change func(*redlock.Swap)) redlock.Swap { change(&s); return s }
-	for name, tt := range map[string]struct {
+	for name, tt := range testenv.Sorted(map[string]struct {
 		swap    redlock.Swap
 		applied bool
 	}{
@@ -28,7 +29,7 @@ func TestScriptsReportAndGuardThePadding(t *testing.T) {
 		"timed acquire":    {with(mastertest.LockSwap("a", "u"), func(s *redlock.Swap) { s.Timed = true }), false},
 		"foreign release":  {mastertest.UnlockSwap("a", "u"), false},
 		"timed release":    {with(mastertest.UnlockSwap("a", "t"), func(s *redlock.Swap) { s.Timed = true }), true},
-	} {
+	}) {
 		var a redlock.Answer
 		for a.Before.Kind == redlock.Absent { // until the call is there before the copy is gone
 			mastertest.Do(t, client, "SET", "b", "t", "PX", "600000")

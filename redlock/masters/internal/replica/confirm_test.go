@@ -3,6 +3,7 @@ package replica_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
@@ -34,7 +35,7 @@ func plantCopy(t *testing.T, c mastertest.Client, rnd *rand.Rand, key string, no
 
 func TestRereadMergesLikeTheScript(t *testing.T) {
 	t.Parallel()
-	server, rnd := realredis.Run(t), rand.New(rand.NewPCG(1, 2))
+	server, rnd := realredis.Run(t), testenv.Rand(t)
 	client := mastertest.ClientOf(t, server)
 	keys, now := make([]string, 400), time.Now().UnixMilli()
 	for i := range keys {

@@ -22,7 +22,8 @@ func (s *Slot) Pause(d time.Duration, elapsed, interrupted func()) *Pause {
 		return nil
 	}
 	w := &Pause{p: p, seq: s.seq, interrupted: interrupted}
-	w.timer = time.AfterFunc(d, func() {
+	// In a synctest bubble, a timer that is already due can crash the race detector of Go 1.26.
+	w.timer = time.AfterFunc(max(d, time.Nanosecond), func() {
 		if w.Stop() {
 			elapsed()
 		}

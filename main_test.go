@@ -9,10 +9,13 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // The test program is the proxy itself when this is set.
@@ -28,7 +31,7 @@ func TestMain(m *testing.M) {
 // command is the proxy with arguments; "NAME=value" ones at the front are its
 // environment.
 func command(ctx context.Context, args ...string) *exec.Cmd {
-	env := []string{runMain + "=1"}
+	env := []string{runMain + "=1", "GORACE=atexit_sleep_ms=0"} // a race build otherwise sleeps for a second
 	for len(args) > 0 && strings.HasPrefix(args[0], "REDLOCK_") {
 		env, args = append(env, args[0]), args[1:]
 	}
@@ -47,6 +50,13 @@ func exitCode(t *testing.T, err error) int {
 		return 0
 	}
 	return exit.ExitCode()
+}
+
+func skipWithoutSIGTERM(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs SIGTERM")
+	}
 }
 
 func TestCommandsThatEnd(t *testing.T) {
@@ -99,7 +109,7 @@ func freeListener(t *testing.T) net.Listener {
 // announced it.
 func serving(t *testing.T, args ...string) (*exec.Cmd, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	t.Cleanup(cancel)
 	cmd := command(ctx, append(args, "--listen=127.0.0.1:0")...)
 	log, err := cmd.StderrPipe()
@@ -121,6 +131,7 @@ func serving(t *testing.T, args ...string) (*exec.Cmd, string) {
 }
 
 func TestServesUntilSIGTERM(t *testing.T) {
+	skipWithoutSIGTERM(t)
 	cmd, address := serving(t)
 	if out, err := command(t.Context(), "REDLOCK_LISTEN="+address, "healthcheck").CombinedOutput(); err != nil {
 		t.Errorf("healthcheck: %v\n%s", err, out)
@@ -162,6 +173,7 @@ func TestHealthcheckLogsIn(t *testing.T) {
 
 // TestASecondSignalEndsTheDrain, which would take an hour.
 func TestASecondSignalEndsTheDrain(t *testing.T) {
+	skipWithoutSIGTERM(t)
 	cmd, address := serving(t, "REDLOCK_DRAIN_TIME=1h")
 	cmd.Process.Signal(syscall.SIGTERM)
 	ended := make(chan error, 1)

@@ -120,18 +120,18 @@ func TestShutdownGivesBackWhatDoesNotEnd(t *testing.T) {
 }
 
 func TestIdleConnectionIsClosed(t *testing.T) {
-	q := newFakeQuorum()
-	_, addr := serve(t, Config{IdleTimeout: 20 * time.Millisecond}, q)
-	silent, idle, busy := dial(t, addr), dial(t, addr), dial(t, addr)
-	idle.send("PING")
-	idle.want("+PONG")
-	busy.send("GET a")
-	op := q.take(1)[0]
-	silent.wantEnd()
-	idle.wantEnd()
-	time.AfterFunc(60*time.Millisecond, func() { done(op) })
-	busy.want("$1", "a") // it is the proxy that was slow
-	busy.wantEnd()
+	serveVirtual(t, Config{IdleTimeout: 20 * time.Millisecond}, func(t *testing.T, s virtualServer) {
+		silent, idle, busy := s.dial(), s.dial(), s.dial()
+		idle.send("PING")
+		idle.expect("+PONG")
+		busy.send("GET a")
+		op := s.q.take(1)[0]
+		silent.wantEnd()
+		idle.wantEnd()
+		time.AfterFunc(60*time.Millisecond, func() { done(op) })
+		busy.expect("$1 a") // it is the proxy that was slow
+		busy.wantEnd()
+	})
 }
 
 // endless is a client that sends commands without reading the replies.

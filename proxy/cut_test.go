@@ -66,40 +66,41 @@ func TestOtherProtocolsAreCountedAndLoggedOnce(t *testing.T) {
 
 func TestHalfACommandEndsTheConnection(t *testing.T) {
 	cfg, log := watched(Config{Limits: resp.Limits{CommandTimeout: 100 * time.Millisecond}})
-	q := newFakeQuorum()
-	s, addr := serve(t, cfg, q)
-	first, later, silent := dial(t, addr), dial(t, addr), dial(t, addr)
-	silent.send("PING")
-	silent.want("+PONG")
-	io.WriteString(first.TCPConn, "*1\r\n$4\r\nPI")
-	later.send("GET a")
-	op := q.take(1)[0]
-	io.WriteString(later.TCPConn, "*1\r\n$4\r\nPI")
-	first.wantEnd()
-	wantCut(t, s, status.CutSlow, 2)
-	done(op) // what came whole is answered
-	later.want("$1", "a")
-	later.wantEnd()
-	silent.send("PING")
-	silent.want("+PONG")
-	if n := strings.Count(log.String(), "timed out reading a command"); n != 1 {
-		t.Errorf("logged %d times, want once:\n%s", n, log)
-	}
+	serveVirtual(t, cfg, func(t *testing.T, s virtualServer) {
+		first, later, silent := s.dial(), s.dial(), s.dial()
+		silent.send("PING")
+		silent.expect("+PONG")
+		io.WriteString(first, "*1\r\n$4\r\nPI")
+		later.send("GET a")
+		op := s.q.take(1)[0]
+		io.WriteString(later, "*1\r\n$4\r\nPI")
+		first.wantEnd()
+		wantCut(t, s.Server, status.CutSlow, 2)
+		done(op) // what came whole is answered
+		later.expect("$1 a")
+		later.wantEnd()
+		silent.send("PING")
+		silent.expect("+PONG")
+		if n := strings.Count(log.String(), "timed out reading a command"); n != 1 {
+			t.Errorf("logged %d times, want once:\n%s", n, log)
+		}
+	})
 }
 
 func TestWhoDoesNotLogInIsCutOff(t *testing.T) {
 	cfg, _ := watched(Config{RequirePass: "secret", Limits: resp.Limits{CommandTimeout: 100 * time.Millisecond}})
-	s, addr := serve(t, cfg, newFakeQuorum())
-	silent, guessing, known := dial(t, addr), dial(t, addr), dial(t, addr)
-	known.send("AUTH secret")
-	known.want("+OK")
-	guessing.send("AUTH wrong")
-	guessing.want("-WRONGPASS invalid username-password pair or user is disabled.")
-	silent.wantEnd()
-	guessing.wantEnd()
-	wantCut(t, s, status.CutSlow, 2)
-	known.send("PING")
-	known.want("+PONG")
+	serveVirtual(t, cfg, func(t *testing.T, s virtualServer) {
+		silent, guessing, known := s.dial(), s.dial(), s.dial()
+		known.send("AUTH secret")
+		known.expect("+OK")
+		guessing.send("AUTH wrong")
+		guessing.expect("-WRONGPASS invalid username-password pair or user is disabled.")
+		silent.wantEnd()
+		guessing.wantEnd()
+		wantCut(t, s.Server, status.CutSlow, 2)
+		known.send("PING")
+		known.expect("+PONG")
+	})
 }
 
 func TestWhoIsIdleIsCutOffAndCounted(t *testing.T) {

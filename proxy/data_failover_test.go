@@ -7,10 +7,10 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/data"
 	direct "redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters"
@@ -134,7 +134,7 @@ func TestHungBackendDisconnectsItsClients(t *testing.T) {
 	writer.want(":1")
 	blocked.send("BLPOP q 0")
 	eventually(t, "BLPOP blocks", func() bool { return waitsAt(t, redis) == 1 })
-	redis.Signal(syscall.SIGSTOP)
+	resume := testenv.Suspend(t, redis)
 	awaitBackend(t, s, "down")
 	writer.send("INCR n")
 	if line, err := writer.r.ReadString('\n'); err != io.EOF && !strings.HasPrefix(line, "-LOADING") {
@@ -144,7 +144,7 @@ func TestHungBackendDisconnectsItsClients(t *testing.T) {
 	subscriber.wantEnd()
 	lockWaiter.send("PING")
 	lockWaiter.want("*2", "$4", "pong")
-	redis.Signal(syscall.SIGCONT)
+	resume()
 	awaitBackend(t, s, "is up")
 	if got := redis.Must("INCRBY n 0"); got != ":1" && got != ":2" {
 		t.Errorf("two INCR commands left %s", got)
@@ -158,9 +158,9 @@ func TestStalledBackendKeepsItsClients(t *testing.T) {
 	watcher, subscriber := dial(t, addr), subscriberOf(t, addr, "news")
 	watcher.send("WATCH n")
 	watcher.want("+OK")
-	redis.Signal(syscall.SIGSTOP)
+	resume := testenv.Suspend(t, redis)
 	awaitBackend(t, s, "down")
-	redis.Signal(syscall.SIGCONT)
+	resume()
 	awaitBackend(t, s, "is up")
 	watcher.send("MULTI", "PUBLISH news x", "EXEC")
 	watcher.want("+OK", "+QUEUED", "*1", ":1")

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"redlock-proxy/proxy/data"
 	direct "redlock-proxy/redlock/dial"
@@ -272,7 +271,6 @@ func TestNobodyIsSentWhereNothingIsHeard(t *testing.T) {
 	relay.OpenNew()
 	eventually(t, "it is back", func() bool { _, up := behind.State(); return up })
 	for _, c := range clients[len(clients)/2:] {
-		c.SetDeadline(time.Now().Add(patience / 10))
 		c.send("GET a")
 		c.want("$-1")
 	}

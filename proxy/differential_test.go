@@ -17,7 +17,7 @@ import (
 )
 
 // startRedis runs a redis-server until the test ends and returns its address.
-func startRedis(t *testing.T, args ...string) string {
+func startRedis(t testing.TB, args ...string) string {
 	t.Helper()
 	addr := realredis.Run(t, args...).Addr
 	return addr
@@ -36,7 +36,7 @@ func dialReal(t *testing.T, addr string) *realClient {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(30 * time.Second))
+	conn.SetDeadline(time.Now().Add(patience))
 	return &realClient{conn, bufio.NewReader(conn)}
 }
 

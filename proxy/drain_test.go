@@ -123,32 +123,34 @@ func (l *lockedBuffer) String() string {
 func TestDrainServesWhileReadyzSaysNo(t *testing.T) {
 	var log lockedBuffer
 	c := Config{DrainTime: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	q := newFakeQuorum()
-	s, addr := serve(t, c, q)
-	pages := status.NewServer(s.journal, status.Options{})
-	busy := dial(t, addr)
-	busy.send("PING")
-	busy.want("+PONG")
-	start, over := time.Now(), make(chan error, 1)
-	go func() { over <- drain(c, s, pages, nil) }()
-	eventually(t, "/readyz says no", func() bool { return strings.Contains(log.String(), "still served") })
-	page := httptest.NewRecorder()
-	pages.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/readyz", nil))
-	if body, _ := io.ReadAll(page.Body); page.Code != http.StatusServiceUnavailable || !strings.Contains(string(body), "shutting down") {
-		t.Errorf("/readyz answers %d %s", page.Code, body)
-	}
-	late := dial(t, addr)
-	late.send("PING")
-	late.want("+PONG")
-	eventually(t, "it parts", func() bool { return strings.Contains(log.String(), "closing each connection after its next reply") })
-	busy.get(q, "k")
-	busy.wantEnd()
-	if err := <-over; err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(start); took < c.DrainTime {
-		t.Errorf("took %v, want at least %v", took, c.DrainTime)
-	}
+	serveVirtual(t, c, func(t *testing.T, s virtualServer) {
+		pages := status.NewServer(s.journal, status.Options{})
+		busy := s.dial()
+		busy.send("PING")
+		busy.expect("+PONG")
+		start, over := time.Now(), make(chan error, 1)
+		go func() { over <- drain(c, s.Server, pages, nil) }()
+		eventually(t, "/readyz says no", func() bool { return strings.Contains(log.String(), "still served") })
+		page := httptest.NewRecorder()
+		pages.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/readyz", nil))
+		if body, _ := io.ReadAll(page.Body); page.Code != http.StatusServiceUnavailable || !strings.Contains(string(body), "shutting down") {
+			t.Errorf("/readyz answers %d %s", page.Code, body)
+		}
+		late := s.dial()
+		late.send("PING")
+		late.expect("+PONG")
+		eventually(t, "it parts", func() bool { return strings.Contains(log.String(), "closing each connection after its next reply") })
+		busy.send("GET k")
+		done(s.q.take(1)[0])
+		busy.expect("$1 k")
+		busy.wantEnd()
+		if err := <-over; err != nil {
+			t.Error(err)
+		}
+		if took := time.Since(start); took < c.DrainTime {
+			t.Errorf("took %v, want at least %v", took, c.DrainTime)
+		}
+	})
 }
 
 func TestDrainEndsWithAServerThatFails(t *testing.T) {

@@ -141,7 +141,7 @@ func (q *fakeQuorum) started() int {
 // await waits until so many operations are settled and abandoned.
 func (q *fakeQuorum) await(t *testing.T, settled, abandoned int) {
 	t.Helper()
-	defer time.AfterFunc(10*time.Second, func() {
+	defer time.AfterFunc(patience, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.faults = append(q.faults, "timeout")

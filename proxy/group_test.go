@@ -3,8 +3,9 @@ package proxy
 import (
 	"bytes"
 	"io"
+	"log/slog"
+	"runtime"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -25,13 +26,13 @@ func keysOfAllTypesLikeRealRedis(t *testing.T, addr string) {
 	ours, real := dialReal(t, addr), dialReal(t, realredis.Run(t).Addr)
 	for _, line := range []string{
 		"HSET h a 1 b 2", "HGETALL h", "TYPE h", "EXPIRE h 100", "TTL h", "GET h", "SET h x NX PX 1000", "EXISTS h", "DEL h", "EXISTS h",
-		"SET h x NX PX 9000", "GET h", "HSET h a 1", "STRLEN h", "DEL h",
+		"SET h x NX PX 90000", "GET h", "HSET h a 1", "STRLEN h", "DEL h",
 		`EVAL "redis.call('hincrby', KEYS[1], 'n', 2) return redis.call('hgetall', KEYS[1])" 1 s`, "TTL s",
 		"INCR c", "INCRBY c 9", "GET c", "SET c 5", "DECR c", "GETSET c 7", "APPEND c 1", "TTL c", "PERSIST c",
-		"SET {m}a 1 NX PX 9000", "MSETNX {m}a 2 {m}b 2", "MSETNX {m}b 2 {m}c 2", "SET {m}c 3 NX PX 9000", "MSETNX o 1 q 1", "MSETNX q 2 r 2", "EXISTS o q r", "MSETNX o",
-		"SET p token NX PX 9000", "HLEN p", "INCR p", "EXISTS s c p nothing", "MGET s c p nothing", "DEL s c p nothing", "EXISTS s c p",
+		"SET {m}a 1 NX PX 90000", "MSETNX {m}a 2 {m}b 2", "MSETNX {m}b 2 {m}c 2", "SET {m}c 3 NX PX 90000", "MSETNX o 1 q 1", "MSETNX q 2 r 2", "EXISTS o q r", "MSETNX o",
+		"SET p token NX PX 90000", "HLEN p", "INCR p", "EXISTS s c p nothing", "MGET s c p nothing", "DEL s c p nothing", "EXISTS s c p",
 		"INCR {g}n", "GET {g}n", "HSET {g}h a b", "EXISTS {g}n {g}h", "DEL {g}n {g}h",
-		"SET {g}lock x NX PX 9000", "HSET {g}h a 1", "HSET {g}h a 2", "DEL {g}lock", "EXISTS {g}lock", "HSET {g}h a 3", "DEL {g}none", "DEL {g}h", "EXISTS {g}h",
+		"SET {g}lock x NX PX 90000", "HSET {g}h a 1", "HSET {g}h a 2", "DEL {g}lock", "EXISTS {g}lock", "HSET {g}h a 3", "DEL {g}none", "DEL {g}h", "EXISTS {g}h",
 		"SETNX {t}lock 100", "GETSET {t}lock 200", "GETSET {t}lock 300", "SETNX {t}lock 400", "GET {t}lock", "SET {t}lock 500", "DEL {t}lock", "EXISTS {t}lock",
 		"GETSET {t}n 4", "INCR {t}n", "GETSET {t}n 0", "SET {t}n 7", "INCR {t}n", "GET {t}n", "DEL {t}n",
 		"MULTI", "HSET m a 1", "HGET m a", "EXEC",
@@ -43,7 +44,7 @@ func keysOfAllTypesLikeRealRedis(t *testing.T, addr string) {
 		"ZADD z 2 b 1 a", "BZPOPMIN z 1", "BZPOPMAX z 0.05 1", "BZPOPMAX z 1", "BZPOPMAX z 0.05",
 		"RPUSH {l}x a", "BLMOVE {l}x {l}y LEFT LEFT 1", "BRPOPLPUSH {l}x {l}y 0.05", "HSET h2 a", "DBSIZE2",
 	} {
-		if got, want := ours.say(t, line), real.say(t, line); got != want {
+		if got, want := ours.say(t, line), real.say(t, line); !sameReply(line, got, want) {
 			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
@@ -78,9 +79,9 @@ func TestKeysThatDoNotBelongTogether(t *testing.T) {
 	c := dialReal(t, serveFormat(t, stage.Split))
 	for _, step := range []struct{ line, want string }{
 		{`EVAL "redis.call('hset', KEYS[1], 'f', 'v') return redis.call('hlen', KEYS[2])" 2 a b`, "-ERR the key 'b' is not in the group {a}: run REDLOCK UPGRADE"},
-		{"SET lock 5 NX PX 9000", "+OK"}, {"INCR lock", "-" + errLockAndMore}, {"GET lock", "$1\r\n5"},
+		{"SET lock 5 NX PX 90000", "+OK"}, {"INCR lock", "-" + errLockAndMore}, {"GET lock", "$1\r\n5"},
 		{"DEL {lock}x", ":0"}, {"EXISTS {lock}x {other}x", ":0"}, // though what they would belong to is a lock
-		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 9000", "+QUEUED"}, {"EXEC", "-ERR the key '{other}x' is not in the group {h}"},
+		{"HSET {h}x f 1", ":1"}, {"WATCH {h}x", "+OK"}, {"MULTI", "+OK"}, {"SET {other}x v PX 90000", "+QUEUED"}, {"EXEC", "-ERR the key '{other}x' is not in the group {h}"},
 		{"WATCH {h}x", "+OK"}, {"SELECT 1", "+OK"}, {"MULTI", "+OK"}, {"GET {h}x", "+QUEUED"}, {"EXEC", "-EXECABORT Transaction discarded because of: redlock-proxy: this transaction watches a key in database 0 and runs in 1"},
 	} {
 		if got := c.say(t, step.line); !strings.HasPrefix(got, step.want) {
@@ -94,7 +95,7 @@ func TestKeysThatDoNotBelongTogether(t *testing.T) {
 func TestDelOfALockEndsItThoughAScriptHasSuchAKey(t *testing.T) {
 	c := dialReal(t, serveFormat(t, stage.Split))
 	for _, step := range []struct{ line, want string }{
-		{"INCR {g}x", ":1"}, {"INCR {g}x", ":2"}, {"SET {g}x a NX PX 9000", "+OK"}, {"DEL {g}x", ":1"}, {"SET {g}x b NX PX 9000", "+OK"},
+		{"INCR {g}x", ":1"}, {"INCR {g}x", ":2"}, {"SET {g}x a NX PX 90000", "+OK"}, {"DEL {g}x", ":1"}, {"SET {g}x b NX PX 90000", "+OK"},
 	} {
 		if got := c.say(t, step.line); !strings.HasPrefix(got, step.want) {
 			t.Errorf("%s: got %q, want %q", step.line, got, step.want)
@@ -129,26 +130,28 @@ func scriptExtendsSeveralGroups(t *testing.T, addr string) {
 		"HSET a me 1", "HSET b other 1", "HSET {c}x me 2", "EXPIRE a 100", "EXPIRE b 100", prolong, "TTL a", "TTL b", "TTL {c}x",
 		strings.Replace(allOrNone, "%s", "5000", 1), "TTL a", "TTL {c}x",
 		"HDEL a me", strings.Replace(allOrNone, "%s", "7000", 1), "TTL {c}x", "EXISTS a b {c}x none",
-		"SET lock x NX PX 9000", "GET lock",
+		"SET lock x NX PX 90000", "GET lock",
 	} {
-		if got, want := ours.say(t, line), real.say(t, line); got != want {
+		if got, want := ours.say(t, line), real.say(t, line); !sameReply(line, got, want) {
 			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
 	}
 }
 
 // As reset_all of python-redis-lock does.
-func TestScriptReleasesAllLocks(t *testing.T) { inBothFormats(t, scriptReleasesAllLocks) }
+func TestScriptReleasesAllLocks(t *testing.T) {
+	eachFormat(t, func(t *testing.T, first stage.Stage) { keepStoryAt(t, first, scriptReleasesAllLocks) })
+}
 
-func scriptReleasesAllLocks(t *testing.T, addr string) {
-	c := dialReal(t, addr)
+func scriptReleasesAllLocks(t *testing.T, s *Server) {
+	c := unifiedClient{newKeeper(t, s)}
 	for _, step := range []struct{ line, want string }{
 		{resetAll, ":0"},
 		{"SET lock:a x NX PX 90000", "+OK"}, {"SET lock:b y NX", "+OK"}, {"SET other:c z NX PX 90000", "+OK"},
 		{resetAll, ":2"}, {"EXISTS lock:a lock:b", ":0"}, {"GET other:c", "$1\r\nz"}, {"BLPOP lock-signal:a 60", "*2"},
 		{"SET lock:a x NX PX 90000", "+OK"}, {resetAll, ":1"}, {"EXISTS lock:a", ":0"},
 	} {
-		if got := c.say(t, step.line); !strings.HasPrefix(got, step.want) {
+		if got := c.do(step.line); !strings.HasPrefix(got, step.want) {
 			t.Errorf("%s: got %q, want %q", step.line, got, step.want)
 		}
 	}
@@ -185,44 +188,28 @@ func TestWhatIsRefusedIsNotHalfDone(t *testing.T) {
 }
 
 func TestWhoWaitsIsWokenByAnElement(t *testing.T) {
-	addr := serveEmbedded(t)
-	c, d := dialReal(t, addr), dialReal(t, addr)
-	var waits sync.WaitGroup
-	waits.Go(func() {
+	blockStory(t, func(t *testing.T, s *Server) {
+		waiter := blockedOn(t, s, "BLPOP l 0")
 		began := time.Now()
-		if got, want := c.say(t, "BLPOP l 0"), "*2\r\n$1\r\nl\r\n$4\r\nlate\r\n"; got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-		if took := time.Since(began); took >= lookAgain {
+		newKeeper(t, s).say("LPUSH l late", ":1")
+		waiter.expect("*2 $1 l $4 late")
+		if took := time.Since(began); took > lookAgain/2 {
 			t.Errorf("woken after %v: nobody told", took)
 		}
 	})
-	time.Sleep(50 * time.Millisecond)
-	if got := d.say(t, "LPUSH l late"); got != ":1\r\n" {
-		t.Errorf("LPUSH: %q", got)
-	}
-	waits.Wait()
 }
 
 // As python-redis-lock does: the script that releases the lock pushes to a list of another
 // name.
 func TestWhoWaitsForALockIsWokenByItsRelease(t *testing.T) {
-	addr := serveEmbedded(t)
-	c, d := dialReal(t, addr), dialReal(t, addr)
-	if got := d.say(t, "SET lock:x token NX PX 9000"); got != "+OK\r\n" {
-		t.Fatalf("SET: %q", got)
-	}
-	var waits sync.WaitGroup
-	waits.Go(func() {
-		if got := c.say(t, "BLPOP lock-signal:x 9"); !strings.HasPrefix(got, "*2\r\n$13\r\nlock-signal:x\r\n") {
-			t.Errorf("got %q", got)
-		}
+	blockStory(t, func(t *testing.T, s *Server) {
+		holder := newKeeper(t, s)
+		holder.say("SET lock:x token NX PX 9000", "+OK")
+		waiter := blockedOn(t, s, "BLPOP lock-signal:x 9")
+		release := `EVAL "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 1 end redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], ARGV[2]) redis.call('del', KEYS[1]) return 0" 2 lock:x lock-signal:x token 1000`
+		holder.say(strings.ReplaceAll(release, "\n", " "), ":0")
+		waiter.expect("*2 $13 lock-signal:x $1 1")
 	})
-	release := `EVAL "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 1 end redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], ARGV[2]) redis.call('del', KEYS[1]) return 0" 2 lock:x lock-signal:x token 1000`
-	if got := d.say(t, release); got != ":0\r\n" {
-		t.Errorf("release: %q", got)
-	}
-	waits.Wait()
 }
 
 // Nor does its connection stay, whatever waits behind that.
@@ -295,7 +282,13 @@ func TestTTLsBeginAnewForALateReply(t *testing.T) {
 }
 
 func TestHashLockThatRunsOutInAFullSocketIsNotHandedOver(t *testing.T) {
-	addr := serveEmbedded(t)
+	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(locks.Close)
+	// The expiry must end the connection, not the write timeout.
+	_, addr := serveLocks(t, Config{Locks: locks, OpTimeout: opTimeout, WriteTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler)})
 	c, other := dial(t, addr), dialReal(t, addr)
 	sent := make(chan bool)
 	go func() {
@@ -304,11 +297,11 @@ func TestHashLockThatRunsOutInAFullSocketIsNotHandedOver(t *testing.T) {
 		io.WriteString(c.TCPConn, strings.Repeat(take+strings.Repeat("x", 6000)+"\r\n", 4000)+"ECHO last\r\n")
 		c.CloseWrite()
 	}()
-	for _, held := range []string{":1\r\n", ":0\r\n"} { // it runs out when the socket is full
-		for other.say(t, "EXISTS h") != held {
-			time.Sleep(50 * time.Millisecond)
-		}
-	}
+	stacks := make([]byte, 1<<20)
+	eventually(t, "the lock has run out while the socket is full", func() bool {
+		return other.say(t, "EXISTS h") == ":0\r\n" && bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("wire.(*Writer).Wait")) &&
+			other.say(t, "EXISTS h") == ":0\r\n" // the first read may have preceded the lock
+	})
 	if read, err := io.ReadAll(c.r); len(read) == 0 || bytes.HasSuffix(read, []byte("last\r\n")) {
 		t.Errorf("read %d bytes (%v), want some but not all", len(read), err)
 	}

@@ -9,16 +9,18 @@ import (
 	"net"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/internal/exec"
 )
 
 type quorum = exec.Quorum
 
 // patience is how long a test waits for what has to come, on any machine.
-const patience = time.Minute
+const patience = testenv.HangTimeout
 
 // opTimeout is more than a busy machine keeps masters from answering.
 const opTimeout = 5 * time.Second
@@ -63,6 +65,13 @@ func start(t testing.TB, s *Server) (addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startOn(t, s, ln)
+}
+
+// startOn is start with a given listener.
+func startOn(t testing.TB, s *Server, ln net.Listener) (addr string) {
+	runningServers.Add(1)
+	t.Cleanup(func() { runningServers.Add(-1) })
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln) }()
 	t.Cleanup(func() {
@@ -76,7 +85,10 @@ func start(t testing.TB, s *Server) (addr string) {
 	return ln.Addr().String()
 }
 
-// checkGoroutines fails the test if goroutines of sessions do not end.
+var runningServers atomic.Int32
+
+// checkGoroutines fails the test if goroutines of sessions do not end. It cannot tell them
+// from those of a parallel test, and leaves that case to TestMain.
 func checkGoroutines(t testing.TB) {
 	t.Helper()
 	buf := make([]byte, 1<<20)
@@ -88,7 +100,7 @@ func checkGoroutines(t testing.TB) {
 				left += g + "\n\n"
 			}
 		}
-		if left == "" {
+		if left == "" || runningServers.Load() > 0 {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 )
@@ -51,8 +52,13 @@ func (k *keeper) answered(want string, after time.Duration) {
 
 // keepStory runs f with a server over embedded masters, in virtual time.
 func keepStory(t *testing.T, f func(t *testing.T, s *Server)) {
+	keepStoryAt(t, stage.Unified, f)
+}
+
+// keepStoryAt is keepStory in a given record format.
+func keepStoryAt(t *testing.T, first stage.Stage, f func(t *testing.T, s *Server)) {
 	synctest.Test(t, func(t *testing.T) {
-		locks, err := masters.Open(masters.Config{Embedded: 3, Logger: slog.New(slog.DiscardHandler)})
+		locks, err := masters.Open(masters.Config{Embedded: 3, FirstStage: &first, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNoQuorumNamesALargeValue(t *testing.T) {
+	t.Parallel()
 	server := realredis.Run(t)
 	addr, _ := twoProxies(t, []masters.Addr{{Address: server.Addr}})
 	large := strings.Repeat("x", 512<<10)

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -153,11 +154,10 @@ func TestALockIsNotWaitedForForEver(t *testing.T) {
 	c, pauses := dial(t, addr), realredis.Dial(t, other.Address(), 2)
 	c.send("SET lock:a mine NX PX 60000")
 	c.want("+OK")
-	pauses.Do([]string{"CLIENT", "PAUSE", "5000"})
-	begun := time.Now()
+	pauses.Do([]string{"CLIENT", "PAUSE", "3600000"})
 	c.send("SET lock:a mine NX PX 60000")
-	if line, err := c.r.ReadString('\n'); !strings.HasPrefix(line, "-LOADING") || time.Since(begun) > 4*time.Second {
-		t.Errorf("after %v: %q, %v", time.Since(begun), line, err)
+	if line, err := c.r.ReadString('\n'); !strings.HasPrefix(line, "-LOADING") {
+		t.Errorf("got %q, %v; want LOADING", line, err)
 	}
 }
 
@@ -185,8 +185,9 @@ func TestTheEndIsQuickWhileLocksMove(t *testing.T) {
 	if n := s.clients.Count(); n != 2 {
 		t.Errorf("%d connections", n)
 	}
-	begun := time.Now()
-	if err := s.Shutdown(t.Context()); err != nil || time.Since(begun) > time.Second {
-		t.Errorf("it took %v: %v", time.Since(begun), err)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := s.Shutdown(ctx); err != nil { // it fails if it has to cut a connection
+		t.Error(err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp/realredis"
@@ -36,9 +35,6 @@ func TestOnlySubscribersAreDisconnectedAfterAGap(t *testing.T) {
 	other.say("DEL lock")
 
 	for i, c := range subscribers {
-		if err := c.conn.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
-			t.Fatal(err)
-		}
 		if rest, err := io.ReadAll(c.conn); err != nil || len(rest) > 0 {
 			t.Errorf("subscriber %d: got %q, %v; want a closed connection", i, rest, err)
 		}

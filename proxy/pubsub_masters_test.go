@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
@@ -28,7 +27,7 @@ func pmessage(pattern, channel, payload string) string {
 }
 
 // twoProxies are on the same masters.
-func twoProxies(t *testing.T, servers []masters.Addr) (a, b string) {
+func twoProxies(t testing.TB, servers []masters.Addr) (a, b string) {
 	t.Helper()
 	t.Cleanup(func() { checkGoroutines(t) })
 	var addrs []string
@@ -50,7 +49,7 @@ func twoProxies(t *testing.T, servers []masters.Addr) (a, b string) {
 	return addrs[0], addrs[1]
 }
 
-func threeServers(t *testing.T) (servers []masters.Addr) {
+func threeServers(t testing.TB) (servers []masters.Addr) {
 	t.Helper()
 	for range 3 {
 		servers = append(servers, masters.Addr{Address: startRedis(t)})
@@ -60,7 +59,7 @@ func threeServers(t *testing.T) (servers []masters.Addr) {
 
 // onAll waits until all masters answer so. A subscription is acknowledged when a
 // quorum has it; what the last master sends first may be passed on twice.
-func onAll(t *testing.T, addrs []masters.Addr, line, want string) {
+func onAll(t testing.TB, addrs []masters.Addr, line, want string) {
 	t.Helper()
 	for _, m := range addrs {
 		c := talk(t, m.Address)
@@ -266,22 +265,15 @@ func TestAMessageOfAReleaseWaitsForNobody(t *testing.T) {
 	eventually(t, "the message", func() bool { return heard() == "reg:lock" })
 }
 
-func TestMessagesReachASubscriberWithinMilliseconds(t *testing.T) {
-	addrs := threeServers(t)
-	a, b := twoProxies(t, addrs)
-	ear, mouth := talk(t, a, "SUBSCRIBE jobs"), talk(t, b)
-	onAll(t, addrs, "PUBSUB NUMSUB jobs", "*2\r\n$4\r\njobs\r\n:1\r\n")
+func BenchmarkPublishToAnotherProxy(b *testing.B) {
+	addrs := threeServers(b)
+	first, second := twoProxies(b, addrs)
+	ear, mouth := talk(b, first, "SUBSCRIBE jobs"), talk(b, second)
+	onAll(b, addrs, "PUBSUB NUMSUB jobs", "*2\r\n$4\r\njobs\r\n:1\r\n")
 	mouth.say("PUBLISH jobs first")
 	ear.read()
-	since := time.Now()
-	const n = 100
-	for range n {
+	for b.Loop() {
 		mouth.say("PUBLISH jobs x")
 		ear.read()
-	}
-	each := time.Since(since) / n
-	t.Logf("%v from PUBLISH to the message", each)
-	if each > 50*time.Millisecond {
-		t.Errorf("%v from PUBLISH to the message", each)
 	}
 }

@@ -18,13 +18,13 @@ import (
 
 // talker is a connection whose replies are read as a whole.
 type talker struct {
-	t    *testing.T
+	t    testing.TB
 	conn net.Conn
 	r    *bufio.Reader
 	n    int
 }
 
-func talk(t *testing.T, addr string, lines ...string) *talker {
+func talk(t testing.TB, addr string, lines ...string) *talker {
 	t.Helper()
 	conn := dial(t, addr).TCPConn
 	c := &talker{t: t, conn: conn, r: bufio.NewReader(conn)}
@@ -265,15 +265,11 @@ func TestNoMessageComesAfterUnsubscribe(t *testing.T) {
 }
 
 func TestASubscriberThatDoesNotReadIsCutOff(t *testing.T) {
-	addr := serveEmbedded(t)
+	_, addr := serve(t, Config{WriteTimeout: time.Hour}, newFakeQuorum()) // a PUBLISH that waits hangs
 	slow, quick, p := talk(t, addr, "SUBSCRIBE a"), talk(t, addr, "SUBSCRIBE a"), talk(t, addr)
 	payload := strings.Repeat("x", 100_000)
 	for range 200 {
-		since := time.Now()
 		p.say("PUBLISH a " + payload)
-		if took := time.Since(since); took > opTimeout {
-			t.Fatalf("PUBLISH took %v", took)
-		}
 		if got := quick.read(); !strings.HasSuffix(got, "x\r\n") {
 			t.Fatalf("the other subscriber got %.60q", got)
 		}
@@ -321,15 +317,16 @@ func TestSubscriptionsEndWithTheirConnection(t *testing.T) {
 }
 
 func TestSubscribersAreNotIdle(t *testing.T) {
-	_, addr := serve(t, Config{IdleTimeout: 30 * time.Millisecond}, newFakeQuorum())
-	c, idle := dial(t, addr), dial(t, addr)
-	c.send("SUBSCRIBE a")
-	c.want("*3", "$9", "subscribe", "$1", "a", ":1")
-	idle.wantEnd()
-	time.Sleep(60 * time.Millisecond)
-	p := dial(t, addr)
-	p.send("PUBLISH a x")
-	c.want("*3", "$7", "message", "$1", "a", "$1", "x")
+	serveVirtual(t, Config{IdleTimeout: 30 * time.Millisecond}, func(t *testing.T, s virtualServer) {
+		c, idle := s.dial(), s.dial()
+		c.send("SUBSCRIBE a")
+		c.expect("*3 $9 subscribe $1 a :1")
+		idle.wantEnd()
+		time.Sleep(60 * time.Millisecond)
+		p := s.dial()
+		p.send("PUBLISH a x")
+		c.expect("*3 $7 message $1 a $1 x")
+	})
 }
 
 func TestSubscriptionsAreBounded(t *testing.T) {

@@ -14,11 +14,11 @@ func TestUnlockMarkerRepliesAsRedis(t *testing.T) {
 	const (
 		m       = " " + unlockMarker + " "
 		setBoth = `EVAL "redis.call('hset',KEYS[1],'f',1) return redis.call('set',KEYS[2],'script','NX')" 2 k` + m
-		acquire = `EVAL "if redis.call('exists',KEYS[1],KEYS[2])>0 then return 0 end for i=1,2 do redis.call('set',KEYS[i],'t','PX',9000) end return 1" 2 other` + m
+		acquire = `EVAL "if redis.call('exists',KEYS[1],KEYS[2])>0 then return 0 end for i=1,2 do redis.call('set',KEYS[i],'t','PX',90000) end return 1" 2 other` + m
 	)
 	lines := []string{
 		"SET" + m + "a NX", setBoth, "GET" + m, "KEYS redisson*", "DEL" + m,
-		setBoth, "SET" + m + "a NX", acquire, "PEXPIRE" + m + "9000", "MGET other" + m, "DBSIZE", "DEL other" + m,
+		setBoth, "SET" + m + "a NX", acquire, "PEXPIRE" + m + "90000", "MGET other" + m, "DBSIZE", "DEL other" + m,
 		acquire, setBoth, "UNLINK" + m, "EXISTS" + m,
 	}
 	want := dialReal(t, startRedis(t)).pipeline(t, lines)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/redlock/masters"
 )
@@ -118,22 +119,14 @@ func TestExchangesOfRedisPy2(t *testing.T) {
 // A lock that lapsed and was taken again with the same value, which all threads
 // of a process may use, is another lock.
 func TestSameValueTakenAgainIsNotReleased(t *testing.T) {
-	t.Parallel()
-	eachMasters(t, func(t *testing.T, addr string) {
-		c, other := dial(t, addr), dial(t, addr)
-		c.send("SET k uuid NX PX 1500")
-		c.want("+OK")
-		c.send("WATCH k", "GET k")
-		c.want("+OK", "$4", "uuid")
-		other.send("WATCH k")
-		other.want("+OK")
-		eventually(t, "the lock lapses and is taken again", func() bool {
-			other.send("SET k uuid NX PX 100000")
-			line, _ := other.r.ReadString('\n')
-			return line == "+OK\r\n"
-		})
-		c.send("MULTI", "DEL k", "EXEC", "EXISTS k")
-		c.want("+OK", "+QUEUED", "*-1", ":1")
+	keepStory(t, func(t *testing.T, s *Server) {
+		c, other := newKeeper(t, s), newKeeper(t, secondProxy(t, s))
+		c.sayEach("SET k uuid NX PX 1500", "+OK", "WATCH k", "+OK")
+		c.send("GET k")
+		c.expect("$4 uuid")
+		time.Sleep(1500 * time.Millisecond)
+		other.say("SET k uuid NX PX 100000", "+OK")
+		c.sayEach("MULTI", "+OK", "DEL k", "+QUEUED", "EXEC", "*-1", "EXISTS k", ":1")
 	})
 }
 

@@ -164,3 +164,8 @@ func coarse(reply string) string {
 		return fmt.Sprintf(":%d\r", (ttl+9)/10*10)
 	})
 }
+
+// sameReply compares two replies to a command. A TTL may have run down meanwhile.
+func sameReply(command, got, want string) bool {
+	return got == want || strings.HasPrefix(command, "TTL ") && coarse(got) == coarse(want)
+}

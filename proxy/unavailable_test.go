@@ -10,6 +10,7 @@ import (
 )
 
 func TestUnavailableReplacesNoQuorum(t *testing.T) {
+	t.Parallel()
 	master, quiet := realredis.Run(t), slog.New(slog.DiscardHandler)
 	cluster, err := masters.Open(masters.Config{Masters: []masters.Addr{{Address: master.Addr}}, OpTimeout: opTimeout, Logger: quiet})
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -52,7 +53,7 @@ func inlineOfRedis(t *testing.T, addr, line string) string {
 	}
 	defer conn.Close()
 	conn.(*net.TCPConn).SetLinger(0) // ports are few
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(testenv.HangTimeout))
 	io.WriteString(conn, line+"\r\n")
 	reply, err := realredis.ReadReply(bufio.NewReader(conn))
 	if err != nil {

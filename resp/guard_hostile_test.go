@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // cost runs f and fails the test if it allocates more than allowed, or takes longer than
@@ -21,7 +23,7 @@ func cost(t *testing.T, bytes uint64, f func()) {
 	f()
 	took := time.Since(start)
 	runtime.ReadMemStats(&after)
-	if took > 20*time.Second {
+	if took > testenv.HangTimeout {
 		t.Errorf("took %v", took)
 	}
 	if got := after.TotalAlloc - before.TotalAlloc; got > bytes {

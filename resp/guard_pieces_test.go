@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // array writes a command as clients send it.
@@ -37,7 +39,7 @@ func pair(t testing.TB, l Limits) (*Guard, net.Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close(); server.Close() })
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(testenv.HangTimeout)
 	client.SetDeadline(deadline)
 	server.SetDeadline(deadline)
 	g := NewGuard(server, l)

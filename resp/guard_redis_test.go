@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/resp/realredis"
 )
 
 // converse sends in and returns what comes back, and how it ends: closed, or
 // open if nothing comes any more. It takes that for granted 100 ms after what
-// is wanted has come, or after a second if want is empty.
+// is wanted has come.
 func converse(addr, in, want string) string {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -27,12 +28,9 @@ func converse(addr, in, want string) string {
 	var out []byte
 	buf := make([]byte, 64<<10)
 	for {
-		patience := time.Second
-		switch {
-		case want == string(out)+"open":
-			patience /= 10
-		case want != "":
-			patience *= 10
+		patience := testenv.HangTimeout
+		if want == string(out)+"open" {
+			patience = 100 * time.Millisecond
 		}
 		conn.SetReadDeadline(time.Now().Add(patience))
 		n, err := conn.Read(buf)
@@ -60,15 +58,43 @@ type conversation struct {
 func compare(t *testing.T, redis, ours string, table []conversation) {
 	t.Helper()
 	var wg sync.WaitGroup
-	for _, c := range table {
+	for i, outcome := range outcomesOnRedis(t, redis, table) {
 		wg.Go(func() {
-			want := unknownCommand.ReplaceAllString(converse(redis, c.in, ""), "$1\r\n")
+			c, want := table[i], unknownCommand.ReplaceAllString(outcome, "$1\r\n")
 			if got := converse(ours, c.in, want); got != want {
 				t.Errorf("%s:\n got %.300q\nwant %.300q, as Redis says", c.name, got, want)
 			}
 		})
 	}
 	wg.Wait()
+}
+
+// outcomesOnRedis returns the result of each conversation in the format of converse. It asks
+// the server whether a connection is open, because silence may also mean a slow server.
+func outcomesOnRedis(t *testing.T, addr string, table []conversation) (outcomes []string) {
+	t.Helper()
+	admin := realredis.Dial(t, addr, 2)
+	admin.Do([]string{"AUTH", "secret"}) // fails if the server needs no password
+	for _, c := range table {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.SetDeadline(time.Now().Add(testenv.HangTimeout))
+		io.WriteString(conn, c.in) // fails if the server closes the connection first
+		// Each round trip is a pass of the event loop, which reads up to 16 KiB from every client.
+		for range 10 + len(c.in)/256 {
+			admin.Do([]string{"PING"})
+		}
+		end := "closed"
+		if admin.Do([]string{"CLIENT", "KILL", conn.LocalAddr().String()})[0] == "+OK\r\n" {
+			end = "open"
+		}
+		out, _ := io.ReadAll(conn) // may end with a reset
+		conn.Close()
+		outcomes = append(outcomes, string(out)+end)
+	}
+	return outcomes
 }
 
 func TestFaultsAreAnsweredAsByRedis(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/tidwall/redcon"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // readBatch returns how many commands the next batch has.
@@ -215,7 +217,7 @@ func TestReadingGoesOnAfterATimeout(t *testing.T) {
 		}
 		io.WriteString(client, in[i:min(i+500, len(in))])
 	}
-	g.SetReadDeadline(time.Now().Add(10 * time.Second))
+	g.SetReadDeadline(time.Now().Add(testenv.HangTimeout))
 	if n := readBatch(t, g); n != 1 {
 		t.Errorf("got %d commands, want 1", n)
 	}
@@ -257,6 +259,9 @@ func TestWaitingHoldsNoBuffer(t *testing.T) {
 				_, _ = io.WriteString(client, c.in)
 				written.Store(true)
 			}()
+			if strings.HasSuffix(strings.TrimSuffix(c.in, "*1"), "\r\n") {
+				readBatch(t, g) // a whole command may take longer than the deadline below
+			}
 			var err error
 			for complete := false; err == nil || !complete; {
 				complete = written.Load()

@@ -9,6 +9,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // record is one TLS record.
@@ -117,7 +119,7 @@ func TestATLSConnHoldsNothingBack(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s.SetReadDeadline(time.Now().Add(5 * time.Second))
+		s.SetReadDeadline(time.Now().Add(testenv.HangTimeout))
 		p := make([]byte, 32<<10)
 		for got := 0; got < total; {
 			n, err := s.Read(p)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redlock-proxy/proxy/status/locktest"
@@ -15,7 +16,10 @@ import (
 // TestUtilityReplies runs each line on one connection in its order, first in
 // RESP2 and then in RESP3. A reply in three equals that in two where it is
 // empty; "…" stands for anything.
-func TestUtilityReplies(t *testing.T) {
+func TestUtilityReplies(t *testing.T) { synctest.Test(t, utilityReplies) } // CLIENT INFO shows ages
+
+func utilityReplies(t *testing.T) {
+	time.Sleep(time.Until(time.Unix(1e9, 0))) // TIME has ten digits from then on
 	noted := func(name, why string) string { return "-" + Refusal(name, why) + "\r\n" }
 	tests := []struct{ line, two, three string }{
 		{"PING", "+PONG\r\n", ""},

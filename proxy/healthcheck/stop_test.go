@@ -63,11 +63,14 @@ func TestAwaitOKToStop(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var reasons []string
+			began := time.Now()
 			err := AwaitOKToStop(t.Context(), dial.Addr{Address: replying(t, tt.replies)}, tt.timeout, func(reason string) { reasons = append(reasons, reason) })
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
-			if len(reasons) != tt.reasons || slices.Contains(reasons, "") {
+			// On a slow machine the timeout may pass before the first reason is reported.
+			timedOut := time.Since(began) >= tt.timeout
+			if len(reasons) > tt.reasons || len(reasons) < tt.reasons && !timedOut || slices.Contains(reasons, "") {
 				t.Errorf("got the reasons %q, want %d", reasons, tt.reasons)
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
@@ -133,7 +134,7 @@ func TestStatusServerEndsWithoutError(t *testing.T) {
 	if string(body) != "ok\n" {
 		t.Errorf("/healthz = %q", body)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.HangTimeout)
 	defer cancel()
 	if err := s.Shutdown(ctx); err != nil {
 		t.Errorf("Shutdown: %v", err)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redlock-proxy/internal/grants"
@@ -49,59 +50,63 @@ func fullPage(t *testing.T) *Server {
 }
 
 func TestStatusPageShowsEverythingWithoutAScript(t *testing.T) {
-	body := fetch(fullPage(t), "/", "").Body.String()
-	for _, want := range []string{
-		"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>Action:</b> Start the server, or correct --masters.",
-		"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks; the quorum is 2.",
-		"No locks for 1m0s at most: 10.0.0.2:7002 is down (connection refused), 10.0.0.3:7003 does not vote (it restarted).",
-		"lock:&lt;b&gt;&amp;", "2/3", "unknown: acquired long ago, or its proxy is unreachable", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
-		`&#34;wanted\n&#34;`, "30 ×", "queued: 12, 1.2s", "No quorum within the timeout", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
-		`aria-label="Lock commands per second now: answered 0, denied (lock held) 0, failed 0"`,
-	} {
-		if !strings.Contains(body, want) {
-			t.Errorf("the page lacks %s", want)
+	synctest.Test(t, func(t *testing.T) {
+		body := fetch(fullPage(t), "/", "").Body.String()
+		for _, want := range []string{
+			"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>Action:</b> Start the server, or correct --masters.",
+			"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks; the quorum is 2.",
+			"No locks for 1m0s at most: 10.0.0.2:7002 is down (connection refused), 10.0.0.3:7003 does not vote (it restarted).",
+			"lock:&lt;b&gt;&amp;", "2/3", "unknown: acquired long ago, or its proxy is unreachable", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
+			`&#34;wanted\n&#34;`, "30 ×", "queued: 12, 1.2s", "No quorum within the timeout", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
+			`aria-label="Lock commands per second now: answered 0, denied (lock held) 0, failed 0"`,
+		} {
+			if !strings.Contains(body, want) {
+				t.Errorf("the page lacks %s", want)
+			}
 		}
-	}
+	})
 }
 
 // Who holds what everybody waits for is one line, the first; what has ended since
 // the masters were read is none.
 func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
-	locks := locktest.Three()
-	s := statusServer(locks)
-	see, mark := s.journal, grants.Hash([]byte("t"))
-	locks.OnSurvey = func(int, masters.KeyFilter, int) (masters.Survey, error) {
-		return masters.Survey{Masters: 3, Need: 2, Answered: 3, Voting: true, Locks: []masters.SurveyedLock{
-			{Key: "calm", Token: mark, Values: 1, Copies: 3, TTL: time.Hour},
-			{Key: "gone", Token: mark, Values: 1, Copies: 3, TTL: 0},
-			{Key: "hot", Token: mark, Values: 1, Copies: 3, TTL: 30 * time.Second},
-			{Key: "left behind", Token: mark, Values: 1, Copies: 1, Agreed: masters.Minority, TTL: time.Hour},
-			{Key: "unclear", Token: mark, Values: 1, Copies: 1, Agreed: masters.Undecided, TTL: time.Minute},
-		}}, nil
-	}
-	see.cfg.Clients = clients{5: somebody{}}
-	hot := grants.HashKey(0, []byte("hot"))
-	see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) { g.Granted, g.Server, g.Client = see.grants.Now(), see.server, 5 })
-	for id := range int64(12) {
-		see.contended.deny(hot, 0, []byte("hot"), time.Now(), 100+id)
-	}
-	for range pageUnheld {
-		see.contended.deny(7, 0, []byte("free"), time.Now(), 1)
-	}
-	see.contended.deny(8, 0, []byte("rarely denied"), time.Now(), 1)
-	var got []string
-	for _, l := range s.page.look().Locks {
-		got = append(got, l.Key+": "+l.Holder+"; "+l.Denied)
-	}
-	want := []string{
-		"hot: 10.1.1.1:5 worker, for 0s; 12 ×, to ~12 clients",
-		"calm: unknown: acquired long ago, or its proxy is unreachable; ",
-		"unclear: undecided: too few masters could be read; ",
-		"free: free at the last scan; 20 ×",
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		locks := locktest.Three()
+		s := statusServer(locks)
+		see, mark := s.journal, grants.Hash([]byte("t"))
+		locks.OnSurvey = func(int, masters.KeyFilter, int) (masters.Survey, error) {
+			return masters.Survey{Masters: 3, Need: 2, Answered: 3, Voting: true, Locks: []masters.SurveyedLock{
+				{Key: "calm", Token: mark, Values: 1, Copies: 3, TTL: time.Hour},
+				{Key: "gone", Token: mark, Values: 1, Copies: 3, TTL: 0},
+				{Key: "hot", Token: mark, Values: 1, Copies: 3, TTL: 30 * time.Second},
+				{Key: "left behind", Token: mark, Values: 1, Copies: 1, Agreed: masters.Minority, TTL: time.Hour},
+				{Key: "unclear", Token: mark, Values: 1, Copies: 1, Agreed: masters.Undecided, TTL: time.Minute},
+			}}, nil
+		}
+		see.cfg.Clients = clients{5: somebody{}}
+		hot := grants.HashKey(0, []byte("hot"))
+		see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) { g.Granted, g.Server, g.Client = see.grants.Now(), see.server, 5 })
+		for id := range int64(12) {
+			see.contended.deny(hot, 0, []byte("hot"), time.Now(), 100+id)
+		}
+		for range pageUnheld {
+			see.contended.deny(7, 0, []byte("free"), time.Now(), 1)
+		}
+		see.contended.deny(8, 0, []byte("rarely denied"), time.Now(), 1)
+		var got []string
+		for _, l := range s.page.look().Locks {
+			got = append(got, l.Key+": "+l.Holder+"; "+l.Denied)
+		}
+		want := []string{
+			"hot: 10.1.1.1:5 worker, for 0s; 12 ×, to ~12 clients",
+			"calm: unknown: acquired long ago, or its proxy is unreachable; ",
+			"unclear: undecided: too few masters could be read; ",
+			"free: free at the last scan; 20 ×",
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 // A master that only waits for another one is not shown as at fault.

@@ -21,9 +21,9 @@ func TestSeveralKeysOverMasters(t *testing.T) {
 				}
 			}
 			set := func(value string) redlock.Leaf {
-				return redlock.Leaf{Effect: redlock.Set, Value: []byte(value), TTL: 10_000}
+				return redlock.Leaf{Effect: redlock.Set, Value: []byte(value), TTL: 100_000}
 			}
-			look, extend := redlock.Leaf{Effect: redlock.Learn}, redlock.Leaf{Effect: redlock.Expire, TTL: 20_000}
+			look, extend := redlock.Leaf{Effect: redlock.Learn}, redlock.Leaf{Effect: redlock.Expire, TTL: 200_000}
 			second := twoKeys("t", look, redlock.Leaf{Effect: redlock.Delete})
 			second.Mine = redlock.Leaf{}
 			decide(twoKeys("t", set("t"), look), redlock.CaseAbsent, true, "", "")

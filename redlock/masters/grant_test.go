@@ -20,8 +20,7 @@ func TestGrantSurvivesRollingRestart(t *testing.T) {
 	number := fence(t, c, "1", true)
 	want := codec.Tag{ID: decideOn(t, c, redlock.Swap{Key: lock.Key}).State.ID, Fence: number}
 	for _, s := range servers {
-		s.Kill()
-		s.Start()
+		restart(t, c, s)
 		client := clientOf(t, s)
 		realredis.Await(t, "the master has the lock's ID and fencing token", func() bool {
 			got, _ := do(t, client, "GET", codec.CompanionKey("redlock", "k")).ToString()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/realredis"
@@ -49,7 +50,7 @@ func TestScrubCollectsLeakedRecordsOnFullMasters(t *testing.T) {
 
 func TestRecordThatExpiresDuringAResyncDoesNotSurviveInASnapshot(t *testing.T) {
 	servers := startServers(t, 3, "--save", "3600 1000000")
-	c := openCluster(t, servers...)
+	c := openAt(t, stage.Split, servers...) // in format 4 a dispute ends after some seconds
 	awaitVoters(t, c, "123", "")
 	peers, restarted := servers[:2], servers[2]
 	change(t, c, "counter", "5")

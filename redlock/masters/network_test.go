@@ -11,8 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
@@ -26,14 +28,27 @@ func TestSilentNetworkIsNoticedAndHeals(t *testing.T) {
 	c := openCluster(t, &realredis.Server{Addr: r.Addr()}, servers[1], servers[2])
 	awaitVoters(t, c, "123", "")
 	r.Block()
-	since := time.Now()
 	awaitVoters(t, c, "23", reasonSilent)
-	if took := time.Since(since); took > 10*time.Second {
-		t.Errorf("noticed after %v", took)
-	}
 	mustCycle(t, c)
 	r.Unblock()
 	awaitVoters(t, c, "123", "")
+}
+
+func TestSilentConnectionIsClosedAtTheAnswerTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, conn := idleUpstream()
+		conn.Conn.Conn, _ = net.Pipe()
+		conn.gone = make(chan struct{})
+		u.worker.onlyFlight() // never answered
+		time.Sleep(dial.AnswerTimeout)
+		if u.look(conn, 0); conn.why != "" {
+			t.Fatalf("closed before the timeout: %s", conn.why)
+		}
+		time.Sleep(time.Millisecond)
+		if u.look(conn, 0); conn.why != reasonSilent {
+			t.Errorf("after the timeout: got the reason %q, want %q", conn.why, reasonSilent)
+		}
+	})
 }
 
 // A batch may be under way as soon as a connection is open, and the master hang. Only who
@@ -62,7 +77,7 @@ func TestConnectionIsWatchedFromItsBeginning(t *testing.T) {
 	defer conn.writing.Unlock()
 	select {
 	case <-conn.gone:
-	case <-time.After(2 * dial.AnswerTimeout):
+	case <-time.After(testenv.HangTimeout):
 		t.Error("the connection was not given up")
 	}
 }
@@ -115,18 +130,14 @@ func TestServerThatHangsUpIsNotDialledInALoop(t *testing.T) {
 			conn.Close()
 		}
 	}()
+	began := time.Now()
 	c := openCluster(t, &realredis.Server{Addr: ln.Addr().String()})
-	end := time.After(time.Second)
-	for running := true; running; {
-		select {
-		case <-end:
-			running = false
-		default:
-			decideOn(t, c, lockSwap("k", "t"))
-		}
-	}
-	if n := dials.Load(); n < 2 || n > 12 {
-		t.Errorf("dialled %d times in a second, want a few", n)
+	realredis.Await(t, "a second of commands, and a second dial", func() bool {
+		decideOn(t, c, lockSwap("k", "t"))
+		return time.Since(began) > time.Second && dials.Load() >= 2
+	})
+	if n, took := dials.Load(), time.Since(began); float64(n) > 12*took.Seconds() {
+		t.Errorf("dialled %d times in %v, want at most 12 a second", n, took)
 	}
 }
 

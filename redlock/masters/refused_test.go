@@ -35,6 +35,7 @@ func TestFullMemoryStopsNewLocksOnly(t *testing.T) {
 			t.Fatalf("acquire: %+v", out)
 		}
 	}
+	c.Drain(t.Context())
 	for _, s := range servers {
 		s.Must("CONFIG SET maxmemory 1")
 	}
@@ -84,6 +85,7 @@ func TestMastersThatChangeNothingHaveNoVoteOnExtends(t *testing.T) {
 	if out := decideOn(t, c, lockSwap("a", "token")); !out.Applied {
 		t.Fatalf("acquire: %+v", out)
 	}
+	c.Drain(t.Context())
 	for _, s := range servers {
 		s.Must("CONFIG SET min-replicas-to-write 1")
 	}

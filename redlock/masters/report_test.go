@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
@@ -17,17 +17,19 @@ import (
 func TestClockIsReported(t *testing.T) {
 	t.Parallel()
 	servers := startServers(t, 3)
+	began := time.Now()
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
+	// The error of a measurement is at most the time that it took.
 	for _, r := range c.Report() {
-		if clock := r.Clock; !clock.Known || clock.Offset.Abs() > 100*time.Millisecond || clock.Steps != 0 {
+		if clock := r.Clock; !clock.Known || clock.Offset.Abs() > time.Since(began) || clock.Steps != 0 {
 			t.Errorf("at first: %+v", clock)
 		}
 	}
 	stepClock(c, 1, time.Hour)
 	mustCycle(t, c)
 	realredis.Await(t, "the step in the report", func() bool { return c.Report()[1].Clock.Steps == 1 })
-	if step := c.Report()[1].Clock.LastStep; step.Abs() < time.Hour-time.Second || step.Abs() > time.Hour+time.Second {
+	if step := c.Report()[1].Clock.LastStep; (step.Abs() - time.Hour).Abs() > time.Since(began) {
 		t.Errorf("the step is reported as %v", step)
 	}
 	awaitVoters(t, c, "123", "")
@@ -41,7 +43,7 @@ func TestWhatAMasterHasMissedOfACounterIsReported(t *testing.T) {
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	servers[2].Signal(syscall.SIGSTOP)
+	resume := testenv.Suspend(t, servers[2])
 	for i := range 5 {
 		change(t, c, fmt.Sprint("counter-", i), "1")
 	}
@@ -49,7 +51,7 @@ func TestWhatAMasterHasMissedOfACounterIsReported(t *testing.T) {
 		r := c.Report()
 		return r[0].Owed == 0 && r[2].Owed >= 5 && r[2].OwedFor > 0
 	})
-	servers[2].Signal(syscall.SIGCONT)
+	resume()
 	realredis.Await(t, "that it has it", func() bool { return c.Report()[2].Owed == 0 })
 }
 
@@ -77,6 +79,11 @@ func TestOtherDatabasesAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	realredis.Await(t, "votes in database 3", func() bool { return c.Quorums()[1].Ready() })
+	lock := lockSwap("k", "token")
+	lock.Absent.TTL = heldTTL // prolongs the delayed restart
+	if out := decideWithin(t, c, 3, ampleTime, lock); !out.Applied {
+		t.Fatalf("acquire: %+v", out)
+	}
 	for _, s := range servers[:2] { // and nobody else to ask
 		client := clientOf(t, s)
 		do(t, client, "EVAL", "redis.call('SELECT', 3) return redis.call('FLUSHDB')", "0")

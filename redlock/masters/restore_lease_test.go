@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"testing"
 )
@@ -9,9 +10,10 @@ import (
 func TestOneProxyResyncsAndBothShowItsProgress(t *testing.T) {
 	t.Parallel()
 	servers := startServers(t, 3)
-	first, second := openCluster(t, servers...), openCluster(t, servers...)
+	first, second := openAt(t, stage.Split, servers...), openAt(t, stage.Split, servers...)
 	awaitVoters(t, first, "123", "")
 	awaitVoters(t, second, "123", "")
+	pauseScrub(servers...)
 	servers[0].Must("SET disputed a PX 600000")
 	servers[1].Must("SET disputed b PX 600000")
 	servers[2].Must("FLUSHALL")

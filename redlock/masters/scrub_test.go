@@ -2,9 +2,9 @@ package masters
 
 import (
 	"strconv"
-	"syscall"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
@@ -48,12 +48,12 @@ func TestWhatNobodyKnowsOfAGroupIsHealed(t *testing.T) {
 	servers := startServers(t, 3)
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
-	servers[2].Signal(syscall.SIGSTOP)
+	resume := testenv.Suspend(t, servers[2])
 	change(t, c, "kept", "1")
 	change(t, c, "deleted", "1")
 	change(t, c, "deleted", "")
 	c.Close()
-	servers[2].Signal(syscall.SIGCONT)
+	resume()
 	awaitVoters(t, openCluster(t, servers...), "123", "")
 	for _, s := range servers {
 		realredis.Await(t, "the value, and the end of the other one", func() bool {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/resp/realredis"
 )
@@ -47,7 +48,8 @@ type ear struct {
 	got []string
 }
 
-// subscribe waits until the subscription is ready.
+// subscribe waits until the subscription is ready. It disables the fallback after
+// readyTimeout, so only the masters can end the wait.
 func subscribe(t *testing.T, c *Bus, topic Topic) *ear {
 	t.Helper()
 	e := &ear{}
@@ -58,9 +60,14 @@ func subscribe(t *testing.T, c *Bus, topic Topic) *ear {
 	})
 	ready := make(chan struct{})
 	e.sub.WhenReady(func() { close(ready) })
+	c.mu.Lock()
+	for r := range c.waiting {
+		r.timer.Stop()
+	}
+	c.mu.Unlock()
 	select {
 	case <-ready:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testenv.HangTimeout):
 		t.Fatal("never ready")
 	}
 	return e
@@ -230,11 +237,7 @@ func TestWithoutAQuorumPublishingSaysSo(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	realredis.Await(t, "what one master took", func() bool { return strings.Contains(e.heard(), "jobs=y") })
-	since := time.Now()
 	subscribe(t, c, Topic{Name: "more"})
-	if took := time.Since(since); took >= readyTimeout {
-		t.Errorf("with two masters known to be down a subscription took %v", took)
-	}
 	servers[0].Start()
 	realredis.Await(t, "the return", func() bool {
 		_, err := publish(c, "jobs", "z")
@@ -246,9 +249,9 @@ func TestASilentMasterDelaysNobody(t *testing.T) {
 	servers := runServers(t, 3)
 	r := realredis.RunRelay(t, servers[0].Addr, nil)
 	c := open(t, &realredis.Server{Addr: r.Addr()}, servers[1], servers[2])
+	c.links[0].timeout = time.Hour // whoever waits for this master hangs
 	e := subscribeAll(t, c, Topic{Name: "jobs"})
 	r.Block()
-	since := time.Now()
 	for i := range 10 {
 		if _, err := publish(c, "jobs", fmt.Sprint(i)); err != nil {
 			t.Error(err)
@@ -256,9 +259,6 @@ func TestASilentMasterDelaysNobody(t *testing.T) {
 	}
 	subscribe(t, c, Topic{Name: "more"})
 	e.hears(t, c, "jobs=0 jobs=1 jobs=2 jobs=3 jobs=4 jobs=5 jobs=6 jobs=7 jobs=8 jobs=9")
-	if took := time.Since(since); took > 5*publishTimeout {
-		t.Errorf("it took %v", took)
-	}
 	n := r.Accepted.Load()
 	r.Unblock()
 	realredis.Await(t, "new connections to the silent master", func() bool { return r.Accepted.Load() >= n+2 })
@@ -344,11 +344,7 @@ func TestAUserWithoutChannelsIsToldSo(t *testing.T) {
 		masters = append(masters, dial.Addr{Address: s.Addr, Username: "proxy", Password: "secret"})
 	}
 	c := Open(masters, time.Second, now, slog.New(slog.NewTextHandler(&log, nil)))
-	since := time.Now()
 	subscribe(t, c, Topic{Name: "jobs"})
-	if took := time.Since(since); took >= readyTimeout {
-		t.Errorf("it took %v", took)
-	}
 	if _, err := publish(c, "jobs", "x"); err == nil || !strings.Contains(err.Error(), "NOPERM") {
 		t.Errorf("PUBLISH: %v", err)
 	}

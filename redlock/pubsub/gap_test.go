@@ -85,7 +85,9 @@ func TestSubscriptionThatTimesOutIsAGapWhenItIsMade(t *testing.T) {
 	b.links[0].timeout = 100 * dial.AnswerTimeout
 	b.OnGap(func() { gaps.Add(1) })
 	relay.Block()
-	subscribe(t, b, Topic{Name: "jobs"})
+	var ready atomic.Bool
+	b.Subscribe(Topic{Name: "jobs"}, func(*Message) {}).WhenReady(func() { ready.Store(true) })
+	realredis.Await(t, "the subscription times out", ready.Load)
 	before := gaps.Load()
 	relay.Unblock()
 	realredis.Await(t, "a gap", func() bool { return gaps.Load() > before })

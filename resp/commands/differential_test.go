@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -73,6 +74,10 @@ var differences = []difference{
 		func(c *comparison) bool {
 			return strings.HasSuffix(c.name(), "expiretime") && c.sameState() && nearReplies(c)
 		}, true},
+	{"a short TTL runs out before the real server is asked for the key", func(c *comparison) bool {
+		return c.ours.reply == c.real.reply && 0 < c.ours.ttl && c.ours.ttl <= maxStall.Milliseconds() &&
+			(c.real.value == "(none)" || c.real.value == "")
+	}, true},
 	{"the remaining time goes on between one server and the other",
 		func(c *comparison) bool {
 			return strings.HasSuffix(c.name(), "ttl") && c.sameState() && nearReplies(c)
@@ -106,6 +111,7 @@ type comparison struct {
 	proto int
 	real  result
 	ours  result
+	at    time.Time // when the real server ran it; zero for now
 }
 
 func (c *comparison) name() string { return strings.ToLower(c.args[0]) }
@@ -142,22 +148,28 @@ func compareAll(t *testing.T, addr string, commands [][]string, used []int) {
 
 // compareChunk runs some commands on each state.
 func compareChunk(t testing.TB, conn *realredis.Conn, proto int, chunk [][]string) (all []*comparison) {
-	var pipeline [][]string
+	var setups [][][]string
 	for _, args := range chunk {
 		for _, start := range startStates {
 			all = append(all, &comparison{start: start, args: args, proto: proto})
-			pipeline = append(pipeline, start.setup()...)
-			pipeline = append(pipeline, args, []string{"TYPE", "k"}, []string{"PTTL", "k"}, []string{"GET", "k"})
+			setups = append(setups, start.setup())
 		}
 	}
-	replies := conn.Do(pipeline...)
-	for _, c := range all {
-		n := len(c.start.setup())
-		c.real = realResult(replies[n : n+4])
-		replies = replies[n+4:]
+	runBoth(t, conn, all, setups)
+	return all
+}
+
+// runBoth fills in the results of each comparison. The real server runs its setup first.
+func runBoth(t testing.TB, conn *realredis.Conn, all []*comparison, setups [][][]string) {
+	cases := make([][][]string, len(all))
+	for i, c := range all {
+		cases[i] = slices.Concat(setups[i], [][]string{c.args, {"TYPE", "k"}, {"PTTL", "k"}, {"GET", "k"}})
+	}
+	for i, ref := range references(conn, cases...) {
+		c := all[i]
+		c.real, c.at = realResult(ref.replies[len(setups[i]):]), ref.at
 		c.ours = c.run(t)
 	}
-	return all
 }
 
 // setup is how to make the state on a real server.
@@ -196,7 +208,7 @@ var comparedScripts = NewScripts()
 
 // run is the command through the parsers.
 func (c *comparison) run(t testing.TB) result {
-	now := time.Now().UnixMilli()
+	now := cmp.Or(c.at, time.Now()).UnixMilli()
 	m := &oneMaster{now: func() int64 { return now }, keys: map[string]heldKey{
 		"second": {redlock.Text, "2", 0},
 	}}

@@ -175,15 +175,20 @@ func TestScriptsOfLibrariesOnKeysAreLikeRealRedis(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seen := map[string]map[string]bool{}
 			for seed := range uint64(40) {
-				r := rand.New(rand.NewPCG(seed, 0))
-				conn.Do([]string{"FLUSHALL"})
+				var picked []libraryScript
+				var calls [][]string
+				var replies []string
+				var began time.Time
+				withoutStall(t, func() {
+					began = time.Now()
+					picked, calls = libraryCalls(seed, scripts, began)
+					conn.Do([]string{"FLUSHALL"})
+					replies = conn.Do(calls...)
+				})
 				s := newStored("n")
-				for range 20 {
-					script := scripts[r.IntN(len(scripts))]
-					keys := strings.Fields(script.keys)
-					args := append([]string{"EVAL", script.text, strconv.Itoa(len(keys))}, keys...)
-					args = append(args, "30000", string(rune('a'+r.IntN(3))), strconv.FormatInt(time.Now().UnixMilli(), 10), strconv.Itoa(1+r.IntN(3)))
-					ours, real := s.do(t, 2, args), conn.Do(args)[0]
+				s.env.Wall = func() time.Time { return began }
+				for i, args := range calls {
+					script, ours, real := picked[i], s.do(t, 2, args), replies[i]
 					if !sameScriptReply(ours, real) {
 						t.Fatalf("seed %d, %s %q: %q, a real server says %q", seed, script.what, args[3:], ours, real)
 					}
@@ -200,6 +205,20 @@ func TestScriptsOfLibrariesOnKeysAreLikeRealRedis(t *testing.T) {
 			}
 		})
 	}
+}
+
+// libraryCalls returns random calls of scripts. Their time argument advances by half a
+// millisecond per call.
+func libraryCalls(seed uint64, scripts []libraryScript, began time.Time) (picked []libraryScript, calls [][]string) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	for i := range int64(20) {
+		script := scripts[r.IntN(len(scripts))]
+		keys := strings.Fields(script.keys)
+		args := append([]string{"EVAL", script.text, strconv.Itoa(len(keys))}, keys...)
+		args = append(args, "30000", string(rune('a'+r.IntN(3))), strconv.FormatInt(began.UnixMilli()+i/2, 10), strconv.Itoa(1+r.IntN(3)))
+		picked, calls = append(picked, script), append(calls, args)
+	}
+	return picked, calls
 }
 
 // keyCommands are spellings of commands; K is one of some keys and V one of some values.

@@ -83,12 +83,14 @@ func TestLockOfAHashIsLikeRealRedis(t *testing.T) {
 	call := func(script, who string) []string {
 		return []string{"EVAL", lockOfHash[script], "2", "order", "waiters:{order}", "30000", who}
 	}
-	for i, args := range [][]string{
+	commands := [][]string{
 		call("lock", "a"), call("lock", "b"), call("lock", "a"), call("renew", "b"), call("renew", "a"), {"HGETALL", "order"}, {"TYPE", "order"},
 		call("unlock", "b"), call("unlock", "a"), {"HGET", "order", "a"}, {"PTTL", "order"}, call("unlock", "a"), {"EXISTS", "order"}, call("unlock", "a"),
 		call("lock", "b"), call("break", "a"), call("break", "a"),
-	} {
-		ours, real := s.do(t, 2, args), conn.Do(args)[0]
+	}
+	replies := references(conn, append([][]string{{"FLUSHALL"}}, commands...))[0].replies[1:]
+	for i, args := range commands {
+		ours, real := s.do(t, 2, args), replies[i]
 		if !sameScriptReply(ours, real) {
 			t.Errorf("%d %q: %q, a real server says %q", i, args, ours, real)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/realredis"
 )
@@ -311,7 +312,7 @@ func TestListsCostBoundedTime(t *testing.T) {
 	if errText := testEnv().Parse(&c, words([]string{"EVAL", text, strconv.Itoa(0)}), 0); errText != "" {
 		t.Error(errText)
 	}
-	if took := time.Since(begin); took > 10*time.Second {
+	if took := time.Since(begin); took > testenv.HangTimeout {
 		t.Errorf("takes %v", took)
 	}
 }

@@ -182,7 +182,7 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 	} {
 		for _, start := range []string{"tok", "other"} {
 			command := []string{"EVAL", script, "1", "k", "tok", "ch"}
-			real := conn.Do([]string{"SET", "k", start, "PX", "5000"}, command, []string{"PUBLISH", "end", ""})[1]
+			real := conn.Do([]string{"SET", "k", start, "PX", "100000"}, command, []string{"PUBLISH", "end", ""})[1]
 			var heard []string
 			for {
 				parts := strings.SplitAfterN(ear.Next(), "\r\n", 6) // *4, $8, pmessage, $1, *, …
@@ -191,7 +191,7 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 				}
 				heard = append(heard, parts[5])
 			}
-			m := held(redlock.Text, start, 5000)
+			m := held(redlock.Text, start, 100_000)
 			var c Command
 			ours, said := m.runLock(t, e, &c, 2, command...), []string(nil)
 			for _, p := range c.Publications() {

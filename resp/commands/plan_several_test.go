@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/lua"
@@ -197,7 +196,7 @@ func TestScriptsOverSeveralKeysAreLikeRealRedis(t *testing.T) {
 	for _, proto := range []int{2, 3} {
 		conn := realredis.Dial(t, addr, proto)
 		e := testEnv()
-		e.Wall, e.DefaultTTL = time.Now, diffDefaultTTL
+		e.DefaultTTL = diffDefaultTTL
 		compared, refused := 0, 0
 		for _, c := range severalScripts() {
 			for _, first := range severalStates {
@@ -219,7 +218,6 @@ func compareSeveral(t *testing.T, conn *realredis.Conn, e *Env, proto int, c scr
 	t.Helper()
 	var pipeline [][]string
 	held := free()
-	held.now = func() int64 { return time.Now().UnixMilli() }
 	for key, st := range map[string]startState{"a": first, "b": second, "c": second} {
 		for _, cmd := range st.setup() {
 			if cmd[1] == "k" {
@@ -241,7 +239,7 @@ func compareSeveral(t *testing.T, conn *realredis.Conn, e *Env, proto int, c scr
 	for _, key := range watched {
 		pipeline = append(pipeline, []string{"TYPE", key}, []string{"PTTL", key}, []string{"GET", key})
 	}
-	replies := conn.Do(pipeline...)
+	replies := references(conn, pipeline)[0].replies
 	ours := held.run(t, e, proto, c.command()...)
 	if strings.Contains(ours, "changes several keys, and") && (first.kind == redlock.WrongType || second.kind == redlock.WrongType) {
 		return true

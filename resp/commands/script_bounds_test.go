@@ -3,7 +3,6 @@ package commands
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestRefusalsNameTheReason(t *testing.T) {
@@ -87,7 +86,7 @@ func TestHugeArgumentsCostNoMoreThanTheirBound(t *testing.T) {
 		`while true do pcall(error, ARGV[1]) end`,
 		`while true do redis.error_reply(ARGV[1]) end`,
 		`while true do redis.pcall('expire', KEYS[1], 1, ARGV[1]) end`,
-		`while true do redis.pcall('set', KEYS[1], 'v', ARGV[1]) end`,
+		endlessBadOption,
 		`while true do redis.sha1hex(ARGV[1]) end`,
 		`while true do string.find(ARGV[1], ARGV[2], 1, true) end`,
 		`while true do string.format(ARGV[1]) end`,
@@ -99,7 +98,7 @@ func TestHugeArgumentsCostNoMoreThanTheirBound(t *testing.T) {
 		`redis.call('get', KEYS[1]) redis.call('lpush', ARGV[1], 1) while true do redis.call('del', ARGV[2]) end`,
 		`redis.call('get', KEYS[1]) redis.call('lpush', ARGV[1], 1) redis.call('lpush', ARGV[2], 1) while true do redis.call('lpush', ARGV[2], 1) end`,
 		`while true do redis.pcall('set', KEYS[1], ARGV[1], 'ifeq', ARGV[2]) redis.pcall('set', KEYS[1], ARGV[2]) end`,
-		`while true do local x = tonumber(ARGV[1]) end`,
+		endlessBadNumber,
 		`while true do struct.pack('s', ARGV[1]) end`,
 		`while true do cmsgpack.pack(ARGV[1]) end`,
 		`while true do cmsgpack.unpack_limit(ARGV[1], 1000) end`,
@@ -111,7 +110,8 @@ func TestHugeArgumentsCostNoMoreThanTheirBound(t *testing.T) {
 		`while true do pcall(struct.unpack, 's', ARGV[1]) end`,
 		`while true do pcall(struct.size, ARGV[1]) end`,
 	} {
-		begin := time.Now()
+		// A KiB counts as one of 200,000 steps, so 200 passes over a MiB must be refused.
+		text = strings.Replace(text, "while true do", "for pass = 1, 200 do", 1)
 		s, err := e.Scripts.compile([]byte(text))
 		if err != nil {
 			t.Fatal(err)
@@ -120,11 +120,23 @@ func TestHugeArgumentsCostNoMoreThanTheirBound(t *testing.T) {
 		if !strings.Contains(errText, "takes more than") && !strings.Contains(errText, "needs more than") {
 			t.Errorf("%s: %.200s", text, errText)
 		}
-		// A run is bounded to some 20 MB of comparing and 1 MiB of making.
-		if took := time.Since(begin); took > 2*time.Second {
-			t.Errorf("%s: takes %v", text, took)
-		} else {
-			t.Logf("%v %s", took, text)
-		}
+	}
+}
+
+// These scripts reject a long argument without reading it, so it counts as no steps.
+const (
+	endlessBadOption = `repeat redis.pcall('set', KEYS[1], 'v', ARGV[1]) until false`
+	endlessBadNumber = `repeat local x = tonumber(ARGV[1]) until false`
+)
+
+func BenchmarkRejectedHugeArgument(b *testing.B) {
+	e, huge := testEnv(), strings.Repeat("x", 1<<20)
+	for name, text := range map[string]string{"option": endlessBadOption, "number": endlessBadNumber} {
+		b.Run(name, func(b *testing.B) {
+			args := words([]string{"EVAL", text, "1", "k", huge})
+			for b.Loop() {
+				e.Parse(new(Command), args, 0)
+			}
+		})
 	}
 }

@@ -70,23 +70,16 @@ func TestScriptsAreLikeRealRedis(t *testing.T) {
 // a real server and through the parsers.
 func runScripts(t *testing.T, conn *realredis.Conn, proto int, cases []scriptCase, after ...[][]string) (all []*comparison) {
 	t.Helper()
-	var pipeline [][]string
-	var ends []int
+	var setups [][][]string
 	for i := range cases {
 		for _, start := range scriptStates {
 			for _, setup := range after {
 				all = append(all, &comparison{start: start, args: cases[i].command(), proto: proto})
-				pipeline = append(append(pipeline, start.setup()...), setup...)
-				pipeline = append(pipeline, cases[i].command(), []string{"TYPE", "k"}, []string{"PTTL", "k"}, []string{"GET", "k"})
-				ends = append(ends, len(pipeline))
+				setups = append(setups, append(start.setup(), setup...))
 			}
 		}
 	}
-	replies := conn.Do(pipeline...)
-	for i, c := range all {
-		c.real = realResult(replies[ends[i]-4 : ends[i]])
-		c.ours = c.run(t)
-	}
+	runBoth(t, conn, all, setups)
 	return all
 }
 

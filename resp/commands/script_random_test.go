@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/lua"
 	"redlock-proxy/resp/realredis"
@@ -261,7 +262,7 @@ func FuzzScript(f *testing.F) {
 			return
 		}
 		checkTable(t, e, s, []string{"k", "l"}, []string{a, b})
-		if took := time.Since(begin); took > 5*time.Second {
+		if took := time.Since(begin); took > testenv.HangTimeout {
 			t.Errorf("takes %v", took)
 		}
 	})

@@ -292,7 +292,8 @@ func TestRandomTransactionsAreLikeRealRedis(t *testing.T) {
 	failed, executed := 0, 0
 	for range runs {
 		x := newRandomTransaction(r)
-		want := x.onRedis(conn, other)
+		var want string
+		withoutStall(t, func() { want = x.onRedis(conn, other) })
 		got := x.onModel(t)
 		if !strings.HasPrefix(want, "*-1") {
 			executed++

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/realredis"
 )
@@ -84,11 +85,15 @@ func sameReply(args []string, ours, real string) bool {
 	if len(a) != len(b) || args[0][0] != 'z' && !strings.HasSuffix(args[0], "ttl") {
 		return false
 	}
+	slack := testenv.HangTimeout.Seconds()
+	if args[0] == "pttl" {
+		slack *= 1000
+	}
 	for i := range a {
 		x, errX := strconv.ParseFloat(strings.TrimLeft(a[i], ":,"), 64)
 		y, errY := strconv.ParseFloat(strings.TrimLeft(b[i], ":,"), 64)
 		length := strings.HasPrefix(a[i], "$") && strings.HasPrefix(b[i], "$")
-		later := args[0][0] != 'z' && x > 0 && y > 0 && math.Abs(x-y) < 5000
+		later := args[0][0] != 'z' && x > 0 && y > 0 && math.Abs(x-y) < slack
 		if a[i] != b[i] && !length && (errX != nil || errY != nil || x != y && !later) {
 			return false
 		}

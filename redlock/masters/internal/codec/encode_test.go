@@ -58,7 +58,7 @@ func TestWhatChangesAKeyIsNotExecutedAfterItsDeadline(t *testing.T) {
 func TestEncodeSaturatesTTLs(t *testing.T) {
 	c := mastertest.ClientOf(t, realredis.Run(t))
 	d := mastertest.DialectOf(t, c)
-	for _, ttl := range []int64{1000, 31557600000000, 9e15, 1 << 62, math.MaxInt64} {
+	for _, ttl := range []int64{100_000, 31557600000000, 9e15, 1 << 62, math.MaxInt64} {
 		mastertest.Do(t, c, "FLUSHALL")
 		set := &redlock.Call{Table: &redlock.Swap{Key: []byte("k"), Absent: redlock.Leaf{Effect: redlock.Set, TTL: ttl}}}
 		if a := mastertest.Exchange(t, c, d, set); !a.Applied {

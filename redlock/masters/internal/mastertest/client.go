@@ -5,10 +5,10 @@ import (
 	"context"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/redis/rueidis"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/resp/realredis"
 )
@@ -25,7 +25,7 @@ func ClientOf(t *testing.T, s *realredis.Server) Client {
 	t.Helper()
 	c, err := rueidis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{s.Addr}, ForceSingleClient: true, DisableCache: true, AlwaysRESP2: true, DisableRetry: true,
-		Dialer: net.Dialer{Timeout: time.Second},
+		Dialer: net.Dialer{Timeout: testenv.HangTimeout},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import "time"
 type Pause struct {
 	p           *Pipeline
 	seq         uint64
-	timer       *time.Timer
+	timer       *time.Timer // nil if no time was left
 	interrupted func()
 }
 
@@ -22,12 +22,16 @@ func (s *Slot) Pause(d time.Duration, elapsed, interrupted func()) *Pause {
 		return nil
 	}
 	w := &Pause{p: p, seq: s.seq, interrupted: interrupted}
-	// In a synctest bubble, a timer that is already due can crash the race detector of Go 1.26.
-	w.timer = time.AfterFunc(max(d, time.Nanosecond), func() {
+	expire := func() {
 		if w.Stop() {
 			elapsed()
 		}
-	})
+	}
+	if d > 0 {
+		w.timer = time.AfterFunc(d, expire)
+	} else {
+		go expire() // in a synctest bubble, a due timer can crash the race detector of Go 1.26
+	}
 	p.pause = w
 	return w
 }
@@ -45,7 +49,7 @@ func (p *Pipeline) isLast(seq uint64) bool { return p.committed <= seq+1 && !p.s
 // stopPause ends and returns the current pause, if any. The mutex is held.
 func (p *Pipeline) stopPause() *Pause {
 	w := p.pause
-	if p.pause = nil; w != nil {
+	if p.pause = nil; w != nil && w.timer != nil {
 		w.timer.Stop()
 	}
 	return w

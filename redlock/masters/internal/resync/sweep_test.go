@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
@@ -128,10 +127,10 @@ func TestResyncChangesNothingWithoutItsGuard(t *testing.T) {
 	m := startMasters(t)
 	m[0].lock("held", "a")
 	m[2].lock("released", "a")
-	for want, command := range testenv.Sorted(map[error][]string{
+	for want, command := range map[error][]string{
 		replica.ErrAdmitted: {"SET", membership.RecordKey(quorum), "admitted"},
 		replica.ErrUnmarked: {"DEL", marker},
-	}) {
+	} {
 		j := jobFor(m[2], m[:2])
 		mastertest.Do(t, m[2].client, command...)
 		if err := Run(t.Context(), j); !errors.Is(err, want) {

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"redlock-proxy/internal/testenv"
 )
 
 func decoded(t *testing.T, value []byte) *Keys {
@@ -29,7 +28,7 @@ func TestCommandIsRefusedOnlyIfItsGrowthExceedsTheLimit(t *testing.T) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(commands)), func(name string) bool {
 		return commands[name].does&changes == 0 || name == "spop"
 	})
-	r, now, refused := &chooser{testenv.Rand(t)}, time.Unix(1, 0), map[string]bool{}
+	r, now, refused := &chooser{rand.New(rand.NewPCG(1, 2))}, time.Unix(1, 0), map[string]bool{}
 	var value []byte
 	for range 8000 {
 		for _, args := range r.withContents(r.command(names)) {

@@ -89,7 +89,7 @@ func (b *bystander) acquire() {
 // died notes that a denied attempt may keep the key, if its proxy had not finished the rollback.
 func (b *bystander) died(p *simProxy) {
 	if b.deniedBy == p && b.copiesOf([]byte(b.key), b.denied) > 0 {
-		b.end.isBack(b.denied)
+		b.end.mayReturn(b.denied, excuseAbandoned)
 	}
 }
 
@@ -151,10 +151,19 @@ func (s *sim) checkBystanders() {
 // bootstrapped is a new quorum. If all masters and proxies have lost their state together,
 // nothing can keep a lock: see the assumptions in docs/guarantees.md.
 func (s *sim) bootstrapped() {
+	if !s.quorumLostData() {
+		return
+	}
 	for _, b := range s.bystanders {
-		b.token = ""
+		if b.token != "" && s.copiesOf([]byte(b.key), b.token) == 0 {
+			s.excuse(excuseForgotten, b.key)
+			b.token = ""
+		}
 	}
 	for _, c := range s.clients {
-		c.until = min(c.until, s.now)
+		if key := c.over(readSwap(c.token)).Key; c.holds() && s.copiesOf(key, string(c.token)) == 0 {
+			s.excuse(excuseForgotten, string(key))
+			c.until = s.now
+		}
 	}
 }

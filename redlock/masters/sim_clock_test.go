@@ -138,13 +138,11 @@ func TestSimulationOfClocks(t *testing.T) {
 				by /= 1000
 			}
 			t.Run(fmt.Sprint(tt.name, " by ", by), func(t *testing.T) {
-				if *simSeed != 0 {
-					checkOutage(t, *simSeed, tt.out, func(s *sim) { tt.scene(s, by) })
-					return
-				}
-				for seed := uint64(1); seed <= uint64(min(1+*simSchedules/1000, 3)); seed++ {
-					checkOutage(t, seed, tt.out, func(s *sim) { tt.scene(s, by) })
-				}
+				inBothFormats(t, func(t *testing.T, format simFormat) {
+					runSchedules(t, min(1+*simSchedules/1000, 3), func(seed uint64) *sim {
+						return checkOutage(seed, format, tt.out, func(s *sim) { tt.scene(s, by) })
+					})
+				})
 			})
 		}
 	}
@@ -152,11 +150,10 @@ func TestSimulationOfClocks(t *testing.T) {
 
 // checkOutage runs a scene and checks how long it leaves any proxy without a
 // quorum that does not stand still itself.
-func checkOutage(t *testing.T, seed uint64, most time.Duration, scene func(*sim)) {
-	t.Helper()
+func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*sim)) *sim {
 	var out, longest time.Duration
 	s := runSeed(seed, func(c *simConfig) {
-		*c = simConfig{masters: 3, proxies: 3, clients: 3, length: 12 * time.Second, calm: true, verbose: *simSeed != 0}
+		*c = simConfig{masters: 3, proxies: 3, clients: 3, length: 12 * time.Second, calm: true, format: format}
 		c.registers = most < 6*time.Second // counters have no end, and a majority that forgets waits for that
 		c.scene = func(s *sim) {
 			scene(s)
@@ -176,11 +173,8 @@ func checkOutage(t *testing.T, seed uint64, most time.Duration, scene func(*sim)
 			look()
 		}
 	})
-	if *simSeed != 0 {
-		t.Log(strings.Join(s.log, "\n"))
-	}
-	report(t, seed, s)
 	if longest > most {
-		t.Errorf("seed %d: a proxy had no quorum for %v, want at most %v", seed, longest, most)
+		s.fault("a proxy had no quorum for %v, want at most %v", longest, most)
 	}
+	return s
 }

@@ -33,13 +33,15 @@ func (s *sim) converge() {
 	for _, m := range s.masters {
 		m.stopped = min(m.stopped, s.now)
 	}
-	if !s.cfg.converges || !s.awaitVotes() {
+	if !s.cfg.converges {
 		return
 	}
-	if s.await(repairBound, s.divergence) {
+	if s.awaitVotes() && s.await(repairBound, s.divergence) {
 		s.count.checked++
 		s.end.check(s)
 		s.checkBystanders()
+	} else if len(s.faults) > 0 {
+		s.count.aborted++
 	}
 }
 
@@ -50,7 +52,7 @@ func (s *sim) await(bound time.Duration, problem func() string) bool {
 		case what == "":
 			return true
 		case s.now >= deadline:
-			s.fault("%v after the faults: %s", s.now-s.cfg.length, what)
+			s.fault("after the faults, %s", what)
 		}
 	}
 	return false
@@ -71,8 +73,7 @@ func (s *sim) awaitVotes() bool {
 				continue
 			}
 			l := s.proxies[i].links[m.index]
-			if endless = slices.ContainsFunc(s.proxies[i].links, (*simLink).waitsForEver); endless {
-				s.count.endless++
+			if endless = slices.ContainsFunc(s.proxies[i].links, (*simLink).excuseWait); endless {
 				break
 			}
 			l.followAdvice()
@@ -83,11 +84,28 @@ func (s *sim) awaitVotes() bool {
 	return voted && !endless
 }
 
-// waitsForEver reports whether a majority has lost its data and no key is worth waiting for: the
-// delayed restart takes an hour for a key without a TTL, or nothing survives to tell its length.
-func (l *simLink) waitsForEver() bool {
-	u, forgotten := l.u, !l.proxy.reconciler.config.Seen && l.s.majorityLost()
-	return l.up() && (forgotten || u.barred == membership.Uncertain || time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound)
+// excuseWait reports whether a delayed restart is too long to wait for, and counts its cause.
+// Every quorum must include a master that may have lost data.
+func (l *simLink) excuseWait() bool {
+	u, s := l.u, l.s
+	long := time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound
+	unknown := !l.proxy.reconciler.config.Seen || u.barred == membership.Uncertain
+	switch {
+	case !l.up() || !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData }):
+		return false
+	case long && s.hasCounters(), unknown && s.majorityLost():
+		s.excuse(excuseEndless, "")
+	case long && s.end.endlessRecord != "":
+		s.excuse(excuseWatermark, s.end.endlessRecord)
+	default:
+		return false
+	}
+	return true
+}
+
+// hasCounters reports whether clients have written keys without a TTL.
+func (s *sim) hasCounters() bool {
+	return s.users.s != nil && !s.cfg.calamities || s.keyspace != nil && len(s.keyspace.episodes) > 0
 }
 
 // followAdvice does what the manual asks of an operator. REDLOCK ADMIT, without FORCE, follows a
@@ -95,9 +113,12 @@ func (l *simLink) waitsForEver() bool {
 // the record of a change that lost against a concurrent one.
 func (l *simLink) followAdvice() {
 	switch p := l.proxy; {
+	case !l.s.cfg.changes && l.s.count.moved == 0:
 	case l.u.claim.Leaves() || l.u.taken:
+		l.s.excuse(excuseOperator, "")
 		p.Start(func() { p.reconciler.give(l.index, membership.Admit) })
 	case strings.HasPrefix(l.Down(), "removed from the quorum"):
+		l.s.excuse(excuseOperator, "")
 		l.master.lose(l.master.flush)
 	}
 }

@@ -24,9 +24,13 @@ func distant(c *simConfig) { c.proxies, c.distance = 3, simTimeout/3 }
 
 func TestSimulationOfDistantProxies(t *testing.T) {
 	n := *simSchedules / 20
-	simulate(t, n, func(c *simConfig) { distant(c); c.calm, c.clients, c.tokens = true, 3, uniqueTokens })
-	c := simulate(t, n, func(c *simConfig) { withRegisters(c); distant(c) })
-	if *simSeed == 0 && !t.Failed() && c.grants < n {
-		t.Errorf("only %d grants in %d schedules", c.grants, n)
-	}
+	t.Run("calm", func(t *testing.T) {
+		simulate(t, n, func(c *simConfig) { distant(c); c.calm, c.clients, c.tokens = true, 3, uniqueTokens })
+	})
+	t.Run("registers", func(t *testing.T) {
+		c := simulate(t, n, func(c *simConfig) { withRegisters(c); distant(c) })
+		if *simSeed == 0 && !t.Failed() && c.grants < n {
+			t.Errorf("only %d grants in %d schedules", c.grants, n)
+		}
+	})
 }

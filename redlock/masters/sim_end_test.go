@@ -1,8 +1,8 @@
 package masters
 
 import (
+	"maps"
 	"slices"
-	"time"
 )
 
 // lastTTL is the TTL of locks that outlive the convergence check, in milliseconds.
@@ -10,13 +10,27 @@ const lastTTL = 60_000
 
 // simEnd is the history of the unique tokens that may outlive a schedule.
 type simEnd struct {
-	began   bool            // the clients of the contended lock use such tokens
-	dead    map[string]bool // tokens that were released, or that nobody was granted
-	excused map[string]bool // see isBack
+	began   bool              // the clients of the contended lock use such tokens
+	dead    map[string]bool   // tokens that were released, or that nobody was granted
+	excused map[string]excuse // dead tokens that a known limit may have brought back
+	spread  map[string]bool   // dead tokens that a resync gave to a master that had lost no data
 
 	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
 	released map[string]bool      // tokens whose release was sent
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
+
+	resynced map[string]bool // keys that a resync has written
+	lostVote map[string]bool // by key that got a placeholder, whether a master that got one had lost data
+
+	endlessRecord string // a record without an expiry that was read to set the watermark
+}
+
+func newSimEnd() simEnd {
+	return simEnd{
+		dead: map[string]bool{}, excused: map[string]excuse{}, spread: map[string]bool{},
+		attempts: map[string]*simProxy{}, released: map[string]bool{}, repaired: map[string]*simProxy{},
+		resynced: map[string]bool{}, lostVote: map[string]bool{},
+	}
 }
 
 func (e *simEnd) begin(s *sim) {
@@ -24,19 +38,26 @@ func (e *simEnd) begin(s *sim) {
 	e.began = s.cfg.converges && s.cfg.tokens == uniqueTokens && s.cfg.lock == bySetNX
 }
 
-// isBack notes that a token was copied to a master. If the token is dead, the copy was made from
-// a leftover, and the two can be a majority: see the known limits in docs/guarantees.md.
-func (e *simEnd) isBack(token string) {
+// mayReturn notes evidence that a known limit can bring a dead token back.
+func (e *simEnd) mayReturn(token string, why excuse) {
 	if e.dead[token] {
-		e.excused[token] = true
+		e.excused[token] = why
+	}
+}
+
+// copied notes that a resync gave a master a token. If the token is dead, the copy was made from a
+// leftover, and the two can be a majority. That is unavoidable only if the master has lost data.
+func (e *simEnd) copied(to *simMaster, token string) {
+	if to.lacksData {
+		e.mayReturn(token, excuseRevived)
+	} else if e.dead[token] {
+		e.spread[token] = true
 	}
 }
 
 // release notes a release, which must leave nothing.
 func (e *simEnd) release(token string) {
-	if e.kill(token); e.released == nil {
-		e.released, e.repaired = map[string]bool{}, map[string]*simProxy{}
-	}
+	e.kill(token)
 	e.released[token] = true
 }
 
@@ -44,7 +65,7 @@ func (e *simEnd) release(token string) {
 // token a majority again, no read can tell that from a held lock.
 func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 	if e.released[token] && s.copiesOf(key, token) > len(s.members())/2 {
-		e.isBack(token)
+		e.mayReturn(token, excuseLateCopy)
 	}
 }
 
@@ -66,25 +87,22 @@ func (s *sim) copiesOf(key []byte, token string) (n int) {
 }
 
 // abstains notes a placeholder, which counts as a copy of every lock at its key.
-func (e *simEnd) abstains(s *sim, key string) {
-	for _, m := range s.masters {
+func (e *simEnd) abstains(on *simMaster, key string) {
+	e.lostVote[key] = e.lostVote[key] || on.lacksData
+	for _, m := range on.s.masters {
 		if held := m.held(key); held.Lock() != nil {
-			e.isBack(held.Lock().Value)
+			e.copied(on, held.Lock().Value)
 		}
 	}
 }
 
 // kill notes that no copy of a token may remain from now on. revive takes that back.
-func (e *simEnd) kill(token string) {
-	if e.dead == nil {
-		e.dead, e.excused, e.attempts = map[string]bool{}, map[string]bool{}, map[string]*simProxy{}
-	}
-	e.dead[token] = true
-}
+func (e *simEnd) kill(token string) { e.dead[token] = true }
 
 func (e *simEnd) revive(token string) {
 	delete(e.dead, token)
 	delete(e.excused, token)
+	delete(e.spread, token)
 	delete(e.attempts, token)
 }
 
@@ -95,21 +113,25 @@ func (e *simEnd) attempted(c *simClient, p *simProxy) {
 	}
 }
 
-// died notes that a proxy can no longer roll back its attempts. Like an unanswered SET on Redis,
-// each may hold the lock.
+// died notes that a proxy can no longer remove the copies of its attempts and repairs. Like an
+// unanswered SET on Redis, each may hold the lock.
 func (e *simEnd) died(p *simProxy) {
-	for token, by := range e.attempts {
-		if by == p {
-			e.revive(token)
-		}
-	}
-	for token, by := range e.repaired {
-		if by == p {
-			e.isBack(token)
+	for _, m := range p.s.masters {
+		for _, name := range m.names() {
+			if held := m.held(name); held.Lock() != nil {
+				e.leftBy(p, held.Lock().Value)
+			}
 		}
 	}
 	for _, b := range p.s.bystanders {
 		b.died(p)
+	}
+}
+
+// leftBy notes a copy that exists after a proxy's death.
+func (e *simEnd) leftBy(p *simProxy, token string) {
+	if e.attempts[token] == p || e.repaired[token] == p {
+		e.mayReturn(token, excuseAbandoned)
 	}
 }
 
@@ -127,6 +149,9 @@ func (e *simEnd) got(c *simClient) { e.revive(string(c.token)) }
 // and the others hold different values; or a majority has placeholders, see lockBehindTwoPlaceholders.
 // No maintenance schedule may come to that.
 func (e *simEnd) undecidable(members []*simMaster, name string) bool {
+	if members[0].s.cfg.maintenance() {
+		return false
+	}
 	abstained, values := 0, []string{}
 	for _, m := range members {
 		held := m.held(name)
@@ -141,11 +166,20 @@ func (e *simEnd) undecidable(members []*simMaster, name string) bool {
 		}
 	}
 	slices.Sort(values)
-	return (abstained > 0 && len(slices.Compact(values)) > 1 || abstained > len(members)/2) && !members[0].s.cfg.maintenance()
+	return abstained > 0 && len(slices.Compact(values)) > 1 || abstained > len(members)/2
 }
 
 // check compares the contended keys, on which the members agree, with the clients' history.
 func (e *simEnd) check(s *sim) {
+	for _, key := range slices.Sorted(maps.Keys(e.lostVote)) {
+		switch {
+		case !e.undecidable(s.members(), key):
+		case e.lostVote[key]:
+			s.excuse(excuseUndecidable, key)
+		default:
+			s.fault("a resync left %s undecidable on a master that had lost no data", key)
+		}
+	}
 	for _, pair := range simPairs {
 		holder := ""
 		for _, c := range s.clients {
@@ -162,17 +196,19 @@ func (e *simEnd) check(s *sim) {
 func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 	members := s.members()
 	if e.undecidable(members, key) {
-		s.count.undecidable++
 		return false
 	}
-	switch token, ttl := members[0].lockAt([]byte(key)); {
+	token, _ := members[0].lockAt([]byte(key))
+	switch why, excused := e.excused[string(token)]; {
 	case holder != "" && string(token) != holder:
 		s.fault("%s is held with %q, but the masters have %q", key, holder, token)
 	case !e.dead[string(token)]:
-	case e.excused[string(token)] && !s.cfg.maintenance():
-		s.count.revived++
+	case excused && !s.cfg.maintenance():
+		s.excuse(why, key)
+	case e.spread[string(token)]:
+		s.fault("a resync revived %q at %s on a master that had lost no data", token, key)
 	default:
-		s.fault("%s keeps %q for %v, which nobody holds", key, token, time.Duration(ttl)*time.Millisecond)
+		s.fault("%s keeps %q, which nobody holds", key, token)
 	}
 	return true
 }

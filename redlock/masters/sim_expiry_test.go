@@ -95,7 +95,7 @@ func lateShortExtend(e *episode) {
 		cut, q := extendSwap(e.key, "a"), e.proxies[0].quorum
 		cut.Mine.TTL = 10
 		e.pending++
-		q.Start(&redlock.Op{Swap: cut, Unified: true, Done: func(op *redlock.Op) {
+		q.Start(&redlock.Op{Swap: cut, Unified: e.proxies[0].unified(), Done: func(op *redlock.Op) {
 			e.at(15, func() {
 				if !q.Claim(op) {
 					return

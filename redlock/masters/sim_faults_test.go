@@ -1,6 +1,9 @@
 package masters
 
 import (
+	"maps"
+	"reflect"
+	"slices"
 	"time"
 
 	"redlock-proxy/redlock/membership"
@@ -133,7 +136,33 @@ func (m *simMaster) lose(how func()) {
 			p.remember()
 		}
 	}
+	before := m.liveEntries()
 	how()
+	if !reflect.DeepEqual(before, m.liveEntries()) {
+		m.noteDataLoss()
+	}
+}
+
+func (m *simMaster) liveEntries() map[string]entry {
+	live := maps.Clone(m.store.entries)
+	maps.DeleteFunc(live, func(_ string, e entry) bool { return e.expired(m.wall()) })
+	return live
+}
+
+func (m *simMaster) noteDataLoss() {
+	m.s.note("m%d has lost data", m.index)
+	m.lacksData, m.lostData = true, true
+}
+
+// noQuorumWithout reports whether every quorum includes a master for which a condition holds.
+func (s *sim) noQuorumWithout(condition func(*simMaster) bool) bool {
+	members := s.members()
+	return len(slices.DeleteFunc(slices.Clone(members), condition)) <= len(members)/2
+}
+
+// quorumLostData reports whether no majority has kept its data throughout the schedule.
+func (s *sim) quorumLostData() bool {
+	return s.noQuorumWithout(func(m *simMaster) bool { return m.lostData })
 }
 
 // majorityLost reports whether a majority has lost something and was not

@@ -36,8 +36,11 @@ type episode struct {
 	last    *simProxy // of the last command
 	pending int       // commands without a reply
 	unknown int       // commands that failed, and so may or may not have happened
+	refused int       // commands that were never sent, because their proxy was away
 	defers  bool      // its scripts on one group
 	verify  func()    // runs when all faults are over
+
+	verifying bool // verify has begun
 }
 
 // request picks a proxy for a command. The returned function takes the command's result.
@@ -45,6 +48,7 @@ type episode struct {
 func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(reply any, err error)) {
 	p, over := cmp.Or(e.via, e.proxies[e.rand.IntN(len(e.proxies))]), false
 	if p.away() {
+		e.refused++
 		e.AfterFunc(0, func() { then(false) })
 		return nil, nil
 	}
@@ -58,9 +62,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		over = true
 		e.note("client's %s on %s at p%d: %+v, %v", what, e.key, p.slot, reply, err)
 		if err != nil {
-			if e.unknown++; e.now >= e.healthyFrom && !e.disputed() {
-				e.fault("%s: %s failed on healthy masters: %v", e.key, what, err)
-			}
+			e.failed(what, err)
 		}
 		e.AfterFunc(0, func() {
 			e.pending--
@@ -69,6 +71,19 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 	}
 	p.sessions = append(p.sessions, func() { done(nil, errors.New("the proxy died")) })
 	return p, done
+}
+
+// failed notes a command with an unknown outcome, which needs an excuse once the faults are over.
+func (e *episode) failed(what string, err error) {
+	e.unknown++
+	switch healthy := e.now >= e.healthyFrom; {
+	case healthy && e.disputed():
+		e.excuse(excuseDisputed, e.key)
+	case healthy:
+		e.fault("%s: %s failed on healthy masters: %v", e.key, what, err)
+	case e.verifying:
+		e.excuse(excuseUnverified, e.key)
+	}
 }
 
 // swap runs a command that begins in Redlock, as the proxy routes it.

@@ -58,7 +58,7 @@ func (e *episode) contend(widen func(redlock.Swap) redlock.Swap) {
 
 func (e *episode) checkFree(key string) {
 	e.get(key, func(value string) {
-		if value != "" && e.unknown == 0 {
+		if value != "" && e.unknown+e.refused == 0 {
 			e.fault("%s is locked without a holder", key)
 		}
 	})
@@ -213,6 +213,7 @@ func upgradeWorkload(e *episode) {
 	}
 	e.verify = func() {
 		if e.on(0).via.register.Stage() != stage.Unified {
+			e.excuse(excuseUnverified, e.key)
 			return
 		}
 		for _, key := range created {

@@ -29,7 +29,7 @@ func readAfterFailedRelease(s *sim) {
 
 func TestRepairKeepsACopyThatAClientHasRead(t *testing.T) {
 	for _, unique := range []bool{false, true} {
-		simulate(t, 2, func(c *simConfig) {
+		play(t, 2, func(c *simConfig) {
 			c.stage(readAfterFailedRelease)
 			c.unique, c.legacy, c.proxies = unique, false, 3
 		})

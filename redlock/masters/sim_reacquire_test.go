@@ -80,7 +80,7 @@ func TestSimulationOfReacquiresCatches(t *testing.T) {
 
 // TestRepairedCopyCountsAfterItsProbation renews a lock whose quorum depends on a repaired copy.
 func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
-	simulate(t, 2, func(c *simConfig) {
+	play(t, 2, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			renews := func(ms int, swap redlock.Swap, want bool) {
 				s.ask(millis(ms), 0, swap, func(out *redlock.Outcome) {
@@ -103,7 +103,7 @@ func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
 // TestRetryDoesNotRenewItsOwnAttempt has a grant come too late, so that it is rolled back and
 // retried. Both attempts reach m1 before the rollback, which is bound to the copy's expiry.
 func TestRetryDoesNotRenewItsOwnAttempt(t *testing.T) {
-	simulate(t, 2, func(c *simConfig) {
+	play(t, 2, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			for _, l := range s.proxies[0].links {
 				l.back = s.now + millis(15)

@@ -12,27 +12,32 @@ import (
 
 // In these scenes m2 is resynchronized. The scrub is off, because it would hide their faults.
 
+const noPlaceholders = "format 3 has no placeholders"
+
 // TestSimulationOfResyncCatches disables the rules of the sweep, the lease and placeholders. The
 // model covers the wait for old rounds, and that a placeholder replaces a durable copy.
 func TestSimulationOfResyncCatches(t *testing.T) {
-	scene := func(format simFormat, scene func(*sim), disable func(*skips)) func(*simConfig) {
+	scene := func(scene func(*sim), disable func(*skips)) func(*simConfig) {
 		return func(c *simConfig) {
 			c.stage(scene)
-			c.format, c.length, c.skip.scrub = format, 2*time.Second, true
+			c.length, c.skip.scrub = 2*time.Second, true
 			disable(&c.skip)
 		}
 	}
+	placeholders := func(play func(*sim), disable func(*skips)) func(*simConfig) {
+		return func(c *simConfig) { scene(play, disable)(c); c.catch.onlyFormat4 = noPlaceholders }
+	}
 	catches(t, map[string]func(*simConfig){
-		"no sweep":                            scene(format3, leftoverBeforeTwoRestarts, func(k *skips) { k.recovery.Sweep = true }),
-		"removal of a lock that a source has": scene(format3, lockSurvives(restartOfHolder), func(k *skips) { k.lacks = true }),
-		"removal beside a placeholder":        scene(format4, lockBehindPlaceholder, func(k *skips) { k.recovery.Stands = true }),
-		"removal of a needed placeholder":     scene(format4, placeholderForLock, func(k *skips) { k.recovery.Stands = true }),
-		"removal after an admission":          scene(format3, removalAfterAdmission, func(k *skips) { k.guardRecord = true }),
-		"removal after a flush":               scene(format3, removalAfterFlush, func(k *skips) { k.guardMarker = true }),
-		"removal before a library's quorum":   scene(format3, slowLibrary, func(k *skips) { k.recovery.Library = true }),
-		"copy after a takeover":               scene(format3, copyAfterTakeover, func(k *skips) { k.guardMarker = true }),
-		"placeholder for later grants":        scene(format4, lockChangesHands, func(k *skips) { k.recovery.FirstRead = true }),
-		"placeholder left to the scrub":       scene(format4, disputeEndsAtAdmission, func(k *skips) { k.recovery.Tidy = true }),
+		"no sweep":                            scene(leftoverBeforeTwoRestarts, func(k *skips) { k.recovery.Sweep = true }),
+		"removal of a lock that a source has": scene(lockSurvives(restartOfHolder), func(k *skips) { k.lacks = true }),
+		"removal beside a placeholder":        placeholders(lockBehindPlaceholder, func(k *skips) { k.recovery.Stands = true }),
+		"removal of a needed placeholder":     placeholders(placeholderForLock, func(k *skips) { k.recovery.Stands = true }),
+		"removal after an admission":          scene(removalAfterAdmission, func(k *skips) { k.guardRecord = true }),
+		"removal after a flush":               scene(removalAfterFlush, func(k *skips) { k.guardMarker = true }),
+		"removal before a library's quorum":   scene(slowLibrary, func(k *skips) { k.recovery.Library = true }),
+		"copy after a takeover":               scene(copyAfterTakeover, func(k *skips) { k.guardMarker = true }),
+		"placeholder for later grants":        placeholders(lockChangesHands, func(k *skips) { k.recovery.FirstRead = true }),
+		"placeholder left to the scrub":       placeholders(disputeEndsAtAdmission, func(k *skips) { k.recovery.Tidy = true }),
 	})
 }
 
@@ -285,29 +290,31 @@ func lockBehindTwoPlaceholders(s *sim) {
 func TestSimulatedPlaceholdersOnAMajorityProtectTheLock(t *testing.T) {
 	catches(t, map[string]func(*simConfig){"placeholders counted as absent": func(c *simConfig) {
 		c.stage(lockBehindTwoPlaceholders)
-		c.format, c.length, c.off.Placeholder = format4, 4*time.Second, true
+		c.length, c.off.Placeholder, c.catch.onlyFormat4 = 4*time.Second, true, noPlaceholders
 	}})
 }
 
 // TestSimulatedTakeoverOfAResync has the proxy that holds the lease die.
 func TestSimulatedTakeoverOfAResync(t *testing.T) {
-	var took time.Duration
-	s := runSeed(1, func(c *simConfig) {
-		c.stage(func(s *sim) {
-			m := s.masters[2]
-			s.masters[0].plant("a")
-			s.masters[1].plant("a")
-			s.loseRecord(0)
-			s.once(m.leased, func() {
-				s.proxies[0].die()
-				died := s.now
-				m.afterResync(func() { took = s.now - died })
+	inBothFormats(t, func(t *testing.T, format simFormat) {
+		var took time.Duration
+		s := format.run(1, func(c *simConfig) {
+			c.stage(func(s *sim) {
+				m := s.masters[2]
+				s.masters[0].plant("a")
+				s.masters[1].plant("a")
+				s.loseRecord(0)
+				s.once(m.leased, func() {
+					s.proxies[0].die()
+					died := s.now
+					m.afterResync(func() { took = s.now - died })
+				})
 			})
+			c.length, c.skip.scrub = 2*time.Second, true
 		})
-		c.length, c.skip.scrub = 2*time.Second, true
+		report(t, 1, s)
+		if took < leaseTakeover || took > 1500*time.Millisecond || s.count.takeovers != 1 || !s.masters[2].holds("a") {
+			t.Errorf("admitted after %v and %d takeovers, with %q; want 1 to 1.5 s, one takeover, and the lock", took, s.count.takeovers, s.masters[2].names())
+		}
 	})
-	report(t, 1, s)
-	if took < leaseTakeover || took > 1500*time.Millisecond || s.count.takeovers != 1 || !s.masters[2].holds("a") {
-		t.Errorf("admitted after %v and %d takeovers, with %q; want 1 to 1.5 s, one takeover, and the lock", took, s.count.takeovers, s.masters[2].names())
-	}
 }

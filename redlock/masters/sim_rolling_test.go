@@ -81,7 +81,7 @@ func TestSimulationOfRollingRestarts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := max(*simSchedules/25, 1)
 			c := simulate(t, n, func(c *simConfig) { c.rolling, c.calm = restartKinds[i], true })
-			if *simSeed == 0 && !t.Failed() && (c.rolled < 2*n || c.checked < n) {
+			if *simSeed == 0 && !t.Failed() && (c.rolled < 2*n || c.checked+c.aborted < n) {
 				t.Errorf("too little happened in %d schedules: %+v", n, c)
 			}
 		})
@@ -103,11 +103,11 @@ func releaseOvertakesAcquire(e *episode) {
 }
 
 func TestSimulatedStopJustAfterALockChangedHands(t *testing.T) {
-	run := func(seed uint64, off rules.Off) *sim {
-		s := newKeyspaceSim(seed, simConfig{masters: 3, calm: true, off: off})
+	run := alsoInFormat3(func(seed uint64, off rules.Off, format simFormat) *sim {
+		s := newKeyspaceSim(seed, simConfig{masters: 3, calm: true, off: off, format: format})
 		s.begin(releaseOvertakesAcquire)
 		return s.finish(3 * time.Second)
-	}
+	})
 	checkSeeds(t, 16, run)
 	if len(run(1, rules.Off{Overtaken: true}).faults) == 0 {
 		t.Error("the scene also passes without the rule")

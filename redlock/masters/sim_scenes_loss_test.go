@@ -111,7 +111,7 @@ func acquireDuringAdmission(s *sim) {
 // wantCovered checks that a master's watermark outlives its locks.
 func (s *sim) wantCovered(m *simMaster) {
 	for _, name := range m.names() {
-		if _, ttl, _ := m.get(name); ttl > m.horizonTTL()+10 {
+		if _, ttl := m.lockAt([]byte(name)); ttl > m.horizonTTL()+10 {
 			s.fault("%s has %d ms left on m%d, its watermark %d", name, ttl, m.index, m.horizonTTL())
 		}
 	}

@@ -7,13 +7,14 @@ import (
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/redlock/register/acceptor"
+	"redlock-proxy/resp/keyspace"
 )
 
 // These scenes stage faults that random schedules reach only once in thousands.
 
 // stage replaces the random faults and clients of a schedule with a scene.
 func (c *simConfig) stage(scene func(*sim)) {
-	*c = simConfig{masters: 3, proxies: 2, length: time.Second, calm: true, unique: c.unique, several: c.several, verbose: c.verbose, scene: scene}
+	*c = simConfig{masters: 3, proxies: 2, length: time.Second, calm: true, unique: c.unique, several: c.several, format: c.format, scene: scene}
 }
 
 // acquireAfterRelease has an acquire reach one master long after the lock's release.
@@ -98,14 +99,24 @@ func acceptorEmptied(minDelay, maxDelay float64) func(*sim) {
 
 // increment counts once through a proxy, and reports a value that was seen before.
 func (s *sim) increment(proxy int, seen map[any]bool) {
+	counted := func(n any) {
+		if seen[n] {
+			s.fault("the counter returned %d twice", n)
+		}
+		seen[n] = true
+	}
+	if s.proxies[proxy].unified() {
+		newEpisode(s).on(proxy).script([]string{"INCR count"}, func(r []keyspace.Reply, ok bool) {
+			if ok {
+				counted(r[0].Int)
+			}
+		})
+		return
+	}
 	register.New(s.proxies[proxy].quorum).Do(&register.Op{Group: []byte("count"), Run: countUp, Done: func(r register.Result, err error) {
-		if err != nil {
-			return
+		if err == nil {
+			counted(r.Reply)
 		}
-		if seen[r.Reply] {
-			s.fault("the counter returned %d twice", r.Reply)
-		}
-		seen[r.Reply] = true
 	}})
 }
 

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -12,28 +13,67 @@ import (
 // at least a fifth of all seeds, so that no change to the random stream can hide the rule.
 const catchSeeds = 64
 
+// catchLimits says where a disabled rule cannot be noticed.
+type catchLimits struct {
+	withoutIDs  bool   // the rule protects copies without a grant ID, so IDs hide its loss
+	onlyFormat3 string // why format 4 hides its loss
+	onlyFormat4 string // why the case does not exist in format 3
+}
+
 // catches checks that each configuration violates a guarantee, and only because of the rules
-// that it disables. It runs without grant IDs unless clients share tokens: IDs hide the loss
-// of the rules that protect copies without one. -sim.first selects other seeds.
+// that it disables. It must do so in format 4 with grant IDs, and in format 3 without them, unless
+// it says otherwise. With its rules it must pass in both formats, with and without IDs.
+// -sim.first selects other seeds.
 func catches(t *testing.T, tests map[string]func(*simConfig)) {
 	for name, off := range tests {
 		t.Run(name, func(t *testing.T) {
-			broken := func(c *simConfig) { c.unique, c.legacy, c.format = true, false, format3; off(c) }
-			intact := func(c *simConfig) { broken(c); c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub} }
-			if *simSeed != 0 {
-				simulate(t, 1, intact)
-				return
-			}
-			for seed := *simFirst; seed < *simFirst+catchSeeds; seed++ {
-				if s := runSeed(seed, broken); len(s.faults) > 0 {
-					report(t, seed, runSeed(seed, intact))
-					t.Logf("found with seed %d: %s", seed, s.faults[0])
-					return
-				}
-			}
-			t.Errorf("%d schedules found nothing", catchSeeds)
+			inBothFormats(t, func(t *testing.T, format simFormat) { catchIn(t, format, off) })
 		})
 	}
+}
+
+func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
+	var declared simConfig
+	off(&declared)
+	limits := declared.catch
+	broken := func(c *simConfig, unique bool) { c.unique, c.legacy = unique, false; off(c) }
+	seed := cmp.Or(*simSeed, *simFirst)
+	switch {
+	case format == format3 && limits.onlyFormat4 != "":
+		t.Log("only in format 4:", limits.onlyFormat4)
+		return
+	case format == format4 && limits.onlyFormat3 != "":
+		t.Log("caught only in format 3:", limits.onlyFormat3)
+	case *simSeed == 0:
+		seed = firstViolation(t, func(seed uint64) *sim {
+			return format.run(seed, func(c *simConfig) { broken(c, format == format3 || limits.withoutIDs) })
+		})
+	}
+	for _, unique := range []bool{false, true} {
+		report(t, seed, format.run(seed, func(c *simConfig) {
+			broken(c, unique)
+			c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub}
+		}))
+	}
+}
+
+// firstViolation returns the first seed that fails, and ends the test if there is none.
+func firstViolation(t *testing.T, run schedule) uint64 {
+	for seed := *simFirst; seed < *simFirst+catchSeeds; seed++ {
+		if s := run(seed); len(s.faults) > 0 {
+			t.Logf("found with seed %d: %s", seed, s.faults[0])
+			return seed
+		}
+	}
+	t.Fatalf("%d schedules found nothing", catchSeeds)
+	return 0
+}
+
+// play runs n seeds of a scene in each record format.
+func play(t *testing.T, n int, fix func(*simConfig)) {
+	inBothFormats(t, func(t *testing.T, format simFormat) {
+		runSchedules(t, n, func(seed uint64) *sim { return format.run(seed, fix) })
+	})
 }
 
 // The functions below are the vocabulary of scenes. Times are milliseconds from now.
@@ -104,7 +144,7 @@ func (s *sim) wantQuorum(ms int, token string) {
 }
 
 func (m *simMaster) holds(token string) bool {
-	value, _, _ := m.get(string(simKey))
+	value, _ := m.lockAt(simKey)
 	return string(value) == token
 }
 

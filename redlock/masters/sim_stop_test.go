@@ -87,7 +87,7 @@ type simRollout struct {
 // rollout configures rolling restarts that follow the answers of proxies, or the readiness marks.
 // The scrub is off, as if its pass over many keys took longer than the schedule.
 func (c *simConfig) rollout(byMarks bool) {
-	*c = simConfig{masters: c.masters, proxies: max(c.proxies, 2), clients: 2, tokens: c.tokens, format: c.format, unique: c.unique, verbose: c.verbose,
+	*c = simConfig{masters: c.masters, proxies: max(c.proxies, 2), clients: 2, tokens: c.tokens, format: c.format, unique: c.unique,
 		length: 25 * time.Second, calm: true, skip: skips{scrub: true}}
 	c.scene = func(s *sim) {
 		r := &simRollout{sim: s, image: map[string]entry{}}

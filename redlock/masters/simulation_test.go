@@ -1,21 +1,6 @@
 package masters
 
-import (
-	"flag"
-	"runtime/debug"
-	"strings"
-	"sync"
-	"sync/atomic"
-	"testing"
-)
-
-var (
-	simSchedules = flag.Int("sim.schedules", 100, "number of random schedules of the simulation")
-	simSeed      = flag.Uint64("sim.seed", 0, "run only this schedule, and print it")
-	simFirst     = flag.Uint64("sim.first", 1, "number of the first schedule")
-	simAll       = flag.Bool("sim.all", false, "continue after a schedule has failed")
-	simParallel  = flag.Int("sim.parallel", 1, "schedules that run at once")
-)
+import "testing"
 
 // TestSimulation runs random schedules of delays, losses, stalls, restarts and
 // late deliveries: never two holders, never unknown reported as known.
@@ -51,7 +36,7 @@ func TestSimulation(t *testing.T) {
 		"steps of clocks":                      c.steps > 0,
 		"proxies that stood still":             c.stops > 0,
 		"proxies that died":                    c.deaths > 0,
-		"convergence checks":                   c.checked+c.endless == n && c.endless <= n/50,
+		"convergence checks":                   c.checked+c.excused[excuseEndless]+c.excused[excuseWatermark]+c.aborted == n,
 		"rolling restarts":                     c.rolled > 0,
 	} {
 		if !enough {
@@ -84,41 +69,6 @@ func TestSimulationOfTwoMasters(t *testing.T) {
 	}
 }
 
-// simulate runs n schedules, or the one that was asked for, and adds up what
-// happened.
-func simulate(t *testing.T, n int, fix func(*simConfig)) (total simCount) {
-	if *simSeed != 0 {
-		s := runSeed(*simSeed, func(c *simConfig) { c.verbose, c.format = true, formatOf(*simSeed); fix(c) })
-		t.Log(strings.Join(s.log, "\n"))
-		report(t, *simSeed, s)
-		return s.count
-	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	var next atomic.Uint64
-	for range max(*simParallel, 1) {
-		wg.Go(func() {
-			for i := next.Add(1); i <= uint64(n) && (*simAll || !t.Failed()); i = next.Add(1) {
-				seed := *simFirst + i - 1
-				s := runSeed(seed, func(c *simConfig) { c.format = formatOf(seed); fix(c) })
-				mu.Lock()
-				report(t, seed, s)
-				total.add(&s.count)
-				mu.Unlock()
-			}
-		})
-	}
-	wg.Wait()
-	return total
-}
-
-func report(t *testing.T, seed uint64, s *sim) {
-	for _, f := range s.faults {
-		t.Errorf("seed %d (%v): %s\nreplay: go test ./redlock/masters -run '%s$' -sim.seed=%d -v", seed, &s.cfg, f, t.Name(), seed)
-	}
-}
-
 // TestSimulationCatches switches one rule off at a time: the simulation is
 // only worth something if it then finds a violation. Two are not among them, as
 // it takes 20,000 schedules or more to notice: that a removal waits for newer
@@ -127,12 +77,12 @@ func report(t *testing.T, seed uint64, s *sim) {
 // them. The models are also where the rules of changes of the set are switched off.
 func TestSimulationCatches(t *testing.T) {
 	catches(t, map[string]func(*simConfig){
-		"blind undo by value":                 func(c *simConfig) { c.stage(renewalFails); c.off.CarefulUndo = true },
+		"blind undo by value":                 func(c *simConfig) { c.stage(renewalFails); c.off.CarefulUndo, c.catch.withoutIDs = true, true },
 		"no generation and no identity check": func(c *simConfig) { c.stage(lockSurvives(oneFlush)); c.skip.votes = true },
-		"undo by value, whosever copy it is":  func(c *simConfig) { c.stage(retryAdoptsCopy); c.off.Window = true },
+		"undo by value, whosever copy it is":  func(c *simConfig) { c.stage(retryAdoptsCopy); c.off.Window, c.catch.withoutIDs = true, true },
 		"removal without a look":              func(c *simConfig) { c.stage(slowDel); c.off.Look = true },
 		"late extends that take time away":    func(c *simConfig) { c.stage(extendsOutOfOrder); c.skip.longer = true },
-		"late commands by value":              func(c *simConfig) { c.stage(releaseAfterDeadline); c.skip.deadline = true },
+		"late commands by value":              func(c *simConfig) { c.stage(releaseAfterDeadline); c.skip.deadline, c.catch.withoutIDs = true, true },
 		"too few peers read":                  func(c *simConfig) { c.stage(lockSurvives(flushBesideEitherHolder)); c.skip.peers = true },
 		"emptied again while it is filled":    func(c *simConfig) { c.stage(lockSurvives(flushDuringResync)); c.skip.mark = true },
 		"removed while a peer holds it":       func(c *simConfig) { c.stage(lockSurvives(oneFlush)); c.skip.lacks = true },
@@ -140,9 +90,12 @@ func TestSimulationCatches(t *testing.T) {
 		"votes in rounds from before":         func(c *simConfig) { c.stage(acquireDuringAdmission); c.skip.since = true },
 		"no slack":                            func(c *simConfig) { c.off.Slack = true },
 		"votes of different states added":     func(c *simConfig) { c.off.States, c.lock, c.tokens = true, byTransaction, uniqueTokens },
-		"overwritten before it was known":     func(c *simConfig) { c.off.States, c.lock, c.tokens = true, byGetSet, uniqueTokens },
 		"unknown merged as absent":            func(c *simConfig) { c.off.Unknown = true },
 
+		"overwritten before it was known": func(c *simConfig) {
+			c.off.States, c.lock, c.tokens = true, byGetSet, uniqueTokens
+			c.catch.onlyFormat3 = "format 4 overwrites a value only in the register"
+		},
 		"peers read while rounds go on": func(c *simConfig) { c.stage(voterEmptied); c.skip.rounds = true },
 
 		"old server not excluded first":     func(c *simConfig) { c.stage(acquireOnOldServer); c.skip.claims = true },

@@ -1,0 +1,150 @@
+package masters
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These tests give the simulation's own checks bad input.
+
+func wantViolation(t *testing.T, s *sim, want string) {
+	t.Helper()
+	if got := strings.Join(s.faults, "; "); !strings.Contains(got, want) || want == "" && got != "" {
+		t.Errorf("got the violations %q, want %q", got, want)
+	}
+}
+
+// runChecked runs a scene, and then the convergence check.
+func runChecked(scene func(*sim)) *sim {
+	return runSeed(1, func(c *simConfig) {
+		c.stage(func(s *sim) { scene(s); s.cfg.converges = true }) // without bystanders
+	})
+}
+
+func TestSimulatedExcusesNeedDataLoss(t *testing.T) {
+	for _, tt := range []struct {
+		excuse    excuse
+		leftovers []string // by master
+		violation string
+	}{
+		{excuseRevived, []string{"a"}, `a resync revived "a"`},
+		{excuseUndecidable, []string{"a", "b"}, "a resync left lock undecidable"},
+	} {
+		t.Run(excuseNames[tt.excuse], func(t *testing.T) {
+			run := func(restart func(*simMaster)) *sim {
+				return runChecked(func(s *sim) {
+					for i, token := range tt.leftovers {
+						s.masters[i].plant(token)
+						s.end.release(token)
+					}
+					m := s.masters[2]
+					m.durable = false
+					m.lose(func() { restart(m) })
+				})
+			}
+			s := run((*simMaster).restartEmpty)
+			if wantViolation(t, s, ""); s.count.excused[tt.excuse] != 1 {
+				t.Errorf("excused %v after data loss, want one", s.count.excused)
+			}
+			wantViolation(t, run((*simMaster).restartWhole), tt.violation)
+		})
+	}
+}
+
+func TestSimulatedLongWaitNeedsAKeyWithoutExpiry(t *testing.T) {
+	wantViolation(t, runChecked(func(s *sim) {
+		s.masters[0].raiseHorizon(hourMillis)
+		for _, m := range s.masters[1:] {
+			m.lose(m.flush)
+		}
+	}), "does not vote")
+}
+
+func TestSimulatedDeathExcusesOnlyWhatTheProxyLeft(t *testing.T) {
+	wantViolation(t, runChecked(func(s *sim) {
+		s.end.kill("a")
+		s.end.attempts["a"] = s.proxies[0]
+		s.withoutProxies(func() {
+			for _, m := range s.masters {
+				m.plant("a")
+			}
+		})
+	}), "which nobody holds")
+}
+
+func TestSimulatedFencingRecognizesAContinuedHolding(t *testing.T) {
+	// run has clients hold the lock in turn, each with its own token and fencing token.
+	run := func(holders ...int) *sim {
+		s := newSim(1)
+		s.clients = []*simClient{newSimClient(s, 0), newSimClient(s, 1)}
+		for _, i := range holders {
+			c := s.clients[i]
+			s.now, c.token = s.now+time.Second, []byte(c.name)
+			c.entitle(s.now, s.now, 100, "own token read")
+			s.fenced(simFence{c, c.since, int64(i + 1), s.now})
+		}
+		return s
+	}
+	wantViolation(t, run(0, 0, 1), "")
+	wantViolation(t, run(0, 1, 0), "but c1 had 2")
+}
+
+func TestSimulatedExcusesHaveCeilings(t *testing.T) {
+	for e := range excuses {
+		var c excuseCounts
+		if c[e] = 100; len(c.overCeiling("TestSimulation", 2000)) != 1 {
+			t.Errorf("%v is accepted in 2,000 schedules", c)
+		}
+	}
+}
+
+func TestSimulatedScheduleMustRepeatAndNotPanic(t *testing.T) {
+	wantViolation(t, schedule(func(uint64) *sim { panic("broken") }).checked(1), "panic: broken")
+	runs := uint64(0)
+	wantViolation(t, schedule(func(uint64) *sim { runs++; return newSim(runs) }).checked(*simTwice), "not deterministic")
+}
+
+func TestSimulatedFailureMustMatchExactly(t *testing.T) {
+	f := simFailure{message: "k: lost"}
+	if problem := f.mismatch([]string{"at 1s: k: lost"}); problem != "" {
+		t.Errorf("the expected violation is reported: %s", problem)
+	}
+	for _, faults := range [][]string{nil, {"at 1s: two holders"}, {"at 1s: k: lost", "at 1s: two holders"}} {
+		if f.mismatch(faults) == "" {
+			t.Errorf("%q is accepted as %q", faults, f.message)
+		}
+	}
+}
+
+// A seed that is listed under a wrong name would never run.
+func TestSimulatedSeedsNameTheirTests(t *testing.T) {
+	files, _ := filepath.Glob("sim*_test.go") // the pattern is valid
+	var sources []string
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources = append(sources, strings.ReplaceAll(string(source), " ", "_"))
+	}
+	check := func(test string) {
+		parts := strings.Split(strings.NewReplacer("/format_4", "", "/format_3", "").Replace(test), "/")
+		i := slices.IndexFunc(sources, func(source string) bool { return strings.Contains(source, "func_"+parts[0]+"(") })
+		if i < 0 || slices.ContainsFunc(parts[1:], func(sub string) bool { return !strings.Contains(sources[i], sub+`"`) }) {
+			t.Errorf("there is no test %s", test)
+		}
+	}
+	for _, f := range expectedFailures {
+		check(f.test)
+	}
+	for test := range higherRates {
+		check(test)
+	}
+	for test := range regressionSeeds {
+		check(test)
+	}
+}

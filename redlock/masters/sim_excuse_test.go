@@ -1,0 +1,107 @@
+package masters
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// An excuse is a known limit (docs/guarantees.md) that a check counts instead of reporting.
+// The check must find evidence for it in the schedule, and each has a ceiling.
+type excuse int
+
+const (
+	excuseRevived     excuse = iota // a resync copied a leftover to a master that had lost data
+	excuseLateCopy                  // a late acquire gave a released lock a majority
+	excuseAbandoned                 // a proxy died before it could remove its copies
+	excuseUndecidable               // only a lost vote could decide a key
+	excuseDisputed                  // a command failed on a key that has a placeholder
+	excuseProlonged                 // a lock outlived its TTL after a resync had copied it
+	excuseEndless                   // a delayed restart takes an hour for a counter, or has no known end
+	excuseWatermark                 // it takes an hour because of a record whose keys all have a TTL
+	excuseOperator                  // a master needed an operator to vote again
+	excuseForgotten                 // a lock, a counter or a fencing token was lost with a majority
+	excuseUnverified                // the final read of a key found no quorum
+	excuseLateRelease               // a release of a shared token was still in flight at the next grant
+	excuseNotHolder                 // a release answered 0 after its token was reused or overwritten
+	excuses
+)
+
+var excuseNames = [excuses]string{
+	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
+	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder",
+}
+
+// excuseCounts has a number of keys for each excuse.
+type excuseCounts [excuses]int
+
+// usualRates are the accepted averages per 1,000 schedules, a little above the measured ones.
+// An excuse without a rate is never accepted.
+var usualRates = excuseCounts{
+	excuseRevived: 25, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 5,
+	excuseEndless: 5, excuseWatermark: 6, excuseOperator: 5, excuseForgotten: 1, excuseNotHolder: 1,
+}
+
+// higherRates are for tests that provoke a limit. Counters have no TTL, so every delayed restart
+// beside them is endless, and leaves up to four workloads unverified.
+var higherRates = map[string]excuseCounts{
+	"TestSimulationOfChanges":                  {excuseOperator: 50, excuseWatermark: 20},
+	"TestSimulationOfDistantProxies/registers": {excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
+	"TestSimulationOfFencing":                  {excuseRevived: 30},
+	"TestSimulationOfHorizons":                 {excuseWatermark: 100},
+	"TestSimulationOfKeyspace/counter/losses":  {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/exchange/losses": {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/lease/losses":    {excuseProlonged: 20},
+	"TestSimulationOfKeyspace/lock/losses":     {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/pair/losses":     {excuseUndecidable: 600, excuseDisputed: 400},
+	"TestSimulationOfKeyspace/transfer/losses": {excuseUndecidable: 50, excuseDisputed: 50},
+	"TestSimulationOfLooseLocks/GETSET":        {excuseRevived: 35, excuseNotHolder: 20},
+	"TestSimulationOfMoves":                    {excuseWatermark: 20},
+	"TestSimulationOfRegisters":                {excuseRevived: 35, excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
+	"TestSimulationOfSeveralKeys":              {excuseLateRelease: 1},
+}
+
+// ceiling returns the limit for n schedules. It allows four standard deviations of a Poisson
+// distribution, and two more keys because one fault can affect several.
+func (e excuse) ceiling(test string, n int) int {
+	mean := float64(n*max(usualRates[e], higherRates[test][e])) / 1000
+	if mean == 0 {
+		return 0
+	}
+	return int(mean+4*math.Sqrt(mean)) + 2
+}
+
+// overCeiling describes the excuses that n schedules of a test needed too often.
+func (c excuseCounts) overCeiling(test string, n int) (excess []string) {
+	for e := range excuses {
+		if most := e.ceiling(test, n); c[e] > most {
+			excess = append(excess, fmt.Sprintf("%d schedules excused %d outcomes as %q, want at most %d", n, c[e], excuseNames[e], most))
+		}
+	}
+	return excess
+}
+
+func (c excuseCounts) String() string {
+	var counts []string
+	for e, n := range c {
+		if n > 0 {
+			counts = append(counts, fmt.Sprint(excuseNames[e], " ", n))
+		}
+	}
+	return "[" + strings.Join(counts, ", ") + "]"
+}
+
+// excusedKey is an excuse that a schedule has counted.
+type excusedKey struct {
+	excuse
+	key string // empty for the whole quorum
+}
+
+// excuse counts an outcome, once for each key.
+func (s *sim) excuse(e excuse, key string) {
+	if k := (excusedKey{e, key}); !s.excused[k] {
+		s.note("EXCUSED as %s: %s", excuseNames[e], key)
+		s.excused[k] = true
+		s.count.excused[e]++
+	}
+}

@@ -1,0 +1,120 @@
+package masters
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// This file chooses the seeds of a test, runs them and reports their violations.
+
+var (
+	simSchedules = flag.Int("sim.schedules", 100, "number of random schedules of the simulation")
+	simKeyspace  = flag.Int("sim.keyspace", 3, "schedules of each keyspace workload and kind of fault")
+	simSeed      = flag.Uint64("sim.seed", 0, "run only this schedule, and print it")
+	simFirst     = flag.Uint64("sim.first", 1, "number of the first schedule")
+	simAll       = flag.Bool("sim.all", false, "continue after a schedule has failed")
+	simParallel  = flag.Int("sim.parallel", 1, "schedules that run at once")
+	simTwice     = flag.Uint64("sim.twice", 37, "run the multiples of this seed twice, and compare the results")
+)
+
+// schedule runs one seed.
+type schedule func(seed uint64) *sim
+
+// simulate runs n random schedules, divided among the record formats.
+func simulate(t *testing.T, n int, fix func(*simConfig)) simCount {
+	return runSchedules(t, n, func(seed uint64) *sim { return formatOf(seed).run(seed, fix) })
+}
+
+// runSchedules runs n consecutive seeds and the test's known seeds, or only that of -sim.seed.
+// It returns the totals of the consecutive seeds.
+func runSchedules(t *testing.T, n int, run schedule) simCount {
+	if *simSeed != 0 {
+		s := run.checked(*simSeed)
+		report(t, *simSeed, s)
+		return s.count
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	seeds := make([]uint64, n)
+	for i := range seeds {
+		seeds[i] = *simFirst + uint64(i)
+	}
+	total := run.each(t, seeds)
+	run.each(t, slices.DeleteFunc(knownSeeds(t.Name()), func(seed uint64) bool { return slices.Contains(seeds, seed) }))
+	if total.excused != (excuseCounts{}) {
+		t.Logf("excused in %d schedules: %v", n, total.excused)
+	}
+	for _, excess := range total.excused.overCeiling(t.Name(), n) {
+		t.Errorf("%s\nreplay: %s -sim.first=%d -sim.schedules=%d -sim.keyspace=%d", excess, replayCommand(t.Name()), *simFirst, *simSchedules, *simKeyspace)
+	}
+	return total
+}
+
+// each reports the violations of the seeds, and adds up what happened.
+func (run schedule) each(t *testing.T, seeds []uint64) (total simCount) {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, max(*simParallel, 1))
+	for _, seed := range seeds {
+		if slots <- struct{}{}; t.Failed() && !*simAll {
+			break
+		}
+		wg.Go(func() {
+			s := run.checked(seed)
+			mu.Lock()
+			defer mu.Unlock()
+			report(t, seed, s)
+			total.add(&s.count)
+			<-slots
+		})
+	}
+	wg.Wait()
+	return total
+}
+
+// checked runs a seed. A panic is a violation, and so is a second run that differs.
+func (run schedule) checked(seed uint64) (s *sim) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			s = new(sim)
+			s.fault("panic: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	s = run(seed)
+	if seed%max(*simTwice, 1) == 0 {
+		if first, second := s.fingerprint(), run(seed).fingerprint(); first != second {
+			s.fault("the schedule is not deterministic:\n%s\n%s", first, second)
+		}
+	}
+	return s
+}
+
+// fingerprint summarizes a finished schedule.
+func (s *sim) fingerprint() string {
+	return fmt.Sprintf("%d events until %v, next random number %x, %q, %+v", s.seq, s.now, s.rand.Uint64(), s.faults, s.count)
+}
+
+// report fails the test unless the schedule has exactly the violations that are expected, normally none.
+func report(t *testing.T, seed uint64, s *sim) {
+	t.Helper()
+	if seed == *simSeed && s.verbose {
+		t.Log(strings.Join(s.log, "\n"))
+	}
+	want := expectedFailure(t.Name(), seed)
+	if problem := want.mismatch(s.faults); problem != "" {
+		t.Errorf("seed %d (%v): %s\nreplay: %s -sim.seed=%d", seed, &s.cfg, problem, replayCommand(t.Name()), seed)
+	} else if want.message != "" {
+		t.Logf("seed %d fails as expected: %s", seed, want.message)
+	}
+}
+
+// replayCommand returns a shell command that runs exactly one test or subtest.
+func replayCommand(test string) string {
+	pattern := strings.NewReplacer("/", "$/^", "'", `'\''`).Replace(regexp.QuoteMeta(test))
+	return fmt.Sprintf("go test ./redlock/masters -v -run '^%s$'", pattern)
+}

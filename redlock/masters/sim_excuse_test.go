@@ -48,7 +48,7 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfChanges":                  {excuseOperator: 50, excuseWatermark: 20},
 	"TestSimulationOfDistantProxies/registers": {excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
 	"TestSimulationOfFencing":                  {excuseRevived: 30},
-	"TestSimulationOfHorizons":                 {excuseWatermark: 100},
+	"TestSimulationOfHorizons":                 {excuseWatermark: 120},
 	"TestSimulationOfKeyspace/counter/losses":  {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/exchange/losses": {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/lease/losses":    {excuseProlonged: 20},

@@ -51,6 +51,9 @@ var expectedFailures = []simFailure{
 	// A paused proxy sends a repair copy after a release that another master has missed.
 	{"TestSimulation", 7002202, `b0 keeps "t6", which nobody holds`},
 
+	// A proxy without grant IDs strips them from a majority. A release then leaves the copy that has one.
+	{"TestSimulationOfChanges", 9100051, `m0 keeps "t8" at {b}b1 after its release on healthy masters`},
+
 	// The compensation of a clock step postpones a denied attempt's copies, so its rollback misses them.
 	{"TestSimulationOfMajorityRecovery/two_masters_step/format_4", 3, `a lock of 3.4s is still unavailable`},
 

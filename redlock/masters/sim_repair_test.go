@@ -10,6 +10,7 @@ import (
 // TestSimulationNeedsRepair switches off one repair mechanism at a time, and counts the random
 // schedules that fail only because of that.
 func TestSimulationNeedsRepair(t *testing.T) {
+	collectLess(t)
 	for name, off := range map[string]func(*simConfig){
 		"repair backlog": func(c *simConfig) { c.off.Heal = true },
 		"scrub":          func(c *simConfig) { c.skip.scrub = true },

@@ -39,7 +39,7 @@ func runSchedules(t *testing.T, n int, run schedule) simCount {
 		report(t, *simSeed, s)
 		return s.count
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	collectLess(t)
 	seeds := make([]uint64, n)
 	for i := range seeds {
 		seeds[i] = *simFirst + uint64(i)
@@ -53,6 +53,29 @@ func runSchedules(t *testing.T, n int, run schedule) simCount {
 		t.Errorf("%s\nreplay: %s -sim.first=%d -sim.schedules=%d -sim.keyspace=%d", excess, replayCommand(t.Name()), *simFirst, *simSchedules, *simKeyspace)
 	}
 	return total
+}
+
+// relaxedGC counts the running tests that have called collectLess.
+var relaxedGC struct {
+	sync.Mutex
+	tests, percent int
+}
+
+// collectLess makes garbage collection rare until the test ends. Schedules allocate much and keep little.
+func collectLess(t *testing.T) {
+	gc := &relaxedGC
+	gc.Lock()
+	defer gc.Unlock()
+	if gc.tests++; gc.tests == 1 {
+		gc.percent = debug.SetGCPercent(400)
+	}
+	t.Cleanup(func() {
+		gc.Lock()
+		defer gc.Unlock()
+		if gc.tests--; gc.tests == 0 {
+			debug.SetGCPercent(gc.percent)
+		}
+	})
 }
 
 // each reports the violations of the seeds, and adds up what happened.

@@ -85,8 +85,14 @@ func TestMixedOpTimeoutsHideNoLockEarly(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
+	for _, commit := range []string{harness.Format4Release, harness.LastRelease} {
+		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
+	}
+}
+
+func checkNoEarlyGrantBeside(t *testing.T, commit string) {
 	m := startMasters(t, 3)
-	old := startReady(t, releasedBinary(t, harness.LastRelease), m, "--op-timeout", "200ms")
+	old := startReady(t, releasedBinary(t, commit), m, "--op-timeout", "200ms")
 	current := startReady(t, binary, m, "--op-timeout", "200ms")
 	for name, pair := range map[string][2]*harness.Proxy{"old grants": {old, current}, "current grants": {current, old}} {
 		for what, rival := range rivals {

@@ -10,13 +10,13 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// The last release knows nothing of the queue that removes a name's last fencing token.
-func TestForgottenFencingTokensBindTheLastRelease(t *testing.T) {
+// Release 0.3.0 knows nothing of the queue that removes a name's last fencing token.
+func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	const own = "redlock-proxy:{redlock}:"
 	m := startMastersWithACL(t, documentedMasterACL(t))
 	login := []string{"--masters-username", "redlock", "--masters-password", "secret"}
-	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, releasedBinary(t, harness.LastRelease), m, login...)}
+	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, releasedBinary(t, harness.Format4Release), m, login...)}
 	current, old := dial(t, proxies[0].Addr), dial(t, proxies[1].Addr)
 	onMasters := func(want string, args ...string) {
 		for _, r := range m {

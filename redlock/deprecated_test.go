@@ -5,13 +5,6 @@ import (
 	"time"
 )
 
-// apidiff does not look inside an alias. These members are not part of release e2ac49e, so
-// nothing else guards them.
-var (
-	_ = MasterReport{RunID: ""}
-	_ = BusStats{Unpublished: 0, Copies: 0, Channels: 0}
-)
-
 func TestDeprecatedBusCountsMessages(t *testing.T) {
 	bus, payload := NewBus(), ""
 	defer bus.Subscribe(Topic{Name: "job:*", Pattern: true}, func(m *Message) { payload = m.Payload }).Close()

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Runs steps and reports their results and times. Step NAME is the function
 # step_NAME. It runs in a subshell and stops at its first failing command.
+# The caller defines replay NAME, which prints the command that repeats a step.
 
 # A step exits with this status when it cannot run for a reason outside the project.
 readonly not_run=77
@@ -8,7 +9,6 @@ readonly not_run=77
 keep_going=
 work=$(mktemp -d)
 started=()
-declare -A background=() # step name -> process group
 
 trap finish EXIT
 trap 'exit 130' INT
@@ -39,43 +39,14 @@ result() {
 
 heading() { printf '\n== %s (after %d s)\n' "$*" "$SECONDS"; }
 
-stop_if_failed() {
-	if [ "$(result "$1")" = FAILED ]; then
-		heading "$1 FAILED"
-		[ -n "$keep_going" ] || exit 1
-	fi
-}
-
 run_step() {
 	heading "$1"
 	started+=("$1")
 	measure "$1" | tee "$work/$1.log"
-	stop_if_failed "$1"
-}
-
-# start_step NAME runs a step in the background, on CPU time that no other step wants.
-start_step() {
-	heading "$1 starts in the background"
-	started+=("$1")
-	set -m # its own process group, so that finish can stop its children
-	(
-		set +m
-		self=$BASHPID
-		chrt --idle --pid 0 "$self" 2>/dev/null || renice -n 19 -p "$self" >/dev/null
-		measure "$1"
-	) </dev/null >"$work/$1.log" 2>&1 &
-	set +m
-	background[$1]=$!
-}
-
-# await_step NAME waits for a step that is in the background and prints its output.
-await_step() {
-	[ -n "${background[$1]:-}" ] || return 0
-	heading "$1"
-	wait "${background[$1]}" || echo 1 >"$work/$1.status"
-	unset "background[$1]"
-	cat "$work/$1.log"
-	stop_if_failed "$1"
+	if [ "$(result "$1")" = FAILED ]; then
+		heading "$1 FAILED"
+		[ -n "$keep_going" ] || exit 1
+	fi
 }
 
 # cause NAME prints the start of the first failure in a step's output, or else its end.
@@ -101,19 +72,17 @@ summary() {
 	if [ ${#failed[@]} -gt 0 ]; then
 		for name in "${failed[@]}"; do
 			[ "$(result "$name")" != FAILED ] || cause "$name" | cut -c 1-600 | sed "s/^/$name: /"
+			sed -nE "s/.*\b(replay: )/$name: \1/p" "$work/$name.log" | sort -u
+			echo "$name: replay the step: $(replay "$name")"
 		done
-		echo "FAILED; rerun with: ${CI:+CI=1 }integration/run.sh ${failed[*]}"
+		echo "FAILED: ${failed[*]}"
 		return 1
 	fi
 	echo "passed${skipped[*]:+, but NOT RUN: ${skipped[*]}}"
 }
 
 finish() {
-	local status=$? group
-	for group in "${background[@]}"; do
-		kill -- "-$group" 2>/dev/null || true
-	done
-	wait
+	local status=$?
 	[ ${#started[@]} -eq 0 ] || summary || status=1
 	rm -rf "$work"
 	exit "$status"

@@ -5,14 +5,16 @@
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 
 # Each entry is a program or file, then the package that provides it.
-debian_quick=(redis-server:redis-server redis-cli:redis-tools git:git)
-debian_full=(
-	gcc:gcc tcc:tcc /usr/include/stdio.h:libc6-dev spin:spin ip:iproute2 iptables:iptables
-	docker-compose:docker-compose systemd-analyze:systemd
-	python3:python3 node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
-	ruby:ruby php:php-cli etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
-	chromium:chromium prometheus:prometheus luacheck:lua-check yamllint:yamllint haproxy:haproxy
-	checkstyle:checkstyle rustfmt:rustfmt
+debian_gate=(
+	redis-server:redis-server redis-cli:redis-tools git:git gcc:gcc /usr/include/stdio.h:libc6-dev
+	ip:iproute2 iptables:iptables docker-compose:docker-compose systemd-analyze:systemd
+	python3:python3 chromium:chromium prometheus:prometheus
+	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
+)
+debian_long=(
+	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
+	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
+	buildah:buildah busybox:busybox-static
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
@@ -20,7 +22,6 @@ conda_programs=(
 )
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
-# shellcheck disable=SC2034 # for the steps "artifacts" and "controllers"
 kubernetes='kubernetes-server=1.34.3'
 
 conda_prefix() { echo "$cache/${1/=/-}"; }
@@ -72,22 +73,23 @@ install_conda() {
 	done
 }
 
-# require_tools quick|full INSTALL installs what is missing. With an empty INSTALL
+# require_tools gate|long INSTALL installs what is missing. With an empty INSTALL
 # it lists the packages and fails instead.
 require_tools() {
-	local debian links conda=()
-	if [ "$1" = quick ]; then
-		mapfile -t debian < <(missing_packages "${debian_quick[@]}")
-	else
-		mapfile -t debian < <(missing_packages "${debian_quick[@]}" "${debian_full[@]}")
-		python3 -c 'import venv, ensurepip' 2>/dev/null || debian+=(python3-venv)
-		mapfile -t links < <(link_conda_programs)
-		mapfile -t conda < <(missing_packages "${links[@]}" "$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
+	local debian=("${debian_gate[@]}") conda
+	mapfile -t conda < <(link_conda_programs)
+	conda+=("$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
+	if [ "$1" = long ]; then
+		debian+=("${debian_long[@]}")
+		conda+=("$(conda_prefix $kubernetes)/bin/kube-apiserver:$kubernetes")
 	fi
+	mapfile -t debian < <(missing_packages "${debian[@]}")
+	mapfile -t conda < <(missing_packages "${conda[@]}")
+	python3 -c 'import venv, ensurepip' 2>/dev/null || debian+=(python3-venv)
 	if [ -z "$2" ] && [ -n "${debian[*]}${conda[*]}" ]; then
 		echo "missing Debian packages: ${debian[*]:-none}" >&2
 		echo "missing conda-forge packages: ${conda[*]:-none}" >&2
-		echo "to install them, run as root: integration/run.sh --install tools" >&2
+		echo "to install them, run again as root with --install" >&2
 		return 1
 	fi
 	[ ${#debian[@]} -eq 0 ] || install_debian "${debian[@]}"

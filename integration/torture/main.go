@@ -67,7 +67,7 @@ func run() error {
 	flag.BoolVar(&o.hasty, "hasty", false, "with -maintenance: stop the next master as soon as all vote, without healthcheck --ok-to-stop")
 	planted := flag.Bool("planted", false, "plant bugs in the product, one after the other, and see whether each is noticed")
 	only := flag.String("bug", "", "with -planted: only bugs whose name contains this")
-	quick := flag.Bool("quick", false, "about two minutes in all, each kind of fault, a rolling restart, and a few planted bugs")
+	quick := flag.Bool("quick", false, "each kind of fault and a rolling restart, in about two minutes")
 	flag.Parse()
 	fmt.Printf("torture -seed %d\n", o.seed)
 	o.length = time.Duration(*seconds * float64(time.Second))
@@ -86,7 +86,7 @@ func run() error {
 		}
 	}
 	if *quick {
-		return o.quick(dir)
+		return o.quick()
 	}
 	if *maintenance {
 		return o.maintainEachKind()
@@ -124,7 +124,7 @@ func (o options) try() (*result, error) {
 }
 
 // quick is a bit of everything.
-func (o options) quick(dir string) error {
+func (o options) quick() error {
 	o.length, o.masters, o.complete = 20*time.Second, 5, true
 	if err := o.honest(); err != nil {
 		return err
@@ -134,15 +134,7 @@ func (o options) quick(dir string) error {
 		return err
 	}
 	o.anyLoss = false
-	if err := o.maintain(empty, snapshot, durable); err != nil {
-		return err
-	}
-	for _, b := range plant.Bugs[:3] {
-		if err := o.plant(dir, b); err != nil {
-			return err
-		}
-	}
-	return nil
+	return o.maintain(empty, snapshot, durable)
 }
 
 // mostForBug is how long a planted bug may stay unnoticed.

@@ -1,0 +1,57 @@
+# shellcheck shell=bash disable=SC2154 # integration/run.sh sets the variables
+# The gate's steps, in the order in which they run. The gate checks known cases:
+# no unseeded input, no upper bound on real time except a hang timeout, and no retry.
+
+step_gofmt() { # formatting
+	local unformatted
+	unformatted=$(gofmt -l .)
+	if [ -n "$unformatted" ]; then
+		printf 'not formatted:\n%s\n' "$unformatted" >&2
+		return 1
+	fi
+}
+
+step_vet() { # go vet, also for Windows
+	without_pgo
+	GOOS=darwin go list ./... >/dev/null # checks the package clause of files that Linux excludes
+	GOOS=windows go vet ./...
+	in_both_modules go vet ./...
+}
+
+step_staticcheck() { # staticcheck
+	without_pgo
+	GOGC=300 in_both_modules go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+}
+
+step_lint() { # each language's linter, on files added since the baseline release
+	GOGC=300 .ci/lint
+}
+
+step_apidiff() { # compatibility of the exported Go API with each release
+	integration/apidiff.sh
+}
+
+step_unit() { # the README's test command
+	go test ./...
+}
+
+step_race() { # the unit tests that use several goroutines, with the race detector
+	without_pgo
+	local sequential='^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestHandoff$|^TestAReleasedLockIsNotBack$'
+	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns|^TestTheLongestValue$'
+	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
+}
+
+step_simulation() { # fixed seeds, expected failures and seeds that once failed
+	# The step "unit" has run the skipped tests, which have scenes instead of random schedules.
+	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=500 -sim.keyspace=5
+}
+
+step_integration() { # scripted tests with real servers and clients, and a fixed property seed
+	INSTALL_ONLY=1 VENVS=redis5 integration/clients/python/run.sh # before two tests install it at once
+	integration_tests integration "${JOBS:-4}"
+}
+
+step_load() { # the scripted tests that saturate the CPUs
+	integration_tests load 1
+}

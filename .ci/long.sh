@@ -1,0 +1,134 @@
+# shellcheck shell=bash disable=SC2154 # integration/run.sh sets the variables
+# The long tier's steps, in the order in which they run. The long tier searches for new
+# failures, and has the tests that are slow or depend on real time.
+
+step_vulncheck() { # govulncheck
+	local module
+	without_pgo
+	for module in . integration; do
+		if ! go -C "$module" run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ${VULNDB:+-db "$VULNDB"} ./... 2>&1 | tee "$work/vulnerabilities"; then
+			grep -q 'fetching vulnerabilities' "$work/vulnerabilities" || return 1
+			echo "NOT RUN: the vulnerability database is unreachable; set VULNDB=file:///path/to/a/copy"
+			return "$not_run"
+		fi
+	done
+}
+
+step_models() { # exhaustive model checking, also with each rule disabled
+	./redlock/model/check.sh
+}
+
+# The limit is a count: with a duration, a target that is running at the deadline
+# sometimes fails (https://go.dev/issue/75804, until Go 1.27).
+step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
+	local targets file target program status=0
+	without_pgo
+	targets=$(grep -roE --include='*_test.go' --exclude-dir=integration '^func Fuzz\w*' .)
+	while IFS=': ' read -r file _ target; do
+		echo "$target in $file"
+		program=$work/fuzz/${file%/*}/test
+		# go test -fuzz would recompile every dependency with coverage counters.
+		[ -e "$program" ] || go test -vet=off -c -o "$program" \
+			-gcflags={redlock-proxy/...,github.com/tidwall/redcon}=-d=libfuzzer "${file%/*}"
+		(cd "${file%/*}" && "$program" -test.run '^$' -test.fuzz "^$target\$" \
+			-test.fuzztime "${FUZZ_TIME:-5000x}" -test.fuzzcachedir "$cache/fuzz/${file%/*}") && continue
+		echo "replay: go test -run '^$target\$' ${file%/*} # with the input saved in its testdata/fuzz"
+		status=1
+	done <<<"$targets"
+	return "$status"
+}
+
+step_schedules() { # the simulation with fresh seeds
+	simulate -run '^TestSimulation|^TestConcurrent(Deletes|Scripts)|^TestHandoff$' -skip 'Catches|NeedsRepair' \
+		-sim.first="$seed" -sim.schedules=2000 -sim.keyspace=20
+}
+
+step_seeds() { # the randomized unit tests and the property test with a fresh seed
+	local status=0
+	grep -rlF --include='*_test.go' --exclude-dir=integration 'testenv.Rand(' . | xargs dirname | sort -u |
+		TEST_SEED=$seed xargs go test -vet=off -timeout 30m -skip '^TestSimulation' || status=1
+	enter_integration
+	go test -vet=off -timeout 30m ./property -rapid.seed="$seed" -rapid.checks=100 || status=1
+	return "$status"
+}
+
+step_timing() { # integration tests that depend on real time
+	integration_tests timing 1
+}
+
+step_slow() { # slow integration tests, upgrades from older releases, and release packages
+	integration_tests slow 2
+}
+
+step_attack() { # hostile clients
+	enter_integration
+	go run ./attack -quick -binary "$TEST_PROXY_BINARY"
+}
+
+step_torture() { # fault injection
+	enter_integration
+	go run ./torture -quick -seed "$seed" -binary "$TEST_PROXY_BINARY"
+}
+
+step_planted() { # the torture run must find each planted bug
+	go -C integration run ./torture -planted -seed "$seed"
+}
+
+# Installs the libraries first, so that no compiler runs beside the servers.
+install_libraries() { go -C integration run ./clients/run -install; }
+
+step_clients() { # lock libraries of each language
+	install_libraries
+	enter_integration
+	go run ./clients/run -check
+}
+
+step_outage() { # each lock library without a quorum, beside a Redis that is down
+	install_libraries
+	enter_integration
+	go run ./clients/run -outage -timeout 30m
+}
+
+step_upstream() { # the lock libraries' own test suites
+	enter_integration
+	go run ./clients/upstream
+}
+
+step_apps() { # applications, leader election and Sentinel clients in several languages
+	install_libraries
+	integration_tests apps 1
+}
+
+step_frameworks() { # follow the advice for real frameworks
+	integration_tests frameworks 1 -frameworks
+}
+
+step_cluster() { # ten Cluster clients through a rolling restart and kills
+	local suite
+	for suite in java node php python; do
+		INSTALL_ONLY=1 VENVS='redis8 glide' "integration/clients/$suite/run.sh"
+	done
+	integration_tests cluster 1 -cluster-clients
+}
+
+step_sentinel() { # node-redis and redis-client through failovers, beside Redis Sentinel
+	INSTALL_ONLY=1 integration/clients/node/run.sh
+	integration/clients/ruby/install-redis-client.sh
+	integration_tests sentinel 1 -sentinel-control
+}
+
+with_kubernetes() { PATH=$PATH:$(conda_prefix "$kubernetes")/bin "$@"; }
+
+step_artifacts() { # the Dockerfile with buildah, and the chart on a real API server
+	with_kubernetes integration_tests artifacts 1 -real-artifacts
+}
+
+step_controllers() { # the chart under the Kubernetes controllers
+	with_kubernetes integration_tests controllers 1 -controllers
+}
+
+step_bench() { # a smoke run of the benchmark and of PGO profile collection
+	enter_integration
+	go run ./bench -smoke -binary "$TEST_PROXY_BINARY"
+	go run ./bench -smoke -binary "$TEST_PROXY_BINARY" -profile "$work/profile"
+}

@@ -3,6 +3,7 @@ package masters
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -131,8 +132,9 @@ func TestSimulatedSeedsNameTheirTests(t *testing.T) {
 		}
 		sources = append(sources, strings.ReplaceAll(string(source), " ", "_"))
 	}
+	generated := regexp.MustCompile(`/format_\d|_by_-?\d[^/]*`)
 	check := func(test string) {
-		parts := strings.Split(strings.NewReplacer("/format_4", "", "/format_3", "").Replace(test), "/")
+		parts := strings.Split(generated.ReplaceAllString(test, ""), "/")
 		i := slices.IndexFunc(sources, func(source string) bool { return strings.Contains(source, "func_"+parts[0]+"(") })
 		if i < 0 || slices.ContainsFunc(parts[1:], func(sub string) bool { return !strings.Contains(sources[i], sub+`"`) }) {
 			t.Errorf("there is no test %s", test)

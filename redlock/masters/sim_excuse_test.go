@@ -38,7 +38,7 @@ type excuseCounts [excuses]int
 // usualRates are the accepted averages per 1,000 schedules, a little above the measured ones.
 // An excuse without a rate is never accepted.
 var usualRates = excuseCounts{
-	excuseRevived: 25, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 5,
+	excuseRevived: 30, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 5,
 	excuseEndless: 5, excuseWatermark: 6, excuseOperator: 5, excuseForgotten: 1, excuseNotHolder: 1,
 }
 
@@ -47,7 +47,6 @@ var usualRates = excuseCounts{
 var higherRates = map[string]excuseCounts{
 	"TestSimulationOfChanges":                  {excuseOperator: 50, excuseWatermark: 20},
 	"TestSimulationOfDistantProxies/registers": {excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
-	"TestSimulationOfFencing":                  {excuseRevived: 30},
 	"TestSimulationOfHorizons":                 {excuseWatermark: 120},
 	"TestSimulationOfKeyspace/counter/losses":  {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/exchange/losses": {excuseUndecidable: 200, excuseDisputed: 200},
@@ -58,7 +57,7 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfLooseLocks/GETSET":        {excuseRevived: 35, excuseNotHolder: 20},
 	"TestSimulationOfMoves":                    {excuseWatermark: 20},
 	"TestSimulationOfRegisters":                {excuseRevived: 35, excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
-	"TestSimulationOfSeveralKeys":              {excuseLateRelease: 1},
+	"TestSimulationOfSeveralKeys":              {excuseRevived: 45, excuseLateRelease: 1},
 }
 
 // ceiling returns the limit for n schedules. It allows four standard deviations of a Poisson

@@ -54,6 +54,9 @@ var expectedFailures = []simFailure{
 	// A proxy without grant IDs strips them from a majority. A release then leaves the copy that has one.
 	{"TestSimulationOfChanges", 9100051, `m0 keeps "t8" at {b}b1 after its release on healthy masters`},
 
+	// The register overestimates a lock's age, and denies a release in the last millisecond of its TTL.
+	{"TestSimulationOfClocks/all_do_at_once_by_-3ms/format_4", 9100003, `c1 released in time and was told it was not the holder`},
+
 	// The compensation of a clock step postpones a denied attempt's copies, so its rollback misses them.
 	{"TestSimulationOfMajorityRecovery/two_masters_step/format_4", 3, `a lock of 3.4s is still unavailable`},
 

@@ -39,8 +39,11 @@ step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
 }
 
 step_schedules() { # the simulation with fresh seeds
+	local status=0
+	go test -vet=off ./redlock/register -run '^TestSimulation$' -sim.first="$seed" -sim.schedules=2000 || status=1
 	simulate -run '^TestSimulation|^TestConcurrent(Deletes|Scripts)|^TestHandoff$' -skip 'Catches|NeedsRepair' \
-		-sim.first="$seed" -sim.schedules=2000 -sim.keyspace=20
+		-sim.first="$seed" -sim.schedules=2000 -sim.keyspace=20 || status=1
+	return "$status"
 }
 
 step_seeds() { # the randomized unit tests and the property test with a fresh seed

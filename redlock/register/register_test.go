@@ -15,6 +15,7 @@ import (
 var (
 	schedules = flag.Int("sim.schedules", 100, "number of random schedules")
 	simSeed   = flag.Uint64("sim.seed", 0, "run only this schedule, and print it")
+	simFirst  = flag.Uint64("sim.first", 1, "number of the first schedule")
 )
 
 // TestSimulation has clients count and lock over masters that are late, stand still and
@@ -24,14 +25,16 @@ func TestSimulation(t *testing.T) {
 	if *simSeed != 0 {
 		s := simulate(*simSeed, rules.Off{}, true)
 		t.Log(strings.Join(s.log, "\n"))
-		t.Log(s.faults)
+		for _, f := range s.faults {
+			t.Error(f)
+		}
 		return
 	}
 	total := make(map[string]uint64)
-	for seed := uint64(1); seed <= uint64(*schedules); seed++ {
+	for seed := *simFirst; seed < *simFirst+uint64(*schedules); seed++ {
 		s := simulate(seed, rules.Off{}, false)
 		for _, f := range s.faults {
-			t.Errorf("seed %d: %s", seed, f)
+			t.Errorf("seed %d: %s\nreplay: go test ./redlock/register -v -run '^TestSimulation$' -sim.seed=%[1]d", seed, f)
 		}
 		for what, n := range s.stats {
 			total[what] += n

@@ -162,7 +162,8 @@ func (b *Bus) arrived(l *link, m *Message) {
 // message: its own acknowledgement of the topic or a quorum's, whichever came first.
 // Clients publish once a quorum has acknowledged, so a slower master can have their
 // messages before its acknowledgement arrives. If it missed one instead, its next equal
-// message is dropped, but a master of that quorum delivers it. The lock is held.
+// message is dropped, but a master of that quorum delivers it. A master that has reconnected
+// since the quorum's acknowledgement missed the messages before its own. The lock is held.
 func (b *Bus) expectedSince(l *link, topic Topic) time.Duration {
 	own := l.acked[topic]
 	earlier := make([]time.Duration, 0, 8)
@@ -171,10 +172,10 @@ func (b *Bus) expectedSince(l *link, topic Topic) time.Duration {
 			earlier = append(earlier, at)
 		}
 	}
-	if len(earlier) < b.need {
+	slices.Sort(earlier)
+	if len(earlier) < b.need || earlier[b.need-1] < l.reconnected {
 		return own
 	}
-	slices.Sort(earlier)
 	return earlier[b.need-1]
 }
 

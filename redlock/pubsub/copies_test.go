@@ -12,7 +12,8 @@ import (
 func TestLateAcknowledgementCausesNoDuplicate(t *testing.T) {
 	tests := []struct {
 		name string
-		// "+m": master m acknowledges the subscription; "m": it sends the same message.
+		// "+m": master m acknowledges the subscription; "m": it sends the same message;
+		// "-m": its connection is lost; "^m": it reconnects.
 		events string
 		want   int
 	}{
@@ -20,6 +21,8 @@ func TestLateAcknowledgementCausesNoDuplicate(t *testing.T) {
 		{"two messages, both late", "+0 +1 0 1 0 1 +2 2 2", 2},
 		{"the late master missed the first message", "+0 +1 0 1 +2 2 1", 2},
 		{"the first message came before the quorum", "+0 0 +1 +2 1 2", 2},
+		// The loss duplicates the first message. Master 1 fails unnoticed before the second.
+		{"a master reconnected between the messages", "+0 +1 +2 2 -0 1 ^0 +0 0 2", 3},
 	}
 	for _, tt := range tests {
 		var clock time.Duration
@@ -32,9 +35,15 @@ func TestLateAcknowledgementCausesNoDuplicate(t *testing.T) {
 		}
 		for _, event := range strings.Fields(tt.events) {
 			clock += time.Millisecond
-			if l := b.links[event[len(event)-1]-'0']; event[0] == '+' {
+			switch l := b.links[event[len(event)-1]-'0']; event[0] {
+			case '+':
 				l.settle(topic, clock)
-			} else {
+			case '-':
+				l.lost("killed")
+			case '^':
+				l.opened()
+				l.acked[topic] = notYet
+			default:
 				b.arrived(l, &Message{Topic: topic, Channel: "jobs", Payload: "x"})
 			}
 		}

@@ -28,6 +28,10 @@ type link struct {
 	continuity
 	up   bool // connected
 	down bool // the last try to connect failed
+
+	wasLost     bool          // a connection has ended
+	reconnected time.Duration // when the last outage ended; zero if there was none
+
 	// acked is since when the master has a topic that it was asked for on the
 	// present connection; or notYet, or withheld.
 	acked   map[Topic]time.Duration
@@ -105,6 +109,9 @@ func (l *link) serve(ctx context.Context) error {
 func (l *link) opened() {
 	b := l.bus
 	b.mu.Lock()
+	if l.wasLost || l.down {
+		l.reconnected = b.now()
+	}
 	l.up, l.down = true, false
 	for topic := range b.topics {
 		l.changes = append(l.changes, topic)
@@ -120,7 +127,7 @@ func (l *link) lost(why string) {
 	b := l.bus
 	b.mu.Lock()
 	clear(l.acked)
-	l.up, l.changes, l.asked = false, nil, nil
+	l.up, l.wasLost, l.changes, l.asked = false, true, nil, nil
 	b.copies.forget()
 	gap := l.interrupt()
 	b.mu.Unlock()

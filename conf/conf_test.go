@@ -46,7 +46,7 @@ func TestDefaults(t *testing.T) {
 		Listen: "127.0.0.1:6380", User: "default", ProtectedMode: true,
 		QuorumName: "redlock", EmbeddedMasters: 5,
 		DataTimeout: 6 * time.Second, AdviseWindow: 30 * time.Second,
-		OpTimeout: 200 * time.Millisecond, ClockDriftPPM: 500,
+		OpTimeout: time.Second, ClockDriftPPM: 500,
 		Limits: Limits{
 			MaxClients: 10000, CommandTimeout: 30 * time.Second,
 			KeepAlive: 5 * time.Minute, MaxBulk: 16 << 20,
@@ -114,7 +114,7 @@ func TestAFaultyVariableUnderAFlagIsNotLookedAt(t *testing.T) {
 
 func TestEmptyVariableIsNotSet(t *testing.T) {
 	c := parse(t, nil, "REDLOCK_OP_TIMEOUT=", "REDLOCK_MASTERS=")
-	if c.OpTimeout != 200*time.Millisecond || len(c.Warnings) != 0 {
+	if c.OpTimeout != time.Second || c.OpTimeoutGiven || len(c.Warnings) != 0 {
 		t.Errorf("got %+v", c)
 	}
 	c = parse(t, nil, "REDLOCK_REQUIREPASS=")

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/scriptcast"
 	"redlock-proxy/redlock/pubsub"
@@ -11,7 +12,7 @@ import (
 // exchangeScripts connects the script cache to those of the other proxies. A script and its
 // confirmation each need a round trip to the masters.
 func (s *Server) exchangeScripts(bus *pubsub.Bus) {
-	s.scripts = scriptcast.New(bus, 2*s.cfg.OpTimeout, func(text []byte) {
+	s.scripts = scriptcast.New(bus, timing.For(s.cfg.OpTimeout).ScriptBroadcast(), func(text []byte) {
 		_, _ = s.env.Scripts.Load(text) // the data backend may accept what does not compile here
 		if s.data != nil {
 			s.forwarding.LearnScript(text)

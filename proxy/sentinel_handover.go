@@ -5,6 +5,7 @@ import (
 	"os"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/resp"
 )
 
@@ -13,16 +14,13 @@ import (
 // denied by its own grant. So a draining leader pauses its clients around the event, as
 // Redis does in FAILOVER, and drops the commands of those that disconnect.
 
-// maxHandOver is less than the second that rueidis waits for its last replies.
-const maxHandOver = 600 * time.Millisecond
-
 // handOver directs Sentinel and Cluster clients to another proxy.
 func (s *Server) handOver() {
 	if s.discovery == nil {
 		return
 	}
 	if s.cfg.DrainTime > 0 && s.discovery.CanHandOver() {
-		pause := min(s.cfg.OpTimeout, maxHandOver)
+		pause := timing.For(s.cfg.OpTimeout).ClientHandover()
 		until := time.Now().Add(pause)
 		s.pausedUntil.Store(&until)
 		time.Sleep(pause / 2) // for the replies to commands that have started

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/reload"
@@ -66,7 +67,7 @@ type Config struct {
 	ShutdownTimeout time.Duration // 0: what the context of Shutdown allows
 	Limits          resp.Limits   // of what clients may send
 
-	OpTimeout  time.Duration // for operations that take several rounds; 0: 200 ms
+	OpTimeout  time.Duration // for operations that take several rounds; 0: 1 s
 	DefaultTTL time.Duration // of locks that are given none; 0: they stay until they are released
 	MaxTTL     time.Duration // 0: none
 	AllowFlush bool          // serve FLUSHDB and FLUSHALL
@@ -137,7 +138,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.MaxInFlightSize, 1<<20)
 	setDefault(&c.MaxPushed, 8<<20)
 	setDefault(&c.WriteTimeout, 10*time.Second)
-	setDefault(&c.OpTimeout, 200*time.Millisecond)
+	setDefault(&c.OpTimeout, timing.DefaultTimeout)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }

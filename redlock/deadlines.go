@@ -12,7 +12,7 @@ type deadlines struct {
 	clock  Clock
 	period time.Duration // how late a round may be told
 	// spread is how far a round in the list may be due ahead of one before it:
-	// some kinds stop voting a tenth of the op timeout before their deadline.
+	// some kinds stop voting shortly before their deadline.
 	spread time.Duration
 
 	mu      sync.Mutex

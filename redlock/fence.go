@@ -73,7 +73,7 @@ func (q *Quorum) Draw(key []byte, done func(int64, error)) {
 func (q *Quorum) number(ask Numbering, done func(int64, error)) {
 	f := &fencing{q: q, voters: q.voters.Load(), began: q.clock.Now(), done: done, ask: ask}
 	q.gate.Enter(f.began)
-	q.clock.AfterFunc(q.opTimeout, func() {
+	q.clock.AfterFunc(q.times.Timeout(), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.finish(0, f.noQuorum())

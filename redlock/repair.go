@@ -58,7 +58,7 @@ func (q *Quorum) look(d *doubt, then func()) {
 	r := &repair{Poll: q.NewPoll(), d: d, then: then}
 	r.saw = make([]held, len(r.voters.Masters))
 	r.left.Store(int32(len(r.saw)))
-	r.Ask(d.key, nil, r.began+q.opTimeout, r.answer)
+	r.Ask(d.key, nil, r.began+q.times.Timeout(), r.answer)
 }
 
 func (r *repair) answer(place int, a Answer) {
@@ -281,7 +281,7 @@ func (r *repair) prolong(place int, s *held, until int64, done func(Answer)) {
 // change sends what heals a master, and counts it if it did; done, if not nil, gets the
 // answer, perhaps before change returns.
 func (r *repair) change(place int, c *Call, count *atomic.Uint64, done func(Answer)) {
-	c.Begun, c.Deadline, c.index = r.began, r.q.clock.Now()+r.q.opTimeout, int32(r.voters.Masters[place])
+	c.Begun, c.Deadline, c.index = r.began, r.q.clock.Now()+r.q.times.Timeout(), int32(r.voters.Masters[place])
 	c.side = func(a Answer) {
 		if a.Applied {
 			count.Add(1)

@@ -36,7 +36,7 @@ func (s *Store) Tidy(key []byte) {
 	}
 	if u.keys[string(key)] = struct{}{}; !u.running {
 		u.running = true
-		s.r.Clock.AfterFunc(2*s.r.RoundsEnd(), s.tidyBacklog)
+		s.r.Clock.AfterFunc(s.times.TwoRounds(), s.tidyBacklog)
 	}
 }
 
@@ -61,7 +61,7 @@ func (s *Store) tidyGroups(keys keyMap, groups []string) {
 	}
 	n := min(len(groups), tidyAtOnce)
 	if n == 0 {
-		s.r.Clock.AfterFunc(2*s.r.RoundsEnd(), s.tidyBacklog)
+		s.r.Clock.AfterFunc(s.times.TwoRounds(), s.tidyBacklog)
 		return
 	}
 	s.each(n, func(i int, next func()) {
@@ -93,11 +93,11 @@ func (g *group) tidy(keys [][]byte) register.Result {
 		switch shown := slices.IndexFunc(g.view.Grants, func(grant register.Grant) bool { return n.names(grant.Grant) }); {
 		case shown >= 0:
 			// A release that is under way counts the copies of an unadopted grant.
-			if g.s.Tidy(n.Key); n.Adopted || n.Age > 2*g.s.r.RoundsEnd().Milliseconds() {
+			if g.s.Tidy(n.Key); n.Adopted || n.Age > g.s.times.TwoRounds().Milliseconds() {
 				left.copies = append(left.copies, g.view.Grants[shown].Grant)
 			}
 		default:
-			n.Life = min(n.Life, n.Age+g.s.noteMargin())
+			n.Life = min(n.Life, n.Age+g.s.times.NoteMargin().Milliseconds())
 		}
 	}
 	first := len(g.frozen)
@@ -120,6 +120,6 @@ func (s *Store) clear(group []byte, left *leftovers) {
 		s.await(string(group), in, func() {})
 	}
 	for _, c := range left.meta.Commits {
-		s.r.Clock.AfterFunc(s.lease(), func() { s.complete(group, c, func([]register.Result, error) {}) })
+		s.r.Clock.AfterFunc(s.times.IntentLease(), func() { s.complete(group, c, func([]register.Result, error) {}) })
 	}
 }

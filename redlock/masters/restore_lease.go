@@ -13,9 +13,8 @@ import (
 // Its timing only saves work: a takeover deletes the marker, and every write requires it.
 
 const (
-	leaseRenewal  = 250 * time.Millisecond
-	leaseTakeover = time.Second // without a renewal, plus two rounds
-	leasePoll     = 100 * time.Millisecond
+	leaseRenewal = 250 * time.Millisecond
+	leasePoll    = 100 * time.Millisecond
 )
 
 // resyncLease is the lease of one attempt.
@@ -52,7 +51,7 @@ func (s *reconciler) resyncWithLease(ctx context.Context, r *restoration, to pee
 
 func (s *reconciler) takeLease(ctx context.Context, r *restoration, to peer, sources []peer) (*resyncLease, error) {
 	marker := s.newMarker()
-	other, err := to.IO().TakeLease(ctx, replica.Guard{Record: s.recordOf(r), Marker: marker}, leaseTakeover+2*s.roundsEnd())
+	other, err := to.IO().TakeLease(ctx, replica.Guard{Record: s.recordOf(r), Marker: marker}, s.times().ResyncTakeover())
 	note := resyncNote
 	if errors.Is(err, replica.ErrLeased) && other.Note != "" {
 		note = other.Note

@@ -313,7 +313,7 @@ func TestSimulatedTakeoverOfAResync(t *testing.T) {
 			c.length, c.skip.scrub = 2*time.Second, true
 		})
 		report(t, 1, s)
-		if took < leaseTakeover || took > 1500*time.Millisecond || s.count.takeovers != 1 || !s.masters[2].holds("a") {
+		if took < time.Second || took > 1500*time.Millisecond || s.count.takeovers != 1 || !s.masters[2].holds("a") {
 			t.Errorf("admitted after %v and %d takeovers, with %q; want 1 to 1.5 s, one takeover, and the lock", took, s.count.takeovers, s.masters[2].names())
 		}
 	})

@@ -18,10 +18,6 @@ func (cfg Config) firstStage() stage.Stage {
 	return stage.Unified
 }
 
-// stageLease is for how long a proxy relies on records of format 3. A proxy that was paused
-// or cut off for longer may have missed an upgrade. The lease outlasts idleProbe and a round.
-func stageLease(opTimeout time.Duration) time.Duration { return time.Second + opTimeout }
-
 // stageCache is the stage of a database as last read.
 type stageCache struct {
 	mu      sync.Mutex    // serializes updates
@@ -43,7 +39,7 @@ func (s *reconciler) stage() stage.Stage {
 	at := max(seen.latest, stage.Stage(c.reached.Load()))
 	c.reached.Store(uint32(at))
 	if seen.quorum {
-		c.until.Store(int64(seen.asked + stageLease(time.Duration(s.config.OpTimeout)*time.Millisecond)))
+		c.until.Store(int64(seen.asked + s.times().StageLease()))
 	}
 	if at == stage.Split && int64(s.clock.Now()) >= c.until.Load() {
 		return stage.Draining

@@ -27,7 +27,7 @@ func (c *Cluster) OKToStop() health.Stop {
 	if root.reconciler == nil {
 		return health.Stop{Reason: "the masters are embedded in this proxy"}
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, min(2*root.reconciler.roundsEnd(), time.Second))
+	ctx, cancel := context.WithTimeout(c.ctx, root.reconciler.times().StopQuery())
 	defer cancel()
 	answer := make(chan health.Stop, 1)
 	go func() { answer <- signal{root.verifier, c.otherVerifiers}.confirm(ctx) }()

@@ -111,7 +111,7 @@ func (a *attempt) write(ctx context.Context) error {
 	if now := s.roster(); !slices.Equal(now.peers, a.peers) || now.fingerprint() != a.note.Admissions {
 		return replica.ErrMoved
 	}
-	ttl := noteLife + 2*s.roundsEnd()
+	ttl := noteLife + s.times().TwoRounds()
 	if a.note.State == noteVerified && a.note.Disputed == 0 {
 		ttl = 0
 	}

@@ -102,7 +102,7 @@ func (v *verifier) lastingBacklogs(r roster) map[int]int {
 	if !r.allVote() {
 		return nil
 	}
-	keys, old := map[int]int{}, v.reconciler.clock.Now()-2*time.Second-5*v.reconciler.roundsEnd()
+	keys, old := map[int]int{}, v.reconciler.clock.Now()-v.reconciler.times().LastingBacklog()
 	count := func(master int, since time.Duration) {
 		if since < old {
 			keys[master]++

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/register/acceptor"
@@ -309,6 +310,7 @@ func TestWhatIsHealedDoesNotLinger(t *testing.T) {
 	r := newSim(1, rules.Off{}).registers[0]
 	gone := &acceptor.Record{Accepted: acceptor.Ballot{Time: 1}, Value: (&header{}).store(nil)}
 	for _, r.OpTimeout = range []time.Duration{200 * time.Millisecond, 10 * time.Second} {
+		r.times = timing.For(r.OpTimeout)
 		if r.Lingers(gone, r.lifeOf(0)) || !r.Lingers(gone, redlock.Forever) {
 			t.Errorf("op timeout %v: lingers %v, and for ever %v", r.OpTimeout, r.Lingers(gone, r.lifeOf(0)), r.Lingers(gone, redlock.Forever))
 		}

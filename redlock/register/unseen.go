@@ -16,7 +16,7 @@ func (rd *round) discardUnseen() {
 	}
 	trusted := rd.began + time.Duration(r.leastLife()/2)*time.Millisecond // the keys are frozen for longer
 	// A release that is under way still counts these copies.
-	r.Clock.AfterFunc(2*r.RoundsEnd(), func() {
+	r.Clock.AfterFunc(r.times.TwoRounds(), func() {
 		for i := 0; i < len(unseen) && r.Clock.Now() < trusted; i++ {
 			r.quorum.Discard(unseen[i].Grant)
 		}

@@ -15,10 +15,6 @@ import (
 // the target before any source. So a lock is removed only after a delay that lets both arrive.
 
 const (
-	// lagShare is the fraction of a round's longest duration that a command gets to arrive.
-	lagShare = 4
-	// libraryRounds is how many rounds a Redlock library gets, as in repair.
-	libraryRounds = 2
 	// maxUnchecked bounds the bytes of the chunks that wait. Beyond it, the workers wait too.
 	maxUnchecked = 8 << 20
 	// lockOverhead is about the memory of a lock beyond its key and value.
@@ -70,7 +66,7 @@ func (q *checkQueue) next(now time.Duration, limit int) (c pendingCheck, ok bool
 
 // checkLater queues locks that are on the target, and runs the checks that are due.
 func (x *resyncer) checkLater(ctx context.Context, q *checkQueue, source int, locks []replica.Merged) error {
-	q.add(pendingCheck{locks: locks, source: source, due: x.Clock.Now() + x.RoundsEnd()/lagShare})
+	q.add(pendingCheck{locks: locks, source: source, due: x.Clock.Now() + x.Times.Straggler()})
 	return x.runChecks(ctx, q, maxUnchecked)
 }
 
@@ -100,7 +96,7 @@ func (x *resyncer) check(ctx context.Context, q *checkQueue, c pendingCheck) err
 	// A Redlock library counts a master that has no vote. Its copies have no grant ID.
 	guard := x.guard()
 	if !c.last && !guard.Bare() && !x.Off.Library && slices.ContainsFunc(locks, func(f replica.Merged) bool { return f.Tag.ID == 0 }) {
-		q.add(pendingCheck{locks: locks, source: c.source, due: x.Clock.Now() + libraryRounds*x.RoundsEnd(), last: true})
+		q.add(pendingCheck{locks: locks, source: c.source, due: x.Clock.Now() + x.Times.TwoRounds(), last: true})
 		return nil
 	}
 	return x.To.IO().DropLocks(ctx, guard, locks)

@@ -13,12 +13,8 @@ import (
 // A key is unresolved if the sources dispute it, or if the target holds something else there.
 
 const (
-	// An unresolved key is read again for disputeTime, disputeRounds and disputeTries, whichever
-	// is longest, before the master abstains on it. By then a running proxy has rolled back its
-	// failed attempts, and Tidy has removed the copies of adopted locks.
-	disputeTime   = time.Second
-	disputeRounds = 4
-	disputeTries  = 8
+	// disputeTries is the least number of reads of an unresolved key before the master abstains on it.
+	disputeTries = 8
 	// In format 3 a key that changes hands quickly looks disputed in most reads, so it needs many.
 	earlyRetryPause = 10 * time.Millisecond
 	lateRetryPause  = 160 * time.Millisecond
@@ -33,7 +29,7 @@ func (x *resyncer) retry(ctx context.Context, source int, names []string) (err e
 	for try := 0; len(names) > 0 && err == nil && !x.Off.Disputed; try++ {
 		x.Meter.Differ(names)
 		pause, again := earlyRetryPause, x.copyKeys
-		if try >= disputeTries && x.Clock.Now()-began >= max(disputeTime, disputeRounds*x.RoundsEnd()) {
+		if try >= disputeTries && x.Clock.Now()-began >= x.Times.Dispute() {
 			pause, again = lateRetryPause, x.settle
 		}
 		if err = x.Tasks.Sleep(ctx, pause); err == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
@@ -62,7 +63,7 @@ func jobFor(to *master, sources []*master) Job {
 	j := Job{
 		Record: func() string { return record }, Marker: marker,
 		To: to, Meter: unobserved{}, Tasks: task.Goroutines{Running: new(sync.WaitGroup)}, Clock: to.Clock,
-		RoundsEnd: func() time.Duration { return 200 * time.Millisecond }, Stage: func() stage.Stage { return stage.Unified },
+		Times: timing.For(0), Stage: func() stage.Stage { return stage.Unified },
 	}
 	for _, m := range sources {
 		j.Sources = append(j.Sources, m)

@@ -65,7 +65,7 @@ func (x *resyncer) tidyPlaceholders() {
 	if len(names) == 0 || tidy == nil || x.Off.Tidy {
 		return
 	}
-	x.Clock.AfterFunc(x.RoundsEnd(), func() {
+	x.Clock.AfterFunc(x.Times.RoundsEnd(), func() {
 		for _, name := range names {
 			tidy([]byte(name))
 		}

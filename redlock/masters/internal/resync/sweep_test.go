@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
@@ -209,11 +210,11 @@ func TestResyncWaitsForTidyWithALongOpTimeout(t *testing.T) {
 	m[0].lock("lock", "a")
 	m[1].lock("lock", "b")
 	j, clock := jobFor(m[2], m[:2]), new(skippingClock)
-	j.RoundsEnd, j.Clock, j.Tasks = func() time.Duration { return 5 * time.Second }, clock, skippingTasks{j.Tasks, clock}
+	j.Times, j.Clock, j.Tasks = timing.For(5*time.Second), clock, skippingTasks{j.Tasks, clock}
 	clock.Clock = m[2].Clock
 	began := clock.Now()
 	j.Meter = onDispute{run: func() {
-		if clock.Now()-began > 3*j.RoundsEnd() {
+		if clock.Now()-began > 3*j.Times.RoundsEnd() {
 			mastertest.Do(t, m[1].client, "DEL", "lock")
 		}
 	}}

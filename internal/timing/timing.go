@@ -1,0 +1,157 @@
+// Package timing names every interval that depends on the op timeout. No other code derives one.
+//
+// The intervals come from three values:
+//
+//   - The timeout bounds one round. It is long, so that a stall only delays a command.
+//   - The pace is the unit of paddings, pauses and tickers. It is short, so that waiting longer
+//     slows nothing down while the masters are healthy.
+//   - [Intervals.RoundsEnd] bounds the rounds of all proxies. Waits for other proxies use it.
+//
+// The padding of strings and the migration's lease and pause are constants, because proxies with
+// different timeouts must agree on them.
+package timing
+
+import "time"
+
+const (
+	// DefaultTimeout applies if no timeout is configured.
+	DefaultTimeout = time.Second
+	// defaultPace is the default timeout of 0.4.0, whose readers derive the same grace from it.
+	defaultPace = 200 * time.Millisecond
+)
+
+// Intervals is the table of one proxy.
+type Intervals struct {
+	timeout, pace time.Duration
+	roundsEnd     func() time.Duration
+}
+
+// For returns the intervals for a configured timeout, which is then also the pace. Zero selects
+// the defaults.
+func For(timeout time.Duration) Intervals {
+	if timeout <= 0 {
+		return Intervals{timeout: DefaultTimeout, pace: defaultPace}
+	}
+	return Intervals{timeout: timeout, pace: timeout}
+}
+
+// Among returns the intervals of a proxy that learns [Intervals.RoundsEnd] from the membership record.
+func (i Intervals) Among(roundsEnd func() time.Duration) Intervals {
+	i.roundsEnd = roundsEnd
+	return i
+}
+
+// Rounds on strings.
+
+// Timeout bounds one round. It also caps a grant's validity, because a resync waits no longer.
+func (i Intervals) Timeout() time.Duration { return i.timeout }
+
+// Command bounds a string command whose rounds a quorum keeps answering. A configured timeout
+// covers all of them. The default leaves room for several rounds on slow disks.
+func (i Intervals) Command() time.Duration { return i.timeout + 5*(i.timeout-i.pace)/2 }
+
+// KnownOutage is how long a command retries when the masters that it lacks are known to be down.
+func (i Intervals) KnownOutage() time.Duration { return i.pace }
+
+// Stalled is the latency beyond which a master may have missed later commands on the same key.
+func (i Intervals) Stalled() time.Duration { return i.pace }
+
+// MembershipChange is how long missing votes are blamed on a new set of masters, and retried.
+func (i Intervals) MembershipChange() time.Duration { return i.pace }
+
+// MaxSlack is the most that a TTL is padded for a late reply.
+func (i Intervals) MaxSlack() time.Duration { return i.pace / 4 }
+
+// UndoReserve is the end of an acquire's time, in which its rollback is confirmed.
+func (i Intervals) UndoReserve() time.Duration { return i.pace / 10 }
+
+// OptionalVotes is how long a round waits for votes that it can do without.
+func (i Intervals) OptionalVotes() time.Duration { return i.pace / 4 }
+
+// Resend is the time that a nearby master needs to catch up or to answer again.
+func (i Intervals) Resend() time.Duration { return i.pace / 8 }
+
+// Reread is the pause between reads that wait for a contender's rollback.
+func (i Intervals) Reread() time.Duration { return i.pace / 32 }
+
+// LastTry is the least time that makes another try of a release worthwhile.
+func (i Intervals) LastTry() time.Duration { return i.pace / 4 }
+
+// Aftermath is how long after its start a release that timed out may be resent or handed over.
+func (i Intervals) Aftermath() time.Duration { return i.timeout + i.pace }
+
+// CutShort is the budget below which a round's failure is blamed on its deadline.
+func (i Intervals) CutShort() time.Duration { return i.timeout / 2 }
+
+// ReadThenWrite is how long a read and the round that depends on it may be in flight.
+func (i Intervals) ReadThenWrite() time.Duration { return 2 * i.timeout }
+
+// Tick is how late a deadline may be noticed.
+func (i Intervals) Tick() time.Duration {
+	return min(max(i.pace/16, time.Millisecond), 10*time.Millisecond)
+}
+
+// DeadlineSpread is how far out of order the deadlines of consecutive rounds may be. It exceeds
+// [Intervals.UndoReserve].
+func (i Intervals) DeadlineSpread() time.Duration { return max(i.pace/8, 2*time.Millisecond) }
+
+// AdmissionSilence is how long a burst stays queued while no master answers. It outlasts a stall.
+func (i Intervals) AdmissionSilence() time.Duration { return i.timeout - i.pace/2 }
+
+// The register.
+
+// RegisterOp bounds an operation. A write cannot be rolled back, so its answer is worth a longer
+// wait: a client that does not learn of its lock leaves it to the TTL.
+func (i Intervals) RegisterOp() time.Duration { return registerRounds * i.timeout }
+
+const registerRounds = 5
+
+// RegisterStall ends an operation earlier if the masters do not answer it.
+func (i Intervals) RegisterStall() time.Duration { return max(2*i.timeout, i.RegisterOutage()) }
+
+// RegisterOutage ends a write that may have taken effect, if a majority is known to be down.
+func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pace }
+
+// Step is the time for one step on nearby masters.
+func (i Intervals) Step() time.Duration { return i.pace / 16 }
+
+// Hold is how long a promise keeps rivals out, given the latency of rounds. Its owner must
+// receive it and send an Accept.
+func (i Intervals) Hold(latency time.Duration) time.Duration {
+	return min(max(i.pace/40, latency*3/2), i.timeout/2)
+}
+
+// Backoff is the longest pause after a conflict. It must let a rival finish two rounds.
+func (i Intervals) Backoff(latency time.Duration) time.Duration {
+	return max(i.pace/4, min(2*latency, i.timeout/4))
+}
+
+// FreshPromise is the age up to which few other writes can have overtaken a kept promise.
+func (i Intervals) FreshPromise() time.Duration { return i.pace / 2 }
+
+// Transfer caps the allowance for sending a large group.
+func (i Intervals) Transfer() time.Duration { return i.pace }
+
+// Yield caps the pause in which a transaction leaves its groups to another proxy.
+func (i Intervals) Yield() time.Duration { return i.pace }
+
+// Contention is how long a task waits for other tasks.
+func (i Intervals) Contention() time.Duration { return contentionRounds * i.pace }
+
+const contentionRounds = 25
+
+// The server.
+
+// ClientHandover is how long a draining proxy pauses its clients, so that their commands finish.
+// It is less than the second that rueidis waits for its last replies.
+func (i Intervals) ClientHandover() time.Duration { return min(i.timeout, 600*time.Millisecond) }
+
+// ScriptBroadcast covers a message to the other proxies and their acknowledgements.
+func (i Intervals) ScriptBroadcast() time.Duration { return 2 * i.timeout }
+
+// ClockWitnesses is how long a starting proxy waits for the masters that can show which clock moved.
+func (i Intervals) ClockWitnesses() time.Duration { return i.timeout / 2 }
+
+// StageLease is how long a proxy relies on records of format 3. After a longer pause it may have
+// missed an upgrade. The lease outlasts an idle probe and a round.
+func (i Intervals) StageLease() time.Duration { return time.Second + i.timeout }

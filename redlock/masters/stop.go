@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"time"
 
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters/internal/replica"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/timing"

@@ -22,7 +22,7 @@ func TestAnnounceEmbedded(t *testing.T) {
   listening 127.0.0.1:6380
   masters   5 embedded, in this process's memory: locks are lost when it stops
             (for production: --masters host:port,host:port,host:port)
-  quorum    3 of 5, operation timeout 200ms
+  quorum    3 of 5, operation timeout 1s
   status    http://127.0.0.1:41234/ in a browser, /metrics, /healthz, /readyz
   try       redis-cli -p 6380 set my-lock token NX PX 30000
 `
@@ -36,7 +36,7 @@ func TestAnnounceMasters(t *testing.T) {
 	want := `redlock-proxy v1
   listening 0.0.0.0:6379, with a password
   masters   a:6379, b:6379 (TLS), c:7
-  quorum    2 of 3, operation timeout 200ms
+  quorum    2 of 3, operation timeout 1s
   status    http://127.0.0.1:9000/ in a browser, /metrics, /healthz, /readyz
   try       redis-cli -p 6379 --user alice --askpass set my-lock token NX PX 30000
 `

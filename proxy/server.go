@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
@@ -121,7 +122,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	cfg.Metrics.attach(s.journal)
 	s.engine = exec.New(exec.Config{
 		Quorum: open, Bus: bus, Queue: waiters, Moves: s.moves, Journal: s.journal,
-		OpTimeout: s.cfg.OpTimeout, WaitFor: s.cfg.waitFor, OnDefaultTTL: s.noteDefaultTTL,
+		Times: timing.For(cfg.OpTimeout), WaitFor: s.cfg.waitFor, OnDefaultTTL: s.noteDefaultTTL,
 	})
 	s.pipelines = s.pipelineConfig()
 	s.env = commands.Env{

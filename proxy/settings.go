@@ -67,7 +67,7 @@ type Config struct {
 	ShutdownTimeout time.Duration // 0: what the context of Shutdown allows
 	Limits          resp.Limits   // of what clients may send
 
-	OpTimeout  time.Duration // for operations that take several rounds; 0: 1 s
+	OpTimeout  time.Duration // for operations that take several rounds; 0: 1 s per round
 	DefaultTTL time.Duration // of locks that are given none; 0: they stay until they are released
 	MaxTTL     time.Duration // 0: none
 	AllowFlush bool          // serve FLUSHDB and FLUSHALL

@@ -21,6 +21,8 @@ type actions struct {
 	doubt      *round            // masters may differ in its keys …
 	missed     membership.Bitset // … only because those at these places did not answer
 	handoff    *decision
+	renewal    *renewalTry
+	dirty      []byte // a key that a master has not renewed
 	tombstones []remembered
 	dismissed  dismissal
 }
@@ -72,6 +74,12 @@ func (a *actions) run(o *operation) {
 	}
 	if a.handoff != nil {
 		a.handoff.enqueue()
+	}
+	if a.dirty != nil {
+		o.q.Heal(a.dirty)
+	}
+	if a.renewal != nil {
+		a.renewal.send()
 	}
 	if a.again != nil || a.more != nil {
 		o.later(a.again, a.more, a.delay)

@@ -34,7 +34,7 @@ func (c *gateCount) add(a *Answer, v *membership.Voters) bool {
 // countAnswer takes the round out of the gate's count when that is due.
 func (r *round) countAnswer(a *Answer) {
 	if r.gated.add(a, r.voters) {
-		r.o.q.gate.Leave(a.Status == Answered, r.started, r.roundTrip, r.slack)
+		r.o.q.gate.Leave(a.Status == Answered, r.started, r.roundTrip, r.o.q.Slack(Forever))
 	}
 }
 

@@ -11,7 +11,7 @@
 //   - A vote is what a master saw and whether it applied the table. A master
 //     that did not answer in time, failed, or may not vote is "unknown", and
 //     unknown is never reported as held, free, extended or released.
-//   - A grant is valid only if it is claimed in time: see [Op].
+//   - A grant is valid only if it is claimed in time: see [Op] and late.go.
 //   - A key is absent once its TTL ends, but excludes others for its padding: see expiry.go.
 //   - Every attempt has its own [GrantID], so clients may share or reuse tokens.
 //   - What a failed attempt created is removed again, and only that.

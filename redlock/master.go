@@ -100,6 +100,9 @@ type Call struct {
 	// End, if not 0, makes Mine apply only to a key that ends at this time on the
 	// master's clock (PEXPIRETIME); in any other case Mine is Keep.
 	End int64
+	// Floor, if not 0, makes Mine apply only to a key that lives for at least so many
+	// milliseconds from Begun. It applies only to a table of one key, and without End.
+	Floor int64
 	// Deadline is the Clock time after which the call must not be sent any
 	// more. A call that is Bounded must not be applied after it either, however
 	// long it was on its way: the master answers Failed with ReasonTooLate.
@@ -126,7 +129,7 @@ func (c *Call) Wanted() bool {
 // Round tells when the round began, or the [Poll], that the call is part of; ok is false
 // if it is of none, but an undo, or heals.
 func (c *Call) Round() (began time.Duration, ok bool) {
-	if c.Step == nil && c.round == nil {
+	if c.Step == nil && c.round == nil && c.Floor == 0 {
 		return 0, false
 	}
 	return c.Begun, true

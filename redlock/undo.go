@@ -27,6 +27,9 @@ func (r *round) piece(i, k int) (c piece, created, possible bool) {
 			break
 		}
 	}
+	if created && r.renewal != nil {
+		c.end = max(c.end, r.renewal.keys[k].ends[i])
+	}
 	return c, created, possible
 }
 

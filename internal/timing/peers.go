@@ -22,9 +22,11 @@ func (i Intervals) Straggler() time.Duration { return i.RoundsEnd() / 4 }
 // Undecided is how long a task waits for a round to settle whether its key is held.
 func (i Intervals) Undecided() time.Duration { return i.RoundsEnd() + i.pace }
 
-// IntentLease is how long a transaction may keep others waiting before they resolve it. Only
-// progress depends on it.
-func (i Intervals) IntentLease() time.Duration { return i.RoundsEnd() + 2*i.pace }
+// IntentLease is how long a transaction may keep others waiting before they resolve it: a stall
+// and its eight rounds. Only progress depends on it.
+func (i Intervals) IntentLease(latency time.Duration) time.Duration {
+	return i.RoundsEnd() + max(2*i.pace, 8*latency)
+}
 
 // PromiseLife is twice as long as a step with a lower ballot may be under way.
 func (i Intervals) PromiseLife() time.Duration { return 2 * registerRounds * i.RoundsEnd() }

@@ -53,6 +53,10 @@ func (i Intervals) Command() time.Duration { return i.timeout + 5*(i.timeout-i.p
 // KnownOutage is how long a command retries when the masters that it lacks are known to be down.
 func (i Intervals) KnownOutage() time.Duration { return i.pace }
 
+// Conflict is how long a command pauses in all between rounds whose votes disagree, if no further
+// master can vote. That lets contenders roll back and lagging masters catch up.
+func (i Intervals) Conflict(latency time.Duration) time.Duration { return 3*i.pace/4 + 4*latency }
+
 // Stalled is the latency beyond which a master may have missed later commands on the same key.
 func (i Intervals) Stalled() time.Duration { return i.pace }
 
@@ -106,9 +110,6 @@ func (i Intervals) RegisterOp() time.Duration { return registerRounds * i.timeou
 
 const registerRounds = 5
 
-// RegisterStall ends an operation earlier if the masters do not answer it.
-func (i Intervals) RegisterStall() time.Duration { return max(2*i.timeout, i.RegisterOutage()) }
-
 // RegisterOutage ends a write that may have taken effect, if a majority is known to be down.
 func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pace }
 
@@ -135,8 +136,10 @@ func (i Intervals) Transfer() time.Duration { return i.pace }
 // Yield caps the pause in which a transaction leaves its groups to another proxy.
 func (i Intervals) Yield() time.Duration { return i.pace }
 
-// Contention is how long a task waits for other tasks.
-func (i Intervals) Contention() time.Duration { return contentionRounds * i.pace }
+// Contention is how long a task waits for other tasks, given the write latency.
+func (i Intervals) Contention(latency time.Duration) time.Duration {
+	return contentionRounds * min(max(i.pace, latency), i.timeout)
+}
 
 const contentionRounds = 25
 

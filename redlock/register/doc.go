@@ -21,8 +21,7 @@
 //   - TTLs begin when a value is proposed. A client has its whole TTL from the reply on:
 //     keys count as there for a while after their end, and where the reply comes later than
 //     that allows the value is accepted anew, with all of its TTLs prolonged: see Renew.
-//   - An operation fails after an op timeout without a quorum that answers, else after
-//     five: who has to wait for his turn, or for a busy machine, is served.
+//   - An operation fails after five op timeouts, or sooner if a majority is down.
 //   - What masters missed they get back (debts.go).
 //   - A record outlives everything that an older one on a slow master could bring back.
 //     Once every master has the same value, the record expires with its keys (life.go).

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
@@ -43,7 +44,7 @@ type Config struct {
 	Moves    *moving.Moves
 	Journal  *status.Journal
 
-	OpTimeout    time.Duration                  // for all rounds of a job
+	Times        timing.Intervals
 	WaitFor      func(key []byte) time.Duration // how long an acquire may queue
 	OnDefaultTTL func()                         // called for each lock without a TTL
 }

@@ -21,6 +21,8 @@ func (j *job) fence() bool {
 		j.slot.Reply = resp.AppendError(j.slot.Reply[:0], noQuorum(j.fenceErr))
 	case !held:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
+	case j.token != 0 && j.outs[0].Renewed:
+		j.slot.Reply = resp.AppendInt(j.slot.Reply[:0], j.token)
 	default:
 		j.requestFence(token)
 		return true
@@ -46,6 +48,7 @@ func (j *job) requestFence(token []byte) {
 // fenced replies with the fencing token, which is 0 if the lock is already lost. A new grant
 // that gets no token is released.
 func (j *job) fenced(n int64, err error) {
+	j.token = n
 	switch swap := &j.ops[0].Swap; {
 	case err != nil && swap.Absent.Effect == redlock.Set:
 		release := redlock.Swap{Key: swap.Key, Token: swap.Absent.Value, HasToken: true, Mine: redlock.Leaf{Effect: redlock.Delete}}

@@ -121,7 +121,7 @@ func (j *job) renew() {
 		j.stopRenewing()
 		return
 	}
-	l.sent, j.read, j.deadline = now, time.Now(), min(now+j.engine.OpTimeout, l.safe)
+	l.sent, j.read, j.deadline = now, time.Now(), min(now+j.engine.Times.Command(), l.safe)
 	j.run(renewing, &l.renewal)
 }
 

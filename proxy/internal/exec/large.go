@@ -22,7 +22,7 @@ func (j *job) explainLarge(commands ...[][]byte) {
 	}
 	slot, earlier := j.slot, j.slot.OnClaim
 	hint := fmt.Appendf(nil, "; the command has a value of %.1f MiB, which the masters must process within --op-timeout (%v)\r\n",
-		float64(size)/(1<<20), j.engine.OpTimeout)
+		float64(size)/(1<<20), j.engine.Times.Timeout())
 	slot.OnClaim = func() { // runs for each attempt to write the reply
 		if earlier != nil {
 			earlier()

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 )
 
@@ -17,7 +18,7 @@ func (q stoppedQuorum) Now() time.Duration { return q.now }
 func TestTimeoutRestartsOnlyAfterAnAnsweredCommand(t *testing.T) {
 	const now, timeout = time.Minute, time.Second
 	failure, engine := &redlock.NoQuorumError{}, &Engine{}
-	engine.OpTimeout = timeout
+	engine.Times = timing.For(timeout)
 	for name, c := range map[string]struct {
 		earlier execution
 		want    time.Duration

@@ -34,6 +34,9 @@ type Off struct {
 	Refused     bool // do not count a write that masters refused in the padding as applied
 	Lagging     bool // repeat an extend that only lagging masters refused
 	Shortened   bool // do not deny the retry of a late extend, whose first try may have ended the lock
+	Renewed     bool // renew a late grant in place
+	Superseded  bool // take a missing copy for deleted only while the grant's TTL runs
+	Tolerated   bool // let a late grant that cannot be renewed or repeated use a tenth of its TTL
 
 	// Of package keystore.
 	Grace     bool // do not write after finding a key absent that is in its grace

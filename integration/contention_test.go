@@ -187,7 +187,7 @@ func TestALockThatAMasterMissedIsNotGrantedAgain(t *testing.T) {
 // TestManyConnectionsWriteOneKey, as redis-benchmark does, which ends at the first
 // error (pitfall 53).
 func TestManyConnectionsWriteOneKey(t *testing.T) {
-	p := startProxy(t, startMasters(t, 3), "--op-timeout=2s")
+	p := startProxy(t, startMasters(t, 3))
 	_, port, _ := net.SplitHostPort(p.Addr)
 	out, err := exec.Command("redis-benchmark", "-p", port, "-t", "set,get,incr", "-n", "5000", "-q").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "INCR: ") || strings.Contains(string(out), "rror") {

@@ -14,12 +14,12 @@ import (
 func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
 	const ttl, roundTrip = 600 * time.Millisecond, 120 * time.Millisecond
 	m := startMasters(t, 3)
-	near := dial(t, startProxy(t, m, "--op-timeout", "1s").Addr)
+	near := dial(t, startProxy(t, m).Addr)
 	relays, addrs := relayed(t, m)
 	for _, r := range relays {
 		r.Delay(roundTrip / 2)
 	}
-	far := dial(t, startProxyOn(t, addrs, "--op-timeout", "1s").Addr)
+	far := dial(t, startProxyOn(t, addrs).Addr)
 	ms := fmt.Sprint(ttl.Milliseconds())
 	for key, lock := range map[string][]string{
 		"string": {"SET", "string", "token", "NX", "PX", ms},
@@ -50,7 +50,7 @@ func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
 // TestBurstIsGrantedInFull sends more acquires at once than the masters serve within the slack.
 func TestBurstIsGrantedInFull(t *testing.T) {
 	const clients, each = 30, 1000
-	p := startProxy(t, startMasters(t, 3), "--op-timeout", "2s")
+	p := startProxy(t, startMasters(t, 3))
 	conns := make([]*harness.Conn, clients)
 	for i := range conns {
 		conns[i] = dial(t, p.Addr)

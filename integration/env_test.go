@@ -31,9 +31,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// opTimeout is the --op-timeout of the tests' proxies. It is more than the
-// default: a machine that builds and tests many things at once stops a process for a
-// quarter of a second now and then, which is no master's fault.
+// opTimeout is the default of --op-timeout. Tests set the flag only if it is their subject.
 const opTimeout = time.Second
 
 // soon is when something that the proxy does by itself, without waiting for a
@@ -99,7 +97,7 @@ func startUnreadyProxy(t *testing.T, addrs []string, flags ...string) *harness.P
 // startProgram is startUnreadyProxy for another program than the one under test.
 func startProgram(t *testing.T, program string, addrs []string, flags ...string) *harness.Proxy {
 	t.Helper()
-	p, err := harness.StartProxy(program, addrs, append([]string{"--op-timeout", opTimeout.String()}, flags...)...)
+	p, err := harness.StartProxy(program, addrs, flags...)
 	if err != nil {
 		t.Fatal(err)
 	}

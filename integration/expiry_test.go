@@ -92,8 +92,8 @@ func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
 
 func checkNoEarlyGrantBeside(t *testing.T, commit string) {
 	m := startMasters(t, 3)
-	old := startReady(t, releasedBinary(t, commit), m, "--op-timeout", "200ms")
-	current := startReady(t, binary, m, "--op-timeout", "200ms")
+	old := startReady(t, releasedBinary(t, commit), m)
+	current := startReady(t, binary, m)
 	for name, pair := range map[string][2]*harness.Proxy{"old grants": {old, current}, "current grants": {current, old}} {
 		for what, rival := range rivals {
 			inParallel(t, name+"/"+what, func(t *testing.T, key string, ttl time.Duration) {
@@ -109,7 +109,7 @@ func checkNoEarlyGrantBeside(t *testing.T, commit string) {
 // A Redlock library stores no padding, so the proxy takes the end of its lock for one.
 func TestNoGrantComesEarlyBesideARedlockLibrary(t *testing.T) {
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--op-timeout", "200ms")
+	p := startProxy(t, m)
 	for what, rival := range rivals {
 		inParallel(t, what, func(t *testing.T, key string, ttl time.Duration) {
 			other, sent := dial(t, p.Addr), time.Now()

@@ -215,8 +215,7 @@ func TestAClientThatNeverReads(t *testing.T) {
 	}{{"without a password", nil}, {"before it has logged in", []string{"--requirepass", "secret"}}} {
 		t.Run(test.name, func(t *testing.T) {
 			m := startMasters(t, 3)
-			// The default timeout would fail a command that is within this test's bound.
-			p := startProxy(t, m, append(test.flags, "--op-timeout", late.String())...)
+			p := startProxy(t, m, test.flags...)
 			other := dial(t, p.Addr)
 			if test.flags != nil {
 				expect(t, other, "+OK", "AUTH", "secret")

@@ -11,7 +11,7 @@ import (
 // release comes behind the acquire at every master, so nothing is left of it.
 func TestAcquireOfAClientThatHungUpIsGoneWithItsRelease(t *testing.T) {
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--op-timeout", "2s")
+	p := startProxy(t, m)
 	for range 5 {
 		hangUp(t, m, func() *harness.Conn { return dial(t, p.Addr) }, func(c *harness.Conn) { c.Close() })
 	}

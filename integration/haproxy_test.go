@@ -55,7 +55,7 @@ func TestHAProxyConfiguration(t *testing.T) {
 	m, backend := startMasters(t, 3), startRedis(t)
 	var proxies [3]*harness.Proxy
 	for i := range proxies {
-		proxies[i] = startProxy(t, m, "--op-timeout", "2s", "--drain-time", "5s", "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
+		proxies[i] = startProxy(t, m, "--drain-time", "5s", "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
 	}
 	haproxy, addr := startHAProxy(t, proxies)
 	expect(t, dial(t, addr), "+OK", acquire("held", "mine", lockTTL)...)

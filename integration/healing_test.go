@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -72,34 +71,18 @@ func waitOnAll(t *testing.T, m masters, n int) {
 	})
 }
 
-// extendMany extends the locks of takeMany. Who reads an error asks again, as it may also be
-// too much for a busy machine at once; what a second master lacks stays an error.
+// extendMany extends the locks of takeMany in one pipeline.
 func extendMany(t *testing.T, addr string, n int) {
 	t.Helper()
-	c := dial(t, addr)
-	eventually(t, soon, func() error {
-		for i := range n {
-			c.Queue(extend(lockName(i), lockToken(i), "60000")...)
+	commands := make([][]string, n)
+	for i := range commands {
+		commands[i] = extend(lockName(i), lockToken(i), "60000")
+	}
+	for i, got := range all(t, dial(t, addr), commands) {
+		if got != ":1" {
+			t.Fatalf("lock %d could not be extended: %s", i, got)
 		}
-		if err := c.Flush(); err != nil {
-			t.Fatal(err)
-		}
-		unknown := 0
-		for i := range n {
-			switch got, err := c.Read(); {
-			case err != nil:
-				t.Fatal(err)
-			case strings.HasPrefix(got, "-NOQUORUM"):
-				unknown++
-			case got != ":1":
-				t.Errorf("lock %d could not be extended: %s", i, got)
-			}
-		}
-		if unknown > 0 {
-			return fmt.Errorf("of %d of %d locks it is not known whether they were extended", unknown, n)
-		}
-		return nil
-	})
+	}
 }
 
 // TestEachMasterIsAwayOnceUnderLoad: one after the other hangs, or is cut off, each when

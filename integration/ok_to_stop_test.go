@@ -44,14 +44,14 @@ func wantNotOKToStop(t *testing.T, p *harness.Proxy, d time.Duration) {
 func TestOKToStopCarriesIdleDatabasesThroughARollingRestart(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	first := startProxy(t, m, "--op-timeout", "1s")
+	first := startProxy(t, m)
 	c := dial(t, first.Addr)
 	expect(t, c, "+OK", "SELECT", "3")
 	expect(t, c, "+OK", "SET", "held", "token", "NX", "EX", "3600")
 	expect(t, c, ":1", "INCR", "counter")
 	first.Kill()
 
-	p := startProxy(t, m, "--op-timeout", "1s")
+	p := startProxy(t, m)
 	for _, master := range m {
 		if code, output := healthcheckOKToStop(t, p, "1m"); code != 0 {
 			t.Fatalf("healthcheck: exit code %d: %s", code, output)
@@ -70,7 +70,7 @@ func TestOKToStopCarriesIdleDatabasesThroughARollingRestart(t *testing.T) {
 func TestOKToStopIsShownEverywhere(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--op-timeout", "1s")
+	p := startProxy(t, m)
 	shows := func(sentence string, metric float64) {
 		t.Helper()
 		eventually(t, time.Minute, func() error {
@@ -105,8 +105,8 @@ func TestOKToStopWaitsForEveryProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(relay.Close)
-	p := startProxy(t, m, "--op-timeout", "500ms")
-	stale := startProxyOn(t, []string{m[0].Addr(), m[1].Addr(), relay.Addr()}, "--op-timeout", "500ms")
+	p := startProxy(t, m)
+	stale := startProxyOn(t, []string{m[0].Addr(), m[1].Addr(), relay.Addr()})
 	wantOKToStop(t, stale)
 
 	relay.Lose(true) // so the proxy does not see its connection end either
@@ -118,7 +118,7 @@ func TestOKToStopWaitsForEveryProxy(t *testing.T) {
 	expectPart(t, do(t, p.Addr, "INFO", "redlock"), "voting:3")
 	expectPart(t, do(t, p.Addr, "REDLOCK", "STATUS"), relay.Addr()+" is down")
 
-	fresh := startProxy(t, m, "--op-timeout", "500ms")
+	fresh := startProxy(t, m)
 	wantNotOKToStop(t, fresh, 3*time.Second)
 	relay.Lose(false)
 	wantOKToStop(t, fresh)
@@ -127,7 +127,7 @@ func TestOKToStopWaitsForEveryProxy(t *testing.T) {
 func TestOKToStopComesWhileKeysAreBusy(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	proxies := []*harness.Proxy{startProxy(t, m, "--op-timeout", "500ms"), startProxy(t, m, "--op-timeout", "500ms")}
+	proxies := []*harness.Proxy{startProxy(t, m), startProxy(t, m)}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
 	defer clients.Wait()

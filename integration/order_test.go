@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -71,13 +70,9 @@ func secondRound(kind int, key, other, token string) []string {
 	return []string{"EVAL", `local n = redis.call('setnx', KEYS[1], ARGV[1]) redis.call('pexpire', KEYS[1], 600000) return n`, "1", key, token}
 }
 
-// pipelineTimeout is enough for all commands of a pipeline: some wait for all that
-// came before them.
-const pipelineTimeout = "10s"
-
 // repairTime covers anti-entropy repair of a master that stalled long enough to lose its
-// connection. Replacing a stale value takes up to five passes, one pipelineTimeout apart.
-const repairTime = soon + 5*10*time.Second
+// connection. Replacing a stale value takes up to five passes, one op timeout apart.
+const repairTime = soon + 5*opTimeout
 
 // pipelineTTL outlasts all repairs of a test.
 const pipelineTTL = "600000"
@@ -111,7 +106,7 @@ func TestPipelineOrder(t *testing.T) {
 		t.Run(fmt.Sprintf("%d keys", keys), func(t *testing.T) {
 			plain := startRedis(t)
 			m := startMasters(t, 3)
-			p := startProxy(t, m, "--op-timeout", pipelineTimeout)
+			p := startProxy(t, m)
 			for seed := range uint64(3) {
 				commands := pipeline(seed, 1000, keys)
 				want := runPipeline(t, plain.Addr(), commands)
@@ -174,7 +169,7 @@ func frozenCopy(t *testing.T, r *harness.Redis, key string) string {
 func TestPipelineOrderWithAStoppedMaster(t *testing.T) {
 	plain := startRedis(t)
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--op-timeout", pipelineTimeout)
+	p := startProxy(t, m)
 	for seed := range uint64(5) {
 		commands := pipeline(seed, 1000, 10)
 		want := runPipeline(t, plain.Addr(), commands)

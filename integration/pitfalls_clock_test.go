@@ -249,7 +249,7 @@ func startProxyWithClock(t *testing.T, m masters) (p *harness.Proxy, clock strin
 	t.Helper()
 	program, clock := buildWithClock(t)
 	t.Setenv("WALL_CLOCK_FILE", clock)
-	p, err := harness.StartProxy(program, m.addrs(), "--op-timeout", opTimeout.String(), "--timeout", "30m")
+	p, err := harness.StartProxy(program, m.addrs(), "--timeout", "30m")
 	if err != nil {
 		t.Fatal(err)
 	}

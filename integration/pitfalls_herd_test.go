@@ -14,7 +14,7 @@ import (
 func TestPollersBehindAReleaseShareRounds(t *testing.T) {
 	const pollers = 200
 	m := startMasters(t, 3)
-	c := dial(t, startProxy(t, m, "--op-timeout", "5s").Addr)
+	c := dial(t, startProxy(t, m).Addr)
 	expect(t, c, "+OK", acquire("k", "holder", lockTTL)...)
 	before := executed(t, m[0], "set")
 	m[0].Freeze()
@@ -47,7 +47,7 @@ func TestPollersBehindAReleaseShareRounds(t *testing.T) {
 func TestAThousandPollersOfOneLock(t *testing.T) {
 	const pollers, handovers = 1000, 20
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--op-timeout", "5s")
+	p := startProxy(t, m)
 	other := dial(t, p.Addr)
 	before := footprintOf(t, p)
 	h := herd{begin: make(chan struct{}), stop: make(chan struct{})}

@@ -165,7 +165,7 @@ func TestAMasterWhoseNameDoesNotResolve(t *testing.T) {
 	}
 	resolvesTo("")
 	third := fmt.Sprintf("third-master.invalid:%d", m[2].Port)
-	p, err := harness.StartProxy(withHosts(t, hosts), append(m[:2].addrs(), third), "--op-timeout", opTimeout.String())
+	p, err := harness.StartProxy(withHosts(t, hosts), append(m[:2].addrs(), third))
 	if err != nil {
 		t.Fatal(err)
 	}

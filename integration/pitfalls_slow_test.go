@@ -84,11 +84,11 @@ func (before footprint) checkBounded(t *testing.T, p *harness.Proxy, conns int) 
 // granted as long as a majority is there and with an error if not, and none costs
 // a goroutine (pitfall 36).
 func TestThousandsInFlightWhenMastersHang(t *testing.T) {
-	const conns, each, timeout = 50, 100, 4 * time.Second
+	const conns, each = 50, 100
 	for _, hung := range []int{1, 2} {
 		t.Run(fmt.Sprintf("%d of 3", hung), func(t *testing.T) {
 			m := startMasters(t, 3)
-			p := startProxy(t, m, "--op-timeout", timeout.String())
+			p := startProxy(t, m)
 			before := footprintOf(t, p)
 			answered := make(chan stream, conns)
 			for i := range conns {
@@ -111,7 +111,7 @@ func TestThousandsInFlightWhenMastersHang(t *testing.T) {
 			if all.err != nil || all.granted+all.noQuorum != conns*each {
 				t.Errorf("%d granted, %d without a quorum, error %v, want %d answers", all.granted, all.noQuorum, all.err, conns*each)
 			}
-			if limit := timeout + late; all.slowest > limit {
+			if limit := opTimeout + late; all.slowest > limit {
 				t.Errorf("an answer took %v, want at most %v", all.slowest, limit)
 			}
 			if hung == 1 && all.noQuorum > 0 || hung == 2 && all.noQuorum == 0 {

@@ -163,9 +163,8 @@ func TestTwoClientsWithTheSameValue(t *testing.T) {
 func raceForLocks(t *testing.T, m masters, locks int, tokens ...string) (winner []int) {
 	t.Helper()
 	const conns = 8
-	const timeout = "5s"                                           // up to 800 contended acquires are in flight, each for several rounds
 	granted := [2][]bool{make([]bool, locks), make([]bool, locks)} // by client and lock
-	addrs := [2]string{startProxy(t, m, "--op-timeout", timeout).Addr, startProxy(t, m, "--op-timeout", timeout).Addr}
+	addrs := [2]string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	faults := make(chan error, 2*conns)
 	for j := range conns {
 		meet := make(chan struct{})

@@ -71,7 +71,7 @@ var setStates = map[string][]string{
 // is stored, but for TTLs that it has not (pitfalls 28, 29 and 32).
 func TestOptionsOfSetAreLikeRedis(t *testing.T) {
 	plain := dial(t, startRedis(t).Addr())
-	proxy := dial(t, startProxy(t, startMasters(t, 3), "--op-timeout", "4s").Addr)
+	proxy := dial(t, startProxy(t, startMasters(t, 3)).Addr)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	checked, wrong := 0, 0
 	for state, setup := range setStates {
@@ -133,7 +133,7 @@ func TestTokensAndKeysAreByteExact(t *testing.T) {
 	odd := []string{"", "\x00", "a\x00b", "\r\n", "$5\r\nhello\r\n", "\xff\xfe\x80", " ", "%s%n", "{tag}", `"quoted"`, strings.Repeat("long ", 1000)}
 	values := append(slices.Clone(odd), strings.Repeat("\x00\r\n\xff", 1<<18)) // 1 MB
 	m := startMasters(t, 3)
-	for name, addr := range map[string]string{"plain": startRedis(t).Addr(), "proxy": startProxy(t, m, "--op-timeout", "2s").Addr} {
+	for name, addr := range map[string]string{"plain": startRedis(t).Addr(), "proxy": startProxy(t, m).Addr} {
 		c := dial(t, addr)
 		for i, value := range values {
 			for j, key := range odd {

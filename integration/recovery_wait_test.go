@@ -19,7 +19,7 @@ func TestStatusAndMetricShowTheRecoveryWait(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := startProxy(t, startMasters(t, 3, tt.masters...), append(tt.flags, "--op-timeout", "2s")...)
+			p := startProxy(t, startMasters(t, 3, tt.masters...), tt.flags...)
 			expectPart(t, do(t, p.Addr, "SET", "daily", "token", "NX", "EX", "86400"), "+OK")
 			seconds, err := p.Metric("redlock_proxy_recovery_wait_seconds")
 			if err != nil || seconds < tt.least.Seconds() || seconds > tt.most.Seconds() {

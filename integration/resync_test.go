@@ -114,7 +114,6 @@ func takeMany(t *testing.T, addr string, n int) {
 	t.Helper()
 	const pipelines = 4
 	var all sync.WaitGroup
-	missed := make(chan int, n)
 	for first := range pipelines {
 		c := dial(t, addr)
 		sent := make(chan int, 256) // what waits for its reply
@@ -133,21 +132,13 @@ func takeMany(t *testing.T, addr string, n int) {
 		})
 		all.Go(func() {
 			for i := range sent {
-				got, err := c.Read()
-				if orNoQuorum(got) {
-					missed <- i
-				} else if err != nil || got != "+OK" {
+				if got, err := c.Read(); err != nil || got != "+OK" {
 					t.Errorf("lock %d: %s, error %v", i, got, err)
 				}
 			}
 		})
 	}
 	all.Wait()
-	close(missed)
-	c := dial(t, addr)
-	for i := range missed { // the machine stood still for an op-timeout
-		expect(t, c, "+OK", takeOne(i)...)
-	}
 	if t.Failed() {
 		t.FailNow()
 	}

@@ -158,8 +158,7 @@ func (r *rollers) finish(t *testing.T) {
 // startBehind starts a proxy that a balancer gives connections.
 func startBehind(t *testing.T, b *harness.Balancer, m masters) *harness.Proxy {
 	t.Helper()
-	// A pause of this machine is no answer of the proxy.
-	p := startProxy(t, m, "--op-timeout", "2s", "--drain-time", rollingDrain.String())
+	p := startProxy(t, m, "--drain-time", rollingDrain.String())
 	b.Add(p)
 	eventually(t, soon, func() error { // some connection has come
 		if conn, err := net.Dial("tcp", b.Addr()); err == nil {

@@ -18,7 +18,7 @@ var screenshot = flag.String("screenshot", "", "save a PNG of the status page he
 // TestStatusPageScreenshot checks the page's layout in the scene that the README shows.
 func TestStatusPageScreenshot(t *testing.T) {
 	m := startMasters(t, 3)
-	p := startProxy(t, m, "--quorum-name", "production", "--op-timeout", "500ms")
+	p := startProxy(t, m, "--quorum-name", "production")
 	c := dial(t, p.Addr)
 	for i, key := range []string{"lock:invoice:1042", "cron:nightly-report", "leader:scheduler"} {
 		holder := dial(t, p.Addr)

@@ -15,7 +15,7 @@ func TestScriptLoadReachesEveryProxy(t *testing.T) {
 		"data backend": {"--data", startRedis(t).Addr(), "--lock-keys", "lock:*", "--try-lock-keys", "job:*"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m, flags := startMasters(t, 1), append(flags, "--op-timeout", "5s")
+			m := startMasters(t, 1)
 			a, b := dial(t, startProxy(t, m, flags...).Addr), dial(t, startProxy(t, m, flags...).Addr)
 			eventually(t, soon, func() error {
 				if reply := do(t, m[0].Addr(), "PUBSUB", "SHARDNUMSUB", "redlock-proxy:scripts"); !strings.Contains(reply, ":2") {

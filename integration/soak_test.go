@@ -21,8 +21,7 @@ if #left < 10 and key:sub(1, 14) ~= 'redlock-proxy:' then left[#left + 1] = key 
 // while one master restarts.
 func TestSoakLeavesTheMastersEmpty(t *testing.T) {
 	m := startMasters(t, 3)
-	flags := []string{"--op-timeout", "1s"} // a record lives for ten op timeouts
-	proxies := []string{startProxy(t, m, flags...).Addr, startProxy(t, m, flags...).Addr}
+	proxies := []string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	end := time.Now().Add(*soakTime)
 	var clients sync.WaitGroup
 	for i, commands := range [][2]string{

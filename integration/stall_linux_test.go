@@ -62,7 +62,7 @@ func TestReleasesSurviveAStallOfAMajority(t *testing.T) {
 		"deleted": sendNow(t, granting.Addr, "DEL", "deleted"),
 		"hash":    sendNow(t, other.Addr, "EVAL", stallHashFree, "1", "hash", "t"),
 	}
-	time.Sleep(400 * time.Millisecond) // the stall: twice --op-timeout
+	time.Sleep(400 * time.Millisecond) // the stall
 	m[0].Thaw()
 	m[1].Thaw()
 	for key, reply := range replies {

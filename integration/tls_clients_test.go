@@ -47,7 +47,7 @@ func TestAcquireOverTLSOfAClientThatHungUp(t *testing.T) {
 	p := newPKI(t)
 	m := startMasters(t, 3)
 	addr := freeAddr(t)
-	startProxy(t, m, p.flags(addr, "--op-timeout", "2s")...)
+	startProxy(t, m, p.flags(addr)...)
 	for _, closing := range []func(*harness.Conn){
 		func(c *harness.Conn) { c.Close() },
 		func(c *harness.Conn) { c.Conn.(*tls.Conn).NetConn().Close() },

@@ -34,7 +34,7 @@ func startZones(t *testing.T) (proxies []string) {
 		for i, r := range relays {
 			r.Delay(time.Duration((i+len(m)-zone)%len(m)) * time.Millisecond)
 		}
-		proxies = append(proxies, startProxyOn(t, addrs, "--op-timeout", "5s").Addr)
+		proxies = append(proxies, startProxyOn(t, addrs).Addr)
 	}
 	return proxies
 }
@@ -134,7 +134,7 @@ func (l *contendedLock) holdAndRelease(send sendFunc) {
 // Applications that deduplicate with SET NX drop a job on nil.
 func TestFreshKeyIsNeverDenied(t *testing.T) {
 	relays, addrs := relayEach(t, startMasters(t, 3))
-	p := startProxyOn(t, addrs, "--op-timeout", "200ms")
+	p := startProxyOn(t, addrs, "--op-timeout", "200ms") // short enough for the jitter to fail attempts
 	var stop atomic.Bool
 	var workers sync.WaitGroup
 	for worker := range 30 {

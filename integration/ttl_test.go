@@ -11,10 +11,10 @@ import (
 )
 
 // padded is the TTL that masters are to store for a client's: longer by 10 ms
-// for drift, the quarter of an op-timeout in which it may be granted, and
+// for drift, the 50 ms in which it may be granted, and
 // 2 ms. All in milliseconds.
 func padded(ttl int64) int64 {
-	return ttl + 10 + opTimeout.Milliseconds()/4 + 2
+	return ttl + 10 + 50 + 2
 }
 
 func TestStoredTTLIsTheClientsPlusItsPadding(t *testing.T) {

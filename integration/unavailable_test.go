@@ -17,7 +17,7 @@ func TestClusterDownIsOnlyForTheClusterPort(t *testing.T) {
 		"clusterdown": {"-UNAVAILABLE ", "-CLUSTERDOWN "},
 	} {
 		cluster := freeAddr(t)
-		p := startUnreadyProxy(t, m.addrs(), "--noquorum-code", code, "--cluster-listen", cluster, "--op-timeout", "100ms")
+		p := startUnreadyProxy(t, m.addrs(), "--noquorum-code", code, "--cluster-listen", cluster)
 		for i, addr := range []string{p.Addr, cluster} {
 			awaitReplyWith(t, dial(t, addr), want[i], "GET", "lock")
 		}

@@ -131,9 +131,6 @@ func (s *stage) sample(a *attack, other string) (sample, error) {
 
 func (s *stage) flags(a *attack) []string {
 	flags := []string{"--maxmemory-clients", strconv.Itoa(buffers), "--log-level", "error"}
-	if s.quick {
-		flags = append(flags, "--op-timeout", "10s") // it is not about how busy the machine is
-	}
 	if a.password {
 		flags = append(flags, "--requirepass", password)
 	}

@@ -9,11 +9,9 @@ func (b *bench) runGrowth() (s section, err error) {
 	if b.smoke {
 		many = 5000
 	}
-	patient := *b
-	patient.flags = append(b.flags[:len(b.flags):len(b.flags)], "--op-timeout", "1s") // no lock may be missing
 	var entries []entry
 	for _, live := range []int{few, many} {
-		f, err := patient.startField(masters)
+		f, err := b.startField(masters)
 		if err != nil {
 			return s, err
 		}

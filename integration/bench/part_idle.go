@@ -17,7 +17,7 @@ func (b *bench) runIdle() (s section, err error) {
 		count, settling = 500, time.Second
 	}
 	idle := *b
-	idle.flags = append(idle.flags[:len(idle.flags):len(idle.flags)], "--maxclients", "20000", "--op-timeout", "1s")
+	idle.flags = append(idle.flags[:len(idle.flags):len(idle.flags)], "--maxclients", "20000")
 	f, err := idle.startField(3)
 	if err != nil {
 		return s, err

@@ -20,7 +20,7 @@ func (b *bench) runMore() (s section, err error) {
 		crowd = 500
 	}
 	crowded := *b
-	crowded.flags = append(b.flags[:len(b.flags):len(b.flags)], "--maxclients", "20000", "--op-timeout", "2s")
+	crowded.flags = append(b.flags[:len(b.flags):len(b.flags)], "--maxclients", "20000")
 	all, alike := []contestant{viaProxy[0], viaMaster[0], viaOne[0]}, []contestant{viaProxy[0], viaMaster[0]}
 	hash := []contestant{{name: rueidisProxy, open: openHash}, {name: viaOne[0].name, where: onOne, open: openHash}}
 	plain := func() (*field, error) { return b.startField(masters) }

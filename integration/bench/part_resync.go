@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -96,9 +95,7 @@ func resyncRow(name string, rounds, baseline []resyncCost) []string {
 }
 
 func (b *bench) resyncOf(c resyncCase) (resyncCost, error) {
-	patient := *b
-	patient.flags = slices.Concat(b.flags, []string{"--op-timeout", "1s"}) // no lock may be missing
-	if err := patient.start(c.variant); err != nil {
+	if err := b.start(c.variant); err != nil {
 		return resyncCost{}, err
 	}
 	f := c.field

@@ -118,9 +118,8 @@ func (r *installation) waitsForProxy() {
 func (r *installation) deploy(chart, tag string, flags ...string) {
 	r.t.Helper()
 	began := time.Now()
-	// A second of --op-timeout keeps a busy test machine from causing errors.
 	r.helm(r.t, "", append([]string{"upgrade", "--install", "redlock", chart, "--namespace", r.namespace, "--wait", "--timeout", "10m",
-		"--set", "image.tag=" + tag, "--set", "env.REDLOCK_OP_TIMEOUT=1s"}, flags...)...)
+		"--set", "image.tag=" + tag}, flags...)...)
 	r.t.Logf("Helm took %v for %s with the %s proxy", time.Since(began).Round(time.Second), chart, tag)
 }
 

@@ -35,7 +35,7 @@ func (r *rootfs) testComposeService(t *testing.T) {
 	if len(service.Healthcheck.Test) == 0 {
 		t.Fatalf("the docs have no service with a health check:\n%s", text)
 	}
-	env := []string{"REDLOCK_MASTERS=" + r.startMasters(t), "REDLOCK_OP_TIMEOUT=2s"}
+	env := []string{"REDLOCK_MASTERS=" + r.startMasters(t)}
 	awaitLog(t, r.start(t, env, slices.Concat(r.Config.Entrypoint, service.Command)), "Locks work")
 	r.expect(t, env, strings.Join(service.Healthcheck.Test[1:], " "), 0, "PONG")
 	r.expect(t, []string{"REDISCLI_AUTH=secret"}, "redis-cli -h 127.0.0.2 -p 6379 set my-lock token NX PX 30000", 0, "OK")
@@ -85,7 +85,7 @@ func (r *rootfs) testChartPod(t *testing.T) {
 		"certs": tlsSecret(t), "users": {"users.acl": "user default off\nuser app on >pw ~* +@all\n"}, "vault": {"masters": "hush"},
 	}
 	pod := proxyPod(t, render(t, "helm", `{existingSecret: vault, acl: {existingSecret: users},
-  tls: {existingSecret: certs, authClients: true, only: true}, extraEnv: [{name: REDLOCK_OP_TIMEOUT, value: 2s}],
+  tls: {existingSecret: certs, authClients: true, only: true}, extraEnv: [{name: REDLOCK_LOG_LEVEL, value: info}],
   masters: {tls: {existingSecret: certs, clientCertificate: true}, external: [`+r.startMasters(t, "--requirepass", "hush")+`]}}`))
 	for _, mount := range pod.Containers[0].VolumeMounts {
 		volume := pod.Volumes[slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })]

@@ -83,7 +83,7 @@ func testReleasedImage(t *testing.T, b buildah) {
 
 func (c *container) testEmbedded(t *testing.T) {
 	port := freePort(t)
-	env := []string{"--env", "REDLOCK_LISTEN=127.0.0.1:" + port, "--env", "REDLOCK_OP_TIMEOUT=2s"}
+	env := []string{"--env", "REDLOCK_LISTEN=127.0.0.1:" + port}
 	healthcheck := c.Config.Healthcheck.Test[1:]
 	c.expect(t, env, 1, "refused", healthcheck...)
 	proxy := c.start(t, env, c.entrypoint()...)
@@ -98,7 +98,7 @@ func (c *container) testRealMasters(t *testing.T) {
 	masters, port, status := startServers(t, 3), freePort(t), "127.0.0.1:"+freePort(t)
 	proxy := c.start(t, []string{"--volume", writeFile(t, t.TempDir(), "password", "hush\n") + ":/run/secrets/password:ro",
 		"--env", "REDLOCK_REQUIREPASS_FILE=/run/secrets/password", "--env", "REDLOCK_LISTEN=127.0.0.1:" + port,
-	}, c.entrypoint("--masters", strings.Join(masters, ","), "--metrics-addr", status, "--drain-time", "10s", "--op-timeout", "2s")...)
+	}, c.entrypoint("--masters", strings.Join(masters, ","), "--metrics-addr", status, "--drain-time", "10s")...)
 	acquire := func(key, want string, login ...string) {
 		t.Helper()
 		checkContains(t, runIn(t, ".", "redis-cli", append(login, "-p", port, "set", key, "token", "NX", "PX", "300000")...), want)
@@ -118,7 +118,7 @@ func (c *container) testRealMasters(t *testing.T) {
 // testJob calls the entry point as a CronJob would. The job is the image's redis-cli.
 func (c *container) testJob(t *testing.T) {
 	_, masters := startMasters(t, 3)
-	proxy, err := harness.StartProxy(build(t), masters, "--op-timeout", "2s")
+	proxy, err := harness.StartProxy(build(t), masters)
 	must(t, err)
 	t.Cleanup(proxy.Kill)
 	must(t, proxy.WaitReady(time.Minute))

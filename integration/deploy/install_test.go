@@ -53,7 +53,7 @@ func checkLocksOnThreeMasters(t *testing.T, binary string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	masters := startServers(t, 3)
-	p, err := harness.StartProxy(binary, masters, "--op-timeout", "2s")
+	p, err := harness.StartProxy(binary, masters)
 	must(t, err)
 	t.Cleanup(p.Kill)
 	must(t, p.WaitReady(time.Minute))

@@ -157,7 +157,7 @@ func startProxyOn(t *testing.T, masters ...string) (addr string) {
 			t.Fatal(err)
 		}
 	}
-	p, err := harness.StartProxy(binary, masters, "--allow-flush=true", "--op-timeout", "5s")
+	p, err := harness.StartProxy(binary, masters, "--allow-flush=true")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,10 +15,8 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// The proxies of the suites. The op-timeout is much more than the default of
-// 200 ms: a machine that is busy with clients, proxy and masters at once stops one
-// of them for longer now and then, and a caller would see that.
-var proxyFlags = []string{"--op-timeout", "1s"}
+// proxyFlags is empty, except with -outage.
+var proxyFlags []string
 
 // healTimeout bounds how long a master may take to vote again.
 const healTimeout = 20 * time.Second

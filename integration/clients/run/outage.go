@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"redlock-proxy/integration/internal/harness"
@@ -13,7 +12,7 @@ import (
 
 // runOutage runs that scenario with the error code that the manual recommends for PHP.
 func runOutage(suites []suite, b builder, o options, expected []expectation) error {
-	scenarios, proxyFlags = []string{"no-quorum"}, slices.Concat(proxyFlags, []string{"--noquorum-code", "unavailable"})
+	scenarios, proxyFlags = []string{"no-quorum"}, []string{"--noquorum-code", "unavailable"}
 	b.env = []string{"OUTAGE=1"}
 	results, problems := runAll(suites, b, o)
 	sortResults(results)

@@ -31,8 +31,8 @@ const (
 	standInName = "redis-server"
 )
 
-// proxyFlags let a busy machine answer late, and tests begin with an empty server.
-var proxyFlags = []string{"--op-timeout", "200ms", "--allow-flush", "true", "--log-level", "warn"}
+// proxyFlags let tests begin with an empty server.
+var proxyFlags = []string{"--allow-flush", "true", "--log-level", "warn"}
 
 // runInside starts a server in this network, and runs tests with it.
 func runInside(server string, command []string) error {

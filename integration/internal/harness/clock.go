@@ -17,9 +17,11 @@ var clockShim []byte
 
 // BuildClockShim compiles the shim with which servers get a [Clock] into dir
 // and returns its path. It needs gcc.
-func BuildClockShim(dir string) (string, error) {
-	source, shim := filepath.Join(dir, "clock.c"), filepath.Join(dir, "clock.so")
-	if err := os.WriteFile(source, clockShim, 0o600); err != nil {
+func BuildClockShim(dir string) (string, error) { return buildShim(dir, "clock", clockShim) }
+
+func buildShim(dir, name string, text []byte) (string, error) {
+	source, shim := filepath.Join(dir, name+".c"), filepath.Join(dir, name+".so")
+	if err := os.WriteFile(source, text, 0o600); err != nil {
 		return "", err
 	}
 	if out, err := exec.Command("gcc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", shim, source).CombinedOutput(); err != nil {

@@ -68,9 +68,12 @@ step_attack() { # hostile clients
 	go run ./attack -quick -binary "$TEST_PROXY_BINARY"
 }
 
-step_torture() { # fault injection
+step_torture() { # fault injection, and slowness that must cause no errors
+	local status=0
 	enter_integration
-	go run ./torture -quick -seed "$seed" -binary "$TEST_PROXY_BINARY"
+	go run ./torture -quick -seed "$seed" -binary "$TEST_PROXY_BINARY" || status=1
+	go run ./torture -slow-only -complete -seed "$seed" -binary "$TEST_PROXY_BINARY" || status=1
+	return "$status"
 }
 
 step_planted() { # the torture run must find each planted bug

@@ -6,6 +6,7 @@
 //	go run ./torture -seconds 600 -masters 5 -proxies 3
 //	go run ./torture -seconds 300 -any-loss   # a majority may lose its memory
 //	go run ./torture -maintenance             # rolling restarts as the manual describes them
+//	go run ./torture -slow-only               # slowness must cause no errors
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything
 //
@@ -28,6 +29,9 @@
 //
 // With -maintenance there are no faults. Masters and proxies restart in turn, while clients
 // use locks with a TTL of an hour. No lock may be lost or revived, without any exemption.
+//
+// With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
+// a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.
 //
 // Every excused outcome needs evidence and has a ceiling (package excuse). A history whose
 // check times out is undecided, and at most 1% of a workload's histories may be.

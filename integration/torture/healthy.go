@@ -86,7 +86,7 @@ func (t *trial) probe(ctx context.Context, addr string) (stalls []stall, err err
 		time.Sleep(probeInterval)
 		_, err = c.Do("PING")
 		now := t.ledger.Now()
-		if now-last > probeInterval+t.opTimeout/8 {
+		if now-last > probeInterval+t.crew.Slack/2 {
 			stalls = append(stalls, stall{last, now})
 		}
 		last = now

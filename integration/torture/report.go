@@ -42,7 +42,10 @@ func (t *trial) result(faults map[string]int) *result {
 func (r *result) failed() bool { return len(r.violations)+len(r.exceeded) > 0 }
 
 func (r *result) print(w io.Writer) {
-	fmt.Fprintf(w, "seed %d, %v, %d masters, %d proxies, op-timeout %v", r.seed, r.length, r.masters, r.proxies, r.opTimeout)
+	fmt.Fprintf(w, "seed %d, %v, %d masters, %d proxies, op-timeout %v", r.seed, r.length, r.masters, r.proxies, r.timeout())
+	if r.slowOnly {
+		fmt.Fprint(w, ", only slowness")
+	}
 	if r.anyLoss {
 		fmt.Fprint(w, ", any number of masters loses its memory")
 	}

@@ -36,6 +36,9 @@ type trial struct {
 const mostPatience = 3 * time.Minute
 
 func newTrial(o options) (*trial, error) {
+	if o.slowOnly {
+		return &trial{options: o}, nil
+	}
 	t := &trial{options: o, noNamespaces: harness.NoNamespaces()}
 	if t.noNamespaces != "" && os.Getenv("CI") != "" {
 		return nil, fmt.Errorf("no partitions: %s", t.noNamespaces)
@@ -50,11 +53,13 @@ func newTrial(o options) (*trial, error) {
 
 // run is the whole trial. The error is of the harness, not of what it tests.
 func (t *trial) run() (_ *result, err error) {
-	if err := t.start(stage.Config{Monitor: true, Namespaces: t.noNamespaces == "", Durable: func(place int) bool { return place%2 == 1 }}); err != nil {
+	cfg := stage.Config{Monitor: true, Namespaces: t.noNamespaces == "" && !t.slowOnly, SlowDisk: t.slowOnly}
+	cfg.Durable = func(place int) bool { return t.slowOnly || place%2 == 1 }
+	if err := t.start(cfg); err != nil {
 		return nil, err
 	}
 	defer t.stage.Close()
-	t.director = fault.New(t.stage, fault.Config{Seed: t.seed, AnyLoss: t.anyLoss, Only: t.only, Events: t.event})
+	t.director = fault.New(t.stage, fault.Config{Seed: t.seed, AnyLoss: t.anyLoss, SlowOnly: t.slowOnly, Only: t.only, Events: t.event})
 
 	if err := t.useHealthyMasters(); err != nil {
 		return nil, err
@@ -86,7 +91,8 @@ func (t *trial) start(cfg stage.Config) (err error) {
 		return err
 	}
 	t.ledger = ledger.New()
-	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.opTimeout, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
+	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.timeout(), Slack: t.slack(),
+		SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
 	for _, p := range t.stage.Proxies {
 		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
 	}
@@ -95,7 +101,7 @@ func (t *trial) start(cfg stage.Config) (err error) {
 
 // flags returns the proxies' flags that differ from the defaults.
 func (t *trial) flags() (flags []string) {
-	if t.opTimeout != defaultOpTimeout {
+	if t.opTimeout != 0 {
 		flags = append(flags, "--op-timeout", t.opTimeout.String())
 	}
 	if t.anyLoss {
@@ -106,7 +112,7 @@ func (t *trial) flags() (flags []string) {
 
 // runs reports whether a workload gets its time on healthy masters.
 func (t *trial) runs(workload string) bool {
-	return t.workload == workload || t.workload == "" && !t.anyLoss && !t.bug
+	return !t.slowOnly && (t.workload == workload || t.workload == "" && !t.anyLoss && !t.bug)
 }
 
 // disturb lets callers work while faults happen, until the time is over or

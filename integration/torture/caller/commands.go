@@ -28,6 +28,7 @@ return 1`
 var names = map[string]string{
 	releaseScript: "release", extendScript: "extend", renewScript: "acquire-or-renew",
 	replaceScript: "compare-and-set", incrementScript: "increment", auditScript: "audit",
+	hashLockScript: "hash-lock",
 }
 
 func millis(ttl time.Duration) string { return strconv.FormatInt(ttl.Milliseconds(), 10) }

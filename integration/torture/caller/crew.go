@@ -28,6 +28,8 @@ type Crew struct {
 	Proxies   []string // addresses
 	Seed      uint64
 	OpTimeout time.Duration // of the proxies
+	Slack     time.Duration // for which the proxies pad a TTL
+	SlowOnly  bool          // the faults must not fail commands with long TTLs
 	Only      string        // the workload to run; empty for all
 	// AnyLoss says that the proxies have [DefaultTTL], and that only short locks may be used,
 	// because a delayed restart waits for the longest.
@@ -89,6 +91,9 @@ func (c *Crew) Run(ctx context.Context) {
 		if c.Only == "" || c.Only == workload {
 			wg.Go(func() { run(ctx) })
 		}
+	}
+	if c.SlowOnly {
+		start(owned, c.runOwned)
 	}
 	if !c.AnyLoss {
 		start(Locks, c.runHistories)
@@ -168,8 +173,8 @@ func (c *Crew) Checked() map[string]int {
 }
 
 // disturbed reports whether a master may have been slow or silent during a command. A proxy
-// stops waiting for a master, and retries a grant, after a quarter of its timeout.
-func (c *Crew) disturbed(r reply) bool { return c.Faults.Load() || r.arrived-r.sent >= c.OpTimeout/4 }
+// stops waiting for a master, and retries a grant, after its slack.
+func (c *Crew) disturbed(r reply) bool { return c.Faults.Load() || r.arrived-r.sent >= c.Slack }
 
 func (c *Crew) tally(what string) {
 	c.mu.Lock()

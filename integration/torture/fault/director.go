@@ -25,10 +25,11 @@ import (
 
 // Config is what to do.
 type Config struct {
-	Seed    uint64
-	Only    string // only faults of masters whose name contains this
-	AnyLoss bool   // masters lose their memory in any number, and no proxy its own
-	Events  func(format string, args ...any)
+	Seed     uint64
+	Only     string // only faults of masters whose name contains this
+	AnyLoss  bool   // masters lose their memory in any number, and no proxy its own
+	SlowOnly bool   // only faults that delay commands, one at a time
+	Events   func(format string, args ...any)
 }
 
 // Director is one sequence of faults.
@@ -155,6 +156,9 @@ func (d *Director) actors() []actor {
 		for _, m := range d.stage.Masters {
 			networks = append(networks, &target{master: m, proxy: p})
 		}
+	}
+	if d.cfg.SlowOnly {
+		return []actor{{d.only(slowFaults()), &deck{}, networks, 3 * time.Second, func(t *target) any { return *t }}}
 	}
 	onMaster := actor{d.only(d.masterFaults()), &deck{}, masters, 300 * time.Millisecond, func(t *target) any { return t.master }}
 	onNetwork := actor{d.networkFaults(), &deck{}, networks, 900 * time.Millisecond, func(t *target) any { return *t }}

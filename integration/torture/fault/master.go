@@ -61,7 +61,7 @@ func stopped(t *turn, on *target) error {
 	s := on.master.Server()
 	for range 1 + t.rand.IntN(4) {
 		s.Freeze()
-		t.pause(30*time.Millisecond, 1500*time.Millisecond)
+		t.pause(30*time.Millisecond, 2500*time.Millisecond)
 		s.Thaw()
 		t.pause(10*time.Millisecond, 100*time.Millisecond)
 	}
@@ -79,9 +79,10 @@ func (d *Director) majorityStopped(t *turn, on *target) error {
 	return nil
 }
 
-// stall waits for 100 ms to 3 s, and mostly for less than a second.
+// stall ends within the default timeout, after it, or after the register has given up too.
 func (t *turn) stall() {
-	t.pause(100*time.Millisecond, []time.Duration{time.Second, time.Second, 3 * time.Second}[t.rand.IntN(3)])
+	from := time.Duration(t.rand.IntN(3)) * time.Second
+	t.pause(from+100*time.Millisecond, from+time.Second)
 }
 
 func emptied(command string) func(*turn, *stage.Server) error {
@@ -299,7 +300,7 @@ func movedForSome(t *turn, on *target) error {
 		}
 	}
 	t.stage.Proxies[first].Networks[on.master.Place].Cut()
-	t.pause(500*time.Millisecond, 1500*time.Millisecond)
+	t.pause(500*time.Millisecond, 2500*time.Millisecond)
 	for i, p := range t.stage.Proxies {
 		if i != first {
 			p.Networks[missed.Place].LoseRequests(false)

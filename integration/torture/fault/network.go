@@ -27,8 +27,8 @@ func (d *Director) networkFaults() []fault {
 			return nil
 		}},
 		network("network late by seconds", func(t *turn, r *harness.Relay) {
-			r.Delay(time.Duration(300+t.rand.IntN(800)) * time.Millisecond)
-			t.pause(200*time.Millisecond, 2*time.Second)
+			r.Delay(time.Duration(300+t.rand.IntN(1300)) * time.Millisecond)
+			t.pause(200*time.Millisecond, 3*time.Second)
 			r.Delay(0)
 		}),
 		network("connection cut", func(t *turn, r *harness.Relay) {
@@ -39,12 +39,12 @@ func (d *Director) networkFaults() []fault {
 		}),
 		network("replies lost", func(t *turn, r *harness.Relay) {
 			r.LoseReplies(true)
-			t.pause(50*time.Millisecond, 2500*time.Millisecond)
+			t.pause(50*time.Millisecond, 3500*time.Millisecond)
 			r.LoseReplies(false)
 		}),
 		network("requests lost", func(t *turn, r *harness.Relay) {
 			r.LoseRequests(true)
-			t.pause(50*time.Millisecond, 2500*time.Millisecond)
+			t.pause(50*time.Millisecond, 3500*time.Millisecond)
 			r.LoseRequests(false)
 		}),
 		network("half-open connection", func(t *turn, r *harness.Relay) {
@@ -66,7 +66,7 @@ func (d *Director) networkFaults() []fault {
 			if err := on.proxy.Partition(on.master.Place); err != nil {
 				return err
 			}
-			t.pause(300*time.Millisecond, 3*time.Second)
+			t.pause(300*time.Millisecond, 4*time.Second)
 			return on.proxy.Namespace.Heal()
 		}},
 		fault{name: "partition from all masters", run: func(t *turn, on *target) error {
@@ -75,7 +75,7 @@ func (d *Director) networkFaults() []fault {
 					return err
 				}
 			}
-			t.pause(300*time.Millisecond, 3*time.Second)
+			t.pause(300*time.Millisecond, 4*time.Second)
 			return on.proxy.Namespace.Heal()
 		}},
 	)

@@ -20,6 +20,7 @@ type Config struct {
 	Masters, Proxies int
 	Flags            []string             // of the proxies
 	Durable          func(place int) bool // whether a master persists every write
+	SlowDisk         bool                 // masters use Stage.Disk instead of their own clocks
 	Monitor          bool                 // record what the masters execute, which slows them down
 	Namespaces       bool                 // each proxy has a network of its own
 }
@@ -28,6 +29,7 @@ type Config struct {
 type Stage struct {
 	Masters []*Master
 	Proxies []*Proxy
+	Disk    *harness.Disk // nil without Config.SlowDisk
 
 	cfg  Config
 	dir  string
@@ -53,6 +55,11 @@ func (s *Stage) start() (err error) {
 	}
 	if s.shim, err = harness.BuildClockShim(s.dir); err != nil {
 		return err
+	}
+	if s.cfg.SlowDisk {
+		if s.Disk, err = harness.NewDisk(s.dir); err != nil {
+			return err
+		}
 	}
 	for i := range s.cfg.Masters {
 		m := &Master{Place: i, Durable: s.cfg.Durable(i), stage: s}
@@ -89,7 +96,11 @@ func (s *Stage) Spare(durable bool) (*Server, error) {
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
-	redis, err := harness.StartRedisWith(clock.Env(), dir, args...)
+	env := clock.Env()
+	if s.Disk != nil {
+		env = s.Disk.Env()
+	}
+	redis, err := harness.StartRedisWith(env, dir, args...)
 	if err != nil {
 		return nil, err
 	}

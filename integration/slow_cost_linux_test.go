@@ -31,10 +31,11 @@ func TestExpiryIsExactAfterAStall(t *testing.T) {
 	}
 }
 
-// expectQuickly wants a reply with a prefix, well before the timeout.
-func expectQuickly(t *testing.T, c *harness.Conn, prefix string, args ...string) {
+// quickly is well before the timeout.
+const quickly = opTimeout * 2 / 5
+
+func expectWithin(t *testing.T, limit time.Duration, c *harness.Conn, prefix string, args ...string) {
 	t.Helper()
-	const limit = opTimeout * 2 / 5
 	start := time.Now()
 	got := on(t, c, args...)
 	if took := time.Since(start); took > limit || !strings.HasPrefix(got, prefix) {
@@ -59,7 +60,7 @@ func TestDenialIsQuickWithOneMasterDown(t *testing.T) {
 		for _, r := range m[:copies] {
 			expect(t, dial(t, r.Addr()), "+OK", acquire(key, "holder", lockTTL)...)
 		}
-		expectQuickly(t, dial(t, p.Addr), "$-1", acquire(key, "rival", lockTTL)...)
+		expectWithin(t, quickly, dial(t, p.Addr), "$-1", acquire(key, "rival", lockTTL)...)
 	}
 }
 
@@ -72,9 +73,11 @@ func TestErrorIsQuickWithAMajorityDown(t *testing.T) {
 	killMasters(t, p, m[1:])
 	for _, args := range [][]string{
 		acquire("free", "mine", lockTTL), {"GET", "held"}, extend("held", "mine", lockTTL), release("held", "mine"), {"DEL", "held"},
-		{"INCR", "counter"}, {"INCR", "new"}, {"HGET", "hash", "mine"}, {"EVAL", holdHash, "1", "hash", lockTTL, "mine"},
+		{"INCR", "new"}, {"HGET", "hash", "mine"}, {"EVAL", holdHash, "1", "hash", lockTTL, "mine"},
 		{"REDLOCK", "LOCK", "fenced", "mine", lockTTL},
 	} {
-		expectQuickly(t, c, "-NOQUORUM", args...)
+		expectWithin(t, quickly, c, "-NOQUORUM", args...)
 	}
+	// A write under a kept promise may have taken effect, so it is retried for a second.
+	expectWithin(t, time.Second+quickly, c, "-NOQUORUM", "INCR", "counter")
 }

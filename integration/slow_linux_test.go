@@ -145,15 +145,15 @@ func TestJitterLeavesBusyLocksOutOfTheRegister(t *testing.T) {
 	repeatDuring(t, clients, func(client, round int) error {
 		time.Sleep(time.Duration(50+(client*31+round*97)%200) * time.Millisecond)
 		key, token, want := keys[client%locks], fmt.Sprint(client, ":", round), "$-1"
-		got, err := conns[client].Do(acquire(key, token, "10000")...)
+		got, err := conns[client].Do(acquire(key, token, "3000")...)
 		if got == "+OK" {
 			want = ":1"
 			got, err = conns[client].Do(release(key, token)...)
 		}
 		if got != want {
-			return fmt.Errorf("%s: got %s, %v; want %s", key, got, err, want)
+			t.Errorf("%s: got %s, want %s", key, got, want)
 		}
-		return nil
+		return err
 	}, func() {
 		jitterUpTo(100*time.Millisecond).around(t, s, func() { time.Sleep(10 * time.Second) })
 	})

@@ -139,6 +139,8 @@ func (m *evaluation) chooseSet() {
 	m.merged.Place = 0
 	m.merged.Admitted = slices.Clone(set.Admitted)
 	m.merged.OpTimeout, m.merged.Drift = max(set.OpTimeout, m.OpTimeout), max(set.Drift, m.Drift)
+	m.merged.Decided = set.From != nil && (set.Decided || decided(m.found, &m.merged))
+	m.undoLosers()
 	for _, r := range m.found {
 		if r != nil && (m.merged.SameSet(r) || m.merged.follows(r)) {
 			m.merged.merge(r)
@@ -153,7 +155,6 @@ func (m *evaluation) chooseSet() {
 		m.merged.mergeStage(m.Last)
 	}
 	m.merged.Stage = max(m.merged.Stage, m.Stage)
-	m.merged.Decided = set.From != nil && (set.Decided || decided(m.found, &m.merged))
 }
 
 // undecided reports whether the last change of the set may come to nothing yet.

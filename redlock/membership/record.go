@@ -29,7 +29,7 @@ type Record struct {
 	Before    int         `json:"before,omitempty"`  // how many masters there were before it
 	From      []int       `json:"from,omitempty"`    // by place: the place before it, from 1; 0 for the one that joined
 	After     string      `json:"after,omitempty"`   // which change led to the epoch before
-	Decided   bool        `json:"decided,omitempty"` // a majority of the masters from before the change had it once
+	Decided   bool        `json:"decided,omitempty"` // a majority of the masters from before the change had it once, or it won a tie
 	Place     int         `json:"place"`             // of this master, from 1
 	OpTimeout int64       `json:"op_timeout_ms"`     // the largest of its proxies
 	Drift     int64       `json:"drift_ppm"`         // the largest of its proxies

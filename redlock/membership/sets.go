@@ -34,6 +34,11 @@ func setInForce(found []*Record) (*Record, error) {
 		return nil, errors.New(disagree)
 	}
 	sets := newestOf(found, ids[0].ID)
+	if len(sets) > 1 && !slices.ContainsFunc(sets, func(r *Record) bool { return decided(found, r) }) {
+		if set := chooseRival(found, sets); set != nil {
+			return set, nil
+		}
+	}
 	if len(sets) > 1 {
 		sets = slices.DeleteFunc(sets, func(r *Record) bool { return !decided(found, r) })
 	}
@@ -205,7 +210,7 @@ func (m *evaluation) sortByPlace() {
 			m.records[i] = r
 		case m.merged.follows(r) && r.Place == m.merged.From[i]:
 			m.previous[i] = true
-		case r.ID == m.merged.ID && r.Epoch+1 < m.merged.Epoch:
+		case r.ID == m.merged.ID && r.Epoch+1 < m.merged.Epoch, m.merged.beats(r):
 			m.outdated[i] = true
 		default:
 			m.statuses[i].Reason = cmp.Or(m.statuses[i].Reason, m.outside(k))

@@ -68,8 +68,8 @@ func TestOfTwoChangesTheOneWithAMajorityCounts(t *testing.T) {
 	views[1].Record = one.at(1)
 	views[0].Record = two.at(0)
 	a := fourMasters.Evaluate(views, nil)
-	if got := numbers(4, func(i int) bool { return a.Statuses[i].Serial > 0 || a.Statuses[i].Write != nil }); got != "" {
-		t.Errorf("%q vote or are written to while two changes are under way", got)
+	if got := numbers(4, func(i int) bool { return a.Statuses[i].Serial > 0 }); got != "" || a.Set.Decided || a.Statuses[0].Write != nil {
+		t.Errorf("%q vote, or a change is decided or overwritten, while two are under way", got)
 	}
 	views[1].Record = two.at(1) // as if it had taken the other one first
 	views[2].Record = one.at(2)

@@ -18,8 +18,7 @@ func quorumOf(t *testing.T, n int, servers []*realredis.Server) (c, other *Clust
 	first := openCluster(t, servers[:n]...)
 	awaitVoters(t, first, "123456789"[:n], "")
 	first.Close()
-	// None of this is about speed.
-	c, other = openClusterWith(t, 2*time.Second, servers...), openClusterWith(t, 2*time.Second, servers...)
+	c, other = openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, c, "123456789"[:n], "")
 	awaitVoters(t, other, "123456789"[:n], "")
 	return c, other

@@ -61,7 +61,7 @@ func TestProbationLikeRealRedis(t *testing.T) {
 func TestProvisionalCopyLikeRealRedis(t *testing.T) {
 	t.Parallel()
 	server := realredis.Run(t)
-	c, err := Open(Config{Name: oddQuorum, OpTimeout: time.Second, Masters: []Addr{{Address: server.Addr}}})
+	c, err := Open(Config{Name: oddQuorum, Masters: []Addr{{Address: server.Addr}}})
 	if err != nil {
 		t.Fatal(err)
 	}

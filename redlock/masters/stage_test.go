@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
-	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/resp/realredis"
@@ -13,7 +12,7 @@ import (
 // openAt opens a cluster that would bootstrap the servers at a stage.
 func openAt(t *testing.T, first stage.Stage, servers ...*realredis.Server) *Cluster {
 	t.Helper()
-	cfg := Config{FirstStage: &first, OpTimeout: 500 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	cfg := Config{FirstStage: &first, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	for _, s := range servers {
 		cfg.Masters = append(cfg.Masters, Addr{Address: s.Addr})
 	}

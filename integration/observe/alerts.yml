@@ -93,7 +93,7 @@ groups:
 
       - alert: RedlockAnswersSlowly
         expr: |
-          histogram_quantile(0.99, sum by (job, instance, le) (rate(redlock_proxy_operation_duration_seconds_bucket[5m]))) > 0.025
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(redlock_proxy_operation_duration_seconds_bucket[5m]))) > 0.5
             and on (job, instance) sum by (job, instance) (rate(redlock_proxy_operation_duration_seconds_count[5m])) > 1
         for: 10m
         labels:
@@ -120,7 +120,9 @@ groups:
           runbook: "docs/monitoring.md#alerts RedlockLocksOverrun"
 
       - alert: RedlockMasterSlow
-        expr: redlock_proxy_master_latency_seconds > 0.02 and on (job, instance, master) redlock_proxy_master_votes == 1
+        expr: |
+          redlock_proxy_master_write_latency_seconds > 0.3
+            or (redlock_proxy_master_latency_seconds > 0.3 and on (job, instance, master) redlock_proxy_master_votes == 1)
         for: 5m
         labels:
           severity: warning

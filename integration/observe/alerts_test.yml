@@ -214,9 +214,9 @@ tests:
   - name: 'RedlockAnswersSlowly: they get slow'
     interval: 1m
     input_series:
-      - series: 'redlock_proxy_operation_duration_seconds_bucket{job="redlock",instance="a",kind="acquire",le="0.025"}'
+      - series: 'redlock_proxy_operation_duration_seconds_bucket{job="redlock",instance="a",kind="acquire",le="0.5"}'
         values: '0x5 0+600x30'
-      - series: 'redlock_proxy_operation_duration_seconds_bucket{job="redlock",instance="a",kind="acquire",le="0.05"}'
+      - series: 'redlock_proxy_operation_duration_seconds_bucket{job="redlock",instance="a",kind="acquire",le="1"}'
         values: '0x5 0+1200x30'
       - series: 'redlock_proxy_operation_duration_seconds_bucket{job="redlock",instance="a",kind="acquire",le="+Inf"}'
         values: '0x5 0+1200x30'
@@ -234,7 +234,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: p99 lock latency is 49.5ms. Check master latency and proxy CPU.'
+              summary: 'a: p99 lock latency is 990ms. Check master latency and proxy CPU.'
               runbook: 'docs/monitoring.md#alerts RedlockAnswersSlowly'
   - name: 'RedlockGrantsTooLate: one per second'
     interval: 1m
@@ -279,8 +279,8 @@ tests:
   - name: 'RedlockMasterSlow: a slow disk'
     interval: 1m
     input_series:
-      - series: 'redlock_proxy_master_latency_seconds{job="redlock",instance="a",master="m2:6379"}'
-        values: '0.001x2 0.03x20'
+      - series: 'redlock_proxy_master_write_latency_seconds{job="redlock",instance="a",master="m2:6379"}'
+        values: '0.001x2 0.4x20'
       - series: 'redlock_proxy_master_votes{job="redlock",instance="a",master="m2:6379"}'
         values: '1x20'
     alert_rule_test:
@@ -296,7 +296,29 @@ tests:
               severity: 'warning'
               master: 'm2:6379'
             exp_annotations:
-              summary: 'a: m2:6379 takes 30ms to reply. Check its disk, CPU and network.'
+              summary: 'a: m2:6379 takes 400ms to reply. Check its disk, CPU and network.'
+              runbook: 'docs/monitoring.md#alerts RedlockMasterSlow'
+  - name: 'RedlockMasterSlow: a slow network'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_master_latency_seconds{job="redlock",instance="a",master="m2:6379"}'
+        values: '0.001x2 0.4x20'
+      - series: 'redlock_proxy_master_votes{job="redlock",instance="a",master="m2:6379"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RedlockMasterSlow
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: RedlockMasterSlow
+        exp_alerts:
+          - exp_labels:
+              job: 'redlock'
+              instance: 'a'
+              severity: 'warning'
+              master: 'm2:6379'
+            exp_annotations:
+              summary: 'a: m2:6379 takes 400ms to reply. Check its disk, CPU and network.'
               runbook: 'docs/monitoring.md#alerts RedlockMasterSlow'
   - name: 'RedlockMasterClockStepped: once'
     interval: 1m

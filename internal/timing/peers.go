@@ -47,8 +47,11 @@ func (i Intervals) Dispute() time.Duration { return max(time.Second, 4*i.RoundsE
 // ResyncTakeover is how long a resync's lease may go unrenewed before another proxy takes it.
 func (i Intervals) ResyncTakeover() time.Duration { return time.Second + i.TwoRounds() }
 
-// StopQuery bounds the two round trips that confirm "OK to stop".
-func (i Intervals) StopQuery() time.Duration { return min(i.TwoRounds(), time.Second) }
+// StopQuery bounds the round trips that confirm "OK to stop", which all wait for a slow disk.
+func (i Intervals) StopQuery() time.Duration { return min(5*i.RoundsEnd(), MaxStopQuery) }
+
+// MaxStopQuery is half of Prometheus's default scrape timeout.
+const MaxStopQuery = 5 * time.Second
 
 // LastingBacklog is the age at which a repair should have finished.
 func (i Intervals) LastingBacklog() time.Duration { return 2*time.Second + 5*i.RoundsEnd() }

@@ -143,6 +143,27 @@ func (i Intervals) Contention(latency time.Duration) time.Duration {
 
 const contentionRounds = 25
 
+// Upload is the extra time for a large maintenance request. Redis reads 16 KiB of a connection
+// per event loop iteration, and each iteration may end with a slow fsync.
+func Upload(bytes int) time.Duration {
+	return min(time.Duration(bytes>>14)*400*time.Millisecond, 10*time.Second)
+}
+
+// Status.
+
+// FailingWrite is the write latency at which a vote can miss its round.
+func (i Intervals) FailingWrite() time.Duration { return i.timeout * 9 / 10 }
+
+// SlowWrite is the write latency that gets a warning: it approaches [Intervals.FailingWrite], or
+// two rounds barely fit into a command.
+func (i Intervals) SlowWrite() time.Duration { return min(i.timeout*2/3, i.Command()*9/20) }
+
+// TimeoutFor returns the timeout to configure for a write latency. It covers four rounds.
+func TimeoutFor(latency time.Duration) time.Duration {
+	const unit = 100 * time.Millisecond
+	return (4*latency + unit - 1).Truncate(unit)
+}
+
 // The server.
 
 // ClientHandover is how long a draining proxy pauses its clients, so that their commands finish.

@@ -285,10 +285,10 @@ func TestStatusTable(t *testing.T) {
 		"Locks work, but no other master may fail: 10.0.0.3:7003 is down (connection refused).",
 		"10.0.0.3:7003: start the server, or correct --masters. Do not restart any other master.",
 		"",
-		"MASTER         STATE         SERVER        LATENCY  WHY",
-		"10.0.0.1:7001  votes         redis 7.0.15  200µs    -",
-		"10.0.0.2:7002  votes         redis 7.0.15  250µs    -",
-		"10.0.0.3:7003  down for 14s  -             -        connection refused; repair backlog: 9 keys, oldest 14s",
+		"MASTER         STATE         SERVER        LATENCY  WRITES  WHY",
+		"10.0.0.1:7001  votes         redis 7.0.15  200µs    -       -",
+		"10.0.0.2:7002  votes         redis 7.0.15  250µs    -       -",
+		"10.0.0.3:7003  down for 14s  -             -        -       connection refused; repair backlog: 9 keys, oldest 14s",
 	}
 	got, _ := say(t, s, c, "REDLOCK STATUS")
 	if want := "*7\r\n+" + strings.Join(want, "\r\n+") + "\r\n"; got != want {

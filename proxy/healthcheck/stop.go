@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -57,6 +58,7 @@ func readInfo(ctx context.Context, proxy *dial.Addr) (string, error) {
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(dial.Timeout + timing.MaxStopQuery)) // Do reports a closed connection
 	commands := [][]string{{"INFO", "redlock"}}
 	if proxy.Password != "" {
 		commands = [][]string{{"AUTH", proxy.Username, proxy.Password}, commands[0]}

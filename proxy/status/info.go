@@ -97,10 +97,10 @@ func (f *Fields) quorum(locks Locks, h health.Summary) {
 func masterField(r *health.Master) string {
 	return fmt.Sprintf("name=%s,state=%s,votes=%v,queue=%d,latency_usec=%d,"+
 		"restoring=%v,votes_in_seconds=%d,owed=%d,"+
-		"clock_offset_usec=%d,clock_steps=%d,clock_last_step_usec=%d,server=%s,reason=%s",
+		"clock_offset_usec=%d,clock_steps=%d,clock_last_step_usec=%d,server=%s,write_latency_usec=%d,reason=%s",
 		r.Name, r.State, oneIf(r.Votes), r.Queue, r.Latency.Microseconds(),
 		oneIf(r.Restoring), (r.VotesIn+time.Second-1)/time.Second, r.Owed,
-		r.Clock.Offset.Microseconds(), r.Clock.Steps, r.Clock.LastStep.Microseconds(), OneLine(r.Server), OneLine(r.Reason))
+		r.Clock.Offset.Microseconds(), r.Clock.Steps, r.Clock.LastStep.Microseconds(), OneLine(r.Server), r.WriteLatency.Microseconds(), OneLine(r.Reason))
 }
 
 // operations adds a field for each kind of lock command that was used.

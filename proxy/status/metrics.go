@@ -117,9 +117,9 @@ func (c counter) Load() uint64 {
 	return uint64(m.Counter.GetValue())
 }
 
-// durationBuckets reach from a fast round on one machine to far beyond the
-// default op timeout of 50 ms, in seconds.
-var durationBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1}
+// durationBuckets reach from a fast round on one machine to the longest command at the
+// default op timeout, in seconds.
+var durationBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 
 // newMetrics returns the metrics of one proxy. The state of the locks is read
 // whenever the metrics are.

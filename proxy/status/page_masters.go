@@ -73,6 +73,9 @@ func viewMaster(r *health.Master, samples []sample) masterView {
 		m.Latency = milliseconds(r.Latency)
 	}
 	more := []string{cmp.Or(r.Server, "never connected")}
+	if r.WriteLatency > 0 {
+		more = append(more, "writes take "+milliseconds(r.WriteLatency))
+	}
 	if r.Memory.Used > 0 {
 		more = append(more, "memory "+r.Memory.String())
 	}

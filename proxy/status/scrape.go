@@ -88,6 +88,7 @@ func (ch shower) master(name string, r *health.Master) {
 	ch.gauge("master_refuses_locks", "1 if the master votes but rejects new locks; the reason is its error reply.", oneIf(r.Refuses != ""), labels{"master": name, "reason": label(r.Refuses)})
 	ch.gauge("master_queue_length", "Calls to the master that are queued or in flight.", float64(r.Queue), its)
 	ch.gauge("master_latency_seconds", "Recent round-trip time of a batch to the master.", r.Latency.Seconds(), its)
+	ch.gauge("master_write_latency_seconds", "Typical duration of the slowest write to the master in a second; 0 without recent writes.", r.WriteLatency.Seconds(), its)
 	for reason, n := range r.Failures {
 		ch.counter("master_failures_total", "Calls to the master that gave no vote, by reason.", n, labels{"master": name, "reason": label(reason)})
 	}

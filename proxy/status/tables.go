@@ -82,19 +82,22 @@ func (j *Journal) ContendedTable(n int) []string {
 // not belong here.
 func (j *Journal) MastersTable() []string {
 	health, reports := j.Headline(), j.cfg.Locks.Report()
-	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWHY", func(row func(cells ...any)) {
+	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWRITES\tWHY", func(row func(cells ...any)) {
 		for _, r := range reports {
-			state, latency, why := r.State, "-", r.Reason
+			state, latency, writes, why := r.State, "-", "-", r.Reason
 			if !r.Votes && r.For >= time.Second {
 				state += " for " + r.For.Round(time.Second).String()
 			}
 			if r.Votes {
 				latency = r.Latency.Round(10 * time.Microsecond).String()
 			}
+			if r.WriteLatency > 0 {
+				writes = r.WriteLatency.Round(10 * time.Microsecond).String()
+			}
 			if r.Owed > 0 {
 				why = strings.TrimPrefix(why+"; "+owed(&r), "; ")
 			}
-			row(r.Name, state, dash(r.Server), latency, dash(why))
+			row(r.Name, state, dash(r.Server), latency, writes, dash(why))
 		}
 	})...)
 	lines = append(lines, memoryLines(reports)...)

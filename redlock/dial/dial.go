@@ -45,6 +45,7 @@ func Open(ctx context.Context, addr *Addr) (net.Conn, error) {
 		raw.Close()
 		return nil, err
 	}
+	_ = raw.SetDeadline(time.Now().Add(Timeout)) // the first command reports a closed connection
 	return conn, nil
 }
 

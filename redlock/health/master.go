@@ -23,7 +23,10 @@ type Master struct {
 	// Latency is a moving average of the time from sending a batch to its last
 	// answer.
 	Latency time.Duration
-	Queue   int // calls waiting to be sent
+	// WriteLatency is how long the slowest write of a second typically takes, or 0 without
+	// recent writes.
+	WriteLatency time.Duration
+	Queue        int // calls waiting to be sent
 	// Keys are how many clients have there, by database, and Expired how many have ended
 	// by themselves.
 	Keys    [membership.MaxDatabases]int64
@@ -64,6 +67,7 @@ type Clock struct {
 // Add takes in how the master is in another database.
 func (r *Master) Add(db int, other *Master) {
 	r.Queue += other.Queue
+	r.WriteLatency = max(r.WriteLatency, other.WriteLatency)
 	r.Keys[db] = other.Keys[db]
 	for label, n := range other.Failures {
 		r.Failures[label] += n

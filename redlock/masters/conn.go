@@ -47,6 +47,7 @@ type masterConn struct {
 	writing    sync.Mutex // keeps pending in the order of the writes
 	pending    requests
 	unanswered atomic.Int32 // requests, including the one being read
+	uploads    atomic.Int64 // the extra time of large exchanges in flight, which delay all later requests
 	reader     sync.WaitGroup
 	record     []byte // as last read, which nobody modifies; of the reader alone
 	sequence   uint64 // requests answered; of the reader alone

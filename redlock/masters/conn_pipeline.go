@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -126,7 +127,9 @@ func (c *masterConn) readNext() error {
 // exchange sends n commands and waits for their replies, which the caller may keep.
 // Others use the connection meanwhile. An error ends the connection.
 func (c *masterConn) exchange(commands []byte, n int, whole bool) (replies string, end suffix, err error) {
-	timeout := time.AfterFunc(dial.Timeout, func() { c.lose("no answer in time") })
+	upload := int64(timing.Upload(len(commands)))
+	defer c.uploads.Add(-upload)
+	timeout := time.AfterFunc(dial.Timeout+time.Duration(c.uploads.Add(upload)), func() { c.lose("no answer in time") })
 	defer timeout.Stop()
 	done := make(chan struct{})
 	c.writing.Lock()

@@ -10,23 +10,6 @@ import (
 	"redlock-proxy/resp/realredis"
 )
 
-func TestHealthNamesATimeoutThatFitsTheDistance(t *testing.T) {
-	for _, tt := range []struct {
-		roundTrip time.Duration
-		tone      health.Tone
-		step      string
-	}{
-		{70, health.Works, ""},
-		{110, health.Act, "Set --op-timeout to 500ms on every proxy."},
-		{250, health.NoLocks, "Set --op-timeout to 1s on every proxy."},
-	} {
-		h := withDistanceWarning(health.Summary{}, tt.roundTrip*time.Millisecond, 200*time.Millisecond)
-		if h.Tone != tt.tone || h.Step != tt.step {
-			t.Errorf("%d ms: got %+v, want tone %d and %q", tt.roundTrip, h, tt.tone, tt.step)
-		}
-	}
-}
-
 func TestHealthReportsMastersThatAreTooFar(t *testing.T) {
 	t.Parallel()
 	c := openClusterWith(t, 20*time.Millisecond, startDistant(t, 30*time.Millisecond).front)

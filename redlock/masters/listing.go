@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"redlock-proxy/redlock/masters/internal/keyscan"
 	"redlock-proxy/redlock/masters/internal/replica"
+	"time"
 )
 
 // errListing answers those for whom there was no room in Cluster.listing.
@@ -60,8 +61,10 @@ func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyF
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, keyscan.ListTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	const trips = 30 // of a short listing; their latency is known by then
+	defer time.AfterFunc(keyscan.ListTimeout, func() { time.AfterFunc(trips*d.perTrip(), cancel) }).Stop()
 	select {
 	case room <- struct{}{}:
 		defer func() { <-room }()

@@ -15,6 +15,8 @@ import (
 const (
 	leaseRenewal = 250 * time.Millisecond
 	leasePoll    = 100 * time.Millisecond
+	// renewalTrips is how many round trips a renewal may queue behind copies.
+	renewalTrips = 50
 )
 
 // resyncLease is the lease of one attempt.
@@ -51,7 +53,7 @@ func (s *reconciler) resyncWithLease(ctx context.Context, r *restoration, to pee
 
 func (s *reconciler) takeLease(ctx context.Context, r *restoration, to peer, sources []peer) (*resyncLease, error) {
 	marker := s.newMarker()
-	other, err := to.IO().TakeLease(ctx, replica.Guard{Record: s.recordOf(r), Marker: marker}, s.times().ResyncTakeover())
+	other, err := to.IO().TakeLease(ctx, replica.Guard{Record: s.recordOf(r), Marker: marker}, s.times().ResyncTakeover()+renewalTrips*to.u.snapshot().latency)
 	note := resyncNote
 	if errors.Is(err, replica.ErrLeased) && other.Note != "" {
 		note = other.Note

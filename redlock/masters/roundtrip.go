@@ -44,3 +44,8 @@ func (r *roundTrip) observe(sent, received time.Duration, calls int) {
 	}
 	r.estimate.Store(int64(min(r.previous, r.current)))
 }
+
+// RoundTrip tells the quorum how far away the master is, and whether to expect its vote.
+func (u *upstream) RoundTrip() (d time.Duration, responsive bool) {
+	return u.roundTrip.get(), !u.unresponsive.Load() && !u.refusing.Load()
+}

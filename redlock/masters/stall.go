@@ -12,6 +12,9 @@ import (
 // stallTimeout is how long a recovery may make no progress, beyond its wait for earlier rounds.
 const stallTimeout = 10 * time.Second
 
+// pageTrips is about how many round trips a page of keys can take. It extends stallTimeout.
+const pageTrips = 100
+
 // stallWatch notices that a master is not getting closer to a vote, whatever the reason.
 // It spans attempts and connections, so a resync that keeps starting over has stalled too.
 type stallWatch struct {

@@ -20,7 +20,7 @@ import (
 // stop_note.go has the protocol between proxies, and stop_ready.go the mark for Kubernetes.
 
 // OKToStop says whether one master may be stopped now. Before it says yes it asks all masters,
-// which takes two round trips per database and at most a second.
+// which takes two round trips per database and at most five seconds.
 func (c *Cluster) OKToStop() health.Stop {
 	root := c.inUse()[0]
 	if root.reconciler == nil {
@@ -28,7 +28,8 @@ func (c *Cluster) OKToStop() health.Stop {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, root.reconciler.times().StopQuery())
 	defer cancel()
-	answer := make(chan health.Stop, 1)
+	answer, shared := make(chan health.Stop, 1), make(chan objection, 1)
+	go func() { shared <- root.verifier.sharedObjection(ctx) }()
 	go func() { answer <- signal{root.verifier, c.otherVerifiers}.confirm(ctx) }()
 	stop := health.Stop{Reason: "a master does not answer in time"}
 	select {
@@ -37,6 +38,12 @@ func (c *Cluster) OKToStop() health.Stop {
 	}
 	if size, need := root.quorum.Size(); stop.OK && size == need {
 		stop = health.Stop{Reason: fmt.Sprintf("a quorum of %d needs every master", size)}
+	} else if size > need {
+		slow := c.slowness().objection()
+		if slow.Reason == "" && stop.OK {
+			slow = <-shared
+		}
+		stop = slow.apply(stop, c.suspects())
 	}
 	stop.Disputed, stop.Examples = c.disputes()
 	return stop
@@ -48,6 +55,7 @@ func (c *Cluster) startVerifier(d *database) {
 	d.reconciler.tasks.Start(func() { d.verifier.run(c.ctx) })
 	if d.reconciler.root == nil {
 		d.reconciler.tasks.Start(func() { signal{d.verifier, c.otherVerifiers}.markReadiness(c.ctx) })
+		d.reconciler.tasks.Start(func() { c.reportSlowness(c.ctx, d.verifier) })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 const (
 	exampleKeys  = 3  // disputed keys that a note names
 	exampleRunes = 80 // of each name
+	leaseTrips   = 32 // round trips to each master in turn that the lease outlasts
 )
 
 // errSuperseded says that the note of a comparison was replaced, or has expired.
@@ -25,10 +26,10 @@ var errSuperseded = errors.New("a member was missing, or another proxy has taken
 type attempt struct {
 	*verifier
 	roster
-	texts     []string // the note on each member
-	note      note
-	began     time.Duration // Clock times
-	renewedAt time.Duration
+	texts   []string // the note on each member
+	note    note
+	began   time.Duration // Clock times
+	renewAt time.Duration
 }
 
 // compare compares the masters, if their notes are still these texts.
@@ -51,7 +52,7 @@ func (a *attempt) run(ctx context.Context, masters []replica.Scanner) error {
 	s := a.reconciler
 	job := converge.Job{Masters: masters, Directory: a.directory(), Store: a.keys, Tasks: s.tasks, Clock: s.clock, RoundsEnd: s.roundsEnd}
 	job.Progress = func(p converge.Progress) error {
-		if s.clock.Now() < a.renewedAt+verifyPeriod {
+		if s.clock.Now() < a.renewAt {
 			return nil
 		}
 		return a.renew(ctx, p)
@@ -111,11 +112,12 @@ func (a *attempt) write(ctx context.Context) error {
 	if now := s.roster(); !slices.Equal(now.peers, a.peers) || now.fingerprint() != a.note.Admissions {
 		return replica.ErrMoved
 	}
-	ttl := noteLife + s.times().TwoRounds()
+	extra := leaseTrips * time.Duration(len(a.peers)) * a.perTrip()
+	ttl := noteLife + s.times().TwoRounds() + extra
 	if a.note.State == noteVerified && a.note.Disputed == 0 {
 		ttl = 0
 	}
-	a.renewedAt = s.clock.Now()
+	a.renewAt = s.clock.Now() + verifyPeriod + extra/4
 	for i, p := range a.peers {
 		switch swapped, err := p.IO().SwapNote(ctx, verifiedKey(s.config.Name), a.texts[i], text, ttl.Milliseconds()); {
 		case err != nil:

@@ -14,6 +14,12 @@ import (
 // usualPace is about how long a resync or a comparison takes per key.
 const usualPace = 40 * time.Microsecond
 
+// How many round trips a repair may take on slow masters.
+const (
+	repairTrips    = 20
+	contendedTrips = 80 // more for a group, whose repair competes with writers
+)
+
 // keyCount estimates the client keys of the database.
 func (r roster) keyCount() (keys int64) {
 	for _, p := range r.peers {
@@ -108,7 +114,9 @@ func (v *verifier) lastingBacklogs(r roster) map[int]int {
 			keys[master]++
 		}
 	}
+	old -= repairTrips * v.perTrip()
 	v.quorum.Owed(count)
+	old -= contendedTrips * v.perTrip()
 	v.register.Owed(count)
 	return keys
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -35,8 +36,8 @@ const (
 
 	// noteLife is how long "missing" and "comparing" outlast the proxy that repeats them.
 	noteLife = 3 * time.Second
-	// noteTimeout limits a read or write of a note.
-	noteTimeout = time.Second
+	// noteTimeout limits a read or write of a note, which may queue behind one other request.
+	noteTimeout = 2 * dial.AnswerTimeout
 )
 
 func verifiedKey(quorum string) string { return membership.OwnKey(quorum, "verified") }

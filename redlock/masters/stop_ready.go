@@ -38,8 +38,9 @@ func (g signal) markReadiness(ctx context.Context) {
 			}
 		}
 		blamed := g.blamed(ctx)
-		s.eachPeer(ctx, connected, func(ctx context.Context, i int) error {
-			return g.mark(ctx, connected[i], blamed.Has(connected[i].u.number))
+		// A mark takes many round trips. This ends because a silent master loses its connection.
+		s.tasks.All(len(connected), func(i int) {
+			_ = g.mark(ctx, connected[i], blamed.Has(connected[i].u.number))
 		})
 	}
 }

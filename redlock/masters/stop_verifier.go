@@ -36,6 +36,7 @@ type verifier struct {
 type finding struct {
 	health.Stop
 	blamed membership.Bitset // the masters that are missing, by their index in this proxy
+	steady membership.Bitset // those that were not since the last OK
 	used   bool              // this proxy has seen a membership record there
 }
 
@@ -74,7 +75,8 @@ func (r roster) fingerprint() string {
 func (v *verifier) run(ctx context.Context) {
 	for v.reconciler.tasks.Sleep(ctx, verifyPeriod) == nil {
 		next, last := v.check(ctx), v.finding.Load()
-		if !next.OK {
+		if next.steady = ^membership.Bitset(0); !next.OK {
+			next.steady = last.steady &^ next.blamed
 			next.Disputed, next.Examples = last.Disputed, last.Examples
 		}
 		v.finding.Store(&next)

@@ -1,6 +1,10 @@
 package masters
 
-import "redlock-proxy/redlock/membership"
+import (
+	"time"
+
+	"redlock-proxy/redlock/membership"
+)
 
 // upstreamState is a consistent copy of what other types may read of an upstream.
 type upstreamState struct {
@@ -12,6 +16,7 @@ type upstreamState struct {
 	barred  membership.Cause // why it has no vote despite a connection
 	refuses bool             // it rejects some writes
 	keys    int64            // an estimate of the client keys
+	latency time.Duration    // see [latency.perTrip]
 
 	// Of the last connection:
 	durable bool
@@ -26,6 +31,7 @@ func (u *upstream) snapshot() upstreamState {
 	s := upstreamState{conn: u.conn, member: u.member, taken: u.taken, record: u.raw, keys: u.keys, evicts: u.warned != ""}
 	s.votes, _ = u.check.votes()
 	s.barred, s.refuses = u.barred, u.refuses != writes{}
+	s.latency = u.latency.perTrip(u.clock.Now())
 	if f := u.facts; f != nil {
 		s.durable, s.offsets, s.denied = f.durable, f.offsets, f.denied
 	}

@@ -43,7 +43,7 @@ func (s *sim) startBystanders() {
 	}
 }
 
-func (b *bystander) next() { b.AfterFunc(b.between(20, 900), b.step) }
+func (b *bystander) next() { b.AfterFunc(b.stretched(20, 900), b.step) }
 
 func (b *bystander) step() {
 	switch x := b.rand.Float64(); {

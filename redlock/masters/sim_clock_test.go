@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"redlock-proxy/internal/timing"
 	"strings"
 	"testing"
 	"time"
@@ -62,14 +63,15 @@ func (s *sim) stopProxy() {
 	if s.calm() {
 		return
 	}
-	s.proxies[s.rand.IntN(len(s.proxies))].stop(s.between(1, 600))
-	s.AfterFunc(s.between(700, 2500), s.stopProxy)
+	s.proxies[s.rand.IntN(len(s.proxies))].stop(s.stretched(1, 600))
+	s.AfterFunc(s.stretched(700, 2500), s.stopProxy)
 }
 
 // step sets the clocks of some masters, all at once.
 func (s *sim) step(by time.Duration, masters ...int) {
 	if by > 0 && len(masters) > len(s.masters)/2 {
 		s.forgo()
+		s.forgoValues(by)
 	}
 	for _, i := range masters {
 		s.note("m%d's clock steps by %v", i, by)
@@ -89,6 +91,15 @@ func (s *sim) forgo() {
 	s.users.until = min(s.users.until, s.now)
 }
 
+// forgoValues cancels the final check of the workloads that have begun, if a step expires their values.
+func (s *sim) forgoValues(step time.Duration) {
+	if s.keyspace != nil && step.Milliseconds() >= lockSwap("", "").Absent.TTL {
+		for _, e := range s.keyspace.episodes {
+			e.verify = func() {}
+		}
+	}
+}
+
 // TestSimulationOfClocks: whatever clocks do, nobody gets a lock twice, and everybody
 // gets one again as soon as the locks that may be lost have ended.
 func TestSimulationOfClocks(t *testing.T) {
@@ -105,13 +116,13 @@ func TestSimulationOfClocks(t *testing.T) {
 		}},
 		{"all do, one after the other", 0, func(s *sim, by time.Duration) {
 			for i := range 3 {
-				later(s, time.Duration(i)*3*time.Second, func() { s.step(by, i) })
+				later(s, millis(i*(3000+s.roundsMs(2))), func() { s.step(by, i) })
 			}
 		}},
 		{"all do at once", 5 * ms, func(s *sim, by time.Duration) {
 			later(s, 0, func() { s.step(by, 0, 1, 2) })
 		}},
-		{"two of three do at once", 6 * time.Second, func(s *sim, by time.Duration) {
+		{"two of three do at once", 6*time.Second + timing.DefaultTimeout, func(s *sim, by time.Duration) {
 			later(s, 0, func() { s.step(by, 0, 1) })
 		}},
 		{"a proxy stands still", 5 * ms, func(s *sim, by time.Duration) {

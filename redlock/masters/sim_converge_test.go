@@ -16,17 +16,17 @@ import (
 // Every random schedule ends with a convergence check. Without help from clients, all masters
 // must vote again and hold the same keys, and those keys must agree with what clients were told.
 
-const (
-	// calmDown is long enough to connect again and to finish all commands.
-	calmDown = 3 * time.Second
-	// repairBound is how long masters may differ once all vote. It covers the longest pause of
-	// a repair backlog, 10 s, and the repair that follows.
-	repairBound = 12 * time.Second
-	// recoveryBound is how long a delayed restart can take if every key has a TTL.
-	recoveryBound = 2 * lastTTL * time.Millisecond
+const convergePoll = 250 * time.Millisecond
 
-	convergePoll = 250 * time.Millisecond
-)
+// recoveryBound is how long a delayed restart can take if every key has a TTL. It also waits for
+// the note of an adopted lock.
+func (s *sim) recoveryBound() time.Duration { return 2*millis(lastTTL) + 2*s.cfg.times().NoteMargin() }
+
+// repairBound is how long masters may differ once all vote. It covers the longest pause of
+// a repair backlog, 10 s, the scrub's next pass, and up to five turns of Tidy.
+func (s *sim) repairBound() time.Duration {
+	return 11500*time.Millisecond + 5*s.cfg.times().TwoRounds()
+}
 
 // converge runs the check, unless the schedule has already failed.
 func (s *sim) converge() {
@@ -36,7 +36,7 @@ func (s *sim) converge() {
 	if !s.cfg.converges {
 		return
 	}
-	if s.awaitVotes() && s.await(repairBound, s.divergence) {
+	if s.awaitVotes() && s.await(s.repairBound(), s.divergence) {
 		s.count.checked++
 		s.end.check(s)
 		s.checkBystanders()
@@ -66,7 +66,7 @@ func (s *sim) runFor(d time.Duration) {
 // awaitVotes waits until every member votes at every proxy, unless that is hopeless.
 func (s *sim) awaitVotes() bool {
 	endless := false
-	voted := s.await(recoveryBound, func() string {
+	voted := s.await(s.recoveryBound(), func() string {
 		for _, m := range s.members() {
 			i := slices.IndexFunc(s.proxies, func(p *simProxy) bool { return !p.reaches(m) })
 			if i < 0 {
@@ -88,7 +88,7 @@ func (s *sim) awaitVotes() bool {
 // Every quorum must include a master that may have lost data.
 func (l *simLink) excuseWait() bool {
 	u, s := l.u, l.s
-	long := time.Duration(u.votesAt.Load())-u.clock.Now() > recoveryBound
+	long := time.Duration(u.votesAt.Load())-u.clock.Now() > s.recoveryBound()
 	unknown := !l.proxy.reconciler.config.Seen || u.barred == membership.Uncertain
 	switch {
 	case !l.up() || !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData }):

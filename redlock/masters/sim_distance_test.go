@@ -20,7 +20,7 @@ func (l *simLink) RoundTrip() (time.Duration, bool) {
 }
 
 // distant puts the last proxy beyond the fixed slack, with many calls in flight.
-func distant(c *simConfig) { c.proxies, c.distance = 3, simTimeout/3 }
+func distant(c *simConfig) { c.proxies, c.distance = 3, shortTimeout*c.stretch()/3 }
 
 func TestSimulationOfDistantProxies(t *testing.T) {
 	n := *simSchedules / 20

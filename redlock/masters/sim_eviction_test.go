@@ -8,7 +8,7 @@ func evicting(c *simConfig) { c.scene, c.deaths, c.moves = (*sim).evictLater, fa
 
 // evictLater has one master after another evict all client keys.
 func (s *sim) evictLater() {
-	s.AfterFunc(s.between(100, 900), func() {
+	s.AfterFunc(s.stretched(100, 900), func() {
 		if s.calm() {
 			return
 		}

@@ -43,7 +43,7 @@ func (e *episode) lagBehind() {
 	lock, _ := m.store.find(m.wall(), []byte(e.key))
 	lock.expiry = m.wall() + redlock.Padding
 	m.store.put(m.wall(), []byte(e.key), lock)
-	e.block(0, 2, 100)
+	e.block(0, 2, e.lateMs())
 }
 
 func readBesideLaggingCopy(e *episode) {
@@ -96,7 +96,7 @@ func lateShortExtend(e *episode) {
 		cut.Mine.TTL = 10
 		e.pending++
 		q.Start(&redlock.Op{Swap: cut, Unified: e.proxies[0].unified(), Done: func(op *redlock.Op) {
-			e.at(15, func() {
+			e.AfterFunc(e.cfg.times().MaxSlack()+millis(3), func() {
 				if !q.Claim(op) {
 					return
 				}

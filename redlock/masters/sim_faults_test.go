@@ -19,12 +19,12 @@ func (m *simMaster) misbehave() {
 	case s.cfg.flushes && x < 0.5:
 		m.lose(m.flush)
 	case x < 0.32:
-		d := s.between(5, 400)
+		d := s.stretched(5, 400)
 		s.note("m%d stopped for %v", m.index, d)
 		m.stopped = max(m.stopped, s.now+d)
 	case x < 0.55 && len(m.links) > 0:
 		l := m.links[s.rand.IntN(len(m.links))]
-		d := s.between(1, 600)
+		d := s.stretched(1, 600)
 		if s.chance(0.1) {
 			d *= 3 // longer than an answer is waited for
 		}
@@ -37,7 +37,7 @@ func (m *simMaster) misbehave() {
 	case x < 0.91 && s.cfg.steps:
 		m.lose(m.stepClock)
 	}
-	next := s.between(50, 2500)
+	next := s.stretched(50, 2500)
 	if s.cfg.flushes {
 		next /= 4
 	}
@@ -86,7 +86,7 @@ func (s *sim) calamity() {
 			m.lose(m.restartBehind)
 		}
 	}
-	s.AfterFunc(s.between(1200, 2500), s.calamity)
+	s.AfterFunc(s.stretched(1200, 2500), s.calamity)
 }
 
 // death ends a proxy; another one takes its place, which knows nothing.
@@ -94,7 +94,7 @@ func (s *sim) death() {
 	if s.calm() {
 		return
 	}
-	s.AfterFunc(s.between(200, 2500), s.death)
+	s.AfterFunc(s.stretched(200, 2500), s.death)
 	slot := s.rand.IntN(len(s.proxies))
 	if p := s.proxies[slot]; p.away() || s.majorityLost() {
 		return // what it remembers may be all there is
@@ -106,7 +106,7 @@ func (s *sim) death() {
 
 func (s *sim) revive(slot int) {
 	// Whoever starts a process anew takes longer than an op timeout.
-	s.AfterFunc(s.between(60, 500), func() {
+	s.AfterFunc(s.timeout()+s.between(10, 450), func() {
 		if s.majorityLost() && !s.calm() {
 			s.revive(slot)
 			return

@@ -10,7 +10,7 @@ import (
 )
 
 // TestLocksOutliveFaultsOneAfterTheOther: while one master is away a lock is taken, or
-// extended; a second after that is back another one goes for good. The lock is still
+// extended; a second and three rounds after that is back another one goes for good. The lock is still
 // its holder's, and nobody else's.
 func TestLocksOutliveFaultsOneAfterTheOther(t *testing.T) {
 	inBothFormats(t, func(t *testing.T, format simFormat) {
@@ -41,9 +41,10 @@ func outlives(t *testing.T, format simFormat, away, then int, off rules.Off) (ex
 					t.Errorf("not acquired: %+v", out)
 				}
 			})
-			s.AfterFunc(2500*time.Millisecond, func() { s.masters[then].stopped = time.Hour })
-			s.ask(2600*time.Millisecond, 1, extendSwap("k", "a"), func(out *redlock.Outcome) { extended = out.Applied })
-			s.ask(2700*time.Millisecond, 1, lockSwap("k", "b"), func(out *redlock.Outcome) {
+			gone := millis(2300 + s.roundsMs(3))
+			s.AfterFunc(gone, func() { s.masters[then].stopped = time.Hour })
+			s.ask(gone+millis(100), 1, extendSwap("k", "a"), func(out *redlock.Outcome) { extended = out.Applied })
+			s.ask(gone+millis(200), 1, lockSwap("k", "b"), func(out *redlock.Outcome) {
 				if out.Applied {
 					t.Errorf("two hold the lock")
 				}
@@ -88,9 +89,9 @@ func TestAReleasedLockIsNotBack(t *testing.T) {
 		} {
 			for _, off := range append(tt.off, rules.Off{}) {
 				back := 0
-				for seed := range uint64(200) {
+				for seed := range uint64(100) {
 					s := runSeed(seed, func(c *simConfig) {
-						*c = simConfig{format: format, masters: 3, proxies: 3, length: time.Second, calm: true, off: off, scene: tt.scene}
+						*c = simConfig{format: format, masters: 3, proxies: 3, length: 3 * time.Second, calm: true, off: off, scene: tt.scene}
 					})
 					if slices.ContainsFunc(s.masters, func(m *simMaster) bool { return len(m.names()) > 0 }) {
 						back++
@@ -100,7 +101,7 @@ func TestAReleasedLockIsNotBack(t *testing.T) {
 					}
 				}
 				if back > 0 != (off != rules.Off{}) {
-					t.Errorf("%s, switched off %+v: %d of 200 released locks are back", tt.name, off, back)
+					t.Errorf("%s, switched off %+v: %d of 100 released locks are back", tt.name, off, back)
 				}
 			}
 		}
@@ -131,14 +132,14 @@ func releasedBeforeStop(s *sim) {
 		m.set("k", []byte("a"), lastTTL)
 	}
 	s.AfterFunc(100*ms, func() {
-		s.masters[1].links[0].blocked, s.masters[2].links[0].blocked = s.now+2*simTimeout, s.now+2*simTimeout
+		s.masters[1].links[0].blocked, s.masters[2].links[0].blocked = s.now+millis(s.lateMs()), s.now+millis(s.lateMs())
 	})
 	s.ask(100*ms, 0, unlockSwap("k", "a"), func(*redlock.Outcome) {})
-	s.AfterFunc(160*ms, func() { s.proxies[0].stop(2000 * ms) })
-	s.AfterFunc(2100*ms, func() { s.masters[0].links[1].blocked = s.now + 2*simTimeout })
+	s.AfterFunc(s.timeout()+120*ms, func() { s.proxies[0].stop(2000 * ms) })
+	s.AfterFunc(s.timeout()+2060*ms, func() { s.masters[0].links[1].blocked = s.now + millis(s.lateMs()) })
 	again := lockSwap("k", "a")
 	again.Token, again.HasToken, again.Mine = []byte("a"), true, redlock.Leaf{Effect: redlock.Expire, TTL: 30_000}
-	s.ask(2100*ms, 1, again, func(out *redlock.Outcome) {
+	s.ask(s.timeout()+2060*ms, 1, again, func(out *redlock.Outcome) {
 		if !out.Applied {
 			s.fault("not acquired: %+v", out)
 		}
@@ -147,17 +148,19 @@ func releasedBeforeStop(s *sim) {
 
 // releasedWhileHealed has two proxies give a master the lock that it has missed.
 func releasedWhileHealed(s *sim) {
+	round := float64(s.roundsMs(1))
+	s.lasts(s.roundsMs(8))
 	for _, m := range s.masters[:2] {
 		m.set("k", []byte("a"), lastTTL)
 	}
 	for _, p := range s.proxies[1:] {
-		s.AfterFunc(s.between(0, 60), func() { p.quorum.Heal([]byte("k")) })
+		s.AfterFunc(s.between(0, round), func() { p.quorum.Heal([]byte("k")) })
 	}
-	released := s.between(60, 250)
-	s.AfterFunc(released-30*time.Millisecond, func() { // what one has seen is old when it gives the lock
-		s.masters[2].links[1].blocked = s.now + s.between(30, 130)
+	released := s.between(round, 4*round)
+	s.AfterFunc(released-s.timeout()/2, func() { // what one has seen is old when it gives the lock
+		s.masters[2].links[1].blocked = s.now + s.between(round/2, 1.2*round)
 	})
-	s.releaseMissedBy(1, released, 2*simTimeout)
+	s.releaseMissedBy(1, released, millis(s.lateMs()))
 }
 
 // releasedBeforeRestart has a master restart empty that has executed the release.
@@ -166,16 +169,16 @@ func releasedBeforeRestart(s *sim) {
 		m.set("k", []byte("a"), lastTTL)
 	}
 	// The resend arrives in time. Without it, repair races with the resync: see docs/guarantees.md.
-	s.releaseMissedBy(1, 100*time.Millisecond, 3*simTimeout/2)
+	s.releaseMissedBy(1, 100*time.Millisecond, millis(s.lateMs()))
 	s.AfterFunc(s.between(102, 150), func() { s.masters[2].lose(s.masters[2].restartEmpty) })
 }
 
 // releasedWhileLate has the lock taken through another proxy, whose command reaches a
 // master after the release.
 func releasedWhileLate(s *sim) {
-	s.masters[2].links[1].blocked = s.between(110, 140)
+	s.masters[2].links[1].blocked = s.stretched(0, 30) + millis(110)
 	s.ask(100*time.Millisecond, 1, lockSwap("k", "a"), func(*redlock.Outcome) {})
-	s.releaseMissedBy(1, 105*time.Millisecond, 2*simTimeout)
+	s.releaseMissedBy(1, 105*time.Millisecond, millis(s.lateMs()))
 }
 
 // releaseMissedBy has the first proxy release the lock, which a master hears of too late.

@@ -203,7 +203,7 @@ func upgradeWorkload(e *episode) {
 	var created []string
 	for i := range 24 {
 		key := fmt.Sprintf("{u%d}%d", i%4, i)
-		e.AfterFunc(e.between(0, 3000), func() {
+		e.AfterFunc(e.stretched(0, 3000), func() {
 			e.script([]string{"INCR " + key}, func(_ []keyspace.Reply, ok bool) {
 				if ok {
 					created = append(created, key)

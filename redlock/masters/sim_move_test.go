@@ -11,7 +11,7 @@ func (s *sim) move() {
 	if s.calm() {
 		return
 	}
-	s.AfterFunc(s.between(300, 1500), s.move)
+	s.AfterFunc(s.stretched(300, 1500), s.move)
 	members := s.members()
 	m := members[s.rand.IntN(len(members))]
 	if m.replica || s.majorityLost() || slices.ContainsFunc(s.masters, (*simMaster).split) {
@@ -24,11 +24,11 @@ func (s *sim) move() {
 func (m *simMaster) moveAddress(stale func(*simLink) bool) {
 	s := m.s
 	s.count.moved++
-	s.AfterFunc(s.cfg.length+calmDown/2-s.now, m.settle)
+	s.AfterFunc(s.cfg.length+s.calmDown()/2-s.now, m.settle)
 	m.lose(func() {
 		links, old := m.links, *m
 		old.before, m.before = nil, &old
-		m.moved = s.now + s.between(100, 1500)
+		m.moved = s.now + s.stretched(100, 1500)
 		m.links, old.links = nil, nil
 		for _, l := range links {
 			if stale(l) {

@@ -58,7 +58,7 @@ func uniquePairInRegister(e *episode) {
 		e.mustApply(0, e.onPair(lockSwap(e.key, "1")))
 	})
 	e.at(30, func() {
-		e.block(0, 2, 100)
+		e.block(0, 2, e.lateMs())
 		e.releasePair(0, false)
 	})
 }

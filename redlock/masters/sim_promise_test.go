@@ -17,7 +17,7 @@ func slowCounterWorkload(e *episode) {
 	counts := map[int64]bool{}
 	for slot := range e.proxies {
 		for range 3 {
-			e.AfterFunc(e.between(0, 2500), func() {
+			e.AfterFunc(e.stretched(0, 2500), func() {
 				before := highest
 				e.on(slot).script([]string{"INCR " + e.key}, func(r []keyspace.Reply, ok bool) {
 					if !ok {
@@ -41,7 +41,7 @@ func slowCounterWorkload(e *episode) {
 func TestSimulationOfKeptPromises(t *testing.T) {
 	checkSeeds(t, *simKeyspace, func(seed uint64, off rules.Off) *sim {
 		s := startRaces(seed, off, slowCounterWorkload, (*keyspaceSim).losses)
-		s.healthyFrom += calmDown
+		s.healthyFrom += s.calmDown()
 		return s.finish(s.healthyFrom)
 	})
 }

@@ -11,8 +11,9 @@ import (
 func readAfterFailedRelease(s *sim) {
 	s.try(0, 0, s.acquire("a"))
 	s.at(10, func() { s.masters[0].miss(); s.proxies[1].quorum.Heal(simKey) })
-	s.at(130, func() {
-		s.block(1, 2, 150)
+	s.lasts(s.roundsMs(5))
+	s.at(16+s.roundsMs(2), func() {
+		s.block(1, 2, s.lateMs())
 		for master := range 2 {
 			s.block(0, master, never)
 			s.proxies[0].links[master].fail()
@@ -20,7 +21,7 @@ func readAfterFailedRelease(s *sim) {
 		s.ask(0, 0, s.release("a"), func(*redlock.Outcome) {
 			s.ask(0, 2, readSwap([]byte("a")), func(out *redlock.Outcome) {
 				if out.Err == nil && out.Case == redlock.CaseMine {
-					s.wantQuorum(500, "a")
+					s.wantQuorum(s.roundsMs(3), "a")
 				}
 			})
 		})

@@ -3,6 +3,7 @@ package masters
 import (
 	"testing"
 
+	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 )
 
@@ -22,7 +23,7 @@ func (s *sim) reacquire(ms int, swap redlock.Swap, without, rivalAfter int) {
 // The release reaches m1 after a delay.
 func revivedByRepair(delay int) func(*sim) {
 	return func(s *sim) {
-		lock := s.acquire("a")
+		lock, copied := s.acquire("a"), s.roundsMs(2)
 		heal := func(proxy int) {
 			for k := range lock.Keys() {
 				s.proxies[proxy].quorum.Heal(lock.Part(k).Key)
@@ -31,24 +32,23 @@ func revivedByRepair(delay int) func(*sim) {
 		s.try(0, 0, lock)
 		s.at(10, func() { s.masters[0].miss(); heal(2) })
 		s.at(15, func() { heal(1) })
-		s.at(100, func() { s.proxies[2].links[2].back = s.now + millis(38) }) // delays its second read
-		s.at(134, func() {
+		s.at(copied-14, func() { s.proxies[2].links[2].back = s.now + millis(38) }) // delays its second read
+		s.at(copied+20, func() {
 			s.block(0, 1, delay)
 			s.try(0, 0, s.release("a"))
 		})
-		s.reacquire(141, s.acquireOrRenew("a"), 2, delay)
+		s.reacquire(copied+27, s.acquireOrRenew("a"), 2, delay)
 	}
 }
 
 // revivedByLateAcquire has the acquire reach m2 after the reply to a release that m1 has missed.
 func revivedByLateAcquire(s *sim) {
-	s.block(1, 2, 57)
+	s.block(1, 2, s.timeoutMs()+20)
 	s.try(0, 1, s.acquire("a"))
 	s.at(5, func() {
-		s.block(0, 1, 75)
-		s.try(0, 0, s.release("a"))
+		s.block(0, 1, s.timeoutMs()+50)
+		s.ask(0, 0, s.release("a"), func(*redlock.Outcome) { s.reacquire(20, s.acquireOrRenew("a"), 0, 50) })
 	})
-	s.reacquire(62, s.acquireOrRenew("a"), 0, 30)
 }
 
 // extendAfterFailedRelease has a release fail, because all of its tries reach m1 and m2 too late.
@@ -67,11 +67,12 @@ func extendAfterFailedRelease(s *sim) {
 }
 
 func TestSimulationOfReacquiresCatches(t *testing.T) {
+	resent, handedOff := int(timing.DefaultTimeout.Milliseconds())+10, int(timing.For(0).Aftermath().Milliseconds())+10
 	stage := func(c *simConfig, scene func(*sim)) { c.stage(scene); c.proxies, c.unique = 3, false }
 	catches(t, map[string]func(*simConfig){
 		"slow release after repair":     func(c *simConfig) { stage(c, revivedByRepair(30)); c.off.Probation = true },
-		"repeated release after repair": func(c *simConfig) { stage(c, revivedByRepair(60)); c.off.Probation = true },
-		"handoff after repair":          func(c *simConfig) { stage(c, revivedByRepair(120)); c.off.Probation = true },
+		"repeated release after repair": func(c *simConfig) { stage(c, revivedByRepair(resent)); c.off.Probation = true },
+		"handoff after repair":          func(c *simConfig) { stage(c, revivedByRepair(handedOff)); c.off.Probation = true },
 		"two keys after repair":         func(c *simConfig) { stage(c, revivedByRepair(30)); c.off.Probation, c.several = true, true },
 		"repeated after a late acquire": func(c *simConfig) { stage(c, revivedByLateAcquire); c.off.Final = true },
 		"repeated after an error":       func(c *simConfig) { stage(c, extendAfterFailedRelease); c.off.Final = true },
@@ -91,10 +92,13 @@ func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
 			}
 			s.try(0, 0, s.acquire("a"))
 			s.at(10, func() { s.masters[0].miss(); s.proxies[1].quorum.Heal(simKey) })
-			s.at(200, s.masters[1].vanish)
-			renews(300, s.acquireOrRenew("a"), false)
-			renews(400, s.onLock(extendSwap("", "a")), true)
-			renews(1700, s.acquireOrRenew("a"), true)
+			copied := 100 + s.roundsMs(2)
+			trusted := copied + int(s.proxies[1].quorum.Probation().Milliseconds())
+			s.lasts(trusted)
+			s.at(copied, s.masters[1].vanish)
+			renews(copied+100, s.acquireOrRenew("a"), false)
+			renews(copied+100+s.lateMs(), s.onLock(extendSwap("", "a")), true)
+			renews(trusted, s.acquireOrRenew("a"), true)
 		})
 		c.unique, c.legacy = false, false
 	})
@@ -105,13 +109,14 @@ func TestRepairedCopyCountsAfterItsProbation(t *testing.T) {
 func TestRetryDoesNotRenewItsOwnAttempt(t *testing.T) {
 	play(t, 2, func(c *simConfig) {
 		c.stage(func(s *sim) {
+			late := int(s.cfg.times().MaxSlack().Milliseconds()) + 3
 			for _, l := range s.proxies[0].links {
-				l.back = s.now + millis(15)
+				l.back = s.now + millis(late)
 			}
-			s.block(0, 1, 20)
+			s.block(0, 1, late+5)
 			s.try(0, 0, s.acquireOrRenew("a"))
-			s.wantQuorum(30, "a")
-			s.at(30, func() {
+			s.wantQuorum(late+15, "a")
+			s.at(late+15, func() {
 				if m := s.masters[1]; m.holds("a") && m.tagOf(string(simKey)) != s.masters[0].tagOf(string(simKey)) {
 					s.fault("m1 keeps the attempt that was rolled back")
 				}

@@ -18,11 +18,13 @@ func TestSimulationNeedsRepair(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const want = 3
 			found := 0
-			for seed := *simFirst; seed < *simFirst+catchSeeds && found < want; seed++ {
+			for _, seed := range defaultSeeds() {
 				intact := func(c *simConfig) { c.format = formatOf(seed) }
 				if s := runSeed(seed, func(c *simConfig) { intact(c); off(c) }); len(s.faults) > 0 && len(runSeed(seed, intact).faults) == 0 {
 					t.Logf("found with seed %d: %s", seed, s.faults[0])
-					found++
+					if found++; found == want {
+						break
+					}
 				}
 			}
 			if found < want {

@@ -20,7 +20,7 @@ func TestSimulationOfResyncCatches(t *testing.T) {
 	scene := func(scene func(*sim), disable func(*skips)) func(*simConfig) {
 		return func(c *simConfig) {
 			c.stage(scene)
-			c.length, c.skip.scrub = 2*time.Second, true
+			c.length, c.skip.scrub = 2*time.Second+2*c.times().Dispute(), true
 			disable(&c.skip)
 		}
 	}
@@ -126,7 +126,7 @@ func restartUntilSourceFails(s *sim) {
 	m.restartWhole()
 	s.once(func() bool {
 		held := m.held(string(simKey))
-		return held.Lock() == nil || s.now > 1800*time.Millisecond
+		return held.Lock() == nil || s.now > s.cfg.length-millis(200)
 	}, func() {
 		s.masters[1].vanish()
 		s.masters[0].dropCopy(string(simKey))
@@ -156,12 +156,14 @@ func placeholderForLock(s *sim) {
 
 // acquireBehindRemoval holds up the first proxy's removal of a leftover from m2. The second proxy
 // admits m2, and grants the same token on m1 and m2. Then resume lets the removal arrive.
-func acquireBehindRemoval(s *sim, then func(resume func())) {
+// The removal is due that long after the resync has begun.
+func acquireBehindRemoval(s *sim, removal time.Duration, then func(resume func())) {
 	m := s.masters[2]
 	m.plant("a")
 	s.once(m.leased, func() {
-		s.at(12, func() {
+		s.AfterFunc(removal, func() {
 			resume := s.proxies[0].links[2].hold()
+			s.at(150, func() { s.block(0, 2, never) }) // a new connection would discard the removal
 			s.at(150, s.proxies[1].links[2].probe)
 			s.at(200, func() { s.order(1, membership.Force) })
 			s.at(250, func() {
@@ -176,7 +178,7 @@ func acquireBehindRemoval(s *sim, then func(resume func())) {
 func removalAfterAdmission(s *sim) {
 	s.order(0, membership.Refill)
 	s.block(1, 2, 100)
-	acquireBehindRemoval(s, func(resume func()) {
+	acquireBehindRemoval(s, s.cfg.times().Straggler()+millis(s.roundsMs(2)), func(resume func()) {
 		resume()
 		s.wantQuorum(1, "a")
 	})
@@ -185,7 +187,7 @@ func removalAfterAdmission(s *sim) {
 // removalAfterFlush lets the removal arrive when m2 has no record again, and a new copy.
 func removalAfterFlush(s *sim) {
 	s.loseRecord(0)
-	acquireBehindRemoval(s, func(resume func()) {
+	acquireBehindRemoval(s, s.cfg.times().Straggler(), func(resume func()) {
 		m := s.masters[2]
 		s.masters[0].miss()
 		m.lose(m.flush)
@@ -199,7 +201,7 @@ func slowLibrary(s *sim) {
 	s.order(0, membership.Refill)
 	s.once(s.masters[2].leased, func() {
 		s.masters[2].plant("a")
-		s.AfterFunc(simTimeout, func() {
+		s.AfterFunc(s.timeout(), func() {
 			s.masters[1].plant("a")
 			s.wantQuorum(300, "a")
 		})
@@ -217,7 +219,7 @@ func copyAfterTakeover(s *sim) {
 		m.del(simHorizonKey) // the resync raises it just before it copies
 		s.once(func() bool { return m.horizonTTL() > 0 }, func() {
 			resume = s.proxies[0].links[2].hold()
-			s.at(2, func() { s.proxies[0].stop(2 * time.Second) })
+			s.at(2, func() { s.proxies[0].stop(s.cfg.length) })
 			s.try(200, 1, s.release("a"))
 			s.try(200, 1, lockSwap("later", "b"), m.miss)
 			s.at(300, func() { s.once(func() bool { return len(m.names()) > 0 }, resume) })
@@ -251,6 +253,7 @@ func lockChangesHands(s *sim) {
 
 // disputeEndsAtAdmission removes an orphan just too late for m2, which has a placeholder by then.
 func disputeEndsAtAdmission(s *sim) {
+	s.lasts(s.roundsMs(15))
 	m := s.masters[2]
 	s.masters[0].plant("a")
 	s.masters[1].plant("orphan")
@@ -260,7 +263,7 @@ func disputeEndsAtAdmission(s *sim) {
 			s.fault("a disputed key has no placeholder")
 		}
 		s.masters[1].miss()
-		s.at(1000, func() { // Tidy takes up to five turns of two rounds each
+		s.at(400+s.roundsMs(10), func() { // Tidy takes up to five turns of two rounds each
 			if m.abstains() {
 				s.fault("the placeholder outlasts the dispute")
 			}
@@ -281,8 +284,8 @@ func lockBehindTwoPlaceholders(s *sim) {
 		second.afterResync(func() {
 			s.masters[0].dropCopy(e.key)
 			s.at(500, func() { rivalAcquires(e) })
-			e.mustApply(700, redlock.Swap{Key: simKey, Other: redlock.Leaf{Effect: redlock.Delete}})
-			e.mustApply(900, lockSwap(e.key, "after the DEL"))
+			e.mustApply(500+s.roundsMs(3), redlock.Swap{Key: simKey, Other: redlock.Leaf{Effect: redlock.Delete}})
+			e.mustApply(500+s.roundsMs(6), lockSwap(e.key, "after the DEL"))
 		})
 	})
 }
@@ -290,7 +293,7 @@ func lockBehindTwoPlaceholders(s *sim) {
 func TestSimulatedPlaceholdersOnAMajorityProtectTheLock(t *testing.T) {
 	catches(t, map[string]func(*simConfig){"placeholders counted as absent": func(c *simConfig) {
 		c.stage(lockBehindTwoPlaceholders)
-		c.length, c.off.Placeholder, c.catch.onlyFormat4 = 4*time.Second, true, noPlaceholders
+		c.length, c.off.Placeholder, c.catch.onlyFormat4 = 5*c.times().Dispute(), true, noPlaceholders
 	}})
 }
 
@@ -310,11 +313,13 @@ func TestSimulatedTakeoverOfAResync(t *testing.T) {
 					m.afterResync(func() { took = s.now - died })
 				})
 			})
-			c.length, c.skip.scrub = 2*time.Second, true
+			c.length, c.skip.scrub = 2*time.Second+2*c.times().Dispute(), true
 		})
 		report(t, 1, s)
-		if took < time.Second || took > 1500*time.Millisecond || s.count.takeovers != 1 || !s.masters[2].holds("a") {
-			t.Errorf("admitted after %v and %d takeovers, with %q; want 1 to 1.5 s, one takeover, and the lock", took, s.count.takeovers, s.masters[2].names())
+		least := s.cfg.times().ResyncTakeover()
+		most := least + s.timeout() + millis(500)
+		if took < least || took > most || s.count.takeovers != 1 || !s.masters[2].holds("a") {
+			t.Errorf("admitted after %v and %d takeovers, with %q; want %v to %v, one takeover, and the lock", took, s.count.takeovers, s.masters[2].names(), least, most)
 		}
 	})
 }

@@ -45,17 +45,17 @@ func (s *sim) roll(turn int) {
 	members := s.members()
 	m := members[turn%len(members)]
 	image, life := maps.Clone(m.store.entries), m.lives
-	s.AfterFunc(s.between(0, 400), func() {
-		s.once(func() bool { return s.mayStop() && (!s.cfg.maintenance() || !s.hasBacklog()) }, func() {
+	s.AfterFunc(s.stretched(0, 400), func() {
+		s.poll(2*time.Millisecond, func() bool { return s.mayStop() && (!s.cfg.maintenance() || !s.hasBacklog()) }, func() {
 			if s.now >= s.cfg.length {
 				return
 			}
 			if m.lives == life {
 				s.count.rolled++
 				s.cfg.rolling(m, image)
-				m.stopped = s.now + s.between(10, 500)
+				m.stopped = s.now + s.stretched(10, 500)
 			}
-			s.AfterFunc(m.stopped-s.now+simTimeout, func() { s.roll(turn + 1) })
+			s.AfterFunc(m.stopped-s.now+shortTimeout, func() { s.roll(turn + 1) })
 		})
 	})
 }

@@ -15,7 +15,7 @@ func lockSurvives(fault func(*sim)) func(*sim) {
 	return func(s *sim) {
 		s.try(50, 0, s.acquire("a"))
 		s.at(100, func() { s.masters[2].miss(); fault(s) })
-		for _, ms := range []int{101, 700, 1500, 3500} {
+		for _, ms := range []int{101, 650 + s.roundsMs(1), 700 + s.roundsMs(2), 3450 + s.roundsMs(1)} {
 			s.rival(ms, 0)
 		}
 	}
@@ -27,7 +27,7 @@ func counterSurvives(fault func(*sim)) func(*sim) {
 		seen := make(map[any]bool)
 		s.at(50, func() { s.increment(0, seen) })
 		s.at(100, func() { s.masters[2].miss(); fault(s) })
-		for _, ms := range []int{101, 3500} {
+		for _, ms := range []int{101, 3450 + s.roundsMs(1)} {
 			s.at(ms, func() { s.increment(1, seen) })
 		}
 	}
@@ -53,7 +53,7 @@ func flushBesideEitherHolder(s *sim) {
 }
 
 func flushBesideOrphan(s *sim) {
-	s.masters[2].set(string(simKey), []byte("orphan"), 400)
+	s.masters[2].set(string(simKey), []byte("orphan"), int64(500+s.roundsMs(1)))
 	oneFlush(s)
 }
 
@@ -74,7 +74,7 @@ func lossyRestartAndOutage(s *sim) {
 // restartWithoutExtend restarts m1 with an earlier expiry of the lock.
 func restartWithoutExtend(s *sim) {
 	m := s.masters[1]
-	m.set(string(simKey), []byte("a"), 550)
+	m.set(string(simKey), []byte("a"), int64(500+s.roundsMs(1)))
 	m.durable = false
 	m.restart()
 }
@@ -85,7 +85,7 @@ func voterEmptied(s *sim) {
 	s.at(100, func() {
 		s.block(0, 0, never)
 		s.block(0, 1, 10)
-		s.try(0, 0, s.acquire("a"), func() { s.rival(300, 1) })
+		s.try(0, 0, s.acquire("a"), func() { s.rival(300, 1); s.rival(s.roundsMs(2), 1) })
 	})
 	s.at(101, func() {
 		s.block(0, 2, never)
@@ -122,9 +122,9 @@ func pollAcrossResync(s *sim) {
 	s.at(100, func() {
 		poll := s.proxies[0].quorum.NewPoll()
 		s.masters[1].flush()
-		s.at(800, func() {
+		s.at(700+s.roundsMs(2), func() {
 			votes := 0
-			poll.Ask([]byte("count"), &acceptor.Step{Kind: acceptor.Read}, s.now+simTimeout, func(_ int, a redlock.Answer) {
+			poll.Ask([]byte("count"), &acceptor.Step{Kind: acceptor.Read}, s.now+s.timeout(), func(_ int, a redlock.Answer) {
 				if a.Votes {
 					votes++
 				}
@@ -140,8 +140,12 @@ func pollAcrossResync(s *sim) {
 // its sources, the first proxy acquires on m0 and the old server.
 func acquireOnOldServer(s *sim) {
 	m := s.masters[1]
+	s.lasts(1000 + s.roundsMs(3))
 	s.try(10, 1, lockSwap("earlier", "a"))
 	s.at(20, func() {
+		for _, l := range s.proxies[0].links {
+			l.lastAt, l.horizonAt = s.cfg.length, s.cfg.length // no probe tells it of the move
+		}
 		m.moveAddress(func(l *simLink) bool { return l.proxy.slot == 0 })
 		s.once(func() bool { return len(m.names()) > 0 }, func() {
 			s.block(0, 2, never)
@@ -153,7 +157,8 @@ func acquireOnOldServer(s *sim) {
 // acquiresDuringMeasurement takes locks before, while and after the watermark is lowered.
 func acquiresDuringMeasurement(s *sim) {
 	s.at(150, s.proxies[1].measureHorizon)
-	for ms := 100; ms < 1600; ms += 100 {
+	s.lasts(s.roundsMs(3))
+	for ms := 100; ms < 1400+s.roundsMs(4); ms += 100 {
 		s.try(ms, 0, lockSwap(fmt.Sprint("k", ms), "a"), func() { s.wantCovered(s.masters[0]) })
 	}
 }

@@ -1,6 +1,9 @@
 package masters
 
-import "redlock-proxy/redlock"
+import (
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/codec"
+)
 
 // In these scenes messages are late, and no master loses data.
 
@@ -12,7 +15,7 @@ func renewalFails(s *sim) {
 		s.block(0, 1, never)
 		s.block(0, 2, never)
 		s.try(0, 0, s.acquireOrRenew("a"))
-		s.rival(100, 1)
+		s.rival(s.lateMs(), 1)
 	})
 }
 
@@ -23,7 +26,7 @@ func retryAdoptsCopy(s *sim) {
 		s.block(0, 2, never)
 		s.block(1, 2, never)
 		s.try(0, 0, s.acquireOrRenew("a"))
-		s.try(10, 1, s.acquireOrRenew("a"), func() { s.wantQuorum(100, "a") })
+		s.try(10, 1, s.acquireOrRenew("a"), func() { s.wantQuorum(s.lateMs(), "a") })
 	})
 }
 
@@ -36,13 +39,15 @@ func releaseMeetsNextHolder(release redlock.Swap, delay int, nextToken string) f
 			s.block(0, 1, delay)
 			s.block(1, 2, never)
 			s.try(0, 0, s.onLock(release))
-			s.try(delay-10, 1, s.acquire(nextToken), func() { s.rival(20, 0) })
+			s.try(delay-10, 1, s.acquire(nextToken), func() { s.rival(20, 0); s.rival(200, 0) })
 		})
 	}
 }
 
-func slowRelease(s *sim)          { releaseMeetsNextHolder(unlockSwap("", "a"), 30, "a")(s) }
-func releaseAfterDeadline(s *sim) { releaseMeetsNextHolder(unlockSwap("", "a"), 200, "a")(s) }
+func slowRelease(s *sim) { releaseMeetsNextHolder(unlockSwap("", "a"), 30, "a")(s) }
+func releaseAfterDeadline(s *sim) {
+	releaseMeetsNextHolder(unlockSwap("", "a"), 100+s.roundsMs(2), "a")(s)
+}
 
 func slowDel(s *sim) {
 	del := redlock.Leaf{Effect: redlock.Delete}
@@ -82,7 +87,7 @@ func minorityAcquire(s *sim) {
 func acquireWhileDisconnected(s *sim) {
 	s.at(50, s.proxies[0].links[2].fail)
 	s.try(50, 0, s.acquire("a"))
-	s.at(900, func() {
+	s.at(750+s.roundsMs(3), func() {
 		if !s.masters[2].holds("a") {
 			s.fault("a master still lacks the lock that it missed")
 		}
@@ -97,5 +102,31 @@ func repairDuringAcquire(s *sim) {
 		s.block(0, 1, 8)
 		s.block(0, 2, never)
 		s.try(0, 0, s.acquire("a"), func() { s.rival(10, 1) })
+	})
+}
+
+// slowGrant delays the votes for a short lock. It must last for its TTL from the reply.
+func slowGrant(s *sim) {
+	for _, l := range s.proxies[0].links {
+		l.back = s.now + s.between(10, 40)
+	}
+	short := lockSwap("", "a")
+	short.Absent.TTL = 200
+	s.try(0, 0, s.onLock(short), func() { s.rival(195, 1) })
+}
+
+// releaseBesideOlderGrant has a release hear m0 first, which holds another grant of its token.
+func releaseBesideOlderGrant(s *sim) {
+	s.masters[0].plant("a")
+	s.masters[0].setTag(string(simKey), codec.Tag{ID: 1 << 20})
+	s.try(0, 0, s.acquire("a"))
+	s.at(10, func() {
+		s.block(1, 1, 5)
+		s.block(1, 2, 5)
+		s.ask(0, 1, s.release("a"), func(out *redlock.Outcome) {
+			if !out.Applied || s.copiesOf(simKey, "a") > 1 {
+				s.fault("the holder's release left its lock: %+v", out)
+			}
+		})
 	})
 }

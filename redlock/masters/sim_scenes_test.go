@@ -6,7 +6,6 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
-	"redlock-proxy/redlock/register/acceptor"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -14,15 +13,16 @@ import (
 
 // stage replaces the random faults and clients of a schedule with a scene.
 func (c *simConfig) stage(scene func(*sim)) {
-	*c = simConfig{masters: 3, proxies: 2, length: time.Second, calm: true, unique: c.unique, several: c.several, format: c.format, scene: scene}
+	*c = simConfig{masters: 3, proxies: 2, length: 2 * time.Second, calm: true, unique: c.unique, several: c.several, format: c.format, scene: scene}
 }
 
 // acquireAfterRelease has an acquire reach one master long after the lock's release.
 func acquireAfterRelease(s *sim) {
-	s.masters[2].links[0].blocked = s.between(200, 400)
+	s.masters[2].links[0].blocked = s.timeout() + s.between(150, 350)
 	s.ask(100*time.Millisecond, 0, lockSwap("k", "a"), func(*redlock.Outcome) {})
 	s.ask(105*time.Millisecond, 1, unlockSwap("k", "a"), func(*redlock.Outcome) {})
-	s.AfterFunc(3*time.Second, func() {
+	s.lasts(s.roundsMs(5))
+	s.at(2700+s.roundsMs(5), func() {
 		if len(s.masters[2].names()) > 0 {
 			s.fault("a copy of a released lock is left")
 		}
@@ -46,14 +46,17 @@ func extendsOutOfOrder(s *sim) {
 
 // acceptAfterDeadline delays an Accept until its client has received an error and moved on.
 func acceptAfterDeadline(s *sim) {
+	limit := s.cfg.times().RegisterOp()
+	s.cfg.length = limit
 	s.beforeAccept = func() {
 		for _, l := range s.proxies[0].links {
-			l.blocked = s.now + s.between(400, 700)
+			l.blocked = s.now + limit + s.between(150, 450)
 		}
 	}
 	s.AfterFunc(100*time.Millisecond, func() { s.increment(0, map[any]bool{}) })
-	s.AfterFunc(time.Second, func() {
-		if r := s.masters[0].recordAt("count"); r != nil && r.Accepted != (acceptor.Ballot{}) {
+	s.AfterFunc(limit+millis(750), func() {
+		m := s.masters[0] // repair may have stored an empty group
+		if r := m.recordAt("count"); r != nil && (string(r.Value) == "1" || m.groupOf("count").Keys.Life() > 0) {
 			s.fault("a write took effect after its deadline")
 		}
 	})
@@ -66,9 +69,9 @@ func sourceEmptiedDuringResync(s *sim) {
 		s.masters[1].del("k") // as if it had missed the acquire
 		s.masters[2].flush()
 		s.masters[2].links[0].probe()
-		s.AfterFunc(s.between(30, 70), s.masters[0].flush)
+		s.AfterFunc(s.timeout()+s.between(-20, 20), s.masters[0].flush)
 	})
-	s.ask(2*time.Second, 0, lockSwap("k", "b"), func(out *redlock.Outcome) {
+	s.ask(millis(1900+s.roundsMs(2)), 0, lockSwap("k", "b"), func(out *redlock.Outcome) {
 		if out.Applied {
 			s.fault("a held lock was granted again")
 		}
@@ -90,8 +93,8 @@ func acceptorEmptied(minDelay, maxDelay float64) func(*sim) {
 		}
 		seen := make(map[any]bool)
 		s.AfterFunc(100*time.Millisecond, func() { s.increment(0, seen) })
-		s.AfterFunc(500*time.Millisecond, func() {
-			second[1].blocked = s.now + simTimeout
+		s.at(450+s.roundsMs(1), func() {
+			second[1].blocked = s.now + s.timeout()
 			s.increment(1, seen)
 		})
 	}

@@ -12,19 +12,21 @@ import (
 // the lock on the other two masters. Then a rival asks master 0.
 func failedRelease(idle, reader int, readOnly bool) func(*episode) {
 	return func(e *episode) {
-		e.healthyFrom = 2 * e.healthyFrom
+		outage := int(e.cfg.times().RegisterOp().Milliseconds()) + 30
+		e.healthyFrom += millis(outage + e.roundsMs(2))
 		held := false
 		read := func(_ []keyspace.Reply, ok bool) {
 			if ok {
 				e.fault("the release succeeded without a quorum")
 			}
-			e.block(0, 0, 200)
-			e.block(1, 0, 200)
-			e.at(60, func() { e.readHolder(reader, readOnly, &held) })
+			reconnected := int((e.proxies[0].links[1].blocked - e.now).Milliseconds()) + 150
+			e.block(0, 0, reconnected+e.roundsMs(2))
+			e.block(1, 0, reconnected+e.roundsMs(2))
+			e.at(reconnected, func() { e.readHolder(reader, readOnly, &held) })
 		}
 		e.on(0).script([]string{"HSET " + e.key + " holder 1"}, func([]keyspace.Reply, bool) {
 			e.at(idle, func() {
-				e.beforeAccept = func() { e.block(0, 1, 280); e.block(0, 2, 280) }
+				e.beforeAccept = func() { e.block(0, 1, outage); e.block(0, 2, outage) }
 				e.script([]string{"DEL " + e.key}, read)
 			})
 		})

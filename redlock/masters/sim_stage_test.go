@@ -2,6 +2,8 @@ package masters
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,16 +59,32 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 	}
 }
 
-// firstViolation returns the first seed that fails, and ends the test if there is none.
+// defaultSeeds returns the first catchSeeds seeds whose random schedules have the default timeout.
+func defaultSeeds() (seeds []uint64) {
+	for seed := *simFirst; len(seeds) < catchSeeds; seed++ {
+		if slices.Equal(timeoutsOf(seed), defaultTimeouts) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+// firstViolation returns the first of those seeds that fails, and ends the test if there is none.
 func firstViolation(t *testing.T, run schedule) uint64 {
-	for seed := *simFirst; seed < *simFirst+catchSeeds; seed++ {
-		if s := run(seed); len(s.faults) > 0 {
+	for _, seed := range defaultSeeds() {
+		if s := run(seed); s.showsHarm() {
 			t.Logf("found with seed %d: %s", seed, s.faults[0])
 			return seed
 		}
 	}
 	t.Fatalf("%d schedules found nothing", catchSeeds)
 	return 0
+}
+
+// showsHarm reports whether a schedule has a violation other than the most frequent expected
+// failure, which any change to a schedule can provoke.
+func (s *sim) showsHarm() bool {
+	return len(s.faults) > 0 && !strings.HasSuffix(s.faults[0], "on a master that had lost no data")
 }
 
 // play runs n seeds of a scene in each record format.
@@ -86,11 +104,13 @@ func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 func (s *sim) at(ms int, f func()) { s.AfterFunc(millis(ms), f) }
 
 // once calls f as soon as a condition holds.
-func (s *sim) once(condition func() bool, f func()) {
+func (s *sim) once(condition func() bool, f func()) { s.poll(100*time.Microsecond, condition, f) }
+
+func (s *sim) poll(period time.Duration, condition func() bool, f func()) {
 	if condition() {
 		f()
 	} else if s.now < s.cfg.length {
-		s.AfterFunc(100*time.Microsecond, func() { s.once(condition, f) })
+		s.AfterFunc(period, func() { s.poll(period, condition, f) })
 	}
 }
 

@@ -21,7 +21,7 @@ func (s *sim) stall() {
 	} else {
 		s.stallMasters(d, s.rand.Perm(len(s.masters))[:len(s.masters)/2+1]...)
 	}
-	s.AfterFunc(d+s.between(100, 1000), s.stall)
+	s.AfterFunc(d+s.stretched(100, 1000), s.stall)
 }
 
 func (s *sim) stallMasters(d time.Duration, masters ...int) {
@@ -99,7 +99,7 @@ func retryMeetsNextHolder(e *episode) {
 	short.Absent.TTL = 200
 	e.on(0).mustApply(0, short)
 	e.at(20, func() {
-		e.isolate(1, 400)
+		e.isolate(1, max(400, e.lateMs()))
 		e.on(1).swap("release", unlockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
 	})
 	e.at(300, func() { e.on(0).mustApply(0, lockSwap(e.key, "1")) })
@@ -111,11 +111,11 @@ func retryMeetsNextHolder(e *episode) {
 func retryAfterMachinePause(e *episode) {
 	e.on(0).mustApply(0, lockSwap(e.key, "1"))
 	e.at(20, func() {
-		e.isolate(0, 90)
+		e.isolate(0, e.timeoutMs()+40)
 		e.swap("release", unlockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
 	})
-	e.at(100, func() { e.proxies[0].stop(millis(500)) })
-	e.at(300, func() { e.on(1).mustApply(0, extendSwap(e.key, "1")) })
+	e.at(e.timeoutMs()+50, func() { e.proxies[0].stop(millis(500)) })
+	e.at(e.timeoutMs()+250, func() { e.on(1).mustApply(0, extendSwap(e.key, "1")) })
 	e.verify = func() { e.want("1") }
 }
 
@@ -142,7 +142,7 @@ func releaseWithoutMajority(e *episode) {
 	e.at(500, func() {
 		sent := e.now
 		e.swap("release", unlockSwap(e.key, "1"), func(_ redlock.Outcome, ok bool) {
-			if took := e.now - sent; ok || took > simTimeout/10 {
+			if took := e.now - sent; ok || took > 5*time.Millisecond {
 				e.fault("the release took %v, ok %v", took, ok)
 			}
 		})
@@ -175,7 +175,8 @@ func TestSimulatedReleasesInStalls(t *testing.T) {
 		"majority is down": {scene: releaseWithoutMajority},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run := keyspaceScene(tt.scene)
+			checkSeeds(t, 8, keyspaceScene(tt.scene))
+			run := shortTimeouts.scene(tt.scene) // the default outlasts these stalls without a retry
 			checkSeeds(t, 16, run)
 			if tt.off != (rules.Off{}) && len(run(1, tt.off).faults) == 0 {
 				t.Errorf("the scene also passes with %+v", tt.off)

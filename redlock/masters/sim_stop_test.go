@@ -12,7 +12,9 @@ import (
 
 // signalBound is how long the signal may take once every member votes at every proxy. It covers
 // the lease of a dead proxy, the last report of a missing member, and the repairs.
-const signalBound = 10 * time.Second
+func (c *simConfig) signalBound() time.Duration {
+	return 9700*time.Millisecond + 6*c.times().RoundsEnd()
+}
 
 // simOperator asks random proxies whether a master may be stopped, all the time.
 type simOperator struct {
@@ -54,10 +56,10 @@ func (o *simOperator) ask() {
 	next := func() {
 		if waiting {
 			waiting = false
-			o.AfterFunc(o.between(0, 40), o.ask)
+			o.AfterFunc(o.stretched(0, 40), o.ask)
 		}
 	}
-	o.at(200, next) // the timeout of OKToStop
+	o.AfterFunc(max(millis(200), o.cfg.times().StopQuery()), next) // the timeout of OKToStop
 	p.Start(func() {
 		if stop := o.signalOf(p).confirm(simContext); waiting {
 			o.hear(p, stop)
@@ -71,8 +73,8 @@ func (o *simOperator) hear(p *simProxy, stop health.Stop) {
 	case stop.OK:
 		o.since = o.now
 		o.yes()
-	case o.now > o.since+signalBound:
-		o.fault("all have voted for %v, and p%d says: %s", signalBound, p.slot, stop.Sentence())
+	case o.now > o.since+o.cfg.signalBound():
+		o.fault("all have voted for %v, and p%d says: %s", o.cfg.signalBound(), p.slot, stop.Sentence())
 	}
 }
 
@@ -88,7 +90,7 @@ type simRollout struct {
 // The scrub is off, as if its pass over many keys took longer than the schedule.
 func (c *simConfig) rollout(byMarks bool) {
 	*c = simConfig{masters: c.masters, proxies: max(c.proxies, 2), clients: 2, tokens: c.tokens, format: c.format, unique: c.unique,
-		length: 25 * time.Second, calm: true, skip: skips{scrub: true}}
+		timeouts: c.timeouts, length: 25 * time.Second, calm: true, skip: skips{scrub: true}}
 	c.scene = func(s *sim) {
 		r := &simRollout{sim: s, image: map[string]entry{}}
 		for i := range 8 {
@@ -137,7 +139,7 @@ func (r *simRollout) restartNext() {
 // keepAway gives a proxy a stale address of the master. It may end before it has the new one,
 // and its repair backlog with it.
 func (r *simRollout) keepAway(p *simProxy, m *simMaster) {
-	until := m.stopped + r.between(0, 5000)
+	until := m.stopped + r.between(0, float64(4700+r.roundsMs(6)))
 	p.links[m.index].blocked = until
 	if r.chance(0.7) {
 		r.AfterFunc(until-r.now, func() { r.once(r.idle, func() { r.replace(p) }) })
@@ -203,7 +205,7 @@ func TestSimulationOfOKToStopAfterFaults(t *testing.T) {
 	n := max(*simSchedules/100, 7)
 	c := simulate(t, n, func(c *simConfig) {
 		faults := c.length
-		c.length += signalBound + 2*time.Second
+		c.length += c.signalBound() + 2*time.Second
 		c.rolling, c.calm, c.far, c.changes = nil, false, false, false
 		c.scene = func(s *sim) {
 			s.AfterFunc(faults, func() { s.early = true }) // no more faults

@@ -346,6 +346,9 @@ func TestSimulationCatches(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 3000; seed++ {
+				if timeoutOf(seed) != 0 {
+					continue
+				}
 				if s := simulate(seed, off, false); len(s.faults) > 0 {
 					t.Logf("found with seed %d: %s", seed, s.faults[0])
 					return

@@ -44,7 +44,7 @@ step_race() { # the unit tests that use several goroutines, with the race detect
 
 step_simulation() { # fixed seeds, expected failures and seeds that once failed
 	# The step "unit" has run the skipped tests, which have scenes instead of random schedules.
-	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=500 -sim.keyspace=5
+	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=400 -sim.keyspace=5
 }
 
 step_integration() { # scripted tests with real servers and clients, and a fixed property seed

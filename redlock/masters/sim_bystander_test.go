@@ -138,7 +138,7 @@ func (s *sim) checkBystanders() {
 			b.extend(func(bool) { b.release("release", unlockSwap(b.key, b.token)) })
 		}
 	}
-	s.runFor(convergePoll)
+	s.runFor(millis(140 + s.roundsMs(2))) // a master that had promised a rival needs repair
 	for _, b := range released {
 		for _, m := range s.members() {
 			if token, ttl := m.lockAt([]byte(b.key)); ttl != 0 && len(s.faults) == 0 {

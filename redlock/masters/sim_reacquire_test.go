@@ -43,12 +43,14 @@ func revivedByRepair(delay int) func(*sim) {
 
 // revivedByLateAcquire has the acquire reach m2 after the reply to a release that m1 has missed.
 func revivedByLateAcquire(s *sim) {
-	s.block(1, 2, s.timeoutMs()+20)
+	late := s.lateMs()
+	s.block(1, 2, late)
 	s.try(0, 1, s.acquire("a"))
 	s.at(5, func() {
-		s.block(0, 1, s.timeoutMs()+50)
-		s.ask(0, 0, s.release("a"), func(*redlock.Outcome) { s.reacquire(20, s.acquireOrRenew("a"), 0, 50) })
+		s.block(0, 1, late+20)
+		s.try(0, 0, s.release("a"))
 	})
+	s.reacquire(late+5, s.acquireOrRenew("a"), 0, 30)
 }
 
 // extendAfterFailedRelease has a release fail, because all of its tries reach m1 and m2 too late.

@@ -149,7 +149,7 @@ func acquireOnOldServer(s *sim) {
 		m.moveAddress(func(l *simLink) bool { return l.proxy.slot == 0 })
 		s.once(func() bool { return len(m.names()) > 0 }, func() {
 			s.block(0, 2, never)
-			s.try(0, 0, s.acquire("a"), func() { s.rival(30, 1) })
+			s.try(0, 0, s.acquire("a"), func() { s.rival(30, 1); s.rival(s.roundsMs(1)/2, 1) })
 		})
 	})
 }

@@ -52,10 +52,13 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 		})
 	}
 	for _, unique := range []bool{false, true} {
-		report(t, seed, format.run(seed, func(c *simConfig) {
+		s := format.run(seed, func(c *simConfig) {
 			broken(c, unique)
 			c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub}
-		}))
+		})
+		if len(s.faults) == 0 || s.showsHarm() {
+			report(t, seed, s)
+		}
 	}
 }
 
@@ -84,7 +87,7 @@ func firstViolation(t *testing.T, run schedule) uint64 {
 // showsHarm reports whether a schedule has a violation other than the most frequent expected
 // failure, which any change to a schedule can provoke.
 func (s *sim) showsHarm() bool {
-	return len(s.faults) > 0 && !strings.HasSuffix(s.faults[0], "on a master that had lost no data")
+	return slices.ContainsFunc(s.faults, func(f string) bool { return !strings.HasSuffix(f, "on a master that had lost no data") })
 }
 
 // play runs n seeds of a scene in each record format.

@@ -155,14 +155,14 @@ func TestWhoWaitedForAClientThatHangsUpShareARound(t *testing.T) {
 
 func TestAGrantThatCameTooLateDeniesNobody(t *testing.T) {
 	h := newHandDriven(t, 3)
-	first := h.start(plain("a"))
+	h.start(shortAcquireOf("a"))
 	second := h.start(plain("b"))
 	h.pass(handSlack + 1)
 	for i := range 3 {
 		h.created(i)
 	}
-	h.wantDone(1)
-	if second.Waiting() || h.q.Claim(first) {
+	h.wantDone(0)
+	if !second.Waiting() {
 		t.Error("the grant counts")
 	}
 }

@@ -164,20 +164,18 @@ func TestOwnLeftoversDoNotDenyAnAcquire(t *testing.T) {
 	for _, unique := range []bool{false, true} {
 		h := newHandDriven(t, 3)
 		h.q.unique = func([]byte) bool { return unique }
-		op := h.start(acquireOf("a"))
+		op := h.start(shortAcquireOf("a"))
 		id := h.masters[0].calls[0].Table.Absent.ID
 		h.pass(2 * handSlack)
 		h.created(0)
 		h.created(1)
-		if h.q.Claim(op) {
-			t.Fatal("a late grant was claimed")
-		}
+		h.wantDone(0)
 		h.created(2) // its rollback is queued behind the second attempt
 		h.wantUndo(0)
 		h.created(0)
 		h.hasGrant(2, id)
 		h.pass(handTimeout)
-		h.wantDone(2)
+		h.wantDone(1)
 		if op.Outcome.Err == nil {
 			t.Errorf("unique tokens %v: got %+v, want an error", unique, op.Outcome)
 		}

@@ -101,7 +101,7 @@ type Call struct {
 	// master's clock (PEXPIRETIME); in any other case Mine is Keep.
 	End int64
 	// Floor, if not 0, makes Mine apply only to a key that lives for at least so many
-	// milliseconds from Begun. It applies only to a table of one key, and without End.
+	// milliseconds from Begun. It applies only to a guarded compare-and-expire of one key.
 	Floor int64
 	// Deadline is the Clock time after which the call must not be sent any
 	// more. A call that is Bounded must not be applied after it either, however

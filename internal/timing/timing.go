@@ -50,6 +50,10 @@ func (i Intervals) Timeout() time.Duration { return i.timeout }
 // covers all of them. The default leaves room for several rounds on slow disks.
 func (i Intervals) Command() time.Duration { return i.timeout + 5*(i.timeout-i.pace)/2 }
 
+// Startup is how long commands wait for a database's first quorum before their own time begins.
+// Connecting and bootstrapping take many round trips. A configured timeout includes them.
+func (i Intervals) Startup() time.Duration { return 20 * (i.timeout - i.pace) }
+
 // KnownOutage is how long a command retries when the masters that it lacks are known to be down.
 func (i Intervals) KnownOutage() time.Duration { return i.pace }
 
@@ -110,7 +114,8 @@ func (i Intervals) RegisterOp() time.Duration { return registerRounds * i.timeou
 
 const registerRounds = 5
 
-// RegisterOutage ends a write that may have taken effect, if a majority is known to be down.
+// RegisterOutage ends a write that may have taken effect, if a majority is known to be down. It
+// also ends one that a pause of the proxy's machine has kept from starting.
 func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pace }
 
 // Step is the time for one step on nearby masters.

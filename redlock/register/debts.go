@@ -43,6 +43,7 @@ func (rd *round) complete() {
 		rd.discardUnseen()
 	}
 	if rd.step.Kind != acceptor.Accept {
+		rd.forgetCaughtUp()
 		return
 	}
 	missed := (membership.Bitset(1)<<len(rd.replies) - 1) &^ rd.count().places
@@ -57,6 +58,22 @@ func (rd *round) complete() {
 		if r.Off.All {
 			rd.shorten()
 		}
+	}
+}
+
+// forgetCaughtUp ends a debt if a repair's Prepare shows that another proxy has since written to
+// every master. On a busy group the repair itself may never win its promises.
+func (rd *round) forgetCaughtUp() {
+	if !rd.t.heals() {
+		return
+	}
+	o := &rd.t.r.debts
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	d := o.of[string(rd.t.group)]
+	lags := func(a reply) bool { return !a.Votes || !d.ballot.Less(a.Step.Accepted) }
+	if d != nil && d.missed != 0 && !slices.ContainsFunc(rd.replies, lags) {
+		delete(o.of, string(rd.t.group))
 	}
 }
 

@@ -8,6 +8,9 @@
 --       and the expiry that a key needs to be deleted; last, if there are several keys, a
 --       MessagePack stream of them, all different
 --
+-- A renewal's expiry is 'floor:expiry'. It skips a key that expires before the floor, and
+-- answers {2, TTL, ID, former expiry} for a key that it extends.
+--
 -- Returns the number of keys if it deleted the named grant at all of them. Otherwise it
 -- returns for each key: the former TTL of the named grant if it was extended, -1 if that had
 -- none or was deleted, -2 if the key is absent, -3 if a frozen copy was deleted, -9 after the
@@ -57,6 +60,7 @@ for run = 3, #argv, 3 do
   local last, ends = first + argv[run] - 1, argv[run + 2]
   local only = argv[run + 1] == 'only' and tonumber(ends)
   local late = not only and now > tonumber(argv[run + 1])
+  local floor, renewed = string.match(ends, '^(%d+):(%d+)$')
   for i = first, last do
     local key, held, tag, token, target = keys[i], values[i], values[n + i], expected[i], expected[n + i] or '0'
     -- A companion that shows the target needs no check: the empty ID would match too.
@@ -78,8 +82,12 @@ for run = 3, #argv, 3 do
       doomed[#doomed + 1] = i
     else
       local ttl = call('PTTL', key)
-      if ttl >= 0 and ttl <= padding then
+      expiry = floor and call('PEXPIRETIME', key)
+      if ttl >= 0 and ttl <= padding or floor and expiry < tonumber(floor) then
         out[i] = {0, ttl, id, held}
+      elseif floor then
+        ttl = extend(key, ttl, renewed, tag)
+        out[i] = type(ttl) == 'number' and {2, ttl, id, expiry} or ttl
       else
         ttl = extend(key, ttl, ends, tag)
         out[i] = id ~= target and type(ttl) == 'number' and {1, ttl, id} or ttl

@@ -6,14 +6,14 @@
 --          holds another string, or is no string;
 --          then '=' if there is a token, '<' if it only counts on a key with
 --          a remaining TTL in a range, '-' if there is none,
---          'p' if it is only changed if it ends at a certain time, 'f' if no earlier, '-' if neither,
+--          'p' if it is only changed if it ends at a certain time, '-' if not,
 --          'b' if nothing is to be done after a certain time, '-' if not,
 --          'q' if a copy that is created is on probation, 't' if only a provisional copy
 --          is changed, or 'c' if the copy is confirmed,
 --          and 'g' if nothing is to be done to a copy in its padding
 -- ARGV[2]  the token  ARGV[3] the grant ID that is expected with it
 -- ARGV[4]… what the letters need
--- at last  that range, the time for p or f, the time for b, the milliseconds for q
+-- at last  that range, the time for p, the time for b, the milliseconds for q
 --
 -- Answers 0 if it is too late, else the case (1 to 4) times two, plus one if the effect was applied, the
 -- remaining TTL, when it ends, the grant ID, and the value if it is another string.
@@ -21,7 +21,6 @@ local token, id = argument(), argument()
 local leaves = {leaf(1), leaf(2), leaf(3), leaf(4)}
 local range = letter(5) == '<' and ttlRange()
 local only = letter(6) == 'p' and tonumber(argument())
-local earliest = letter(6) == 'f' and tonumber(argument())
 if letter(7) == 'b' and now() > tonumber(argument()) then return {0, 0} end
 
 local s = read(KEYS[1])
@@ -30,7 +29,6 @@ local case = not s.exists and 1 or not s.value and 4 or letter(5) ~= '-' and hol
 if case == 2 and onProbation(KEYS[1], s, leaves[1], leaves[2]) then return abstention end
 if letter(8) == 'c' then confirmShown(KEYS[1], s, leaves[1]) end
 if letter(8) == 't' and not ((case == 4 or case == 2 and s.ends == only) and confirm(KEYS[1]) == 1) then leaves[2].effect = 'k' end
-if earliest and s.ends < earliest then leaves[2].effect = 'k' end
 local applied = 0
 local dropped = case == 4 and leaves[2].effect == 'd' and letter(5) ~= '-' and dropFrozen(KEYS[1], token, id, now(), only, range)
 if dropped then

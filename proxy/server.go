@@ -154,7 +154,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Version: s.cfg.Version, User: s.cfg.User, MaxClients: s.cfg.MaxClients, Settings: s.cfg.settings(),
 		Scripts: scripts, Journal: s.journal, Clients: &s.clients, Masters: s.cfg.Locks, Topics: s.hub, Reload: s.Reload, Flush: flush, Move: s.moves.Move,
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
-	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, OpTimeout: s.cfg.OpTimeout, AllowFlush: cfg.AllowFlush, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
+	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, PhaseWait: s.engine.AwaitMasters, AllowFlush: cfg.AllowFlush, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
 	s.exchangeScripts(bus)
 	return s
 }

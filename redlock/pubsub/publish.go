@@ -8,9 +8,9 @@ import (
 )
 
 // publishTimeout bounds a publication. It is longer than an op timeout, for the
-// first one has to wait for connections, and one that comes late still wakes
-// somebody up.
-const publishTimeout = time.Second
+// first one has to wait for connections, others for the batch before them, and one
+// that comes late still wakes somebody up.
+const publishTimeout = 3 * time.Second
 
 // Bounds of what waits to be published on one master.
 const (
@@ -43,7 +43,7 @@ func (p *publication) size() int { return len(p.channel) + len(p.payload) + 64 }
 // to whoever else subscribes there. done is called once, by any goroutine and
 // possibly before Publish returns, and may be nil: when a quorum of masters has
 // the message, with the largest number of receivers that one of them told; or
-// with an error when a quorum cannot be had, after a second at the latest. Some
+// with an error when a quorum cannot be had, after three seconds at the latest. Some
 // may have received it then.
 func (b *Bus) Publish(channel, payload string, done func(receivers int64, err error)) {
 	count := func(receivers int64, err error) {

@@ -31,7 +31,7 @@ type Config struct {
 	Redis          *data.Redis
 	Moves          *moving.Moves
 	Admin          *admin.Commands
-	OpTimeout      time.Duration
+	PhaseWait      func() time.Duration       // how long a command waits for the first migration phase
 	AllowFlush     bool                       // FLUSHDB and FLUSHALL also delete the locks
 	Receivers      func(channel string) int64 // counts this proxy's subscribers
 	ShardReceivers func(channel string) int

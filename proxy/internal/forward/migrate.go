@@ -57,7 +57,7 @@ func (c *Conn) applyPhase(args [][]byte) {
 func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
 	last, timeout := c.cfg.Moves.Present(), moving.Patience
 	if last == nil {
-		timeout = c.cfg.OpTimeout
+		timeout = c.cfg.PhaseWait()
 	} else if last.Place() == membership.OnMasters || c.cfg.Moves.Serves(last) {
 		return last, ""
 	}

@@ -41,9 +41,9 @@ func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
 		sets     int32
 		replies  []string
 	}{
-		{"alone", []string{"SET k a NX PX 100"}, 2, []string{"+OK"}},
-		{"another key behind it", []string{"SET k a NX PX 100", "EXISTS other"}, 2, []string{"+OK", ":0"}},
-		{"the same key behind it", []string{"SET k a NX PX 100", "EXISTS k"}, 1, []string{
+		{"alone", []string{"SET k a NX PX 20"}, 2, []string{"+OK"}},
+		{"another key behind it", []string{"SET k a NX PX 20", "EXISTS other"}, 2, []string{"+OK", ":0"}},
+		{"the same key behind it", []string{"SET k a NX PX 20", "EXISTS k"}, 1, []string{
 			"-NOQUORUM too slow: 1 of 1 masters agreed, but only after 30ms, too late to guarantee the TTL. Check master latency, or raise --op-timeout", ":0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
 			for range test.commands {
 				calls = append(calls, <-master)
 			}
-			clock.now.Store(int64(30 * time.Millisecond)) // too late for a TTL of 100 ms
+			clock.now.Store(int64(30 * time.Millisecond)) // the TTL has run out, so the grant cannot be renewed
 			var sets atomic.Int32
 			go func() {
 				for _, call := range calls {
@@ -77,4 +77,24 @@ func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A WATCH that read the TTL before the renewal would abort its transaction.
+func TestWatchReadsAfterTheRenewalOfALateGrant(t *testing.T) {
+	clock, master := &handClock{}, make(heldMaster, 64)
+	_, addr := serveAny(t, Config{}, redlock.New(redlock.Config{Masters: []redlock.Master{master}, Clock: clock}))
+	c := dial(t, addr)
+	c.send("SET k a NX PX 30000", "PING", "WATCH k")
+	applied := redlock.Answer{Status: redlock.Answered, Votes: true, Applied: true}
+	acquire := <-master
+	time.Sleep(20 * time.Millisecond) // lets a WATCH that does not wait reach the master
+	clock.now.Store(int64(300 * time.Millisecond))
+	acquire.Deliver(applied)
+	renewal := <-master
+	if renewal.Floor == 0 {
+		t.Errorf("got %+v, want the renewal", renewal.Table)
+	}
+	renewal.Deliver(applied)
+	(<-master).Deliver(redlock.Answer{Status: redlock.Answered, Votes: true})
+	c.want("+OK", "+PONG", "+OK")
 }

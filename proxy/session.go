@@ -143,7 +143,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 
 // serve starts or answers one command. It reports whether to read on.
 func (s *session) serve(cmd redcon.Command) bool {
-	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args[0]) || s.forwards() && !s.data.Route(cmd) {
+	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args) || s.forwards() && !s.data.Route(cmd) {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)

@@ -118,8 +118,13 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) string {
 
 // awaitWatched holds EXEC back until the commands before MULTI are answered, because
 // what they saw decides whether it runs. A client that waits for these replies pays
-// nothing. It reports whether the connection is still of use.
-func (s *session) awaitWatched(name []byte) bool {
+// nothing. WATCH waits for the replies on its keys, because the renewal of a late one would
+// look like a change. It reports whether the connection is still of use.
+func (s *session) awaitWatched(args [][]byte) bool {
+	name := args[0]
+	if len(name) == len("watch") && strings.EqualFold(string(name), "watch") {
+		return s.pipeline.AwaitKeys(s.DB, args[1:])
+	}
 	if !s.locks.Watching() || !s.tx.Local() || !strings.EqualFold(string(name), "exec") {
 		return true
 	}

@@ -26,6 +26,24 @@ func (p *Pipeline) AwaitBefore(seq uint64) bool { return seq <= p.seenHead || p.
 // AwaitEmpty waits until all replies are delivered.
 func (p *Pipeline) AwaitEmpty() bool { return p.AwaitBefore(p.tail) }
 
+// AwaitKeys waits until the replies to all commands on some keys are delivered.
+func (p *Pipeline) AwaitKeys(db int, keys [][]byte) bool {
+	if p.tail == p.seenHead {
+		return true
+	}
+	end := uint64(0)
+	p.mu.Lock()
+	p.order.index(p, p.tail)
+	p.order.indexed = p.tail // the next slot may bypass sequence
+	for _, key := range keys {
+		if at, ok := p.order.last[hashOf(db, key)]; ok {
+			end = max(end, at.seq+1)
+		}
+	}
+	p.mu.Unlock()
+	return p.AwaitBefore(end)
+}
+
 // AwaitFirst commits the slot and waits until all earlier replies are delivered.
 func (s *Slot) AwaitFirst() bool { return s.p.awaitHead(s.seq) }
 

@@ -47,9 +47,9 @@ var Bugs = []Bug{{
 	New:  "if t.applied >= 1 || t.applied+t.unknown >= t.need",
 }, {
 	Name: "a grant is not looked at again before it is handed over",
-	File: "redlock/operation.go",
-	Old:  "late := took > o.validity",
-	New:  "late := false && took > o.validity",
+	File: "redlock/late.go",
+	Old:  "now-o.term.from > o.term.validity",
+	New:  "false",
 }, {
 	Name: "not yours is said while masters have not answered",
 	File: "redlock/decide.go",

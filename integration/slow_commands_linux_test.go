@@ -57,6 +57,7 @@ var commandKinds = map[string]commandKind{
 	"acquire-acquire": {"", takesLock + "SET @ rival NX PX $ttl -> $-1", isMine},
 	"acquire-release": {"", takesLock + "EVAL $release 1 @ mine -> :1", isFree},
 	"acquire-shorten": {"", holdsLock + "PEXPIRE @ $ttl -> :1", hasNewTTL},
+	"acquire-watch":   {"", takesLock + "WATCH @ -> +OK; " + isMine, "MULTI -> +OK; DEL @ -> +QUEUED; EXEC -> [:1]"},
 	"extend-get":      {holdsLock, "EVAL $extend 1 @ mine $ttl -> :1; " + isMine, hasNewTTL},
 	"release-acquire": {holdsLock, "EVAL $release 1 @ mine -> :1; SET @ next NX PX $ttl -> +OK", `GET @ -> "next"`},
 

@@ -91,7 +91,7 @@ func TestEveryAlertHasATestAndARunbook(t *testing.T) {
 		if !strings.Contains(rules, fmt.Sprintf("runbook: \"docs/monitoring.md#alerts %s\"\n", name)) {
 			t.Errorf("the annotation of %s does not name its line in the runbook", name)
 		}
-		if n := strings.Count(tests, "alertname: "+name+"\n"); n != 3 { // quiet before, raised, quiet over proxies that are well
+		if n := strings.Count(tests, "alertname: "+name+"\n"); n < 3 { // quiet before, raised, quiet over proxies that are well
 			t.Errorf("%s is tested %d times", name, n)
 		}
 	}

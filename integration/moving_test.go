@@ -85,7 +85,7 @@ func (c *contenders) work(conns []*harness.Conn, addrs []string, turn, lock int,
 	}
 	c.holds(lock, mine, time.Time{})
 	if released := do(turn+1, release(key, token)...); released != ":1" && released[0] != '-' && extended[0] != '-' && time.Now().Before(mine) {
-		c.fault("release %s: %s", key, released)
+		c.fault("release %s through %s: %s", key, addrs[(turn+1)%len(addrs)], released)
 	}
 }
 

@@ -45,7 +45,7 @@ func dataBackendFlags(backend *harness.Redis) []string {
 	return []string{"--data", "redis://" + backend.Addr(), "--lock-keys", "lock:*,kept:*,wanted:*,{*}:lock:*"}
 }
 
-// flagsUnderLoad gives a released binary the current default timeout. With its own 200 ms it
+// flagsUnderLoad gives a released binary the current default timeout. With its own, it
 // fails commands on a busy machine, which tests under load do not allow.
 func flagsUnderLoad(program string, flags ...string) []string {
 	if program == binary {

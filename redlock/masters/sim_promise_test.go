@@ -138,3 +138,22 @@ func lockUndecidedInPrepare(e *episode) {
 		e.at(2, func() { e.wantReply(101, "INCR "+e.key) })
 	})
 }
+
+// Another proxy writes the group during a slow Prepare, so the masters refuse the Accept that adopts
+// a lock. Their answers show no copies of tagged keys, and cannot replace another Prepare.
+func TestRefusedAcceptAfterASlowPrepareKeepsTheLock(t *testing.T) {
+	checkSeeds(t, 4, keyspaceScene(func(e *episode) {
+		e.try(0, 2, lockSwap("{t}lock", "holder"))
+		e.at(10, func() {
+			for _, l := range e.proxies[0].links {
+				l.back = e.now + e.cfg.times().Stalled() + millis(50)
+			}
+			e.on(0).script([]string{"SETNX {t}lock rival", "INCR {t}n"}, func(r []keyspace.Reply, ok bool) {
+				if !ok || r[0].Int != 0 {
+					e.fault("SETNX on a held lock answered %v, ok %v", r, ok)
+				}
+			})
+		})
+		e.at(100, func() { e.proxies[1].keys.Do(scriptTask("INCR {t}other")) })
+	}))
+}

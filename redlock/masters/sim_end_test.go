@@ -183,7 +183,7 @@ func (e *simEnd) check(s *sim) {
 	for _, pair := range simPairs {
 		holder := ""
 		for _, c := range s.clients {
-			if c.until > s.now && c.locks(pair[0]) {
+			if c.until > s.now && c.locks(pair[0]) && s.cfg.lock != byGetSet { // a denied GETSET replaces the token
 				holder = string(c.token)
 			}
 		}

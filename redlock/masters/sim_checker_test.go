@@ -97,7 +97,7 @@ func TestSimulatedFencingRecognizesAContinuedHolding(t *testing.T) {
 func TestSimulatedExcusesHaveCeilings(t *testing.T) {
 	for e := range excuses {
 		var c excuseCounts
-		if c[e] = 100; len(c.overCeiling("TestSimulation", 2000)) != 1 {
+		if c[e] = 120; len(c.overCeiling("TestSimulation", 2000)) != 1 {
 			t.Errorf("%v is accepted in 2,000 schedules", c)
 		}
 	}

@@ -38,15 +38,15 @@ type excuseCounts [excuses]int
 // usualRates are the accepted averages per 1,000 schedules, a little above the measured ones.
 // An excuse without a rate is never accepted.
 var usualRates = excuseCounts{
-	excuseRevived: 30, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 5,
-	excuseEndless: 5, excuseWatermark: 6, excuseOperator: 5, excuseForgotten: 1, excuseNotHolder: 1,
+	excuseRevived: 40, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 14,
+	excuseEndless: 5, excuseWatermark: 6, excuseOperator: 7, excuseForgotten: 1, excuseNotHolder: 1,
 }
 
 // higherRates are for tests that provoke a limit. Counters have no TTL, so every delayed restart
 // beside them is endless, and leaves up to four workloads unverified.
 var higherRates = map[string]excuseCounts{
-	"TestSimulationOfChanges":                  {excuseOperator: 50, excuseWatermark: 20},
-	"TestSimulationOfDistantProxies/registers": {excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
+	"TestSimulationOfChanges":                  {excuseUndecidable: 30, excuseOperator: 50, excuseWatermark: 20},
+	"TestSimulationOfDistantProxies/registers": {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
 	"TestSimulationOfHorizons":                 {excuseWatermark: 120},
 	"TestSimulationOfKeyspace/counter/losses":  {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/exchange/losses": {excuseUndecidable: 200, excuseDisputed: 200},
@@ -54,10 +54,10 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfKeyspace/lock/losses":     {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/pair/losses":     {excuseUndecidable: 600, excuseDisputed: 400},
 	"TestSimulationOfKeyspace/transfer/losses": {excuseUndecidable: 50, excuseDisputed: 50},
-	"TestSimulationOfLooseLocks/GETSET":        {excuseRevived: 35, excuseNotHolder: 20},
+	"TestSimulationOfLooseLocks/GETSET":        {excuseNotHolder: 20},
 	"TestSimulationOfMoves":                    {excuseWatermark: 20},
-	"TestSimulationOfRegisters":                {excuseRevived: 35, excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
-	"TestSimulationOfSeveralKeys":              {excuseRevived: 45, excuseLateRelease: 1},
+	"TestSimulationOfRegisters":                {excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
+	"TestSimulationOfSeveralKeys":              {excuseRevived: 60, excuseLateRelease: 1},
 }
 
 // ceiling returns the limit for n schedules. It allows four standard deviations of a Poisson

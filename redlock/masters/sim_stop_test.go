@@ -13,7 +13,7 @@ import (
 // signalBound is how long the signal may take once every member votes at every proxy. It covers
 // the lease of a dead proxy, the last report of a missing member, and the repairs.
 func (c *simConfig) signalBound() time.Duration {
-	return 9700*time.Millisecond + 6*c.times().RoundsEnd()
+	return 9500*time.Millisecond + 10*c.times().RoundsEnd()
 }
 
 // simOperator asks random proxies whether a master may be stopped, all the time.

@@ -18,59 +18,44 @@ type simFailure struct {
 // expectedFailures are the faults that are not fixed yet. Each entry must fail with its message.
 // When a fix makes one pass, move its seed to regressionSeeds.
 var expectedFailures = []simFailure{
-	// One master misses a release. Another restarts with all its data, and its resync copies the leftover.
-	{"TestSimulation", 345, `a resync revived "t6" at b2 on a master that had lost no data`},
-	{"TestSimulation", 405, `a resync revived "t2" at {b}b1 on a master that had lost no data`},
-	{"TestSimulation", 746, `a resync revived "t5" at b0 on a master that had lost no data`},
-	{"TestSimulation", 1690, `a resync revived "t5" at b2 on a master that had lost no data`},
-	{"TestSimulationOfChanges", 30, `a resync revived "t9" at b0 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/GETSET", 402, `a resync revived "t15" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 160, `a resync revived "t7" at b2 on a master that had lost no data`},
-
-	// The same, but the resync follows a failover that lost no write.
-	{"TestSimulation", 301, `a resync revived "t8" at b0 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/GETSET", 188, `a resync revived "t12" at {b}b3 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/transaction", 350, `a resync revived "t9" at b0 on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 328, `a resync revived "t2" at b2 on a master that had lost no data`},
-
-	// The same, but the resync follows a clock step or a proxy's pause that expired no key.
-	{"TestSimulationOfLooseLocks/GETSET", 165, `a resync revived "t8" at b0 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 385, `a resync revived "t4" at b0 on a master that had lost no data; a resync revived "t1" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 315, `a resync revived "t5" at {b}b1 on a master that had lost no data; a resync revived "t7" at b2 on a master that had lost no data`},
+	// One master misses a release. Another is resynchronized although it lost no data, and copies the leftover.
+	{"TestSimulation", 44, `a resync revived "t3" at b2 on a master that had lost no data`},
+	{"TestSimulation", 313, `a resync revived "t15" at b0 on a master that had lost no data`},
+	{"TestSimulation", 342, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
+	{"TestSimulationOfLooseLocks/GETSET", 36, `a resync revived "t2" at b0 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 30, `a resync revived "t9" at b0 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 55, `a resync revived "t1" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 90, `a resync revived "t8" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 109, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 177, `a resync revived "t8" at b2 on a master that had lost no data; a resync revived "t15" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 191, `a resync revived "t3" at {b}b1 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 196, `a resync revived "t14" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfSeveralKeys", 88, `a resync revived "t1" at b2 on a master that had lost no data`},
 
 	// A resync replaces the vote of a master that has all its data with a placeholder.
-	{"TestSimulationOfFencing", 288, `a resync left {b}b3 undecidable on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 176, `a resync left {b}b1 undecidable on a master that had lost no data`},
+	{"TestSimulationOfLooseLocks/transaction", 73, `a resync left b2 undecidable on a master that had lost no data`},
+	{"TestSimulationOfSeveralKeys", 55, `a resync left {b}b1 undecidable on a master that had lost no data; a resync left {b}b3 undecidable on a master that had lost no data`},
+
+	// A revoked vote or a membership change makes a minority's loss count as a majority's, and locking stops for an hour.
+	{"TestSimulationOfRegisters", 1221, `after the faults, m0 does not vote at p0: its vote was revoked after a restart, a clock step or a membership change; delayed restart until 2023-11-14T23:21:09Z at the latest, when any lost locks have expired`},
+
+	// Masters lose their data during a removal, which has revoked another vote. Locking stops for an hour.
+	{"TestSimulationOfRegisters", 1138, `after the faults, m0 does not vote at p0: clock stepped by 156.1ms`},
 
 	// Two durable masters restart in turn after a GETDEL, and both keep a placeholder.
-	{"TestSimulationOfTwoMasters", 180, `after the faults, m0 keeps a placeholder at b0`},
-
-	// Two masters lose the rollback of an acquire, and their delayed restart keeps the copies.
-	{"TestSimulation", 7001240, `lock keeps "c0-56", which nobody holds`},
-
-	// A paused proxy sends a repair copy after a release that another master has missed.
-	{"TestSimulation", 7002202, `b0 keeps "t6", which nobody holds`},
+	{"TestSimulationOfTwoMasters", 1025, `after the faults, m0 keeps a placeholder at b2`},
 
 	// A proxy without grant IDs strips them from a majority. A release then leaves the copy that has one.
-	{"TestSimulationOfChanges", 9100051, `m0 keeps "t8" at {b}b1 after its release on healthy masters`},
+	{"TestSimulationOfLooseLocks/GETSET", 3066, `m3 keeps "t8" at {b}b3 after its release on healthy masters`},
 
-	// The register overestimates a lock's age, and denies a release in the last millisecond of its TTL.
-	{"TestSimulationOfClocks/all_do_at_once_by_-3ms/format_4", 9100003, `c1 released in time and was told it was not the holder`},
+	// The compensation of a clock step postpones a failed attempt's copies, so its rollback misses them.
+	{"TestSimulationOfRegisters", 14, `lock keeps "c0-16", which nobody holds`},
 
-	// The compensation of a clock step postpones a denied attempt's copies, so its rollback misses them.
-	{"TestSimulationOfMajorityRecovery/two_masters_step/format_4", 3, `a lock of 3.4s is still unavailable`},
+	// An acquire reaches a master after a proxy with a shorter timeout has given up releasing it there.
+	{"TestSimulationOfTwoMasters", 1867, `b2 keeps "t7", which nobody holds`},
 
-	// The old server of a repointed address is admitted again and then stops. The new one never votes.
-	{"TestSimulationOfTwoMasters", 486, `after the faults, m0 does not vote at p0: healthy, waiting for other masters: 1 of the 2 needed confirm its admission`},
-
-	// A durable master's revoked vote counts as data loss, so a minority's loss stops locking for an hour.
-	{"TestSimulationOfRegisters", 411, `after the faults, m2 does not vote at p0: its vote was revoked after a restart, a clock step or a membership change; delayed restart until 2023-11-14T23:20:57Z at the latest, when any lost locks have expired`},
-
-	// A minority loses its data during a membership change, and locking stops for an hour.
-	{"TestSimulationOfRegisters", 455, `after the faults, m0 does not vote at p0: the set of masters is being changed, and a majority of those from before does not have the change yet`},
-	{"TestSimulationOfRegisters", 468, `after the faults, m0 does not vote at p0: its vote was revoked after a restart, a clock step or a membership change; delayed restart until 2023-11-14T23:20:58Z at the latest, when any lost locks have expired`},
-	{"TestSimulationOfRegisters", 882, `after the faults, m0 does not vote at p0: the set of masters is being changed, and a majority of those from before does not have the change yet`},
-	{"TestSimulationOfRegisters", 936, `after the faults, m0 does not vote at p0: it restarted without its data; delayed restart until 2023-11-14T23:20:55Z at the latest, when any lost locks have expired`},
+	// A proxy dies before it has rolled back a denied SETNX, and a resync copies the leftover.
+	{"TestSimulationOfKeyspace/exchange/losses", 3019, `k04: 1 was handed out 1 times (stored: false)`},
 }
 
 // regressionSeeds have failed in the past. A change to the engine's timing gives a seed another

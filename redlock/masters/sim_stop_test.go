@@ -20,7 +20,7 @@ func (c *simConfig) signalBound() time.Duration {
 type simOperator struct {
 	*sim
 	signals map[*simProxy]signal
-	since   time.Duration // the last yes, or the last time that a member did not vote
+	since   time.Duration // the last yes, or the last time with faults or without a vote
 	yes     func()
 }
 
@@ -49,7 +49,7 @@ func (o *simOperator) ask() {
 	for _, p := range o.proxies {
 		o.signalOf(p)
 	}
-	if !o.mayStop() {
+	if !o.mayStop() || !o.calm() {
 		o.since = o.now
 	}
 	p, waiting := o.proxies[o.rand.IntN(len(o.proxies))], true

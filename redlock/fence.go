@@ -73,11 +73,6 @@ func (q *Quorum) Draw(key []byte, done func(int64, error)) {
 func (q *Quorum) number(ask Numbering, done func(int64, error)) {
 	f := &fencing{q: q, voters: q.voters.Load(), began: q.clock.Now(), done: done, ask: ask}
 	q.gate.Enter(f.began)
-	q.clock.AfterFunc(q.times.Timeout(), func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.finish(0, f.noQuorum())
-	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.send(q.wall())
@@ -88,7 +83,14 @@ func (f *fencing) send(number int64) {
 	f.ask.Number = number
 	f.try++
 	f.answers, f.silent = make([]Numbered, len(f.voters.Masters)), len(f.voters.Masters)
-	try := f.try
+	try, q := f.try, f.q
+	q.clock.AfterFunc(min(q.times.Timeout(), f.began+q.times.Command()-q.clock.Now()), func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if try == f.try {
+			f.finish(0, f.noQuorum())
+		}
+	})
 	for place, k := range f.voters.Masters {
 		if k == membership.Nobody {
 			f.answers[place].Reason, f.silent = membership.ReasonUnknownMember, f.silent-1

@@ -12,7 +12,7 @@ import (
 //
 //  1. It is renewed in place (renewal.go), unless its TTL has run out.
 //  2. It is rolled back and repeated, unless a later command of its connection may have seen it,
-//     or it has changed what it compares.
+//     or it has changed what it compares. The register does that for a frozen key.
 //  3. If the renewal met another command's change, it is delivered while it has lost less than a
 //     tenth of its TTL. It then excludes others from the request, as on Redis.
 //  4. It is rolled back and fails.
@@ -106,6 +106,10 @@ func (o *operation) repeatLate(now time.Duration, do *actions) {
 	t := r.count(false)
 	r.close(do)
 	r.forget(do)
+	if repeatable && o.unified && r.renewal != nil && r.renewal.refused && r.caseOf(&t) == CaseAbsent {
+		o.finish(o.handover(), do) // only the register can roll back an adopted grant
+		return
+	}
 	e := &NoQuorumError{Masters: t.n, Need: t.need, Answered: t.answered, Applied: t.applied, TooSlow: took}
 	if !repeatable || !o.mayTryAgain(now) {
 		o.fail(r, e, do)

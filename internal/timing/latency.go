@@ -26,6 +26,16 @@ type WriteLatency struct {
 // Get returns the estimate, or 0 if it is negligible.
 func (l *WriteLatency) Get() time.Duration { return time.Duration(l.estimate.Load()) }
 
+// Slowest returns the longest of the three waves, which shows a slowdown at once.
+func (l *WriteLatency) Slowest() time.Duration {
+	if !l.slow.Load() {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(l.waves[0], l.waves[1], l.waves[2])
+}
+
 // Observe adds a write, by the clock times at which it was sent and a quorum had applied it.
 func (l *WriteLatency) Observe(sent, applied time.Duration) {
 	took := applied - sent

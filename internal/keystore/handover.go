@@ -1,6 +1,8 @@
 package keystore
 
 import (
+	"slices"
+
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -15,6 +17,22 @@ func HandoverTask(swap *redlock.Swap, h *redlock.Handover) *Task {
 		t.Keys, t.ReadOnly = append(t.Keys, p.Key), t.ReadOnly && keeps(&p.Absent) && keeps(&p.Mine)
 	}
 	return t
+}
+
+// superseded reports whether a revoked attempt was adopted, and another command has deleted or
+// changed its key since. The attempt has then taken effect, and its reply promises nothing about
+// the key. The key must neither have expired nor been replaced by another adopted grant.
+func (w *workspace) superseded(t *Task) bool {
+	if until := t.Handover.RevokedUntil; until == 0 || w.s.now()+w.s.r.Paused() >= until && !w.s.r.Off.Superseded {
+		return false
+	}
+	adopted := slices.DeleteFunc(slices.Clone(notesOn(w.notes, t.Handover.Revoked[0].Key)), func(n note) bool { return !n.Adopted })
+	if len(adopted) != 1 || adopted[0].ID == 0 {
+		return false
+	}
+	n := &adopted[0]
+	l, _ := w.keys.Lock(n.Key)
+	return l.ID != n.ID && slices.ContainsFunc(t.Handover.Revoked, func(g redlock.Grant) bool { return g.ID == n.ID })
 }
 
 // keeps reports whether a leaf is known to leave its key unchanged.

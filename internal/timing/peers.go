@@ -20,7 +20,9 @@ func (i Intervals) TwoRounds() time.Duration { return 2 * i.RoundsEnd() }
 func (i Intervals) Straggler() time.Duration { return i.RoundsEnd() / 4 }
 
 // Undecided is how long a task waits for a round to settle whether its key is held.
-func (i Intervals) Undecided() time.Duration { return i.RoundsEnd() + i.pace }
+func (i Intervals) Undecided(latency time.Duration) time.Duration {
+	return i.RoundsEnd() + min(max(i.pace, 16*latency), i.RegisterOp())
+}
 
 // IntentLease is how long a transaction may keep others waiting before they resolve it: a stall
 // and its eight rounds. Only progress depends on it.

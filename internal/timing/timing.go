@@ -139,11 +139,12 @@ func (i Intervals) FreshPromise() time.Duration { return i.pace / 2 }
 func (i Intervals) Transfer() time.Duration { return i.pace }
 
 // Yield caps the pause in which a transaction leaves its groups to another proxy.
-func (i Intervals) Yield() time.Duration { return i.pace }
+func (i Intervals) Yield(latency time.Duration) time.Duration { return max(i.pace, 4*latency) }
 
-// Contention is how long a task waits for other tasks, given the write latency.
+// Contention is how long a task waits for other tasks, given the write latency. Each may be a
+// transaction of eight rounds.
 func (i Intervals) Contention(latency time.Duration) time.Duration {
-	return contentionRounds * min(max(i.pace, latency), i.timeout)
+	return contentionRounds * min(max(i.pace, 8*latency), i.timeout)
 }
 
 const contentionRounds = 25

@@ -36,6 +36,11 @@ type Off struct {
 	Shortened   bool // do not deny the retry of a late extend, whose first try may have ended the lock
 	Renewed     bool // renew a late grant in place
 	Superseded  bool // take a missing copy for deleted only while the grant's TTL runs
+	Floor       bool // do not renew a copy whose TTL was shortened
+	Anonymous   bool // count a renewed copy without a grant ID only while the grant's TTL runs
+	Moved       bool // roll a renewed copy back by its new expiry
+	Extended    bool // do so only if no other command has extended it
+	Undelivered bool // do not hand off an acquire that is being renewed
 	Tolerated   bool // let a late grant that cannot be renewed or repeated use a tenth of its TTL
 
 	// Of package keystore.
@@ -53,16 +58,17 @@ type Off struct {
 	Unrivalled  bool // adopt a grant that needs a placeholder only if the key has no other value
 
 	// Of package register.
-	Inherit bool // complete the freezes of a value that may not be chosen
-	Unseen  bool // remove the copies that only late answers to a Prepare show
-	Chosen  bool // answer only with what a quorum has accepted with one ballot
-	Settled bool // rule out an unfinished write before answering without one
-	Found   bool // look for changes that have happened when nobody had said so
-	Begun   bool // have TTLs begin anew where the reply is late
-	All     bool // shorten a record only after every master has accepted its value
-	Paused  bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
-	Unused  bool // keep an unused promise only if its Prepare showed no string lock
-	Thawed  bool // do not rely on the freezes of an old promise
+	Inherit  bool // complete the freezes of a value that may not be chosen
+	Unseen   bool // remove the copies that only late answers to a Prepare show
+	Chosen   bool // answer only with what a quorum has accepted with one ballot
+	Settled  bool // rule out an unfinished write before answering without one
+	Found    bool // look for changes that have happened when nobody had said so
+	Begun    bool // have TTLs begin anew where the reply is late
+	All      bool // shorten a record only after every master has accepted its value
+	Paused   bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
+	Unused   bool // keep an unused promise only if its Prepare showed no string lock
+	Promised bool // after a slow Prepare, accept only where its promise still stands
+	Thawed   bool // do not rely on the freezes of an old promise
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

@@ -16,6 +16,7 @@ import (
 //   - If a quorum shows a key deleted or shortened while the grant's TTL still runs, a later
 //     command has superseded the grant. The reply then promises nothing about that key.
 //   - A rollback follows a copy to its new expiry, unless another command has extended it.
+//     Only the master's answer shows that, so a copy whose answer was lost is left to repair.
 
 // renewal is the state of a granted round across its renewals. The operation's mutex guards it.
 type renewal struct {
@@ -93,9 +94,13 @@ func (t *renewalTry) prepare(k int) {
 		Key: key.Key, Token: key.Token, HasToken: true, ID: key.ID.only(), Guarded: true,
 		Mine: Leaf{Effect: Expire, TTL: key.ttl + t.next.allowance},
 	}
+	floor := key.left(t.old, now)
+	if t.poll.q.off.Floor {
+		floor = 1
+	}
 	for place, master := range t.r.voters.Masters {
 		if master != membership.Nobody {
-			c := &Call{Table: table, Begun: now, Deadline: t.deadline, Floor: key.left(t.old, now), index: int32(master)}
+			c := &Call{Table: table, Begun: now, Deadline: t.deadline, Floor: floor, index: int32(master)}
 			c.side = func(a Answer) { t.update(func(do *actions) { t.count(k, place, c, &a, do) }) }
 			t.votes[k].pending.Set(place)
 			t.calls = append(t.calls, c)
@@ -140,7 +145,7 @@ func (t *renewalTry) count(k, place int, c *Call, a *Answer, do *actions) {
 	case a.Status != Answered || !a.Votes:
 	case a.Before.Kind == WrongType:
 		t.refused = true
-	case a.Applied && (key.ID != 0 || left > 0): // after the TTL, a token alone may be the next holder's
+	case a.Applied && (key.ID != 0 || left > 0 || t.poll.q.off.Anonymous): // after the TTL, a token alone may be the next holder's
 		votes.renewed.Set(place)
 	case left <= 0 && !t.poll.q.off.Superseded: // the copy may have expired
 	case !a.Mine || a.Before.TTL < left:
@@ -154,11 +159,11 @@ func (t *renewalTry) count(k, place int, c *Call, a *Answer, do *actions) {
 // has named the old expiry and is sent again.
 func (x *renewal) follow(k, place int, from, to int64, do *actions) {
 	r := x.r
-	if !r.voted[place] {
+	if !r.voted[place] || r.o.q.off.Moved {
 		return
 	}
 	c, created, _ := r.piece(place, k)
-	if !created || c.end != from {
+	if !created || c.end != from && !r.o.q.off.Extended {
 		return
 	}
 	if x.keys[k].ends[place], c.end = to, to; r.phase == failed {

@@ -53,6 +53,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		return nil, nil
 	}
 	e.note("client sends %s on %s to p%d", what, e.key, p.slot)
+	sent := e.now
 	e.last = p
 	e.pending++
 	done := func(reply any, err error) {
@@ -62,6 +63,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		over = true
 		e.note("client's %s on %s at p%d: %+v, %v", what, e.key, p.slot, reply, err)
 		if err != nil {
+			p.checkPatience(e.key+": "+what, sent, err)
 			e.failed(what, err)
 		}
 		e.AfterFunc(0, func() {
@@ -77,6 +79,7 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 func (e *episode) failed(what string, err error) {
 	e.unknown++
 	switch healthy := e.now >= e.healthyFrom; {
+	case e.slow.strict: // see checkPatience
 	case healthy && e.disputed():
 		e.excuse(excuseDisputed, e.key)
 	case healthy:

@@ -19,7 +19,11 @@ func TestSimulationNeedsRepair(t *testing.T) {
 			const want = 3
 			found := 0
 			for _, seed := range defaultSeeds() {
-				intact := func(c *simConfig) { c.format = formatOf(seed) }
+				intact := func(c *simConfig) {
+					if c.format = formatOf(seed); name == "scrub" { // it finds what a dead proxy had in its backlog
+						*c = simConfig{masters: c.masters, proxies: c.proxies, clients: c.clients, format: c.format, length: c.length, last: c.last, converges: true, deaths: true}
+					}
+				}
 				if s := runSeed(seed, func(c *simConfig) { intact(c); off(c) }); len(s.faults) > 0 && len(runSeed(seed, intact).faults) == 0 {
 					t.Logf("found with seed %d: %s", seed, s.faults[0])
 					if found++; found == want {

@@ -73,11 +73,9 @@ func TestErrorIsQuickWithAMajorityDown(t *testing.T) {
 	killMasters(t, p, m[1:])
 	for _, args := range [][]string{
 		acquire("free", "mine", lockTTL), {"GET", "held"}, extend("held", "mine", lockTTL), release("held", "mine"), {"DEL", "held"},
-		{"INCR", "new"}, {"HGET", "hash", "mine"}, {"EVAL", holdHash, "1", "hash", lockTTL, "mine"},
+		{"INCR", "counter"}, {"INCR", "new"}, {"HGET", "hash", "mine"}, {"EVAL", holdHash, "1", "hash", lockTTL, "mine"},
 		{"REDLOCK", "LOCK", "fenced", "mine", lockTTL},
 	} {
 		expectWithin(t, quickly, c, "-NOQUORUM", args...)
 	}
-	// A write under a kept promise may have taken effect, so it is retried for a second.
-	expectWithin(t, time.Second+quickly, c, "-NOQUORUM", "INCR", "counter")
 }

@@ -272,7 +272,8 @@ func TestTTLsBeginAnewForALateReply(t *testing.T) {
 		c := newKeeper(t, s)
 		take := `EVAL "redis.call('hincrby', KEYS[1], 'me', 1) return redis.call('pexpire', KEYS[1], 5000)" 1 `
 		prolong := `EVAL "return redis.call('pexpire', KEYS[1], 7000) + redis.call('pexpire', KEYS[2], 7000)" 2 a b`
-		for _, step := range []struct{ say, want, left string }{{take + "a", ":1", ":5000"}, {take + "b", ":1", ":5000"}, {prolong, ":2", ":7000"}} {
+		// A renewal adds 150 ms of allowance.
+		for _, step := range []struct{ say, want, left string }{{take + "a", ":1", ":5150"}, {take + "b", ":1", ":5150"}, {prolong, ":2", ":7000"}} {
 			slow.pause = 400 * time.Millisecond
 			c.say(step.say, step.want)
 			c.say("PTTL "+step.say[len(step.say)-1:], step.left)

@@ -120,6 +120,6 @@ func (s *Store) clear(group []byte, left *leftovers) {
 		s.await(string(group), in, func() {})
 	}
 	for _, c := range left.meta.Commits {
-		s.r.Clock.AfterFunc(s.times.IntentLease(s.q.WriteLatency().Get()), func() { s.complete(group, c, func([]register.Result, error) {}) })
+		s.r.Clock.AfterFunc(s.times.IntentLease(s.writes.Get()), func() { s.complete(group, c, func([]register.Result, error) {}) })
 	}
 }

@@ -121,6 +121,10 @@ func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pa
 // Step is the time for one step on nearby masters.
 func (i Intervals) Step() time.Duration { return i.pace / 16 }
 
+// UsualRound caps the latency from which holds and backoffs follow, so that one stall does not
+// lengthen them.
+func (i Intervals) UsualRound(latency time.Duration) time.Duration { return max(2*latency, i.pace/2) }
+
 // Hold is how long a promise keeps rivals out, given the latency of rounds. Its owner must
 // receive it and send an Accept.
 func (i Intervals) Hold(latency time.Duration) time.Duration {

@@ -19,43 +19,23 @@ type simFailure struct {
 // When a fix makes one pass, move its seed to regressionSeeds.
 var expectedFailures = []simFailure{
 	// One master misses a release. Another is resynchronized although it lost no data, and copies the leftover.
-	{"TestSimulation", 44, `a resync revived "t3" at b2 on a master that had lost no data`},
-	{"TestSimulation", 313, `a resync revived "t15" at b0 on a master that had lost no data`},
 	{"TestSimulation", 342, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/GETSET", 36, `a resync revived "t2" at b0 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 30, `a resync revived "t9" at b0 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 55, `a resync revived "t1" at {b}b3 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 90, `a resync revived "t8" at {b}b3 on a master that had lost no data`},
+	{"TestSimulation", 385, `a resync revived "t1" at b2 on a master that had lost no data`},
+	{"TestSimulationOfDistantProxies/registers", 12, `a resync revived "t3" at {b}b1 on a master that had lost no data`},
+	{"TestSimulationOfLooseLocks/GETSET", 14, `a resync revived "t7" at b2 on a master that had lost no data`},
+	{"TestSimulationOfLooseLocks/GETSET", 99, `a resync revived "t4" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 30, `a resync revived "t4" at b0 on a master that had lost no data; a resync revived "t1" at b2 on a master that had lost no data`},
 	{"TestSimulationOfRegisters", 109, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 177, `a resync revived "t8" at b2 on a master that had lost no data; a resync revived "t15" at {b}b3 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 191, `a resync revived "t3" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 196, `a resync revived "t14" at {b}b3 on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 88, `a resync revived "t1" at b2 on a master that had lost no data`},
-
-	// A resync replaces the vote of a master that has all its data with a placeholder.
-	{"TestSimulationOfLooseLocks/transaction", 73, `a resync left b2 undecidable on a master that had lost no data`},
-	{"TestSimulationOfSeveralKeys", 55, `a resync left {b}b1 undecidable on a master that had lost no data; a resync left {b}b3 undecidable on a master that had lost no data`},
-
-	// A revoked vote or a membership change makes a minority's loss count as a majority's, and locking stops for an hour.
-	{"TestSimulationOfRegisters", 1221, `after the faults, m0 does not vote at p0: its vote was revoked after a restart, a clock step or a membership change; delayed restart until 2023-11-14T23:21:09Z at the latest, when any lost locks have expired`},
-
-	// Masters lose their data during a removal, which has revoked another vote. Locking stops for an hour.
-	{"TestSimulationOfRegisters", 1138, `after the faults, m0 does not vote at p0: clock stepped by 156.1ms`},
+	{"TestSimulationOfRegisters", 173, `a resync revived "t2" at b0 on a master that had lost no data`},
+	{"TestSimulationOfSharedTokens/long", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
+	{"TestSimulationOfSharedTokens/process", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
+	{"TestSimulationOfSharedTokens/short", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
 
 	// Two durable masters restart in turn after a GETDEL, and both keep a placeholder.
 	{"TestSimulationOfTwoMasters", 1025, `after the faults, m0 keeps a placeholder at b2`},
 
 	// A proxy without grant IDs strips them from a majority. A release then leaves the copy that has one.
 	{"TestSimulationOfLooseLocks/GETSET", 3066, `m3 keeps "t8" at {b}b3 after its release on healthy masters`},
-
-	// The compensation of a clock step postpones a failed attempt's copies, so its rollback misses them.
-	{"TestSimulationOfRegisters", 14, `lock keeps "c0-16", which nobody holds`},
-
-	// An acquire reaches a master after a proxy with a shorter timeout has given up releasing it there.
-	{"TestSimulationOfTwoMasters", 1867, `b2 keeps "t7", which nobody holds`},
-
-	// A proxy dies before it has rolled back a denied SETNX, and a resync copies the leftover.
-	{"TestSimulationOfKeyspace/exchange/losses", 3019, `k04: 1 was handed out 1 times (stored: false)`},
 }
 
 // regressionSeeds have failed in the past. A change to the engine's timing gives a seed another

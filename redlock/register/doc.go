@@ -20,7 +20,7 @@
 //     Whoever does not know whether his was accepted finds it there, or it never will be.
 //   - TTLs begin when a value is proposed. A client has its whole TTL from the reply on:
 //     keys count as there for a while after their end, and where the reply comes later than
-//     that allows the value is accepted anew, with all of its TTLs prolonged: see Renew.
+//     that allows the caller must have them renewed: see [Result.Until].
 //   - An operation fails after five op timeouts, or sooner if a majority is down.
 //   - What masters missed they get back (debts.go).
 //   - A record outlives everything that an older one on a slow master could bring back.

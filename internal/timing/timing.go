@@ -114,6 +114,12 @@ func (i Intervals) RegisterOp() time.Duration { return registerRounds * i.timeou
 
 const registerRounds = 5
 
+// Outbid bounds an operation that other proxies keep from its group, given the write latency.
+// With a configured timeout it equals [Intervals.RegisterOp].
+func (i Intervals) Outbid(latency time.Duration) time.Duration {
+	return min(i.Contention(latency), i.RegisterOp()+20*(i.timeout-i.pace))
+}
+
 // RegisterOutage ends a write that may have taken effect, if a majority is known to be down. It
 // also ends one that a pause of the proxy's machine has kept from starting.
 func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pace }

@@ -28,7 +28,7 @@ const (
 const contendedWrite = 60
 
 // slowRates are the accepted exceptions per 1,000 schedules.
-var slowRates = excuseCounts{excuseStarved: 100, excuseAmbiguous: 30}
+var slowRates = excuseCounts{excuseStarved: 60, excuseAmbiguous: 30}
 
 // slowFault begins to slow something down, and returns for how long.
 type slowFault func(*sim) time.Duration
@@ -248,6 +248,14 @@ func TestSimulationOfSlownessCatches(t *testing.T) {
 				seed := firstViolation(t, func(seed uint64) *sim { return runSeed(seed, func(c *simConfig) { shared(c); weaken(c) }) })
 				report(t, seed, runSeed(seed, shared))
 			})
+		}
+	}
+}
+
+func TestRivalsOnSlowDisksOnlyDelayWritesToOneKey(t *testing.T) {
+	for seed := uint64(1); seed <= 20; seed++ {
+		if s := slowRaces(exchangeWorkload, (*sim).slowDisks)(seed, rules.Off{}); s.count.excused[excuseStarved] > 0 {
+			t.Errorf("seed %d: a command failed while it waited for other proxies", seed)
 		}
 	}
 }

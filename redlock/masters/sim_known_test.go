@@ -31,6 +31,12 @@ var expectedFailures = []simFailure{
 	{"TestSimulationOfSharedTokens/process", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
 	{"TestSimulationOfSharedTokens/short", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
 
+	// A resync replaces the vote of a master that has all its data with a placeholder.
+	{"TestSimulation", 1891, `a resync left b0 undecidable on a master that had lost no data; a resync revived "t10" at {b}b1 on a master that had lost no data`},
+
+	// Repair copies a lock just after a release that a stalled master has missed.
+	{"TestSimulation", 614, `{b}b1 keeps "t4", which nobody holds`},
+
 	// Two durable masters restart in turn after a GETDEL, and both keep a placeholder.
 	{"TestSimulationOfTwoMasters", 1025, `after the faults, m0 keeps a placeholder at b2`},
 

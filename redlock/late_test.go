@@ -122,3 +122,31 @@ func TestSplitVoteEndsEarlyOnlyIfTheMissingMasterIsDown(t *testing.T) {
 		}
 	}
 }
+
+func TestALongerDeadlineAlsoAppliesToRounds(t *testing.T) {
+	h := newDefaultHandDriven(t)
+	op := &Op{Swap: Swap{Key: []byte("k")}, Done: func(*Op) { h.done++ }}
+	h.q.Start(op, time.Minute)
+	h.pass(10 * time.Second)
+	h.wantDone(0)
+	h.all(h.absent)
+	h.wantDone(1)
+}
+
+func TestWaitingForAnotherAcquireLeavesTimeForRenewals(t *testing.T) {
+	h := newDefaultHandDriven(t)
+	h.start(acquireOf("a"))
+	op := &Op{Swap: acquireOf("b"), Unified: true, Done: func(*Op) { h.done++ }}
+	h.q.Start(op, 0)
+	h.pass(handStall)
+	h.all(func(i int) { h.holds(i, "c") })
+	h.pass(handStall)
+	h.all(h.created)
+	for _, took := range []time.Duration{handStall, 600 * time.Millisecond} {
+		h.pass(took)
+		h.all(func(i int) { h.take(i).Deliver(renewedFrom(0)) })
+	}
+	if h.wantDone(2); !op.Outcome.Applied {
+		t.Errorf("got %+v, want the lock", op.Outcome)
+	}
+}

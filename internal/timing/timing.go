@@ -50,6 +50,9 @@ func (i Intervals) Timeout() time.Duration { return i.timeout }
 // covers all of them. The default leaves room for several rounds on slow disks.
 func (i Intervals) Command() time.Duration { return i.timeout + 5*(i.timeout-i.pace)/2 }
 
+// Coalescing is how much of an acquire's wait for another does not count against [Intervals.Command].
+func (i Intervals) Coalescing() time.Duration { return i.Command() - i.timeout }
+
 // Startup is how long commands wait for a database's first quorum before their own time begins.
 // Connecting and bootstrapping take many round trips. A configured timeout includes them.
 func (i Intervals) Startup() time.Duration { return 20 * (i.timeout - i.pace) }

@@ -22,7 +22,6 @@ type group struct {
 	replaced [][]byte         // keys at which an adopted lock replaced a value
 	adopted  bool             // adopt changed the value
 	frozen   []acceptor.Key
-	wanted   time.Duration // the least validity, if a late result is renewed
 }
 
 // step is one operation on a group. A Reply that is an error becomes the operation's error.

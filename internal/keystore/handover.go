@@ -27,12 +27,14 @@ func (w *workspace) superseded(t *Task) bool {
 		return false
 	}
 	adopted := slices.DeleteFunc(slices.Clone(notesOn(w.notes, t.Handover.Revoked[0].Key)), func(n note) bool { return !n.Adopted })
-	if len(adopted) != 1 || adopted[0].ID == 0 {
+	if len(adopted) != 1 {
 		return false
 	}
 	n := &adopted[0]
 	l, _ := w.keys.Lock(n.Key)
-	return l.ID != n.ID && slices.ContainsFunc(t.Handover.Revoked, func(g redlock.Grant) bool { return g.ID == n.ID })
+	return slices.ContainsFunc(t.Handover.Revoked, func(g redlock.Grant) bool {
+		return g.ID == n.ID && n.names(g) && (n.ID == 0 || l.ID != n.ID)
+	})
 }
 
 // keeps reports whether a leaf is known to leave its key unchanged.

@@ -117,11 +117,9 @@ func (i Intervals) RegisterOp() time.Duration { return registerRounds * i.timeou
 
 const registerRounds = 5
 
-// Outbid bounds an operation that other proxies keep from its group, given the write latency.
+// Outbid bounds an operation that waits for others on its group while the masters answer.
 // With a configured timeout it equals [Intervals.RegisterOp].
-func (i Intervals) Outbid(latency time.Duration) time.Duration {
-	return min(i.Contention(latency), i.RegisterOp()+20*(i.timeout-i.pace))
-}
+func (i Intervals) Outbid() time.Duration { return i.RegisterOp() + 20*(i.timeout-i.pace) }
 
 // RegisterOutage ends a write that may have taken effect, if a majority is known to be down. It
 // also ends one that a pause of the proxy's machine has kept from starting.
@@ -154,11 +152,13 @@ func (i Intervals) Transfer() time.Duration { return i.pace }
 // Yield caps the pause in which a transaction leaves its groups to another proxy.
 func (i Intervals) Yield(latency time.Duration) time.Duration { return max(i.pace, 4*latency) }
 
-// Contention is how long a task waits for other tasks, given the write latency. Each may be a
-// transaction of eight rounds.
-func (i Intervals) Contention(latency time.Duration) time.Duration {
-	return contentionRounds * min(max(i.pace, 8*latency), i.timeout)
-}
+// Contention is how long a task waits for other tasks. Each may be a transaction of eight rounds
+// on slow disks.
+func (i Intervals) Contention() time.Duration { return i.Settling() + 100*(i.timeout-i.pace) }
+
+// Settling is [Intervals.Contention] for a task that depends on adoption notes: see
+// [Intervals.NoteMargin].
+func (i Intervals) Settling() time.Duration { return contentionRounds * i.timeout }
 
 const contentionRounds = 25
 

@@ -24,14 +24,12 @@ const (
 	excuseUnverified                // the final read of a key found no quorum
 	excuseLateRelease               // a release of a shared token was still in flight at the next grant
 	excuseNotHolder                 // a release answered 0 after its token was reused or overwritten
-	excuseStarved                   // other proxies kept a command from its group for 5 s on very slow masters
-	excuseAmbiguous                 // a release of several keys met a freeze, and then the next holder of its token
 	excuses
 )
 
 var excuseNames = [excuses]string{
 	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
-	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder", "starved", "ambiguous",
+	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder",
 }
 
 // excuseCounts has a number of keys for each excuse.
@@ -66,9 +64,6 @@ var higherRates = map[string]excuseCounts{
 // distribution, and two more keys because one fault can affect several.
 func (e excuse) ceiling(test string, n int) int {
 	mean := float64(n*max(usualRates[e], higherRates[test][e])) / 1000
-	if strings.HasPrefix(test, "TestSimulationOfSlow") {
-		mean = max(mean, float64(n*slowRates[e])/1000)
-	}
 	if mean == 0 {
 		return 0
 	}

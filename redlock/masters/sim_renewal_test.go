@@ -157,6 +157,11 @@ func changedAfterAdoption(e *episode) {
 	e.scriptAt(50, "APPEND "+e.key+" b")
 }
 
+func uniqueChangedAfterAdoption(e *episode) {
+	e.cfg.unique = true
+	changedAfterAdoption(e)
+}
+
 func expiredAfterAdoption(e *episode) {
 	e.wantOutcome(e.acquireLate(500, patientStall), false, "b")
 	e.scriptAt(50, "STRLEN "+e.key)
@@ -199,6 +204,7 @@ func TestSimulatedRenewalRules(t *testing.T) {
 		"adopted":                 {adoptedBeforeRenewal(patientTTL, true), rules.Off{Tolerated: true}},
 		"adopted, beyond a tenth": {scene: adoptedBeforeRenewal(5000, false)},
 		"adopted and changed":     {scene: changedAfterAdoption},
+		"changed, no grant ID":    {scene: uniqueChangedAfterAdoption},
 		"adopted and expired":     {expiredAfterAdoption, rules.Off{Superseded: true}},
 		"slow Prepare":            {acceptAfterSlowPrepare, rules.Off{Promised: true}},
 	} {

@@ -3,18 +3,14 @@ package masters
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/timing"
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/redlock/register/acceptor"
 )
 
 // These schedules lose nothing and break no connection. They are only slow, in one way at a time.
-// At the default timeout that must delay commands, and not fail them. See slowRates for the exceptions.
+// At the default timeout that must delay commands, and not fail them.
 
 // The limits of that guarantee, in milliseconds.
 const (
@@ -22,13 +18,6 @@ const (
 	patientStall = 900
 	patientTTL   = 10_000 // a command with a shorter TTL may fail
 )
-
-// contendedWrite is the limit of fsync and jitter for a group that several proxies write. Their
-// rounds have no queue, so beyond it a command can lose until its time is over.
-const contendedWrite = 60
-
-// slowRates are the accepted exceptions per 1,000 schedules.
-var slowRates = excuseCounts{excuseStarved: 60, excuseAmbiguous: 30}
 
 // slowFault begins to slow something down, and returns for how long.
 type slowFault func(*sim) time.Duration
@@ -43,9 +32,6 @@ type simSlowness struct {
 	longTTLs bool // string clients lock for at least patientTTL, and always release
 	jitter   time.Duration
 	disks    map[*simMaster]*simDisk
-	severe   bool                        // the present fault exceeds contendedWrite
-	outbid   map[*simProxy]time.Duration // when a rival's promise last refused its step during such a fault
-	unsure   map[*simProxy]time.Duration // when it last handed over a release of several keys that a minority had applied
 }
 
 // simDisk is the disk of a master with appendfsync always.
@@ -56,16 +42,14 @@ type simDisk struct {
 
 // slowDown repeats a fault until the schedule ends. Each has drained before the next begins.
 func (s *sim) slowDown(fault slowFault) {
-	if !s.slow.strict {
-		s.slow.strict, s.slow.outbid, s.slow.unsure = true, map[*simProxy]time.Duration{}, map[*simProxy]time.Duration{}
-	}
+	s.slow.strict = true
 	s.AfterFunc(s.between(0, 500), func() {
 		if s.now >= s.cfg.length {
 			return
 		}
 		s.count.stalls++
 		s.AfterFunc(min(fault(s), s.cfg.length-s.now), func() {
-			s.slow.jitter, s.slow.disks, s.slow.severe = 0, nil, false
+			s.slow.jitter, s.slow.disks = 0, nil
 			s.at(slowestWrite, func() { s.slowDown(fault) })
 		})
 	})
@@ -87,18 +71,17 @@ func (s *sim) slowDisks() time.Duration {
 	most, masters := s.upTo(slowestWrite), s.quorumOrAll()
 	least := most * float64(s.rand.IntN(2))
 	s.note("masters %v take %.0f to %.0f ms per fsync", masters, least, most)
-	s.slow.disks, s.slow.severe = map[*simMaster]*simDisk{}, most > contendedWrite
+	s.slow.disks = map[*simMaster]*simDisk{}
 	for _, i := range masters {
 		s.slow.disks[s.masters[i]] = &simDisk{least: least, most: most}
 	}
-	return s.between(2000, 30_000)
+	return s.between(2000, 60_000)
 }
 
 func (s *sim) slowNetwork() time.Duration {
 	s.slow.jitter = millis(int(s.upTo(slowestWrite))) / 2
-	s.slow.severe = 2*s.slow.jitter > millis(contendedWrite)
 	s.note("messages take up to %v each way", s.slow.jitter)
-	return s.between(2000, 30_000)
+	return s.between(2000, 60_000)
 }
 
 func (s *sim) briefStall() time.Duration {
@@ -148,27 +131,9 @@ func (m *simMaster) hasJustWritten() bool {
 	return false
 }
 
-func (p *simProxy) noteStep(step *acceptor.Step, a *acceptor.Answer) {
-	if p.s.slow.severe && !a.Done && a.Held == acceptor.Ours && a.Promised.Proxy != step.Ballot.Proxy {
-		p.s.slow.outbid[p] = p.s.now
-	}
-}
-
-func (p *simProxy) noteHandover(h *redlock.Handover) {
-	if p.s.slow.strict && len(h.Deleted) > 1 && h.Unadopted.Applied && !h.Certain {
-		p.s.slow.unsure[p] = p.s.now
-	}
-}
-
 // checkPatience reports a command's error if the schedule is only slow.
 func (p *simProxy) checkPatience(what string, sent time.Duration, err error) {
-	switch s := p.s; {
-	case err == nil || !s.slow.strict:
-	case s.slow.outbid[p] > sent && s.now-sent >= timing.For(0).RegisterOp():
-		s.excuse(excuseStarved, "")
-	case s.slow.unsure[p] > sent && strings.HasSuffix(what, "release") && strings.HasPrefix(err.Error(), "whether the key is held"):
-		s.excuse(excuseAmbiguous, "")
-	default:
+	if s := p.s; err != nil && s.slow.strict {
 		s.fault("%s failed on slow masters after %v: %v", what, s.now-sent, err)
 	}
 }
@@ -195,7 +160,7 @@ func TestSimulationOfSlowness(t *testing.T) {
 		"strings":   func(*simConfig) {},
 		"pairs":     func(c *simConfig) { c.several = true },
 		"fencing":   withFences,
-		"registers": func(c *simConfig) { withRegisters(c); c.unique = false }, // counters repeat their values
+		"registers": withRegisters,
 	} {
 		for name, fault := range slowFaults {
 			t.Run(clients+"/"+name, func(t *testing.T) {
@@ -209,17 +174,17 @@ func TestSimulationOfSlowness(t *testing.T) {
 }
 
 // slowRaces begins a workload just before each fault, so that the fault meets its commands.
-func slowRaces(workload func(*episode), fault slowFault) keyspaceSchedule {
+func slowRaces(workload func(*episode), fault slowFault, length time.Duration) keyspaceSchedule {
 	return func(seed uint64, off rules.Off) *sim {
 		s := newKeyspaceSim(seed, simConfig{
-			masters: []int{3, 3, 5, 3}[seed%4], length: 16 * time.Second, calm: true, converges: true, off: off,
+			masters: []int{3, 3, 5, 3}[seed%4], length: length, calm: true, converges: true, off: off,
 		})
 		s.slowDown(func(*sim) time.Duration {
 			s.begin(workload)
 			s.runFor(s.between(0, 5))
 			return fault(s.sim)
 		})
-		return s.finish(s.cfg.length + s.calmDown())
+		return s.finish(length + s.calmDown() + s.cfg.times().Yield(s.timeout()))
 	}
 }
 
@@ -228,7 +193,11 @@ func TestSimulationOfSlowKeyspace(t *testing.T) {
 		"lock": lockWorkload, "pair": pairWorkload, "counter": counterWorkload, "exchange": exchangeWorkload, "transfer": transferWorkload,
 	} {
 		for name, fault := range slowFaults {
-			t.Run(clients+"/"+name, func(t *testing.T) { checkSeeds(t, *simKeyspace, slowRaces(workload, fault)) })
+			length := 16 * time.Second
+			if (name == "disks" || name == "jitter") && (clients == "pair" || clients == "transfer") {
+				length = 50 * time.Second // transactions must finish while the masters are still slow
+			}
+			t.Run(clients+"/"+name, func(t *testing.T) { checkSeeds(t, *simKeyspace, slowRaces(workload, fault, length)) })
 		}
 	}
 }
@@ -248,14 +217,6 @@ func TestSimulationOfSlownessCatches(t *testing.T) {
 				seed := firstViolation(t, func(seed uint64) *sim { return runSeed(seed, func(c *simConfig) { shared(c); weaken(c) }) })
 				report(t, seed, runSeed(seed, shared))
 			})
-		}
-	}
-}
-
-func TestRivalsOnSlowDisksOnlyDelayWritesToOneKey(t *testing.T) {
-	for seed := uint64(1); seed <= 20; seed++ {
-		if s := slowRaces(exchangeWorkload, (*sim).slowDisks)(seed, rules.Off{}); s.count.excused[excuseStarved] > 0 {
-			t.Errorf("seed %d: a command failed while it waited for other proxies", seed)
 		}
 	}
 }

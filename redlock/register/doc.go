@@ -22,7 +22,7 @@
 //     keys count as there for a while after their end, and where the reply comes later than
 //     that allows the caller must have them renewed: see [Result.Until].
 //   - An operation fails after five op timeouts, sooner if a majority is down, and later if
-//     rivals keep it waiting on slow masters (patience.go).
+//     it waits for others on its group (patience.go).
 //   - What masters missed they get back (debts.go).
 //   - A record outlives everything that an older one on a slow master could bring back.
 //     Once every master has the same value, the record expires with its keys (life.go).

@@ -3,6 +3,7 @@ package register
 import (
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 )
 
@@ -32,28 +33,55 @@ func (t *turn) overdueAfterPause() bool {
 	return paused > 0 && t.r.Clock.Now()+paused >= op.began+t.r.times.RegisterOutage() && !t.onlyReads() && !t.r.Off.Paused
 }
 
-// awaitRivals postpones the deadlines of the group's operations after a quorum has answered for
-// a rival. On slow masters, a few of its turns would use up their time. A write that may have
-// taken effect gets no more than the usual time, within which its record is certain to last.
-func (t *turn) awaitRivals(now time.Duration) {
+// progressed notes that a quorum has answered for the group. Operations are due only when that
+// has stopped, because a few turns of rivals on slow masters would use up their time.
+func (t *turn) progressed(now time.Duration) {
 	r := t.r
-	limit := r.times.Outbid(r.writes.Slowest())
-	if limit <= r.times.RegisterOp() || !t.freezes || t.heals() || t.ops[0].late != nil {
+	if !t.mayPostpone() {
 		return
-	}
-	postpone := func(ops []*Op, from time.Duration) {
-		for _, op := range ops {
-			if now < op.due {
-				op.due = max(op.due, min(from+r.times.RegisterOp(), op.began+limit))
-			}
-		}
-	}
-	from := now
-	if len(t.tried) > 0 {
-		from = t.tried[0].began
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	postpone(t.ops[t.told:], from)
-	postpone(r.groups[string(t.group)].waiting, now)
+	t.queue.progress = now
+	r.postpone(t.ops[t.told:], now)
+}
+
+// mayPostpone reports false if an upgrade waits for the turn to end.
+func (t *turn) mayPostpone() bool { return t.freezes || t.r.Stage() == stage.Split }
+
+// postpone counts the time of some operations from their group's progress. r.mu is locked.
+func (r *Register) postpone(ops []*Op, progress time.Duration) {
+	for _, op := range ops {
+		if !op.heals && op.late == nil {
+			op.due = max(op.due, min(progress+r.times.RegisterOp(), op.began+r.times.Outbid()))
+		}
+	}
+}
+
+// isTraceable reports whether the masters would still show the attempt if it had been chosen. A
+// record lasts for twice this time; once it has expired, repeating the attempt could apply it twice.
+func (t *turn) isTraceable(a *attempt) bool {
+	return t.r.Clock.Now() < a.unchosen+t.r.times.RegisterOp() || t.r.Off.Traceable
+}
+
+// noteUnchosen keeps the attempts traceable that a quorum of a Prepare's answers lacks. Masters
+// show their values also when they refuse.
+func (t *turn) noteUnchosen(rd *round) {
+	for _, a := range t.tried {
+		lacking := 0
+		for i := range rd.replies {
+			if shown := &rd.replies[i]; shown.Votes && shown.Step != nil && a.isMissingFrom(shown.Step.Value) {
+				lacking++
+			}
+		}
+		if lacking >= rd.need && t.isTraceable(a) {
+			a.unchosen = max(a.unchosen, rd.began)
+		}
+	}
+}
+
+func (a *attempt) isMissingFrom(stored []byte) bool {
+	h, _, ok := parse(stored)
+	has, known := h.has(a.ballot, a.followed)
+	return ok && known && !has
 }

@@ -58,17 +58,18 @@ type Off struct {
 	Unrivalled  bool // adopt a grant that needs a placeholder only if the key has no other value
 
 	// Of package register.
-	Inherit  bool // complete the freezes of a value that may not be chosen
-	Unseen   bool // remove the copies that only late answers to a Prepare show
-	Chosen   bool // answer only with what a quorum has accepted with one ballot
-	Settled  bool // rule out an unfinished write before answering without one
-	Found    bool // look for changes that have happened when nobody had said so
-	Begun    bool // have TTLs begin anew where the reply is late
-	All      bool // shorten a record only after every master has accepted its value
-	Paused   bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
-	Unused   bool // keep an unused promise only if its Prepare showed no string lock
-	Promised bool // after a slow Prepare, accept only where its promise still stands
-	Thawed   bool // do not rely on the freezes of an old promise
+	Inherit   bool // complete the freezes of a value that may not be chosen
+	Unseen    bool // remove the copies that only late answers to a Prepare show
+	Chosen    bool // answer only with what a quorum has accepted with one ballot
+	Settled   bool // rule out an unfinished write before answering without one
+	Found     bool // look for changes that have happened when nobody had said so
+	Begun     bool // have TTLs begin anew where the reply is late
+	All       bool // shorten a record only after every master has accepted its value
+	Paused    bool // count a pause of the proxy's machine towards a write's deadline and a promise's age
+	Unused    bool // keep an unused promise only if its Prepare showed no string lock
+	Promised  bool // after a slow Prepare, accept only where its promise still stands
+	Traceable bool // a write is repeated only while its record would still show it
+	Thawed    bool // do not rely on the freezes of an old promise
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

@@ -16,7 +16,8 @@
 -- Answers 0 if it is too late, else the case (1 if all are absent, 2 if all are
 -- as expected, 3 otherwise) times two, plus one if anything was changed; then
 -- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token), the
--- remaining TTL, the grant ID, and the string unless it is the token.
+-- remaining TTL, the grant ID, and the string unless it is the token. A frozen
+-- key shows the ID of its copy, if that has the token.
 --
 -- All keys are read before the first is changed, so what a server refuses in
 -- general (READONLY, OOM, …) it refuses before anything was changed.
@@ -39,6 +40,10 @@ if #KEYS > 1 then
     expected = expected and (token and holds(s, token, id, range) or not token and not s.exists)
     abstains = abstains or expected and token and onProbation(key, s, leaves[1][i], leaves[2][i])
     local kind = not s.exists and 0 or not s.value and 2 or s.value == token and 3 or 1
+    local frozen = kind == 2 and token and try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
+    if frozen and frozen[1] and frozen[2] == token and (tonumber(frozen[4] or 0) or 0) >= now() then
+      s.id = string.match(frozen[3] or '0', '^%d*')
+    end
     answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''
   end
 

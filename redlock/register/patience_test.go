@@ -1,0 +1,93 @@
+package register
+
+import (
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/register/acceptor"
+)
+
+// newPatient returns three healthy masters, and proxies with the default timeout.
+func newPatient(off rules.Off) *sim {
+	s := newSimWith(0, 1, off)
+	for len(s.masters) != 3 {
+		s = newSimWith(0, s.rand.Uint64(), off)
+	}
+	s.calm = true
+	return s
+}
+
+func appendX(value []byte, _ time.Duration) Result {
+	return Result{Write: true, Value: []byte(string(value) + "x"), Life: redlock.Forever, TTL: redlock.Forever}
+}
+
+func TestQueuedOperationsWaitWhileTheirGroupProgresses(t *testing.T) {
+	s := newPatient(rules.Off{})
+	s.way = 300 * time.Millisecond
+	served, last := 0, time.Duration(0)
+	for range 25 * mostOps {
+		s.registers[0].Do(&Op{Group: []byte("key"), Run: appendX, Done: func(_ Result, err error) {
+			if served, last = served+1, s.now; err != nil {
+				t.Fatalf("operation %d after %v: %v", served, s.now, err)
+			}
+		}})
+	}
+	s.run(time.Minute)
+	if usual := s.registers[0].times.RegisterOp(); served != 25*mostOps || last < usual {
+		t.Errorf("served %d in %v, want %d in more than %v", served, last, 25*mostOps, usual)
+	}
+}
+
+// A write reaches only master 0, and a rival then keeps the group for eight seconds.
+func TestUnfinishedWriteOutwaitsARival(t *testing.T) {
+	for name, tt := range map[string]struct {
+		completed, expired bool // the rival completes the write; the record then expires
+		off                rules.Off
+		runs               int
+		fails              bool
+	}{
+		"overwritten":                {runs: 2},
+		"completed":                  {completed: true, runs: 1},
+		"completed and expired":      {completed: true, expired: true, runs: 1, fails: true},
+		"applied twice without rule": {completed: true, expired: true, off: rules.Off{Traceable: true}, runs: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, runs, results := newPatient(tt.off), 0, []error(nil)
+			s.registers[0].Do(&Op{Group: []byte("key"), Done: func(_ Result, err error) { results = append(results, err) }, Run: func(value []byte, age time.Duration) Result {
+				if runs++; runs == 1 {
+					s.promiseRival(8 * time.Second)
+				}
+				return appendX(value, age)
+			}})
+			s.run(time.Second)
+			for _, m := range s.masters[1:] {
+				r := m.records["key"]
+				if r.Accepted.Time = r.Promised.Time; tt.completed {
+					r.Value = s.masters[0].records["key"].Value
+				}
+			}
+			if tt.expired {
+				s.run(6 * time.Second)
+				clear(s.masters[0].records)
+				s.run(7 * time.Second)
+				clear(s.masters[1].records)
+				clear(s.masters[2].records)
+			}
+			s.run(10 * time.Second)
+			if len(results) != 1 || (results[0] != nil) != tt.fails || runs != tt.runs {
+				t.Errorf("got %v after %d runs, want failure %v after %d", results, runs, tt.fails, tt.runs)
+			}
+		})
+	}
+}
+
+// promiseRival reserves the group for another proxy on all masters but the first.
+func (s *sim) promiseRival(hold time.Duration) {
+	ballot := acceptor.Ballot{Time: s.registers[0].last.Load() + 1000, Proxy: 1}
+	for _, m := range s.masters[1:] {
+		delete(m.records, "key")
+		m.take("key", &acceptor.Step{Kind: acceptor.Prepare, Ballot: ballot, Life: promiseLife, Hold: hold})
+	}
+}

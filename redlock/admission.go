@@ -1,8 +1,6 @@
 package redlock
 
 import (
-	"sync"
-
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/redlock/membership"
 )
@@ -38,21 +36,12 @@ func (r *round) countAnswer(a *Answer) {
 	}
 }
 
-// counted counts a step at the gate in the same way.
-func (p *Poll) counted(answer func(int, Answer)) func(int, Answer) {
-	q, began := p.q, p.q.clock.Now()
-	q.gate.Enter(began)
-	var count struct {
-		sync.Mutex
-		gateCount
-	}
-	return func(place int, a Answer) {
-		count.Lock()
-		leaves := count.add(&a, p.voters)
-		count.Unlock()
-		if leaves {
-			q.gate.Leave(a.Status == Answered, began, q.RoundTrip(), q.Slack(Forever))
-		}
-		answer(place, a)
+// countAnswer does the same for a step.
+func (x *question) countAnswer(a *Answer) {
+	x.mu.Lock()
+	leaves := x.gated.add(a, x.poll.voters)
+	x.mu.Unlock()
+	if q := x.poll.q; leaves {
+		q.gate.Leave(a.Status == Answered, x.sent, q.RoundTrip(), q.Slack(Forever))
 	}
 }

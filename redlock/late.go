@@ -49,6 +49,14 @@ func (o *operation) claim() bool {
 		o.mu.Unlock()
 		return true
 	}
+	o.claimLate(now)
+	return false
+}
+
+// claimLate unlocks the operation. Its large frame would make every claim grow the writer's stack.
+//
+//go:noinline
+func (o *operation) claimLate(now time.Duration) {
 	var do actions
 	if x := o.cur.renewal; x == nil || x.try == nil {
 		if o.unified { // an upgrade waits only for commands that keep their limit
@@ -60,7 +68,6 @@ func (o *operation) claim() bool {
 	}
 	o.mu.Unlock()
 	do.run(o)
-	return false
 }
 
 // deliver finishes the operation, unless its grant is already late. Commands that wait for it

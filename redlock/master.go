@@ -51,24 +51,24 @@ type Answer struct {
 	// showed the expected record and time. An answer that does not vote still
 	// tells what happened.
 	Votes bool
-	// Reason says in a word or a few why the answer is no vote; empty if it is.
-	Reason string
 	// Moved is set when the answer is no vote for a reason that is over in a moment, as
 	// while the set of masters changes: the next one may be.
 	Moved bool
 	// ReasonKind classifies Reason for the engine.
 	ReasonKind abstain.Kind
+	Mine       bool // Before holds the table's token
+	Applied    bool // a writing leaf was applied
+	// andExists and andWrong say that some state in And is not Absent, or is WrongType.
+	andExists, andWrong bool
+	// Reason says in a word or a few why the answer is no vote; empty if it is.
+	Reason string
 	// Before is what the master saw; Value may be nil when it equals the
 	// table's token and is then implied. TTL is the raw remaining time on the
 	// master, with its padding.
 	Before State
 	// End is when that ends on the master's clock (PEXPIRETIME), -1 if never; 0 if
 	// it was not asked for.
-	End     int64
-	Mine    bool // Before holds the table's token
-	Applied bool // a writing leaf was applied
-	// andExists and andWrong say that some state in And is not Absent, or is WrongType.
-	andExists, andWrong bool
+	End int64
 	// And is what the master saw at the further keys of the table. Mine is then
 	// true in CaseMine, and no value is left out.
 	And []State

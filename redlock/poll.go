@@ -2,6 +2,8 @@ package redlock
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"redlock-proxy/redlock/membership"
@@ -33,16 +35,36 @@ func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answe
 	p.send(&Swap{Key: group}, s, deadline, answer)
 }
 
+// question is one step at all masters, in one allocation.
+type question struct {
+	poll   *Poll
+	table  Swap
+	calls  [inlineMasters]Call
+	sent   time.Duration
+	answer func(place int, a Answer)
+
+	mu    sync.Mutex
+	gated gateCount
+}
+
 func (p *Poll) send(table *Swap, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
-	answer = p.counted(answer)
+	x := &question{poll: p, table: *table, sent: p.q.clock.Now(), answer: answer}
+	calls := slices.Grow(x.calls[:0], len(p.voters.Masters))
+	p.q.gate.Enter(x.sent)
 	for place, master := range p.voters.Masters {
 		if master == membership.Nobody {
-			answer(place, Answer{Status: Unsent, Reason: membership.ReasonUnknownMember})
+			x.answered(place, &Answer{Status: Unsent, Reason: membership.ReasonUnknownMember})
 			continue
 		}
-		p.q.sendSide(&Call{Table: table, Step: s, Begun: p.began, Deadline: deadline, index: int32(master),
-			side: func(a Answer) { answer(place, a) }})
+		calls = append(calls, Call{Table: &x.table, Step: s, Begun: p.began, Deadline: deadline, index: int32(master),
+			side: func(a Answer) { x.answered(place, &a) }})
+		p.q.sendSide(&calls[len(calls)-1])
 	}
+}
+
+func (x *question) answered(place int, a *Answer) {
+	x.countAnswer(a)
+	x.answer(place, *a)
 }
 
 // Counts reports whether votes from these places still count.

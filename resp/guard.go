@@ -95,19 +95,19 @@ func (g *Guard) Read(p []byte) (n int, err error) {
 	if err := g.await(); err != nil {
 		return 0, err
 	}
-	return g.hand(p), nil
+	n = copy(p, g.batch)
+	g.consume(n)
+	return n, nil
 }
 
-// hand copies as much of the batch to p as fits.
-func (g *Guard) hand(p []byte) int {
-	n := copy(p, g.batch)
+// consume drops the first n bytes of the batch.
+func (g *Guard) consume(n int) {
 	g.batch = g.batch[n:]
 	if len(g.batch) == 0 {
 		g.batch = nil
 		g.unread.release(g.keep())
 		g.weigh()
 	}
-	return n
 }
 
 // await returns when there is a batch.

@@ -1,37 +1,15 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
-	"io"
-	"sync"
 
 	"github.com/tidwall/redcon"
 )
 
-// maxKept is the largest batch after which a parser is kept: redcon's Reader
-// never gives memory back.
-const maxKept = bigRead
-
-// batchParser is redcon's Reader, for one batch of one connection after another.
-// A Reader for each connection would hold 8 KB while it waits.
-type batchParser struct {
-	guard  *Guard // nil while it is in batchParsers
-	reader *redcon.Reader
-}
-
-var batchParsers = sync.Pool{New: func() any {
-	p := new(batchParser)
-	p.reader = redcon.NewReader(p)
-	return p
-}}
-
-// Read hands the batch to redcon.
-func (p *batchParser) Read(b []byte) (int, error) {
-	if len(p.guard.batch) == 0 {
-		return 0, io.EOF
-	}
-	return p.guard.hand(b), nil
-}
+// sharedBytes is how much of a batch shares one allocation. A command that is kept for long
+// keeps no more of its neighbours alive.
+const sharedBytes = 1 << 10
 
 // errParser says that redcon's parser saw other commands than the guard.
 var errParser = errors.New("internal error: request validator and parser disagree; please report this bug")
@@ -49,38 +27,48 @@ func (g *Guard) ReadCommands() ([]redcon.Command, error) {
 // parse returns the commands of the batch. It is a function of its own so that
 // who waits has no more on its stack than it needs.
 func (g *Guard) parse() ([]redcon.Command, error) {
-	if g.count == 1 && len(g.batch) > maxKept {
-		return g.parseLarge()
+	cmds, rest := make([]redcon.Command, 0, g.count), g.batch
+	for len(rest) > 0 {
+		var size int
+		if cmds, size = appendCommands(cmds, rest); size == 0 {
+			return nil, errParser
+		}
+		rest = rest[size:]
 	}
-	p := batchParsers.Get().(*batchParser)
-	p.guard = g
-	size, count := len(g.batch), g.count
-	cmds, err := p.reader.ReadCommands()
-	for err == nil && len(cmds) < count {
-		var more []redcon.Command
-		more, err = p.reader.ReadCommands()
-		cmds = append(cmds, more...)
-	}
-	if err != nil || len(cmds) != count {
+	if g.consume(len(g.batch)); len(cmds) != g.count {
 		return nil, errParser
-	}
-	p.guard = nil
-	if size <= maxKept {
-		batchParsers.Put(p)
 	}
 	return cmds, nil
 }
 
-// parseLarge parses a single large command with one copy. redcon's Reader would
-// first grow its own buffer by doubling, which allocates up to four times as much.
-func (g *Guard) parseLarge() ([]redcon.Command, error) {
-	raw := make([]byte, len(g.batch))
-	g.hand(raw)
-	cmd, err := redcon.Parse(raw)
-	if err != nil {
-		return nil, errParser
+// appendCommands appends copies of the first command of a batch, and of those that fit into
+// sharedBytes with it. It returns their size, or 0 if the first is invalid.
+func appendCommands(cmds []redcon.Command, batch []byte) (_ []redcon.Command, size int) {
+	var room [48][]byte
+	var ends [16]struct{ bytes, args int }
+	found, n := room[:0], 0
+	for ; n < len(ends) && size < len(batch); n++ {
+		whole, args, _, rest, _ := redcon.ReadNextCommand(batch[size:], found[len(found):])
+		if !whole || n > 0 && len(batch)-len(rest) > sharedBytes {
+			break
+		}
+		if size = len(batch) - len(rest); n > 0 {
+			args = append(found, args...)
+		}
+		found = args
+		ends[n].bytes, ends[n].args = size, len(found)
 	}
-	return []redcon.Command{cmd}, nil
+	raw, args := bytes.Clone(batch[:size]), make([][]byte, len(found))
+	for i, arg := range found {
+		from := cap(batch) - cap(arg)
+		args[i] = raw[from : from+len(arg) : from+len(arg)]
+	}
+	var from struct{ bytes, args int }
+	for _, to := range ends[:n] {
+		cmds = append(cmds, redcon.Command{Raw: raw[from.bytes:to.bytes:to.bytes], Args: args[from.args:to.args:to.args]})
+		from = to
+	}
+	return cmds, size
 }
 
 // Fold returns name in lower case in buf, or nothing if it does not fit.

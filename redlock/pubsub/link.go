@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -166,6 +167,7 @@ func (l *link) speak(c *conns) {
 	for {
 		select {
 		case <-l.wake:
+			runtime.Gosched() // let a burst of messages share one write
 		case <-ticker.C:
 		case <-c.gone:
 			return

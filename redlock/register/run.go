@@ -6,14 +6,13 @@ import (
 	"redlock-proxy/redlock"
 )
 
-// runDetached runs the operations on a new goroutine, without the turn's mutex. They may
+// runDetached runs the operations on another goroutine, without the turn's mutex. They may
 // execute client scripts, which must not stall a master's I/O goroutine or the ticker.
 // No operation times out meanwhile, so Done never overlaps Run.
 func (t *turn) runDetached(rd *round, st *state) func() {
 	t.running = true
 	first := t.first()
 	run := func() {
-		growStack(first)
 		a, next := t.run(st, first, rd.seen)
 		t.mu.Lock()
 		t.running = false
@@ -21,16 +20,7 @@ func (t *turn) runDetached(rd *round, st *state) func() {
 		t.mu.Unlock()
 		then()
 	}
-	return func() { t.r.Clock.AfterFunc(0, run) }
-}
-
-// growStack grows a new goroutine's stack to what a script needs. Growing it later, in steps
-// and from deep calls, costs about as much as the script.
-//
-//go:noinline
-func growStack(i int) byte {
-	var frame [8 << 10]byte
-	return frame[i%len(frame)]
+	return func() { t.r.runners.start(t.r.Clock, run) }
 }
 
 // run applies the operations from first on. next is nil if none of them writes.

@@ -3,7 +3,6 @@ package keyspace
 import (
 	"encoding/binary"
 	"errors"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -63,7 +62,12 @@ func (k *Keys) sortedNames() []string {
 	if len(k.decoded) == len(k.byName) && !slices.ContainsFunc(k.decoded, deleted) {
 		return k.decoded
 	}
-	return slices.Sorted(maps.Keys(k.byName))
+	names := make([]string, 0, len(k.byName))
+	for name := range k.byName {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Print tells whether a key is still what it was, but for its TTL: it is another one, very

@@ -42,14 +42,17 @@ const (
 )
 
 // String is the form in which masters store it: empty for the zero value.
-func (b Ballot) String() string {
+func (b Ballot) String() string { return string(b.Append(make([]byte, 0, timeDigits+proxyDigits))) }
+
+// Append appends what String returns.
+func (b Ballot) Append(dst []byte) []byte {
 	if b == (Ballot{}) {
-		return ""
+		return dst
 	}
 	var text [timeDigits + proxyDigits]byte
 	spell(text[:timeDigits], uint64(b.Time))
 	spell(text[timeDigits:], b.Proxy)
-	return string(text[:])
+	return append(dst, text[:]...)
 }
 
 // spell fills dst with the last digits of n.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters/internal/replica"
@@ -29,7 +30,11 @@ func (c *Cluster) OKToStop() health.Stop {
 	ctx, cancel := context.WithTimeout(c.ctx, root.reconciler.times().StopQuery())
 	defer cancel()
 	answer, shared := make(chan health.Stop, 1), make(chan objection, 1)
-	go func() { shared <- root.verifier.sharedObjection(ctx) }()
+	// The objection matters only after a yes. If that is likely, it is read meanwhile.
+	ask := sync.OnceFunc(func() { go func() { shared <- root.verifier.sharedObjection(ctx) }() })
+	if c.lastFoundOK() {
+		ask()
+	}
 	go func() { answer <- signal{root.verifier, c.otherVerifiers}.confirm(ctx) }()
 	stop := health.Stop{Reason: "a master does not answer in time"}
 	select {
@@ -41,12 +46,26 @@ func (c *Cluster) OKToStop() health.Stop {
 	} else if size > need {
 		slow := c.slowness().objection()
 		if slow.Reason == "" && stop.OK {
+			ask()
 			slow = <-shared
 		}
 		stop = slow.apply(stop, c.suspects())
 	}
 	stop.Disputed, stop.Examples = c.disputes()
 	return stop
+}
+
+// lastFoundOK reports whether the last check said yes in every database with a membership record.
+func (c *Cluster) lastFoundOK() bool {
+	for n, d := range c.inUse() {
+		if d == nil {
+			continue
+		}
+		if last := d.verifier.finding.Load(); !last.OK && (last.used || n == 0) {
+			return false
+		}
+	}
+	return true
 }
 
 func (c *Cluster) startVerifier(d *database) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/xml"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,11 +45,8 @@ func TestContestantsAreComparedRoundByRound(t *testing.T) {
 	ours.Contestant, theirs.Contestant = rueidisProxy, redsyncRueidis
 	results := []result{*ours, *theirs}
 	got := comparisonTable("", []comparison{{"64", results}, {"nobody", nil}}).rows
-	if want := []string{"64", "20", "8", "2.00×", "–", "0.0", "0.0"}; len(got) != 1 || !slices.Equal(got[0], want) {
+	if want := []string{"64", "20", "8", "2.00×", "–", "0.0", "0.0", "0, 0, –"}; len(got) != 1 || !slices.Equal(got[0], want) {
 		t.Errorf("got %v, want %v", got, want)
-	}
-	if svg := plot(results); xml.Unmarshal([]byte(svg), new(struct{})) != nil || !strings.Contains(svg, ">redsync<") {
-		t.Errorf("no plot: %s", svg)
 	}
 }
 
@@ -61,8 +57,8 @@ func TestOverviewComparesBothModesWithRedsync(t *testing.T) {
 	results := []result{of(rueidisProxy, 20), of(uniqueProxy, 30), of(redsyncRueidis, 10), of(viaOne[0].name, 50)}
 	got := comparisonTable("", overviewRows([][]result{results})).rows
 	want := [][]string{
-		{"callers: 64", "20", "10", "2.00×", "50", "0.0", "0.0"},
-		{"callers: 64, `--unique-tokens '*'`", "30", "10", "3.00×", "50", "0.0", "0.0"},
+		{"callers: 64", "20", "10", "2.00×", "50", "0.0", "0.0", "0, 0, 0"},
+		{"callers: 64, `--unique-tokens '*'`", "30", "10", "3.00×", "50", "0.0", "0.0", "0, 0, 0"},
 	}
 	if !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %v, want %v", got, want)
@@ -75,10 +71,13 @@ func TestRoundsThatOthersDisturbedDoNotCount(t *testing.T) {
 	b, n := &bench{rounds: 2}, 0
 	results, err := b.contest("", 3, 1, []entry{{"one", func(time.Duration) (sample, error) {
 		n++
-		return sample{Cycles: float64(n), Others: others[n-1]}, nil
+		return sample{Cycles: float64(n), Others: others[n-1], Failed: 1}, nil
 	}}})
 	if err != nil || n != 4 || results[0].median(cyclesOf) != 3 {
 		t.Errorf("after %d rounds: %v, %v, want rounds 2 and 4", n, results, err)
+	}
+	if got := errorCounts(&results[0]); got != "4" {
+		t.Errorf("got %s errors, want those of all 4 rounds", got)
 	}
 }
 

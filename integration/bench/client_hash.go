@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/redis/rueidis"
@@ -27,12 +28,19 @@ func unlockKeys(key, token string) []string {
 type hashLocker struct {
 	client       rueidis.Client
 	lock, unlock *rueidis.Lua
+	awaitDelete  bool
 }
 
-func openHash(addrs []string, _ int) (locker, error) {
+func openHash(addrs []string, _ int) (locker, error) { return newHashLocker(addrs, false) }
+
+// openAwaitedHash also waits for the deletion of the note. Under overload, that work would
+// otherwise pile up and be done after the measurement.
+func openAwaitedHash(addrs []string, _ int) (locker, error) { return newHashLocker(addrs, true) }
+
+func newHashLocker(addrs []string, awaitDelete bool) (locker, error) {
 	return newProxies(addrs, func(addr string) (locker, error) {
 		client, err := newRueidis(addr, -1)
-		return hashLocker{client, rueidis.NewLuaScript(redissonLock), rueidis.NewLuaScript(redissonUnlock)}, err
+		return hashLocker{client, rueidis.NewLuaScript(redissonLock), rueidis.NewLuaScript(redissonUnlock), awaitDelete}, err
 	})
 }
 
@@ -47,7 +55,11 @@ func (l hashLocker) Acquire(ctx context.Context, key string) (lock, error) {
 	return lock{release: func(ctx context.Context) error {
 		keys := unlockKeys(key, token)
 		err := done(l.unlock.Exec(ctx, l.client, keys, []string{"0", lockMillis, token, "PUBLISH", "13500"}).AsInt64())
-		go l.client.Do(ctx, l.client.B().Del().Key(keys[2]).Build()) // nobody waits for that
+		del := l.client.B().Del().Key(keys[2]).Build()
+		if l.awaitDelete {
+			return cmp.Or(err, l.client.Do(ctx, del).Error())
+		}
+		go l.client.Do(ctx, del) // nobody waits for that
 		return err
 	}}, nil
 }

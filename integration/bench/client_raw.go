@@ -134,7 +134,7 @@ func (p *pipeline) flush() error {
 
 // fill leaves n locks behind, which live for an hour.
 func (p *pipeline) fill(n int) error {
-	const window = 512
+	window := min(max(n/500, 16), 512) // the last release can fail a deep pipeline, so only large fills use one
 	for sent := 0; sent < n; {
 		batch := min(window, n-sent)
 		for range batch {

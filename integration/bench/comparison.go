@@ -14,8 +14,10 @@ type comparison struct {
 	results []result
 }
 
+const errorsOfThree = "errors: proxy, redsync, Redis"
+
 func comparisonTable(title string, rows []comparison) table {
-	t := table{title: title, head: []string{"", "redlock-proxy", "redsync", "proxy ÷ redsync", "one Redis", "proxy p99, ms", "redsync p99, ms"}}
+	t := table{title: title, head: []string{"", "redlock-proxy", "redsync", "proxy ÷ redsync", "one Redis", "proxy p99, ms", "redsync p99, ms", errorsOfThree}}
 	for _, row := range rows {
 		if len(row.results) == 0 || rivals[row.results[0].Contestant] == "" {
 			continue // -only has left it out
@@ -28,7 +30,7 @@ func comparisonTable(title string, rows []comparison) table {
 		if theirs != nil {
 			times = fmt.Sprintf("%.2f×", ratio(ours, theirs, cyclesOf))
 		}
-		t.rows = append(t.rows, []string{row.what, perSecond(ours), perSecond(theirs), times, perSecond(one), slowest(ours), slowest(theirs)})
+		t.rows = append(t.rows, []string{row.what, perSecond(ours), perSecond(theirs), times, perSecond(one), slowest(ours), slowest(theirs), errorCounts(ours, theirs, one)})
 	}
 	return t
 }

@@ -2,9 +2,11 @@
 // redsync, which runs the Redlock algorithm in the client, on the same masters;
 // one plain Redis; etcd's mutex and ZooKeeper's lock recipe.
 //
-//	cd integration && go run ./bench                       # a quarter of an hour
+//	cd integration && go run ./bench                       # every part, half an hour
 //	cd integration && go run ./bench -part cycles -n 3     # a part of it
 //	cd integration && go run ./bench -quick                # the comparison with redsync, two minutes
+//	cd integration && go run ./bench -targets              # the ratios that have a target, a minute
+//	cd integration && go run ./bench -update ../docs       # the manual's results and plots
 //	cd integration && go run ./bench -smoke                # proves that it works
 //
 // A cycle acquires a lock, SET key token NX PX, and releases it by a

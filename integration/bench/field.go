@@ -119,14 +119,17 @@ func (f *field) sample(c contestant, what load, callers int, length time.Duratio
 	defer end()
 	f.serial++
 	prefix := strconv.Itoa(f.serial) + ":"
-	if _, err := run(prefix+"warm:", min(length/5, 500*time.Millisecond)); err != nil {
+	warm, err := run(prefix+"warm:", min(length/5, 500*time.Millisecond))
+	if err != nil {
 		return sample{}, fmt.Errorf("warm-up: %w", err)
 	}
 	return measure(func() (usage, error) { return f.usage(c.where) }, func() (outcome, error) {
 		if disturb != nil {
 			disturb()
 		}
-		return run(prefix, length)
+		o, err := run(prefix, length)
+		o.merge(outcome{failed: warm.failed, failure: warm.failure})
+		return o, err
 	})
 }
 

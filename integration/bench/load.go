@@ -22,6 +22,7 @@ type load struct {
 var (
 	distinctKeys = load{"keys of their own", callDistinct}
 	oneKey       = load{"a key of its own", callOne}
+	sharedKey    = load{"one key for all", callShared}
 	heldKey      = load{"a key of its own, held for a while", callHeld}
 	hotKeys      = load{"8 hot keys", callHot}
 	onePolledKey = load{"one polled key", callPolled}
@@ -51,8 +52,8 @@ func play(l locker, what load, prefix string, callers int, length time.Duration)
 	for _, o := range outcomes {
 		sum.merge(o)
 	}
-	if len(sum.latencies) < sum.failed {
-		return sum, fmt.Errorf("%d of %d cycles failed: %w", sum.failed, sum.failed+len(sum.latencies), sum.failure)
+	if len(sum.latencies) == 0 && sum.failed > 0 {
+		return sum, fmt.Errorf("all %d cycles failed: %w", sum.failed, sum.failure)
 	}
 	return sum, nil
 }
@@ -72,6 +73,11 @@ func callOne(l locker, caller int, prefix string, over *atomic.Bool) (o outcome)
 		o.cycle(l, prefix+strconv.Itoa(caller), 0, 0, nil)
 	}
 	return o
+}
+
+// callShared is callOne with the same key for all callers.
+func callShared(l locker, _ int, prefix string, over *atomic.Bool) outcome {
+	return callOne(l, 0, prefix, over)
 }
 
 // callHeld is callOne for a caller that works under its lock.

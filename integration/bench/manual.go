@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -11,20 +12,22 @@ import (
 )
 
 const (
-	manualPartNames = "cycles,baseline,stores,redisson,transactions,pollers,stopped,idle,growth"
+	manualPartNames = "cycles,baseline,overload,background,stores,redisson,transactions,pollers,stopped,idle,growth,delay"
 
 	resultsBegin = "<!-- results:begin -->\n"
 	resultsEnd   = "<!-- results:end -->"
 )
 
-// manualParts narrows the parts to the tables shown in docs/benchmarks.md.
+// manualParts narrows the parts to the tables shown in the manual.
 func manualParts(parts []part) []part {
 	narrowed := make([]part, len(parts))
 	for i, p := range parts {
 		narrowed[i] = part{p.name, p.title, func(b *bench) (section, error) {
 			short := *b
 			short.quick = true
-			if p.name != "cycles" && p.name != "baseline" {
+			if p.name == "cycles" {
+				short.rounds = 2*b.rounds - 1 // the README quotes these
+			} else {
 				short.masters, short.callers = []int{3}, []int{64}
 			}
 			if p.name == "pollers" || p.name == "stopped" {
@@ -63,6 +66,33 @@ func (t table) without(heading string) table {
 		narrow.rows = append(narrow.rows, slices.Concat(row[:i], row[i+1:]))
 	}
 	return narrow
+}
+
+// updateManual writes the part delay into latency.md, the others into benchmarks.md, and each
+// page's plot beside it.
+func (r *report) updateManual(dir string) error {
+	for _, name := range []string{"benchmarks", "latency"} {
+		page := *r
+		page.Sections = nil
+		for _, s := range r.Sections {
+			if (s.name == "delay") != (name == "latency") {
+				continue
+			}
+			if s.plot != "" {
+				if err := os.WriteFile(filepath.Join(dir, name+".svg"), []byte(s.plot), 0o644); err != nil {
+					return err
+				}
+			}
+			if s.name == "overload" {
+				s.notes = slices.Concat([]string{"![" + overloadTitle + "](" + name + ".svg)"}, s.notes)
+			}
+			page.Sections = append(page.Sections, s)
+		}
+		if err := page.updatePage(filepath.Join(dir, name+".md")); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // updatePage replaces the results between the markers of a Markdown file.

@@ -13,6 +13,12 @@ import (
 // baselineMasters is the number of masters of each variant.
 const baselineMasters = 3
 
+// Names of rows.
+const (
+	currentBuild = "current"
+	oneRedis     = "one Redis"
+)
+
 // registerCallers are the numbers of callers for workloads that use the register.
 var registerCallers = []int{1, 64}
 
@@ -24,17 +30,24 @@ type variant struct {
 }
 
 // runBaseline compares the current build with a release. The variants alternate in
-// many short rounds, so that other load on the machine affects them alike.
+// several rounds, so that other load on the machine affects them alike.
 func (b *bench) runBaseline() (s section, err error) {
 	variants, err := b.variants()
 	if err != nil {
 		return s, err
+	}
+	if b.targets {
+		variants = variants[:2]
 	}
 	for _, v := range variants {
 		if err := b.start(v); err != nil {
 			return s, fmt.Errorf("%s: %w", v.name, err)
 		}
 		defer v.field.close()
+	}
+	if b.targets {
+		err = b.compareVariants(&s, variants, slices.Concat(b.stringWorkloads(), registerWorkloads()))
+		return s, err
 	}
 	if err := variants[len(variants)-1].field.replaceProxy(); err != nil {
 		return s, fmt.Errorf("%s: %w", minimalRelay, err)
@@ -60,10 +73,15 @@ type workload struct {
 	redsync []contestant // with the same driver, if it can take these locks
 }
 
+// direct returns the contestants without a proxy.
+func (w workload) direct() []contestant {
+	return append(slices.Clip(w.redsync), contestant{name: oneRedis, where: onOne, open: w.open})
+}
+
 func (b *bench) stringWorkloads() (all []workload) {
 	for _, callers := range b.callers {
 		if callers > 1 || len(b.callers) == 1 { // one caller measures latency, not throughput
-			all = append(all, workload{"String locks", openRueidis, distinctKeys, callers, viaMaster[:1]})
+			all = append(all, workload{stringWorkload, openRueidis, distinctKeys, callers, viaMaster[:1]})
 		}
 	}
 	return append(all, workload{"String locks, pooled", openGoRedis, distinctKeys, 64, viaMaster[1:]})
@@ -73,39 +91,40 @@ func registerWorkloads() []workload {
 	return []workload{
 		{"Redisson's lock, new names", openHash, distinctKeys, 1, nil},
 		{"Redisson's lock, new names", openHash, distinctKeys, 64, nil},
-		{"Redisson's lock, pooled, new names", openPooledHash, distinctKeys, 64, nil},
+		{redissonWorkload, openPooledHash, distinctKeys, 64, nil},
 		{"Redisson's lock, pooled, one name per caller", openPooledHash, oneKey, 64, nil},
 		{"Redisson's lock, pooled, held for 300 ms", openPooledHash, heldKey, 64, nil},
 		{"Transactions", openTransaction, distinctKeys, 64, nil},
+		{counterWorkload, openCounter, sharedKey, counterCallers, nil},
 	}
 }
 
 // start starts the variant's proxy and masters.
-func (b *bench) start(v *variant) (err error) {
+func (b *bench) start(v *variant, redisArgs ...string) (err error) {
 	setup := *b
 	setup.binary, setup.other, setup.flags = v.binary, "", slices.Concat(b.flags, v.flags)
-	v.field, err = setup.startField(baselineMasters)
+	v.field, err = setup.startField(baselineMasters, redisArgs...)
 	return err
 }
 
-// variants returns the baseline, the current build twice, and the relay. Both builds are without
-// PGO, unless -other names the baseline: that is compared with -binary.
+// variants returns the baseline, the current build twice, and the relay. The baseline is -other,
+// or else the last release.
 func (b *bench) variants() (_ []*variant, err error) {
-	baseline, current := &variant{name: "-other", binary: b.other}, b.binary
+	baseline, build := &variant{name: "-other", binary: b.other}, harness.BuildReleaseWithPGO
+	if b.smoke {
+		build = harness.BuildRelease // other tests have cached it
+	}
 	if b.other == "" {
 		baseline.name = "release " + harness.LastVersion
-		if baseline.binary, err = harness.BuildRelease("..", harness.LastRelease); err != nil {
-			return nil, err
-		}
-		if current, err = harness.BuildWith("..", b.dir, nil); err != nil {
+		if baseline.binary, err = build("..", harness.LastRelease); err != nil {
 			return nil, err
 		}
 	}
 	return []*variant{
 		baseline,
-		{name: "current", binary: current},
-		{name: "current" + withUniqueTokens, binary: current, flags: uniqueTokensFlags},
-		{name: minimalRelay, binary: current},
+		{name: currentBuild, binary: b.binary},
+		{name: currentBuild + withUniqueTokens, binary: b.binary, flags: uniqueTokensFlags},
+		{name: minimalRelay, binary: b.binary},
 	}, nil
 }
 
@@ -114,23 +133,29 @@ func (b *bench) variants() (_ []*variant, err error) {
 func (b *bench) compareVariants(s *section, variants []*variant, workloads []workload) error {
 	short := *b
 	short.only = ""
-	if !b.smoke {
-		short.rounds, short.seconds = 2*b.rounds, max(b.seconds/3, 400*time.Millisecond)
-	}
 	for _, w := range workloads {
-		if !strings.Contains(w.name, b.only) {
+		goal, hasGoal := w.goal()
+		if !strings.Contains(w.name, b.only) || b.targets && !hasGoal {
 			continue
+		}
+		if short.rounds = b.rounds; hasGoal && !b.smoke {
+			short.rounds *= 3
 		}
 		var entries []entry
 		for _, v := range variants {
 			entries = append(entries, v.field.entries(w.load, w.callers, []contestant{{name: v.name, open: w.open}})...)
 		}
-		direct := variants[len(variants)-1].field.entries(w.load, w.callers, w.redsync, []contestant{{name: "one Redis", where: onOne, open: w.open}})
-		results, err := short.contest(w.name, baselineMasters, w.callers, append(entries, direct...))
+		if !b.targets {
+			entries = append(entries, variants[len(variants)-1].field.entries(w.load, w.callers, w.direct())...)
+		}
+		results, err := short.contest(w.name, baselineMasters, w.callers, entries)
 		if err != nil {
 			return err
 		}
-		title := fmt.Sprintf("%s, %d masters, callers: %d, %d short rounds", w.name, baselineMasters, w.callers, short.rounds)
+		if hasGoal {
+			s.targets = append(s.targets, goal.measured(&results[1], &results[0]))
+		}
+		title := fmt.Sprintf("%s, %d masters, callers: %d, %d rounds", w.name, baselineMasters, w.callers, short.rounds)
 		s.Results, s.tables = append(s.Results, results...), append(s.tables, relativeTable(title, results))
 	}
 	return nil
@@ -165,7 +190,7 @@ func (f *field) masterMemoryFor(locks int) (int, error) {
 		return 0, err
 	}
 	defer p.Close()
-	before, err := usedMemory(f.masters[0])
+	before, err := infoField(f.masters[0], "used_memory")
 	if err != nil {
 		return 0, err
 	}
@@ -173,16 +198,16 @@ func (f *field) masterMemoryFor(locks int) (int, error) {
 		return 0, err
 	}
 	time.Sleep(200 * time.Millisecond) // the master may lag behind the quorum, or be rehashing
-	after, err := usedMemory(f.masters[0])
+	after, err := infoField(f.masters[0], "used_memory")
 	return after - before, err
 }
 
-func usedMemory(r *harness.Redis) (bytes int, err error) {
-	info, err := harness.Do(r.Addr(), "INFO", "memory")
+func infoField(r *harness.Redis, name string) (n int, err error) {
+	info, err := harness.Do(r.Addr(), "INFO")
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(info, "used_memory:")
-	_, err = fmt.Sscanf(rest, "%d", &bytes)
-	return bytes, err
+	_, rest, _ := strings.Cut(info, name+":")
+	_, err = fmt.Sscanf(rest, "%d", &n)
+	return n, err
 }

@@ -39,7 +39,7 @@ func (b *bench) runCycles() (s section, err error) {
 			s.Results = append(s.Results, results...)
 			s.tables = append(s.tables, cyclesTable(results, n, b.callers[i]))
 		}
-		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters", n), overviewRows(byCallers)))
+		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters, %d rounds", n, b.rounds), overviewRows(byCallers)))
 	}
 	if b.quick {
 		s.tables = nil

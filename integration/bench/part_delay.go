@@ -97,14 +97,13 @@ func (b *bench) atDistance(roundTrip time.Duration, callers []int) (rows []delay
 func delayTable(rows []delayRow) table {
 	t := table{
 		title: fmt.Sprintf("Acquire p50 in ms, %d masters", delayMasters),
-		head:  []string{"Added round trip", "callers", "redlock-proxy", "redsync", "one Redis", "proxy ÷ one Redis", "redsync ÷ one Redis", "proxy errors"},
+		head:  []string{"Added round trip", "callers", "redlock-proxy", "redsync", "one Redis", "proxy ÷ one Redis", "redsync ÷ one Redis", errorsOfThree},
 	}
 	ms := func(r *result) string { return fmt.Sprintf("%.2f", r.median(p50Of)/1000) }
 	for _, r := range rows {
-		failed, _ := r.proxy.failed()
 		t.rows = append(t.rows, []string{
 			fmt.Sprint(r.roundTrip.Milliseconds(), " ms"), fmt.Sprint(r.proxy.Callers), ms(r.proxy), ms(r.redsync), ms(r.one),
-			fmt.Sprintf("%.2f×", ratio(r.proxy, r.one, p50Of)), fmt.Sprintf("%.2f×", ratio(r.redsync, r.one, p50Of)), fmt.Sprint(failed),
+			fmt.Sprintf("%.2f×", ratio(r.proxy, r.one, p50Of)), fmt.Sprintf("%.2f×", ratio(r.redsync, r.one, p50Of)), errorCounts(r.proxy, r.redsync, r.one),
 		})
 	}
 	return t

@@ -6,6 +6,9 @@ import "fmt"
 func (b *bench) runGrowth() (s section, err error) {
 	const few, callers, masters = 1000, 64, 3
 	many := 1_000_000
+	if b.quick {
+		many = 250_000
+	}
 	if b.smoke {
 		many = 5000
 	}

@@ -19,6 +19,8 @@ func allParts() []part {
 	return []part{
 		{"cycles", "Distinct keys", (*bench).runCycles},
 		{"baseline", "Against the last release", (*bench).runBaseline},
+		{"overload", "Overload", (*bench).runOverload},
+		{"background", "Idle proxies", (*bench).runBackground},
 		{"delay", "Distant masters", (*bench).runDelay},
 		{"more", "Other operations and conditions", (*bench).runMore},
 		{"redisson", "Redisson's lock", (*bench).runRedisson},
@@ -87,7 +89,7 @@ func (b *bench) contest(load string, masters, callers int, entries []entry) ([]r
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return !strings.Contains(e.name, b.only) })
 	var rounds [][]sample
 	most := repeats * b.rounds
-	if b.smoke {
+	if b.once {
 		most = b.rounds
 	}
 	defer say("")
@@ -114,6 +116,10 @@ func (b *bench) contest(load string, masters, callers int, entries []entry) ([]r
 		results[i] = result{Contestant: e.name, Masters: masters, Callers: callers}
 		for _, round := range rounds[:b.rounds] {
 			results[i].Samples = append(results[i].Samples, round[i])
+		}
+		for _, round := range rounds[b.rounds:] { // a disturbance excuses no error
+			kept := &results[i].Samples[0]
+			kept.Failed, kept.Failure = kept.Failed+round[i].Failed, cmp.Or(kept.Failure, round[i].Failure)
 		}
 	}
 	return results, nil

@@ -12,6 +12,8 @@ const (
 	barWidth        = 26
 )
 
+var plotted = []series{proxySeries, redsyncSeries}
+
 // ratios returns the p50 of each plotted contestant relative to one Redis.
 func (r delayRow) ratios() []float64 {
 	return []float64{ratio(r.proxy, r.one, p50Of), ratio(r.redsync, r.one, p50Of)}
@@ -25,14 +27,7 @@ func delayPlot(rows []delayRow, callers []int) string {
 		top = max(top, math.Ceil(2*slices.Max(r.ratios()))/2)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12" fill="#333">
-<title>%s</title>
-<rect width="100%%" height="100%%" fill="#fff"/>
-<text x="%d" y="18" font-weight="bold">%[3]s:`, len(callers)*(panelLeft+delayPanelWidth)+20, panelTop+panelHeight+50, title, panelLeft)
-	for _, who := range plotted {
-		fmt.Fprintf(&b, `<tspan dx="12" fill="%s">%s</tspan>`, who.colour, who.label)
-	}
-	b.WriteString("</text>\n")
+	beginPlot(&b, len(callers)*(panelLeft+delayPanelWidth)+20, panelTop+panelHeight+50, title, plotted)
 	for i, n := range callers {
 		fmt.Fprintf(&b, `<g transform="translate(%d %d)" text-anchor="middle">`+"\n", i*(panelLeft+delayPanelWidth)+panelLeft, panelTop)
 		delayPanel(&b, slices.DeleteFunc(slices.Clone(rows), func(r delayRow) bool { return r.proxy.Callers != n }), top)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/google/pprof/profile"
@@ -26,7 +27,7 @@ var profiledLoads = []struct {
 const profileSeconds, smokeProfile = 8, 1
 
 // runProfile writes a CPU profile of all profiled loads together, of locks and of what is
-// none.
+// none. With -only it writes one of the matching lock loads, for reading with pprof.
 func (b *bench) runProfile() error {
 	addrs, err := freeAddrs(1)
 	if err != nil {
@@ -44,6 +45,9 @@ func (b *bench) runProfile() error {
 	profiles, err := profiled.profileLoads("locks", addrs[0])
 	if err != nil {
 		return err
+	}
+	if b.only != "" {
+		return writeWholeProfile(b.profile, profiles)
 	}
 	profiled.flags = append(slices.Clone(b.flags), "--data", data.Addr(), "--lock-keys", "none")
 	more, err := profiled.profileLoads("no locks", addrs[0])
@@ -65,6 +69,9 @@ func (b *bench) profileLoads(what, addr string) (profiles []*profile.Profile, er
 		seconds = smokeProfile
 	}
 	for _, load := range profiledLoads {
+		if !strings.Contains(load.name, b.only) {
+			continue
+		}
 		say("profile: %s, %s, %d callers", what, load.name, load.callers)
 		p, err := f.profile(load.contestant, load.callers, addr, seconds)
 		if err != nil {
@@ -105,8 +112,17 @@ func writeProfile(file string, profiles []*profile.Profile) error {
 		m.File, m.BuildID = "", ""
 	}
 	p.Comments = nil
+	return writeWholeProfile(file, []*profile.Profile{p})
+}
+
+// writeWholeProfile merges profiles into a file.
+func writeWholeProfile(file string, profiles []*profile.Profile) error {
+	p, err := profile.Merge(profiles)
+	if err != nil {
+		return err
+	}
 	var out bytes.Buffer
-	if err := p.Compact().Write(&out); err != nil {
+	if err := p.Write(&out); err != nil {
 		return err
 	}
 	return os.WriteFile(file, out.Bytes(), 0o644)

@@ -3,26 +3,30 @@ package main
 import (
 	"fmt"
 	"io"
+	"runtime"
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // report is everything that was measured.
 type report struct {
-	CPUs     int
-	Go       string
 	Rounds   int
 	Seconds  float64
-	Took     string
 	Sections []section
+	flags    []string // of the proxy
 }
 
 // section is what one part has measured.
 type section struct {
-	Results []result
-	title   string
-	tables  []table
-	notes   []string
-	plot    string // SVG, if the part has a chart
+	Results     []result
+	name, title string
+	took        time.Duration
+	targets     []target
+	tables      []table
+	notes       []string
+	plot        string // SVG, if the part has a chart
 }
 
 // table is a Markdown table; the first column is text, the others are numbers.
@@ -33,10 +37,22 @@ type table struct {
 }
 
 func (r *report) writeMarkdown(w io.Writer) {
-	fmt.Fprintf(w, "%d CPUs (%s), %s, %s. Medians of %d rounds of %.1f s, with the range in parentheses. Total time: %s.\n\n",
-		r.CPUs, cpuModel(), redisVersion(), r.Go, r.Rounds, r.Seconds, r.Took)
+	var took time.Duration
+	for _, s := range r.Sections {
+		took += s.took
+	}
+	flags := "default flags"
+	if len(r.flags) > 0 {
+		flags = "`" + strings.Join(r.flags, " ") + "`"
+	}
+	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s, with the range in parentheses. Total time: %s.\n\n",
+		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds, took.Round(time.Second))
 	if others := r.disturbance(); others > quiet {
 		fmt.Fprintf(w, "Other programs used up to %.1f CPUs meanwhile: measure again when the machine is quiet.\n\n", others)
+	}
+	if t := targetTable(r.Sections); len(t.rows) > 0 {
+		fmt.Fprint(w, "### Targets\n\n")
+		t.write(w)
 	}
 	for _, s := range r.Sections {
 		fmt.Fprintf(w, "### %s\n\n", s.title)
@@ -74,7 +90,7 @@ func (t table) write(w io.Writer) {
 func failures(results []result) (notes []string) {
 	for i := range results {
 		if n, first := results[i].failed(); n > 0 {
-			notes = append(notes, fmt.Sprintf("%s, %d masters, %d callers: %d cycles FAILED, the first with %q",
+			notes = append(notes, fmt.Sprintf("%s, %d masters, %d callers: %d cycles FAILED, the first with %.100q",
 				results[i].Contestant, results[i].Masters, results[i].Callers, n, first))
 		}
 	}
@@ -108,8 +124,21 @@ func orNone(format string, n float64) string {
 	return fmt.Sprintf(format, n)
 }
 
-// tableOf is a table of results.
+// errorCounts lists the failed cycles of some results, with a dash for nil.
+func errorCounts(results ...*result) string {
+	counts := make([]string, len(results))
+	for i, r := range results {
+		if counts[i] = "–"; r != nil {
+			n, _ := r.failed()
+			counts[i] = strconv.Itoa(n)
+		}
+	}
+	return strings.Join(counts, ", ")
+}
+
+// tableOf is a table of results. Its last column counts the errors.
 func tableOf(title string, results []result, columns ...column) table {
+	columns = append(slices.Clip(columns), column{"errors", func(r *result) string { return errorCounts(r) }})
 	t := table{title: title, head: []string{""}}
 	for _, c := range columns {
 		t.head = append(t.head, c.head)

@@ -16,10 +16,10 @@ import (
 )
 
 // Build compiles the product, whose module is at root, into dir and returns
-// the path of the program.
-func Build(root, dir string) (string, error) {
+// the path of the program. The flags are for go build.
+func Build(root, dir string, flags ...string) (string, error) {
 	binary := filepath.Join(dir, "redlock-proxy")
-	return binary, compile(root, binary)
+	return binary, compile(root, binary, flags...)
 }
 
 // BuildWith is Build with other texts in the place of some files, or with more of them,

@@ -23,13 +23,22 @@ const LastVersion = "0.4.0"
 // path of the binary. The binary is kept in the user's cache directory and shared between
 // processes, so the caller must not change or remove it.
 func BuildRelease(root, commit string) (string, error) {
-	name := fmt.Sprintf("%s-%s-%s", commit, runtime.Version(), runtime.GOARCH)
+	return buildRelease(root, commit, "", "-pgo=off")
+}
+
+// BuildReleaseWithPGO is [BuildRelease] with that commit's profile, as the release was shipped.
+func BuildReleaseWithPGO(root, commit string) (string, error) {
+	return buildRelease(root, commit, "-pgo", "-pgo=auto")
+}
+
+func buildRelease(root, commit, suffix, pgo string) (string, error) {
+	name := fmt.Sprintf("%s-%s-%s", commit+suffix, runtime.Version(), runtime.GOARCH)
 	dir, err := cached(name, func(dir string) error {
 		source, err := ReleaseSource(root, commit)
 		if err != nil {
 			return err
 		}
-		return compile(source, filepath.Join(dir, "redlock-proxy"), "-pgo=off", "-buildvcs=false")
+		return compile(source, filepath.Join(dir, "redlock-proxy"), pgo, "-buildvcs=false")
 	})
 	return filepath.Join(dir, "redlock-proxy"), err
 }

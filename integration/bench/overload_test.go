@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"encoding/xml"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// slowLocker takes a second for each acquire, and denies the key "0".
+type slowLocker struct{}
+
+func (slowLocker) Close() {}
+
+func (slowLocker) Acquire(_ context.Context, key string) (lock, error) {
+	if time.Sleep(time.Second); key == "0" {
+		return lock{}, errHeld
+	}
+	return lock{release: func(context.Context) error { return nil }}, nil
+}
+
+func TestOfferedCyclesAreTimedFromWhenTheyWereDue(t *testing.T) {
+	for rate, want := range map[int]time.Duration{100: time.Second, 2 * mostInFlight: 1500 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			o := offer(slowLocker{}, "", float64(rate), time.Second)
+			if got := o.latencies.Quantile(0.99); got != want || len(o.latencies) != rate-1 || o.failed != 1 {
+				t.Errorf("got %d cycles, %d errors and p99 %v, want %d, 1 and %v", len(o.latencies), o.failed, got, rate-1, want)
+			}
+		})
+	}
+}
+
+func TestManualShowsOverloadWithItsErrors(t *testing.T) {
+	of := func(cycles float64, failed int) result {
+		return result{Contestant: currentBuild, Samples: []sample{{Cycles: cycles, Failed: failed}}}
+	}
+	c := chart{"Locks", []curve{{of(80, 0), []result{of(40, 0), of(80, 0), of(100, 0), of(95, 7)}}}}
+	svg, dir := overloadPlot([]chart{c}), t.TempDir()
+	if err := xml.Unmarshal([]byte(svg), new(struct{})); err != nil || strings.Contains(svg, "NaN") {
+		t.Errorf("invalid plot: %v\n%s", err, svg)
+	}
+	for _, page := range []string{"benchmarks.md", "latency.md"} {
+		if err := os.WriteFile(filepath.Join(dir, page), []byte(resultsBegin+resultsEnd), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := report{Sections: []section{
+		{name: "overload", tables: []table{c.table()}, targets: []target{c.target()}, plot: svg},
+		{name: "delay", title: "Distant", plot: "bars"},
+	}}
+	if err := r.updateManual(dir); err != nil {
+		t.Fatal(err)
+	}
+	for want, file := range map[string]string{
+		"| 0.95 | ≥ 0.9 | no | 7 |": "benchmarks.md", "| 0, 0, 0, 0, 7 |": "benchmarks.md", "](benchmarks.svg)": "benchmarks.md",
+		svg: "benchmarks.svg", "### Distant": "latency.md", "bars": "latency.svg",
+	} {
+		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q: %v\n%s", file, want, err, text)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func topicOf(command, name string) pubsub.Topic {
 // server knows of, as in Redis: this proxy, or the master that tells most.
 func (s *session) send(slot *pipeline.Slot, channel, payload string) {
 	here := s.srv.hub.receivers(channel)
-	s.srv.hub.bus.Publish(channel, payload, func(receivers int64, err error) {
+	s.srv.engine.Publish(channel, payload, func(receivers int64, err error) {
 		if err != nil {
 			slot.Reply = resp.AppendError(slot.Reply, "NOQUORUM PUBLISH: "+err.Error())
 		} else {

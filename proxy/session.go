@@ -89,6 +89,7 @@ func (s *session) run(cmds []redcon.Command) {
 		go s.run(nil)
 		return
 	}
+	s.locks.Unreserve()
 	s.resetTransaction()
 	s.pipeline.End()
 }
@@ -126,10 +127,11 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 	for i, cmd := range cmds {
 		size += len(cmd.Raw)
 		s.pipeline.Serving(len(cmd.Raw))
-		if !s.pipeline.AwaitRoom() || !s.locks.AwaitAdmission() {
+		if !s.pipeline.AwaitRoom() {
 			return false
 		}
-		if more = s.serve(cmd); !more {
+		more = s.serve(cmd, len(cmds)-i-1)
+		if s.locks.Served(); !more {
 			break
 		}
 		if i%pipeline.CommitEvery == pipeline.CommitEvery-1 {
@@ -142,8 +144,12 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 }
 
 // serve starts or answers one command. It reports whether to read on.
-func (s *session) serve(cmd redcon.Command) bool {
+func (s *session) serve(cmd redcon.Command, following int) bool {
 	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args) || s.forwards() && !s.data.Route(cmd) {
+		return false
+	}
+	route := descriptor.RouteOf(cmd.Args[0])
+	if !s.admit(route, cmd.Args, following) {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
@@ -162,7 +168,7 @@ func (s *session) serve(cmd redcon.Command) bool {
 	if s.Authed && !s.isInner {
 		s.srv.monitors.show(s, cmd.Args)
 	}
-	switch route := descriptor.RouteOf(cmd.Args[0]); {
+	switch {
 	case s.Authed && s.forbidden(slot, cmd.Args):
 	case s.whileListening(slot, cmd.Args):
 	case s.Cluster != nil && s.redirect(slot, cmd.Args):
@@ -313,7 +319,10 @@ func (s *session) delay(slot *pipeline.Slot, reply []byte) {
 }
 
 // Flush and the methods below implement [pipeline.Owner].
-func (s *session) Flush() { s.data.Flush() }
+func (s *session) Flush() {
+	s.locks.Unreserve()
+	s.data.Flush()
+}
 
 func (s *session) Buffered(head uint64) int { return s.tx.Size() + s.locks.WatchedBytes(head) }
 
@@ -324,7 +333,10 @@ func (s *session) Unblocked(gone bool) {
 	s.limitIdle()
 }
 
-func (s *session) Aborted() { s.data.Close() }
+func (s *session) Aborted() {
+	s.locks.Abort()
+	s.data.Close()
+}
 
 func (s *session) Finished() {
 	if s.pipeline.Draining() || s.parting.Load() {

@@ -4,44 +4,46 @@
 // rolled back and repeated, which adds to the load until none succeeds. So clients wait at
 // a [Gate] instead, before their commands' TTLs and timeouts begin.
 //
-// The gate limits the undecided rounds. The limit rises while clients wait and rounds are
-// quick, and falls when rounds use up a third of their slack. It does not apply while the
-// masters are silent, so an outage still fails every command promptly.
+//	if g.TryReserve(1) || g.Reserve(1, admission.Ordinary, cancel) {
+//		start() // calls Enter or BeginTask
+//		g.Unreserve(1)
+//	}
+//
+// The rules:
+//
+//   - The load is the undecided rounds, or the register's tasks if those need more (tasks.go),
+//     plus the reservations of commands that are about to start.
+//   - The limit on the load follows the latency of rounds (limit.go).
+//   - Clients wait in FIFO order, and holders in a faster lane (queue.go).
+//   - Nobody waits while a majority is down or silent, so an outage fails commands promptly.
 package admission
 
 import (
 	"sync/atomic"
 	"time"
+
+	"redlock-proxy/internal/timing"
 )
 
-const (
-	minLimit     = 64
-	initialLimit = 256
-	maxLimit     = 8192
-	// minPace raises the minimum by one round for so much round trip, so that a distant link
-	// that jitters is not throttled.
-	minPace = 200 * time.Microsecond
-)
-
-// Gate counts undecided rounds. It is safe for concurrent use.
+// Gate limits the load on the masters of one database. It is safe for concurrent use.
 type Gate struct {
-	now      func() time.Duration
-	patience time.Duration
+	now       func() time.Duration
+	reachable func() bool
+	times     timing.Intervals
 
 	rounds   atomic.Int64
-	limit    atomic.Int64
+	reserved atomic.Int64
 	progress atomic.Int64 // when a round was last answered, or the gate was last idle
-	waitedAt atomic.Int64 // when a client last stopped waiting
-
-	line    chan struct{} // filled by the first waiting client; the others queue for it
-	waiting atomic.Int32  // clients
-	room    chan struct{} // wakes the first
+	limit    limit
+	queue    queue
+	tasks    tasks
 }
 
-// New returns a gate that opens when no round has been answered for patience.
-func New(now func() time.Duration, patience time.Duration) *Gate {
-	g := &Gate{now: now, patience: patience, line: make(chan struct{}, 1), room: make(chan struct{}, 1)}
-	g.limit.Store(initialLimit)
+// New returns a gate. reachable reports false while a majority is known to be down.
+func New(now func() time.Duration, times timing.Intervals, reachable func() bool) *Gate {
+	g := &Gate{now: now, times: times, reachable: reachable}
+	g.limit.init(times)
+	g.queue.silentSince = -1
 	return g
 }
 
@@ -50,51 +52,36 @@ func (g *Gate) Enter(now time.Duration) {
 	if g.rounds.Add(1) == 1 {
 		g.progress.Store(int64(now))
 	}
+	g.limit.use(now, g.load())
 }
 
-// Leave ends a round. If the masters answered it, its duration beyond the network's round
-// trip is compared with its slack to adjust the limit.
+// Leave ends a round. If the masters answered it, its duration adjusts the limit.
 func (g *Gate) Leave(answered bool, began, roundTrip, slack time.Duration) {
-	rounds, limit, waiting := g.rounds.Add(-1), g.limit.Load(), g.waiting.Load() > 0
-	if answered && rounds > 0 {
+	rounds, waiting := g.rounds.Add(-1), g.queue.length.Load() > 0
+	if answered && (rounds > 0 || waiting) {
 		now := g.now()
 		g.progress.Store(int64(now))
-		least := minLimit + int64(roundTrip/minPace)
-		switch queued := now - began - roundTrip; {
-		case limit < least:
-			g.limit.CompareAndSwap(limit, least)
-		case queued > slack/3 && limit > least:
-			g.limit.CompareAndSwap(limit, limit-1)
-		case queued < slack/8 && limit < maxLimit && (waiting || g.waitedAt.Load() > int64(began)):
-			g.limit.CompareAndSwap(limit, limit+1)
-		}
+		g.limit.adjust(now-began, roundTrip, slack, waiting || g.queue.passedAt.Load() > int64(began))
 	}
-	if waiting && rounds < limit {
-		select {
-		case g.room <- struct{}{}:
-		default:
-		}
-	}
+	g.dispatch()
 }
 
-// Full reports whether a client should call [Gate.Wait] before it starts a command.
-func (g *Gate) Full() bool { return g.rounds.Load() >= g.limit.Load() && g.patienceLeft() > 0 }
+func (g *Gate) load() int64 { return max(g.rounds.Load(), g.tasks.rounds()) + g.reserved.Load() }
 
-func (g *Gate) patienceLeft() time.Duration {
-	return time.Duration(g.progress.Load()) + g.patience - g.now()
+// Full reports whether the load has reached the limit.
+func (g *Gate) Full() bool { return g.load() >= g.limit.Load() }
+
+// TryReserve reserves n rounds, unless the caller would have to wait. Any room suffices.
+func (g *Gate) TryReserve(n int) bool {
+	if g.queue.length.Load() > 0 || g.Full() {
+		return false
+	}
+	g.reserved.Add(int64(n))
+	return true
 }
 
-// Wait blocks until there is room. Clients proceed in FIFO order.
-func (g *Gate) Wait() {
-	g.waiting.Add(1)
-	defer g.waiting.Add(-1)
-	g.line <- struct{}{}
-	defer func() { <-g.line }()
-	for g.Full() {
-		select {
-		case <-g.room:
-		case <-time.After(g.patienceLeft()):
-		}
-	}
-	g.waitedAt.Store(int64(g.now()))
+// Unreserve returns reserved rounds, which have begun or are not needed.
+func (g *Gate) Unreserve(n int) {
+	g.reserved.Add(-int64(n))
+	g.dispatch()
 }

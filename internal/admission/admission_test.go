@@ -1,84 +1,185 @@
 package admission
 
 import (
+	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"redlock-proxy/internal/timing"
 )
 
 const (
-	patience = 100 * time.Millisecond
-	slack    = 40 * time.Millisecond
+	ms    = time.Millisecond
+	slack = 40 * ms
 )
 
-func fullGate() *Gate {
-	start := time.Now()
-	g := New(func() time.Duration { return time.Since(start) }, patience)
-	time.Sleep(time.Hour) // idleness is not an outage
-	for range initialLimit {
-		g.Enter(g.now())
+// withFullGate runs a test in virtual time. The gate's rounds began after an hour.
+func withFullGate(t *testing.T, test func(t *testing.T, g *Gate)) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		g := New(func() time.Duration { return time.Since(start) }, timing.For(0), func() bool { return true })
+		time.Sleep(time.Hour) // idleness is not an outage
+		for !g.Full() {
+			g.Enter(g.now())
+		}
+		test(t, g)
+	})
+}
+
+// queueUp lets one client wait for each letter. Capitals are holders.
+func queueUp(g *Gate, clients string) <-chan rune {
+	passed := make(chan rune, len(clients))
+	for _, name := range clients {
+		lane := Ordinary
+		if name < 'a' {
+			lane = Holders
+		}
+		go func() {
+			g.Reserve(1, lane, nil)
+			passed <- name
+		}()
+		synctest.Wait()
 	}
-	return g
+	return passed
 }
 
 func TestClientsProceedWhenThereIsRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, passed := fullGate(), make(chan time.Duration, 3)
-		for range 3 {
-			go func() {
-				g.Wait()
-				passed <- g.now()
-			}()
-		}
-		time.Sleep(patience / 2)
-		g.Leave(false, 0, 0, slack)
-		for range 3 {
-			if got, want := <-passed, time.Hour+patience/2; got != want {
-				t.Errorf("a client proceeded at %v, want %v", got, want)
+	for clients, want := range map[string]string{"abc": "abc", "abAB": "ABab", "abABCDEFGHIJ": "ABCDEFGHaIJb"} {
+		withFullGate(t, func(t *testing.T, g *Gate) {
+			passed, got := queueUp(g, clients), ""
+			for range clients {
+				g.Leave(false, 0, 0, slack)
+				if synctest.Wait(); len(passed) != 1 || g.TryReserve(1) {
+					t.Fatalf("room for one admitted %d waiters, or a newcomer", len(passed))
+				}
+				got += string(<-passed)
 			}
-		}
-	})
+			if got != want {
+				t.Errorf("got the order %s, want %s", got, want)
+			}
+		})
+	}
 }
 
 func TestGateOpensWhileMastersAreSilent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := fullGate()
+	withFullGate(t, func(t *testing.T, g *Gate) {
 		for range 1000 {
-			g.Wait()
-			g.Enter(g.now())
+			g.Reserve(1, Ordinary, nil)
 		}
-		if got := g.now() - time.Hour; got != patience {
-			t.Errorf("waited for %v in total, want %v", got, patience)
+		if got, want := g.now()-time.Hour, g.times.AdmissionSilence()+g.times.Tick(); got != want {
+			t.Errorf("waited for %v in total, want %v", got, want)
 		}
-		if g.Leave(true, time.Hour, 0, slack); !g.Full() {
+		if g.Leave(true, time.Hour, 0, slack); len(queueUp(g, "a")) > 0 {
 			t.Error("the gate stayed open after an answer")
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestPauseOfTheProxyIsNotSilence(t *testing.T) {
+	withFullGate(t, func(t *testing.T, g *Gate) {
+		var pause atomic.Int64
+		now := g.now
+		g.now = func() time.Duration { return now() + time.Duration(pause.Load()) }
+		passed := queueUp(g, "a")
+		pause.Store(int64(time.Minute))
+		if time.Sleep(100 * ms); len(passed) > 0 {
+			t.Error("the gate opened")
+		}
+		<-passed
+	})
+}
+
+func TestGateOpensWhenAMajorityIsDown(t *testing.T) {
+	withFullGate(t, func(t *testing.T, g *Gate) {
+		var down atomic.Bool
+		g.reachable = func() bool { return !down.Load() }
+		passed := queueUp(g, strings.Repeat("a", 100))
+		down.Store(true)
+		for range 100 {
+			<-passed
+			g.Reserve(1, Ordinary, nil)
+		}
+		if got := g.now() - time.Hour; got != g.times.Tick() {
+			t.Errorf("waited for %v, want one tick", got)
 		}
 	})
 }
 
+func TestCanceledWaiterTakesNoRoom(t *testing.T) {
+	withFullGate(t, func(t *testing.T, g *Gate) {
+		cancel := make(chan struct{})
+		if close(cancel); g.Reserve(1, Ordinary, cancel) {
+			t.Error("a full gate admitted it")
+		}
+		if g.Leave(false, 0, 0, slack); !g.TryReserve(1) {
+			t.Error("the room is taken")
+		}
+	})
+}
+
+func TestTasksOnOneGroupCountLess(t *testing.T) {
+	g := New(nil, timing.For(0), nil)
+	fill := func(groups int) int {
+		var begun []Task
+		for !g.Full() {
+			begun = append(begun, g.BeginTask(fmt.Append(nil, len(begun)%groups), 1))
+		}
+		for _, task := range begun {
+			g.EndTask(task)
+		}
+		return len(begun)
+	}
+	if got, want := fill(1), 1+(baseLimit-1)*sharing; got != want {
+		t.Errorf("one group: %d tasks fill the gate, want %d", got, want)
+	}
+	if got := fill(1000); got < baseLimit || got > 2*baseLimit { // hashes collide
+		t.Errorf("distinct groups: %d tasks fill the gate, want about %d", got, baseLimit)
+	}
+}
+
 func TestLimitFollowsQueueingDelay(t *testing.T) {
+	const from, rounds = 256, 400
 	for _, tt := range []struct {
 		name            string
 		took, roundTrip time.Duration
-		waiting         int32
+		wanted          bool
 		want            int64
 	}{
-		{"quick without demand", 0, 0, 0, initialLimit},
-		{"quick with demand", 0, 0, 1, initialLimit + 200},
-		{"distant but quick", slack / 2, slack / 2, 1, initialLimit + 200},
-		{"distant with jitter", 3 * slack, 2 * slack, 1, minLimit + 400},
-		{"queueing", slack, 0, 1, minLimit},
+		{"quick without demand", 0, 0, false, from},
+		{"quick with demand", 0, 0, true, from + rounds},
+		{"distant but quick", slack / 2, slack / 2, true, from + rounds},
+		{"distant with jitter", 3 * slack, 2 * slack, true, baseLimit + 400},
+		{"queueing", slack, 0, true, baseLimit},
+		{"one slow fsync", 300 * ms, 300 * ms, true, from + rounds/slowGrowth},
+		{"two slow fsyncs", 600 * ms, 600 * ms, true, from},
+		{"three slow fsyncs", 900 * ms, 900 * ms, true, minLimit},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			g := fullGate()
-			g.waiting.Store(tt.waiting)
-			time.Sleep(tt.took)
-			for range 200 {
-				g.Leave(true, time.Hour, tt.roundTrip, slack)
-			}
-			if got := g.limit.Load(); got != tt.want {
-				t.Errorf("%s: got limit %d, want %d", tt.name, got, tt.want)
-			}
-		})
+		var l limit
+		l.init(timing.For(0))
+		l.Store(from)
+		for range rounds {
+			l.adjust(tt.took, tt.roundTrip, slack, tt.wanted)
+		}
+		if got := l.Load(); got != tt.want {
+			t.Errorf("%s: got limit %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestUnusedLimitIsReset(t *testing.T) {
+	for load, want := range map[int64]int64{900: 1000, 10: baseLimit} {
+		var l limit
+		l.init(timing.For(0))
+		l.Store(1000)
+		for now := range 3000 {
+			l.use(time.Duration(now)*ms, load)
+		}
+		if got := l.Load(); got != want {
+			t.Errorf("load %d: got limit %d, want %d", load, got, want)
+		}
 	}
 }

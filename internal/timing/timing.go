@@ -109,6 +109,12 @@ func (i Intervals) DeadlineSpread() time.Duration { return max(i.pace/8, 2*time.
 // AdmissionSilence is how long a burst stays queued while no master answers. It outlasts a stall.
 func (i Intervals) AdmissionSilence() time.Duration { return i.timeout - i.pace/2 }
 
+// AdmissionLatency returns the latency of rounds up to which more may be admitted at once, and
+// that beyond which fewer are.
+func (i Intervals) AdmissionLatency() (target, tooSlow time.Duration) {
+	return i.timeout / 2, i.timeout * 2 / 3
+}
+
 // The register.
 
 // RegisterOp bounds an operation. A write cannot be rolled back, so its answer is worth a longer

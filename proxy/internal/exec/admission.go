@@ -1,17 +1,153 @@
 package exec
 
-import "redlock-proxy/internal/admission"
+import (
+	"bytes"
+	"sync"
+	"time"
 
-// AwaitAdmission holds the next command back while a burst occupies the masters. It never
-// delays a connection that has not used them. It reports whether the connection is usable.
-func (c *Conn) AwaitAdmission() bool {
-	q, ok := c.quorum.(interface{ Admission() *admission.Gate })
-	if !ok || !q.Admission().Full() {
-		return true
+	"redlock-proxy/internal/admission"
+	"redlock-proxy/resp/keyspace"
+)
+
+// pipelineTurn is how many commands of a pipeline pass after one wait. A shared connection
+// would otherwise get no more than each of thousands of others.
+const pipelineTurn = 16
+
+// reservation is the room that a connection has at a gate.
+type reservation struct {
+	gate   *admission.Gate
+	rounds int
+	used   int    // of those, by the current command
+	script uint64 // the hash of its script, if that has to be classified
+
+	abort   sync.Once
+	aborted chan struct{}
+}
+
+// gateOf returns nil if the database cannot be used, or its quorum has no gate.
+func (c *Conn) gateOf(db int) *admission.Gate {
+	q, _ := c.quorumOf(db)
+	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok {
+		return gated.Admission()
 	}
-	if !c.pipe.Commit() { // earlier replies must not wait
-		return false
+	return nil
+}
+
+// Admit holds a command, or those of a transaction, back while a burst occupies the masters.
+// That precedes parsing, which reads the time. following is how many more commands have been
+// read. Earlier replies are not held back. Admit reports whether the connection is usable.
+func (c *Conn) Admit(following int, cmds ...[][]byte) bool {
+	gate, n := c.gateOf(c.client.DB), roundsOf(cmds...)
+	return gate == nil || c.tryReserve(gate, n) || c.pipe.Commit() && c.reserve(gate, c.laneOf(cmds...), n, following)
+}
+
+// AdmitPublish is Admit for [Engine.Publish], which has its own connections to the masters.
+func (c *Conn) AdmitPublish(following int) bool {
+	gate := c.engine.publishing
+	return c.tryReserve(gate, 1) || c.pipe.Commit() && c.reserve(gate, admission.Ordinary, 1, following)
+}
+
+// roundsOf estimates how many rounds commands start at once. Many arguments are probably keys.
+func roundsOf(cmds ...[][]byte) (n int) {
+	const options = 8
+	for _, args := range cmds {
+		n += max(1, len(args)-options)
 	}
-	q.Admission().Wait()
+	return max(n, 1)
+}
+
+func (c *Conn) tryReserve(gate *admission.Gate, n int) bool {
+	r := &c.reservation
+	if r.gate != gate || r.rounds < n {
+		if c.Unreserve(); !gate.TryReserve(n) {
+			return false
+		}
+		r.gate, r.rounds = gate, n
+	}
+	r.used = n
 	return true
 }
+
+func (c *Conn) reserve(gate *admission.Gate, lane admission.Lane, n, following int) bool {
+	r, rounds := &c.reservation, n
+	if lane == admission.Ordinary { // acquires must not follow a holder's command through its lane
+		rounds += min(following, pipelineTurn-1)
+	}
+	if !gate.Reserve(rounds, lane, r.aborted) {
+		return false
+	}
+	r.gate, r.rounds, r.used = gate, rounds, n
+	return true
+}
+
+// Served ends the reservation of a command that has been started or answered.
+func (c *Conn) Served() {
+	r := &c.reservation
+	if r.script = 0; r.used > 0 {
+		r.gate.Unreserve(r.used)
+		r.rounds, r.used = r.rounds-r.used, 0
+	}
+}
+
+// Unreserve ends all reservations. The reader calls it before it waits or ends.
+func (c *Conn) Unreserve() {
+	if r := &c.reservation; r.rounds > 0 {
+		r.gate.Unreserve(r.rounds)
+		r.rounds, r.used = 0, 0
+	}
+}
+
+// Abort ends the waits of a dead connection, which frees its commands. Any goroutine may call it.
+func (c *Conn) Abort() { c.reservation.abort.Do(func() { close(c.reservation.aborted) }) }
+
+// admitLate is Admit for a command whose slot exists, so that nothing can be committed. If the
+// connection dies meanwhile, the next commit abandons the command.
+func (c *Conn) admitLate(db int, args [][]byte) {
+	if gate, n := c.gateOf(db), roundsOf(args); gate != nil && !c.tryReserve(gate, n) {
+		c.reserve(gate, c.laneOf(args), n, 0)
+	}
+}
+
+// admit starts an attempt of a blocking command when there is room, unless its client has left
+// during the wait. Each attempt passes the gate, because blocked clients poll.
+func (p *popper) admit(start func()) bool {
+	if gate := p.gate; gate != nil {
+		waits := !gate.TryReserve(1)
+		if waits && !gate.Reserve(1, admission.Ordinary, p.conn.reservation.aborted) {
+			return false
+		}
+		defer gate.Unreserve(1)
+		if waits && p.abandoned() {
+			return false
+		}
+	}
+	start()
+	return true
+}
+
+// groupsOf returns the first group of some keys, and at least their number of groups.
+func groupsOf(keys [][]byte) (first []byte, n int) {
+	for i, key := range keys {
+		if group := keyspace.Group(key); i == 0 {
+			first = group
+		} else if !bytes.Equal(group, first) {
+			n++
+		}
+	}
+	return first, n + 1
+}
+
+// Publish sends a client's message, and counts it for [Conn.AdmitPublish].
+func (e *Engine) Publish(channel, payload string, done func(receivers int64, err error)) {
+	// All latency up to this counts as distance. Without slack, that keeps the limit near a
+	// thousand at most, well within the queues of the bus.
+	const farthest = 200 * time.Millisecond
+	began := e.now()
+	e.publishing.Enter(began)
+	e.Bus.Publish(channel, payload, func(receivers int64, err error) {
+		e.publishing.Leave(err == nil, began, min(e.now()-began, farthest), 0)
+		done(receivers, err)
+	})
+}
+
+func (e *Engine) now() time.Duration { return time.Since(e.began) }

@@ -77,6 +77,7 @@ func (c *Conn) Pop(cmd *Command) {
 		return
 	}
 	p := &popper{blocking: &b, origin: c.origin(slot), db: c.client.DB, wake: make(chan struct{}, 1), cancel: make(chan bool), done: make(chan struct{})}
+	p.gate = c.gateOf(p.db)
 	c.pipe.Block(p.wake)
 	c.engine.blocked.add(p)
 	go func() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp"
@@ -22,7 +23,8 @@ const yieldPause = 2 * time.Millisecond
 type popper struct {
 	*blocking
 	origin
-	db int
+	db   int
+	gate *admission.Gate // may be nil
 
 	blocked bool          // guarded by blockedClients.mu; written only by the popper's goroutine
 	wake    chan struct{} // a key may have an element, or the client has left
@@ -120,11 +122,14 @@ type popped struct {
 func (p *popper) pop(key []byte) (reply []byte, yielded bool) {
 	result := make(chan popped, 1)
 	t := &keystore.Task{Keys: [][]byte{key}, Run: func(keys *keyspace.Keys) any { return p.popFrom(keys, key) }}
-	p.do(p.db, t, func(stored keystore.Result, err error) {
+	done := func(stored keystore.Result, err error) {
 		r, _ := stored.Reply.(popped)
 		r.err = err
 		result <- r
-	})
+	}
+	if !p.admit(func() { p.do(p.db, t, done) }) {
+		return nil, false
+	}
 	r := <-result
 	switch isLock := errors.Is(r.err, register.ErrString); {
 	case isLock && p.blocked:

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/timing"
@@ -56,11 +57,17 @@ type Engine struct {
 	blocked blockedClients
 	watches watchIndex
 	stores  [membership.MaxDatabases]atomic.Pointer[keystore.Store]
+
+	began         time.Time
+	publishing    *admission.Gate
+	scriptClasses scriptClasses
 }
 
 // New returns an engine.
 func New(cfg Config) *Engine {
-	return &Engine{Config: cfg, blocked: blockedClients{bus: cfg.Bus}}
+	e := &Engine{Config: cfg, blocked: blockedClients{bus: cfg.Bus}, began: time.Now()}
+	e.publishing = admission.New(e.now, cfg.Times, func() bool { return true }) // without a majority, the bus fails at once
+	return e
 }
 
 var errNoRegister = errors.New("the database has no register")
@@ -102,7 +109,9 @@ func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error))
 		done(keystore.Result{}, err)
 		return
 	}
+	counted := s.Admission().BeginTask(groupsOf(t.Keys))
 	t.Done = func(r keystore.Result, err error) {
+		defer s.Admission().EndTask(counted) // after done has started what follows
 		if failure, failed := r.Reply.(error); failed {
 			err = failure
 		}

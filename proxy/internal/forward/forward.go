@@ -101,6 +101,11 @@ func (c *Conn) ToData() bool {
 	return c.side == data.Data && (c.mode != listBoth || c.listing.backend) || c.side == data.Server || c.mode == shardTopics
 }
 
+// Local reports whether the proxy executes the whole routed command, without a lookup.
+func (c *Conn) Local() bool {
+	return (c.side == data.Locks || c.side == data.Own) && c.errText == "" && c.mode == oneSide && !c.migrating && !c.tx.Remote()
+}
+
 // Term returns the migration term of the routed command, or nil.
 func (c *Conn) Term() *moving.Term { return c.term }
 

@@ -1,0 +1,129 @@
+package exec
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/grants"
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/commands"
+	"redlock-proxy/resp/keyspace"
+)
+
+// This file chooses the lane of a command that has to wait for admission. A command counts as a
+// holder's if it cannot create a key, or names a held lock with its token. That includes reads,
+// because holders check a lock before they change it. A wrong guess only affects the wait.
+
+func (c *Conn) laneOf(cmds ...[][]byte) admission.Lane {
+	for _, args := range cmds {
+		if !c.isHolders(args) {
+			return admission.Ordinary
+		}
+	}
+	return admission.Holders
+}
+
+func (c *Conn) isHolders(args [][]byte) bool {
+	if len(args) < 2 {
+		return true
+	}
+	var buf [len("zremrangebyscore")]byte
+	switch string(resp.Fold(buf[:], args[0])) {
+	case "del", "unlink", "delex", "delifeq", "getdel", "getex", "hdel", "srem", "zrem", "lrem", "zremrangebyscore",
+		"expire", "pexpire", "expireat", "pexpireat", "persist":
+		return true
+	case "set", "setex", "psetex", "getset":
+		rest := args[2:]
+		return !hasWord(rest, "nx") && (hasWord(rest, "xx") || hasWord(rest, "ifeq") || c.holds(args[1], rest))
+	case "redlock":
+		return !hasWord(args[1:2], "lock")
+	case "eval", "evalsha":
+		return c.isHoldersScript(args)
+	}
+	_, writes := keyspace.Serves(args[0])
+	return !writes
+}
+
+func hasWord(args [][]byte, word string) bool {
+	return slices.ContainsFunc(args, func(arg []byte) bool { return bytes.EqualFold(arg, []byte(word)) })
+}
+
+// holds reports whether one of the last arguments is a token that this proxy has granted the key
+// to, or that the connection's WATCH has found there.
+func (c *Conn) holds(key []byte, args [][]byte) bool {
+	const searched = 8
+	return slices.ContainsFunc(args[max(0, len(args)-searched):], func(token []byte) bool {
+		left, known := c.engine.Journal.Left(c.client.DB, key, token)
+		return known && left > 0 || slices.ContainsFunc(c.watches, func(w *watch) bool { return w.found(key, token) })
+	})
+}
+
+func (w *watch) found(key, value []byte) bool {
+	return w.known.Load() && slices.ContainsFunc(w.seen, func(seen commands.Watched) bool {
+		return bytes.Equal(seen.Key, key) && bytes.Equal(seen.State.Value, value)
+	})
+}
+
+// scriptClass is what a script does if its keys are absent.
+type scriptClass uint64
+
+const (
+	unclassified   scriptClass = iota
+	createsNothing             // as a release or a renewal
+	mayCreate                  // as a reentrant acquire, which also renews
+	onlyCreates
+	classMask = 3
+)
+
+// scriptClasses is a direct-mapped cache. An entry is a script's hash, with its class in the low bits.
+type scriptClasses [1024]atomic.Uint64
+
+func (s *scriptClasses) entry(hash uint64) *atomic.Uint64 { return &s[hash>>32%uint64(len(s))] }
+
+// isHoldersScript favors the first waiting call of a script, so that it is soon classified. The
+// script cannot be examined here, because the user's permissions have not been checked.
+func (c *Conn) isHoldersScript(args [][]byte) bool {
+	hash := grants.Hash(args[1]) &^ classMask
+	entry := c.engine.scriptClasses.entry(hash)
+	known := entry.Load()
+	switch scriptClass(known ^ hash) {
+	case createsNothing:
+		return true
+	case onlyCreates:
+		return false
+	case mayCreate:
+	case unclassified:
+		c.reservation.script = hash
+	default:
+		if c.reservation.script = hash; entry.CompareAndSwap(known, hash) {
+			return true
+		}
+	}
+	return len(args) > 4 && c.holds(args[3], args[4:])
+}
+
+// classify notes the class of a parsed script, if admission has asked for it.
+func (c *Conn) classify(cmd *commands.Command, errText string) {
+	if hash := c.reservation.script; hash != 0 && (errText == "" || cmd.NeedsKeys()) {
+		c.engine.scriptClasses.entry(hash).Store(hash | uint64(classOf(cmd)))
+	}
+}
+
+func classOf(cmd *commands.Command) scriptClass {
+	switch {
+	case cmd.NeedsKeys():
+		empty := keyspace.New(nil, nil)
+		empty.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func([]byte) {}})
+		if cmd.RunOn(empty, 2).Changed {
+			return mayCreate
+		}
+	case cmd.Kind == commands.KindAcquire:
+		return onlyCreates
+	case slices.ContainsFunc(cmd.Swaps, func(s redlock.Swap) bool { return s.Absent.Effect != redlock.Keep }):
+		return mayCreate
+	}
+	return createsNothing
+}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -18,6 +19,9 @@ func serveFaulty(t *testing.T, q quorum) (s *Server, log *logText, addr string) 
 	t.Helper()
 	cfg, log := watched(Config{})
 	s = newServer(cfg, func(db int) (quorum, error) {
+		if db == 1 && !strings.Contains(string(debug.Stack()), "startLock") {
+			return nil, os.ErrNotExist // admission asks first, before the command has a slot
+		}
 		if db == 1 {
 			panic("injected")
 		}

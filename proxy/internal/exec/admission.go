@@ -37,8 +37,8 @@ func (c *Conn) gateOf(db int) *admission.Gate {
 // That precedes parsing, which reads the time. following is how many more commands have been
 // read. Earlier replies are not held back. Admit reports whether the connection is usable.
 func (c *Conn) Admit(following int, cmds ...[][]byte) bool {
-	gate, n := c.gateOf(c.client.DB), roundsOf(cmds...)
-	return gate == nil || c.tryReserve(gate, n) || c.pipe.Commit() && c.reserve(gate, c.laneOf(cmds...), n, following)
+	gate := c.gateOf(c.client.DB)
+	return gate == nil || c.tryReserve(gate, roundsOf(cmds...)) || c.pipe.Commit() && c.await(gate, following, cmds...)
 }
 
 // AdmitPublish is Admit for [Engine.Publish], which has its own connections to the masters.
@@ -66,6 +66,17 @@ func (c *Conn) tryReserve(gate *admission.Gate, n int) bool {
 	}
 	r.used = n
 	return true
+}
+
+// await waits in the lane of some commands. A script that turns out to acquire changes lanes.
+func (c *Conn) await(gate *admission.Gate, following int, cmds ...[][]byte) bool {
+	lane, n := c.laneOf(cmds), roundsOf(cmds...)
+	usable := c.reserve(gate, lane, n, following)
+	if usable && lane == admission.Holders && c.reservation.script != 0 && c.laneOf(cmds) == admission.Ordinary {
+		c.Unreserve()
+		return c.reserve(gate, admission.Ordinary, n, following)
+	}
+	return usable
 }
 
 func (c *Conn) reserve(gate *admission.Gate, lane admission.Lane, n, following int) bool {
@@ -103,8 +114,8 @@ func (c *Conn) Abort() { c.reservation.abort.Do(func() { close(c.reservation.abo
 // admitLate is Admit for a command whose slot exists, so that nothing can be committed. If the
 // connection dies meanwhile, the next commit abandons the command.
 func (c *Conn) admitLate(db int, args [][]byte) {
-	if gate, n := c.gateOf(db), roundsOf(args); gate != nil && !c.tryReserve(gate, n) {
-		c.reserve(gate, c.laneOf(args), n, 0)
+	if gate := c.gateOf(db); gate != nil && !c.tryReserve(gate, roundsOf(args)) {
+		c.await(gate, 0, args)
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 // holder's if it cannot create a key, or names a held lock with its token. That includes reads,
 // because holders check a lock before they change it. A wrong guess only affects the wait.
 
-func (c *Conn) laneOf(cmds ...[][]byte) admission.Lane {
+func (c *Conn) laneOf(cmds [][][]byte) admission.Lane {
+	c.reservation.script = 0
 	for _, args := range cmds {
 		if !c.isHolders(args) {
 			return admission.Ordinary
@@ -71,9 +72,8 @@ func (w *watch) found(key, value []byte) bool {
 type scriptClass uint64
 
 const (
-	unclassified   scriptClass = iota
-	createsNothing             // as a release or a renewal
-	mayCreate                  // as a reentrant acquire, which also renews
+	createsNothing scriptClass = iota + 1 // as a release or a renewal
+	mayCreate                             // as a reentrant acquire, which also renews
 	onlyCreates
 	classMask = 3
 )
@@ -83,29 +83,24 @@ type scriptClasses [1024]atomic.Uint64
 
 func (s *scriptClasses) entry(hash uint64) *atomic.Uint64 { return &s[hash>>32%uint64(len(s))] }
 
-// isHoldersScript favors the first waiting call of a script, so that it is soon classified. The
-// script cannot be examined here, because the user's permissions have not been checked.
+// isHoldersScript favors a script until a call has classified it. The script cannot be examined
+// here, because the user's permissions have not been checked.
 func (c *Conn) isHoldersScript(args [][]byte) bool {
 	hash := grants.Hash(args[1]) &^ classMask
-	entry := c.engine.scriptClasses.entry(hash)
-	known := entry.Load()
-	switch scriptClass(known ^ hash) {
+	switch scriptClass(c.engine.scriptClasses.entry(hash).Load() ^ hash) {
 	case createsNothing:
 		return true
 	case onlyCreates:
 		return false
 	case mayCreate:
-	case unclassified:
-		c.reservation.script = hash
-	default:
-		if c.reservation.script = hash; entry.CompareAndSwap(known, hash) {
-			return true
-		}
+		return len(args) > 4 && c.holds(args[3], args[4:])
 	}
-	return len(args) > 4 && c.holds(args[3], args[4:])
+	c.reservation.script = hash
+	return true
 }
 
-// classify notes the class of a parsed script, if admission has asked for it.
+// classify notes the class of a parsed script, if admission has asked for it. A transaction stands
+// for its script.
 func (c *Conn) classify(cmd *commands.Command, errText string) {
 	if hash := c.reservation.script; hash != 0 && (errText == "" || cmd.NeedsKeys()) {
 		c.engine.scriptClasses.entry(hash).Store(hash | uint64(classOf(cmd)))

@@ -127,7 +127,9 @@ func (c *Conn) Exec(cmd *Command, queued [][][]byte, authorize func([][][]byte) 
 	default:
 		j := c.newJob(cmd)
 		j.explainLarge(queued...)
-		j.submit(nil, cmd.Env.Transaction(&j.cmd, queued, watched, c.client.DB))
+		errText = cmd.Env.Transaction(&j.cmd, queued, watched, c.client.DB)
+		c.classify(&j.cmd, errText)
+		j.submit(nil, errText)
 	}
 }
 

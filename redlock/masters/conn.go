@@ -48,6 +48,7 @@ type masterConn struct {
 	pending    requests
 	unanswered atomic.Int32 // requests, including the one being read
 	uploads    atomic.Int64 // the extra time of large exchanges in flight, which delay all later requests
+	replies    arrivals
 	reader     sync.WaitGroup
 	record     []byte // as last read, which nobody modifies; of the reader alone
 	sequence   uint64 // requests answered; of the reader alone
@@ -76,7 +77,8 @@ func connect(ctx context.Context, addr *Addr, db int, quorum string, old previou
 // open verifies the connection and gives it to a rueidis client, too. It closes one
 // that is of no use.
 func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
-	conn := &masterConn{Conn: dial.Conn{Conn: socket}, gone: make(chan struct{})}
+	conn := &masterConn{replies: arrivals{Conn: socket}, gone: make(chan struct{})}
+	conn.Conn.Conn = &conn.replies
 	var err error
 	if conn.facts, err = verify(&conn.Conn, addr, db, quorum, old, now); err != nil {
 		conn.closeFor(membership.NoCause, closedReason)

@@ -1,0 +1,48 @@
+package masters
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// Closing a silent connection only speeds up recovery. No safety bound can rest on it, because
+// the master may still execute what it has received. Instead, a round counts no vote after its
+// deadline, a release carries its deadline to the master, and a copy has an absolute expiry.
+
+// longestLag is how far a master may fall behind while its replies keep arriving.
+const longestLag = 5 * dial.AnswerTimeout
+
+// isSilent reports whether to give a connection up, given the age of its oldest batch and of its
+// latest reply.
+func isSilent(waited, quiet time.Duration) bool {
+	return min(waited, quiet) > dial.AnswerTimeout || waited > longestLag
+}
+
+// arrivals is a socket that notes incoming bytes, so that part of a batch's replies counts.
+type arrivals struct {
+	net.Conn
+	fresh atomic.Bool
+	// Of the supervisor alone.
+	checked, heard time.Duration
+}
+
+func (a *arrivals) Read(b []byte) (int, error) {
+	n, err := a.Conn.Read(b)
+	if n > 0 && !a.fresh.Load() {
+		a.fresh.Store(true)
+	}
+	return n, err
+}
+
+// quiet returns for how long nothing has arrived. It errs on the long side, by up to the time
+// between two calls.
+func (a *arrivals) quiet(now time.Duration) time.Duration {
+	if a.fresh.Swap(false) {
+		a.heard = a.checked
+	}
+	a.checked = now
+	return now - a.heard
+}

@@ -1,0 +1,37 @@
+package masters
+
+import (
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+func TestArrivingRepliesKeepAConnectionOpen(t *testing.T) {
+	for repliesFor, want := range map[time.Duration]time.Duration{
+		2 * time.Second: 2*time.Second + dial.AnswerTimeout,
+		time.Hour:       longestLag + watchPeriod,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			u, conn := idleUpstream()
+			socket, master := net.Pipe()
+			conn.replies.Conn, conn.Conn.Conn, conn.gone = socket, &conn.replies, make(chan struct{})
+			go func() { _, _ = conn.Receive(1000) }() // ends with the connection
+			u.worker.onlyFlight()
+			start := time.Now()
+			for time.Sleep(watchPeriod); conn.why == ""; u.look(conn, 0) {
+				if time.Since(start) < repliesFor {
+					if _, err := master.Write([]byte("+OK\r\n")); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(watchPeriod)
+			}
+			if got := time.Since(start); got != want {
+				t.Errorf("with replies for %v: closed after %v, want %v", repliesFor, got, want)
+			}
+		})
+	}
+}

@@ -11,8 +11,10 @@ const (
 	// minLimit rounds fit into the 16 KiB that Redis reads from a connection between two fsyncs.
 	minLimit  = 32
 	baseLimit = 64
+	// busyLimit is reached in spite of queueing, because smaller batches cost throughput.
+	busyLimit = 192
 	maxLimit  = 8192
-	// minPace raises baseLimit by one round for so much round trip, so that a distant link
+	// minPace raises baseLimit and busyLimit by one round for so much round trip, so that a distant link
 	// that jitters is not throttled.
 	minPace = 200 * time.Microsecond
 	// slowGrowth is how many rounds raise the limit by one when doubling it would be too much.
@@ -53,17 +55,17 @@ func (l *limit) use(now time.Duration, load int64) {
 
 // adjust takes the duration of an answered round. wanted says that clients have waited meanwhile.
 func (l *limit) adjust(took, roundTrip, slack time.Duration, wanted bool) {
-	n, queued, usual := l.Load(), took-roundTrip, baseLimit+int64(roundTrip/minPace)
-	resting := max(minLimit, min(usual, int64(minLimit*l.target/max(took, 1))))
+	n, queued, distance := l.Load(), took-roundTrip, int64(roundTrip/minPace)
+	resting := max(minLimit, min(baseLimit+distance, int64(minLimit*l.target/max(took, 1))))
 	if l.resting.Load() != resting {
 		l.resting.Store(resting)
 	}
 	switch {
 	case n < resting:
 		l.CompareAndSwap(n, resting)
-	case took > l.tooSlow && n > minLimit, queued > slack/3 && n > usual:
+	case took > l.tooSlow && n > minLimit, queued > slack/3 && n > busyLimit+distance:
 		l.CompareAndSwap(n, n-1)
-	case !wanted, n >= maxLimit, n >= usual && queued >= slack/8:
+	case !wanted, n >= maxLimit, n >= busyLimit+distance && queued >= slack/8:
 	case took < l.target/2, took < l.target && l.slow.Add(1)%slowGrowth == 0:
 		l.CompareAndSwap(n, n+1)
 	}

@@ -109,7 +109,11 @@ func (e *Engine) do(db int, t *keystore.Task, done func(keystore.Result, error))
 		done(keystore.Result{}, err)
 		return
 	}
-	counted := s.Admission().BeginTask(groupsOf(t.Keys))
+	first, groups := groupsOf(t.Keys)
+	if t.Defers { // it waits for a later command, which it must not keep out
+		groups = 0
+	}
+	counted := s.Admission().BeginTask(first, groups)
 	t.Done = func(r keystore.Result, err error) {
 		defer s.Admission().EndTask(counted) // after done has started what follows
 		if failure, failed := r.Reply.(error); failed {

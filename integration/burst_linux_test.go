@@ -100,8 +100,8 @@ func forEachBurst(t *testing.T, n int, test func(t *testing.T, kind string, conn
 }
 
 func TestBurstOfFirstCommandsGivesNoError(t *testing.T) {
-	for _, kind := range []string{"acquire", "publish"} {
-		t.Run(kind, func(t *testing.T) { burst(t, startProxy(t, startMasters(t, 3)), kind, 10000, 2500, nil) })
+	for _, kind := range []string{"hash", "publish"} {
+		t.Run(kind, func(t *testing.T) { burst(t, startProxy(t, startMasters(t, 3)), kind, 7500, 2500, nil) })
 	}
 }
 

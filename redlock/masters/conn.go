@@ -39,6 +39,8 @@ type masterConn struct {
 	apart atomic.Bool
 	// reload is set when the server forgot our script.
 	reload atomic.Bool
+	// fenceLoaded is set once the script for fencing tokens has been sent.
+	fenceLoaded atomic.Bool
 	// horizon is how far the horizon on the master is known to reach.
 	horizon       reach
 	horizonReadAt atomic.Int64 // Clock time it was last asked for, of a master that had lost nothing

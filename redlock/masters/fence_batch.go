@@ -4,7 +4,9 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"redlock-proxy/redlock"
@@ -15,18 +17,22 @@ import (
 // fenceBatchLimit keeps a batch to a few milliseconds of a master's time.
 const fenceBatchLimit = 64
 
-// fenceBatch is a group of requests for fencing tokens. They share one write, one copy of
-// the script and one check of the master.
+// fenceBatch is a group of requests for fencing tokens. They share one write and one
+// check of the master.
 type fenceBatch struct {
 	commands []byte
 	answers  []func(redlock.Numbered)
-	digest   string // of the script
+	load     []byte // see fenceBatcher
 }
 
 // fenceBatcher collects the requests that arrive before a batch is sent.
 type fenceBatcher struct {
 	mu   sync.Mutex
 	open *fenceBatch
+
+	// Set by the first request.
+	load   []byte // the command that loads the script
+	digest string
 }
 
 // add encodes a request into the open batch. If it had to open one, it returns that, and
@@ -40,16 +46,16 @@ func (f *fenceBatcher) add(quorum string, n redlock.Numbering, answer func(redlo
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var name, script string
+	if f.load == nil {
+		script := codec.WithGrants(quorum, codec.FenceScript)
+		f.load, f.digest = dial.AppendCommand(nil, "SCRIPT", "LOAD", script), fmt.Sprintf("%x", sha1.Sum([]byte(script)))
+	}
 	if f.open == nil || len(f.open.answers) == fenceBatchLimit {
-		name, script = "EVAL", codec.WithGrants(quorum, codec.FenceScript)
-		opened = &fenceBatch{digest: fmt.Sprintf("%x", sha1.Sum([]byte(script)))}
+		opened = &fenceBatch{load: f.load}
 		f.open = opened
-	} else {
-		name, script = "EVALSHA", f.open.digest
 	}
 	b := f.open
-	b.commands = dial.AppendCommand(b.commands, name, script, "4", string(n.Key), keys[0], keys[1], keys[2],
+	b.commands = dial.AppendCommand(b.commands, "EVALSHA", f.digest, "4", string(n.Key), keys[0], keys[1], keys[2],
 		strconv.FormatInt(n.Number, 10), mode, string(n.Token))
 	b.answers = append(b.answers, answer)
 	return opened
@@ -62,6 +68,34 @@ func (f *fenceBatcher) close(b *fenceBatch) {
 	if f.open == b {
 		f.open = nil
 	}
+}
+
+// exchange runs a batch. It sends the script only if the master may lack it, because on a slow
+// disk every third copy would cost an fsync.
+func (b *fenceBatch) exchange(conn *masterConn) (replies string, end suffix, err error) {
+	commands, n := b.commands, len(b.answers)
+	if conn.fenceLoaded.Swap(true) {
+		if replies, end, err = conn.exchange(commands, n, true); err != nil {
+			return "", end, err
+		}
+		if n, replies = cutNoScript(replies); n == 0 {
+			return replies, end, nil
+		}
+		commands = commands[:len(commands)-len(dial.Skip(string(commands), n))]
+	}
+	first, end, err := conn.exchange(slices.Concat(b.load, commands), 1+n, true)
+	if err != nil {
+		return "", end, err
+	}
+	return dial.Skip(first, 1) + replies, end, nil
+}
+
+// cutNoScript counts and removes the leading replies of commands that did not find their script.
+func cutNoScript(replies string) (n int, rest string) {
+	for rest = replies; strings.HasPrefix(rest, "-"+reasonNoScript); rest = dial.Skip(rest, 1) {
+		n++
+	}
+	return n, rest
 }
 
 // Fence implements [redlock.Numberer]. A batch does not wait for the replies to earlier ones.
@@ -94,7 +128,7 @@ func (u *upstream) sendFences(b *fenceBatch) []redlock.Numbered {
 	}
 	_, _, voted := u.present()
 	sent := u.clock.Now()
-	replies, end, err := conn.exchange(b.commands, len(results), true)
+	replies, end, err := b.exchange(conn)
 	if err != nil {
 		return fail(dial.WhyLost(err))
 	}

@@ -61,7 +61,7 @@ func (g *Gate) Leave(answered bool, began, roundTrip, slack time.Duration) {
 	if answered && (rounds > 0 || waiting) {
 		now := g.now()
 		g.progress.Store(int64(now))
-		g.limit.adjust(now-began, roundTrip, slack, waiting || g.queue.passedAt.Load() > int64(began))
+		g.limit.adjust(now, now-began, roundTrip, slack, waiting || g.queue.passedAt.Load() > int64(began))
 	}
 	g.dispatch()
 }

@@ -155,17 +155,29 @@ func TestLimitFollowsQueueingDelay(t *testing.T) {
 		{"distant with jitter", 3 * slack, 2 * slack, true, busyLimit + 400},
 		{"queueing", slack, 0, true, busyLimit},
 		{"one slow fsync", 300 * ms, 300 * ms, true, from + rounds/slowGrowth},
-		{"two slow fsyncs", 600 * ms, 600 * ms, true, from},
-		{"three slow fsyncs", 900 * ms, 900 * ms, true, minLimit},
+		{"two slow fsyncs", 600 * ms, 600 * ms, true, minLimit},
 	} {
 		var l limit
 		l.init(timing.For(0))
 		l.Store(from)
 		for range rounds {
-			l.adjust(tt.took, tt.roundTrip, slack, tt.wanted)
+			l.adjust(0, tt.took, tt.roundTrip, slack, tt.wanted)
 		}
 		if got := l.Load(); got != tt.want {
 			t.Errorf("%s: got limit %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestQuickRoundAmongSlowOnesLeavesTheLimit(t *testing.T) {
+	for after, want := range map[time.Duration]int64{300 * ms: minLimit, time.Second: baseLimit} {
+		var l limit
+		l.init(timing.For(0))
+		for range baseLimit {
+			l.adjust(0, 600*ms, 0, slack, true)
+		}
+		if l.adjust(after, ms, 0, slack, true); l.Load() != want {
+			t.Errorf("after %v: got limit %d, want %d", after, l.Load(), want)
 		}
 	}
 }

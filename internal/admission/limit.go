@@ -22,21 +22,23 @@ const (
 )
 
 // limit rises while clients wait and rounds are quick. It falls when rounds use up a third of
-// their slack, or approach the timeout.
+// their slack, or exceed the target latency.
 //
 // A slow disk looks like a long round trip, but its latency grows with the load. So the limit
 // rises only as far as rounds would stay within the target if their latency rose in proportion.
 type limit struct {
 	atomic.Int64
-	target, tooSlow, life time.Duration
+	target, life time.Duration
 
 	resting atomic.Int64 // the limit that is safe without a test
 	usedAt  atomic.Int64 // when the load was last near the limit
 	slow    atomic.Int64 // counts rounds for slowGrowth
+
+	peak, peakAt atomic.Int64 // see slowest
 }
 
 func (l *limit) init(times timing.Intervals) {
-	l.target, l.tooSlow = times.AdmissionLatency()
+	l.target = times.AdmissionLatency()
 	l.life = times.Timeout()
 	l.Store(baseLimit)
 	l.resting.Store(baseLimit)
@@ -53,20 +55,34 @@ func (l *limit) use(now time.Duration, load int64) {
 	}
 }
 
+// slowest returns the longest recent duration, which counts for twice its length. On a slow disk,
+// a round that arrives just before an fsync ends can be quick.
+func (l *limit) slowest(now, took time.Duration) time.Duration {
+	if peak := time.Duration(l.peak.Load()); peak > took && now < time.Duration(l.peakAt.Load())+2*peak {
+		return peak
+	}
+	if took > l.target/16 { // shorter ones limit nothing
+		l.peak.Store(int64(min(took, l.target)))
+		l.peakAt.Store(int64(now))
+	}
+	return took
+}
+
 // adjust takes the duration of an answered round. wanted says that clients have waited meanwhile.
-func (l *limit) adjust(took, roundTrip, slack time.Duration, wanted bool) {
+func (l *limit) adjust(now, took, roundTrip, slack time.Duration, wanted bool) {
 	n, queued, distance := l.Load(), took-roundTrip, int64(roundTrip/minPace)
-	resting := max(minLimit, min(baseLimit+distance, int64(minLimit*l.target/max(took, 1))))
+	slowest := l.slowest(now, took)
+	resting := max(minLimit, min(baseLimit+distance, int64(minLimit*l.target/max(slowest, 1))))
 	if l.resting.Load() != resting {
 		l.resting.Store(resting)
 	}
 	switch {
 	case n < resting:
 		l.CompareAndSwap(n, resting)
-	case took > l.tooSlow && n > minLimit, queued > slack/3 && n > busyLimit+distance:
+	case took > l.target && n > minLimit, queued > slack/3 && n > busyLimit+distance:
 		l.CompareAndSwap(n, n-1)
 	case !wanted, n >= maxLimit, n >= busyLimit+distance && queued >= slack/8:
-	case took < l.target/2, took < l.target && l.slow.Add(1)%slowGrowth == 0:
+	case slowest < l.target/2, slowest < l.target && l.slow.Add(1)%slowGrowth == 0:
 		l.CompareAndSwap(n, n+1)
 	}
 }

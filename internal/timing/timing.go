@@ -109,11 +109,9 @@ func (i Intervals) DeadlineSpread() time.Duration { return max(i.pace/8, 2*time.
 // AdmissionSilence is how long a burst stays queued while no master answers. It outlasts a stall.
 func (i Intervals) AdmissionSilence() time.Duration { return i.timeout - i.pace/2 }
 
-// AdmissionLatency returns the latency of rounds up to which more may be admitted at once, and
-// that beyond which fewer are.
-func (i Intervals) AdmissionLatency() (target, tooSlow time.Duration) {
-	return i.timeout / 2, i.timeout * 2 / 3
-}
+// AdmissionLatency is the latency beyond which fewer rounds are admitted. A round may wait as long
+// again for the batch before it.
+func (i Intervals) AdmissionLatency() time.Duration { return i.timeout / 2 }
 
 // The register.
 

@@ -35,3 +35,15 @@ func TestArrivingRepliesKeepAConnectionOpen(t *testing.T) {
 		})
 	}
 }
+
+func TestOverdueBatchDoesNotHoldUpTheNext(t *testing.T) {
+	var w window
+	for now := time.Duration(0); now < time.Second; now += time.Millisecond {
+		if _, full := w.wait(now, 0); !full {
+			w.add(now, 0)
+		}
+	}
+	if want := (maxOverdue - 1) * overdue; w.count != maxOverdue || w.latest() != want {
+		t.Errorf("sent %d batches by %v, want %d by %v", w.count, w.latest(), maxOverdue, want)
+	}
+}

@@ -10,6 +10,10 @@ const (
 	batchSpacing = 250 * time.Microsecond
 	// nearby is the round trip below which large batches gain more than pipelining.
 	nearby = 900 * time.Microsecond
+	// overdue is how long a nearby master's batch holds up the next. A batch can wait for two
+	// fsyncs, so on a disk that has just slowed down, the calls behind it would wait for four.
+	overdue    = 50 * time.Millisecond
+	maxOverdue = 8 // batches
 )
 
 // window decides when the next batch may be sent to a master.
@@ -27,10 +31,10 @@ type window struct {
 	bytes        int
 }
 
-// wait returns how long the next batch has to wait. If full is set, it waits for a reply.
+// wait returns how long the next batch has to wait. If full is set, it waits for a reply or a nudge.
 func (w *window) wait(now, roundTrip time.Duration) (d time.Duration, full bool) {
 	if roundTrip < nearby {
-		return 0, w.count > 0
+		return 0, w.count > 0 && (now-w.latest() < overdue || w.count >= maxOverdue || w.bytes >= batchBytes)
 	}
 	half := min(int(roundTrip/batchSpacing), maxFlights/2)
 	switch {
@@ -39,9 +43,10 @@ func (w *window) wait(now, roundTrip time.Duration) (d time.Duration, full bool)
 	case w.count < half:
 		return 0, false
 	}
-	last := w.flights[(w.first+w.count-1)%maxFlights].sent
-	return max(last+roundTrip/time.Duration(half)-now, 0), false
+	return max(w.latest()+roundTrip/time.Duration(half)-now, 0), false
 }
+
+func (w *window) latest() time.Duration { return w.flights[(w.first+w.count-1)%maxFlights].sent }
 
 // add counts a batch as in flight.
 func (w *window) add(now time.Duration, bytes int) {

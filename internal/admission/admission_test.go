@@ -121,6 +121,21 @@ func TestCanceledWaiterTakesNoRoom(t *testing.T) {
 	})
 }
 
+func TestBlockedTasksDoNotStarveOtherKeys(t *testing.T) {
+	withFullGate(t, func(t *testing.T, g *Gate) {
+		g.BeginTask(nil, maxLimit)
+		for range baseLimit {
+			g.Leave(false, 0, 0, slack)
+		}
+		passed := queueUp(g, "abABC")
+		time.Sleep(g.times.Tick())
+		if synctest.Wait(); len(passed) != 4 {
+			t.Errorf("%d clients passed in a tick, want the holders and one more", len(passed))
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
 func TestTasksOnOneGroupCountLess(t *testing.T) {
 	g := New(nil, timing.For(0), nil)
 	fill := func(groups int) int {

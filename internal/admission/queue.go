@@ -81,10 +81,23 @@ func (g *Gate) dispatch() {
 func (g *Gate) admit(all bool) {
 	q := &g.queue
 	for q.length.Load() > 0 && (all || !g.Full() || q.silentSince == g.progress.Load()) {
-		w := q.pop()
-		g.reserved.Add(int64(w.rounds))
-		q.passedAt.Store(int64(g.now()))
-		close(w.admitted)
+		g.wake(q.pop())
+	}
+}
+
+func (g *Gate) wake(w *waiter) {
+	g.reserved.Add(int64(w.rounds))
+	g.queue.passedAt.Store(int64(g.now()))
+	close(w.admitted)
+}
+
+// bypassTasks admits some clients while the masters are idle, because the tasks that fill the gate
+// wait for a blocked group. One ordinary client is enough to raise the limit. The mutex is held.
+func (g *Gate) bypassTasks() {
+	q := &g.queue
+	for more := true; more && q.length.Load() > 0 && g.rounds.Load()+g.reserved.Load() < minLimit/2; {
+		more = q.lanes[Holders].Len() > 0
+		g.wake(q.pop())
 	}
 }
 
@@ -117,6 +130,7 @@ func (g *Gate) watch(progress int64, silence time.Duration) {
 			q.silentSince = progress
 		}
 		g.admit(down)
+		g.bypassTasks()
 		if q.watching = q.length.Load() > 0; q.watching {
 			g.watch(progress, silence)
 		}

@@ -2,10 +2,14 @@ package exec
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"time"
 
 	"redlock-proxy/internal/admission"
+	"redlock-proxy/proxy/internal/locktrace"
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -19,6 +23,7 @@ type reservation struct {
 	rounds int
 	used   int    // of those, by the current command
 	script uint64 // the hash of its script, if that has to be classified
+	hungUp bool   // the client has given up during a wait
 
 	abort   sync.Once
 	aborted chan struct{}
@@ -84,11 +89,27 @@ func (c *Conn) reserve(gate *admission.Gate, lane admission.Lane, n, following i
 	if lane == admission.Ordinary { // acquires must not follow a holder's command through its lane
 		rounds += min(following, pipelineTurn-1)
 	}
+	began := time.Now()
 	if !gate.Reserve(rounds, lane, r.aborted) {
 		return false
 	}
 	r.gate, r.rounds, r.used = gate, rounds, n
+	r.hungUp = r.hungUp || time.Since(began) >= c.engine.Times.ClientPatience() && wire.HungUp(c.socket)
 	return true
+}
+
+const errHungUp = "NOQUORUM the masters were busy and this connection closed while queued; nothing was changed"
+
+// dropped rejects a parsed acquire whose client has given up, because nobody would release its lock.
+func (j *job) dropped() bool {
+	if !j.conn.reservation.hungUp {
+		return false
+	}
+	acquires := j.cmd.Kind == commands.KindAcquire || j.cmd.Kind == commands.KindRenew
+	if j.cmd.NeedsKeys() {
+		acquires = slices.ContainsFunc(locktrace.Run(&j.cmd, emptyKeys(), 2).Uses, func(u locktrace.Use) bool { return u.Action == locktrace.Acquired })
+	}
+	return acquires && j.rejected(errHungUp)
 }
 
 // Served ends the reservation of a command that has been started or answered.

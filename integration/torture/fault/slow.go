@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	// longestShortStall leaves 100 ms of the tolerated 900 for the backlog that follows a stall.
-	longestShortStall = 800 * time.Millisecond
-	// slowestFsync gives a write latency of 300 ms, because a write also waits for the fsync in progress.
-	slowestFsync = 150 * time.Millisecond
+	longestShortStall = 900 * time.Millisecond
+	// slowestFsync gives a write latency of 600 ms, because a write also waits for the fsync in progress.
+	slowestFsync = 300 * time.Millisecond
 	mostJitter   = 100 * time.Millisecond
 	steadyLength = 4 * time.Second
 )

@@ -11,7 +11,8 @@
 //     discarded and it runs again (run.go).
 //   - A key is absent once its TTL ends. A task that writes after finding that waits for the
 //     end of its grace (expiry.go).
-//   - Tasks on one group share the register's rounds (group.go).
+//   - Tasks on one group share the register's rounds (group.go). Tasks that must keep their
+//     order share one operation (chain.go).
 //   - A task on several groups first runs on a read of each (spread.go). If it writes more
 //     than TTLs, it becomes a transaction (transaction.go).
 //   - Whoever meets a transaction waits, and completes or aborts one that takes too long (wait.go).

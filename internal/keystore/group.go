@@ -22,6 +22,9 @@ type group struct {
 	replaced [][]byte         // keys at which an adopted lock replaced a value
 	adopted  bool             // adopt changed the value
 	frozen   []acceptor.Key
+
+	began     time.Duration // when its first chain ran
+	shortened bool          // a chain has dropped a follower that spoiled the keys
 }
 
 // step is one operation on a group. A Reply that is an error becomes the operation's error.
@@ -64,6 +67,8 @@ func (s *Store) runSteps(steps []any, value []byte, age time.Duration, view *reg
 		case g.Keys.Next():
 		case i > 0:
 			return s.runSteps(steps[:i], value, age, view)
+		case g.shortened:
+			return s.runSteps(steps, value, age, view)
 		default:
 			r.Write = false
 			return results[:1]
@@ -152,11 +157,12 @@ func (g *group) runTask(t *Task) register.Result {
 
 // runInGroup runs a task that is expected to use some keys of one group.
 func (s *Store) runInGroup(t *Task, name []byte, keys [][]byte) {
-	op := &register.Op{Group: name, Keys: keys, ReadOnly: t.ReadOnly, ChecksView: t.Handover == nil, Defers: t.Defers}
-	s.submit(op, func(g *group) register.Result { return g.runTask(t) }, func(result register.Result, err error) {
+	c := newChain(t)
+	op := &register.Op{Group: name, Keys: keys, ReadOnly: c.readOnly(), ChecksView: t.Handover == nil, Defers: t.Defers}
+	s.submit(op, c.step, func(result register.Result, err error) {
 		switch r, ran := result.Reply.(*run); {
 		case err != nil:
-			t.Done(Result{}, err)
+			c.fail(err)
 		case !ran && s.overdue(t):
 			t.Done(Result{}, errContended)
 		case !ran:
@@ -167,8 +173,7 @@ func (s *Store) runInGroup(t *Task, name []byte, keys [][]byte) {
 		case r.err != nil:
 			s.fail(t, r.err)
 		default:
-			r.dependOn(name, result)
-			t.Done(r.Result, nil)
+			c.done(r, name, result)
 		}
 	})
 }

@@ -362,7 +362,8 @@ func TestWhatGoesToAGroupKeepsItsOrder(t *testing.T) {
 		{stage.Split, "MGET n k", "SET n 2 XX", "*2 $1 1 $-1 +OK"},
 		// In format 4 no command on the same key starts before an overwrite has finished.
 		{stage.Unified, "SET k token NX PX 60000", "DELEX k IFEQ token", "+OK :1"},
-		{stage.Unified, "SET k token NX PX 60000", "MGET n k", "+OK *2 $1 1 $5 token"},
+		{stage.Unified, "SET k token NX PX 60000", "GET k", "+OK $5 token"},
+		{stage.Unified, "SET k token NX PX 60000", "DEL n k", "+OK :2"},
 		{stage.Unified, "MGET n k", "SET n 2 XX", "*2 $1 1 $-1 +OK"},
 	} {
 		t.Run(tt.first+" "+tt.second, func(t *testing.T) {

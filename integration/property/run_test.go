@@ -124,7 +124,11 @@ func (r *run) atomic(s step, commands [][]string) {
 	if s.mode == transaction && got[last].items != nil && !r.watches.changed {
 		r.onRedis([]string{"UNWATCH"}) // see watches
 	}
-	want := r.onRedis(commands...)
+	r.compareAtomic(s, commands, got, r.onRedis(commands...))
+}
+
+func (r *run) compareAtomic(s step, commands [][]string, got, want []reply) {
+	last := len(commands) - 1
 	for i := range last {
 		r.compare("MULTI", got[i], want[i])
 	}

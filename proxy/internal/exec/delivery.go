@@ -26,7 +26,7 @@ func (j *job) Claim() bool {
 	j.pending.Store(int32(n))
 	claimed, last := 0, false
 	for i := range j.ops {
-		if j.q.Claim(&j.ops[i]) {
+		if j.unsent || j.q.Claim(&j.ops[i]) {
 			claimed++
 			last = j.pending.Add(-1) == 0
 		}
@@ -50,7 +50,7 @@ func (j *job) Valid() bool { return j.claimOps() && !j.storedLate() }
 
 // claimOps reports false if a grant came too late; the quorum then retries it.
 func (j *job) claimOps() bool {
-	for i := range j.ops {
+	for i := range j.sent() {
 		if !j.q.Claim(&j.ops[i]) {
 			return false
 		}
@@ -75,7 +75,7 @@ func (j *job) Announce(at time.Time) {
 }
 
 func (j *job) Settle(at time.Time) {
-	for i := range j.ops {
+	for i := range j.sent() {
 		j.q.Settle(&j.ops[i])
 	}
 	if c, g := j.record(), j.group; g != nil {
@@ -95,7 +95,7 @@ func (j *job) uses() []locktrace.Use {
 }
 
 func (j *job) Abandon() {
-	for i := range j.ops {
+	for i := range j.sent() {
 		j.q.Abandon(&j.ops[i])
 	}
 	j.waiter.leave(false)

@@ -4,7 +4,8 @@
 // command that runs on the masters also has a [Job]. The pipeline guarantees:
 //
 //   - Reply order. Replies are written in command order, however the jobs finish.
-//   - Key order. Jobs that share a key take effect in command order.
+//   - Key order. Jobs that share a key take effect in command order, also if they share a
+//     round (chain.go) or an acquire is repeated (repeat.go).
 //   - Claim before write. A job is claimed just before its reply is written, and validated
 //     again whenever a full socket has delayed the reply.
 //   - Rollback. If the connection dies, every started job with an undelivered reply is

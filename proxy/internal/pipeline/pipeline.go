@@ -210,7 +210,6 @@ func (p *Pipeline) Load() (empty bool, replySize int) {
 // State is a snapshot of a pipeline.
 type State struct {
 	Pending int  // committed slots whose replies are undelivered
-	Paused  bool // see [Slot.Pause]
 	Closing bool // the reader has ended or is about to
 	Dead    bool // no more replies can be delivered
 }
@@ -219,7 +218,7 @@ type State struct {
 func (p *Pipeline) State() State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return State{int(p.committed - p.head), p.pause != nil, p.ended || p.gone, p.dead}
+	return State{int(p.committed - p.head), p.ended || p.gone, p.dead}
 }
 
 // Renews reports whether a pending slot has [Slot.Renews] set.

@@ -53,6 +53,12 @@ type Ordering interface {
 	Defer()
 	// Unblock reports that a job that this one waits for has started or completed.
 	Unblock(earlier Job, completed bool)
+	// Shares reports whether an earlier job may execute this waiting one, see [Slot.Followers].
+	Shares() bool
+	// Idle reports whether the completed job is known to have had no effect.
+	Idle() bool
+	// Rewind discards the outcome of an idle job, and defers it.
+	Rewind()
 }
 
 // Slot is a command's position in the pipeline. Its exported fields belong to whoever
@@ -64,6 +70,7 @@ type Slot struct {
 	Proto   int          // RESP version of the reply
 	Term    *moving.Term // migration term in which the reply is valid; nil for any
 	Renews  bool         // the command renews a lock until it is interrupted; set before commit
+	Role    Role         // set before Submit
 	OnClaim func()       // if set, called just before the reply is written
 	Spare   Job          // survives recycling, so that jobs need no pool of their own
 
@@ -85,11 +92,16 @@ type Slot struct {
 	ready      bool // completed, and not yet taken by the writer
 	held       int  // bytes accounted
 	barrier    bool // later jobs on the same keys wait until this one completes
-	followed   bool // a later job on one of its keys has started
+	tentative  bool // it was submitted behind an unanswered acquire, so it may be rewound
 	starting   bool // a deferred start or a restart is in progress
 	inRegister bool // the job has been rerouted and has its position in the register
 	blockers   int  // number of operations that this job waits for
 	waiters    []waiter
+	heldBy     *repetition // of an earlier acquire, which may rewind this job
+
+	// Zero outside [Slot.Followers].
+	listed         bool
+	listedBlockers int
 }
 
 // maxKept is the capacity of the largest reply buffer that is reused.
@@ -117,6 +129,7 @@ func (s *Slot) Complete() {
 		return
 	}
 	s.ready = true
+	s.heldBy.wake()
 	p.accountReply(s)
 	runnable := s.unblock(nil)
 	locked := p.tryWriteLock()

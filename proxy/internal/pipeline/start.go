@@ -1,7 +1,5 @@
 package pipeline
 
-import "slices"
-
 // Submit attaches a job to the last slot and starts it as soon as key order allows. A job
 // that may need a second round must set barrier, which makes later jobs on its keys wait
 // until it completes. Reader only.
@@ -13,15 +11,6 @@ func (s *Slot) Submit(job Job, barrier bool) {
 		job.Start(false)
 		p.critical = false
 	}
-}
-
-// TryBarrier makes a running job a barrier, unless another command already follows it.
-func (s *Slot) TryBarrier() bool {
-	s.p.mu.Lock()
-	defer s.p.mu.Unlock()
-	ok := s.p.isLast(s.seq) && !s.followed
-	s.barrier = s.barrier || ok
-	return ok
 }
 
 // Restart calls start, which may replace the job's operations; the pipeline does not touch
@@ -55,6 +44,7 @@ func (s *Slot) deferRestart(resume func()) bool {
 		return false
 	}
 	s.resume, s.inRegister, s.barrier = resume, true, true
+	s.heldBy.wake()
 	for _, key := range s.keys {
 		for seq := key.previous; seq >= p.head; {
 			earlier := *p.at(seq)
@@ -64,7 +54,7 @@ func (s *Slot) deferRestart(resume func()) bool {
 			if earlier.inRegister { // it follows all before it
 				break
 			}
-			seq = earlier.keys[slices.IndexFunc(earlier.keys, func(k slotKey) bool { return k.hash == key.hash })].previous
+			seq = earlier.previousOn(key.hash)
 		}
 	}
 	if s.blockers == 0 {

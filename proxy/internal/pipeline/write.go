@@ -206,6 +206,7 @@ func (p *Pipeline) putBack(slots []*Slot) {
 	defer p.mu.Unlock()
 	for _, s := range slots {
 		s.ready = true
+		s.heldBy.wake()
 	}
 }
 

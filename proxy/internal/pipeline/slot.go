@@ -92,11 +92,11 @@ type Slot struct {
 	ready      bool // completed, and not yet taken by the writer
 	held       int  // bytes accounted
 	barrier    bool // later jobs on the same keys wait until this one completes
-	tentative  bool // it was submitted behind an unanswered acquire, so it may be rewound
 	starting   bool // a deferred start or a restart is in progress
 	inRegister bool // the job has been rerouted and has its position in the register
 	blockers   int  // number of operations that this job waits for
 	waiters    []waiter
+	acquire    uint64      // for a Read: the last Acquire before it with only reads between, or 0
 	heldBy     *repetition // of an earlier acquire, which may rewind this job
 
 	// Zero outside [Slot.Followers].

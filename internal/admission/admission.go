@@ -85,3 +85,6 @@ func (g *Gate) Unreserve(n int) {
 	g.reserved.Add(-int64(n))
 	g.dispatch()
 }
+
+// Wait blocks until there is room, and reserves nothing. It is part of the released API.
+func (g *Gate) Wait() { g.Reserve(0, Ordinary, nil) }

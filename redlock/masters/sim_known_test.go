@@ -19,29 +19,17 @@ type simFailure struct {
 // When a fix makes one pass, move its seed to regressionSeeds.
 var expectedFailures = []simFailure{
 	// One master misses a release. Another is resynchronized although it lost no data, and copies the leftover.
-	{"TestSimulation", 342, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
-	{"TestSimulation", 385, `a resync revived "t1" at b2 on a master that had lost no data`},
-	{"TestSimulationOfDistantProxies/registers", 12, `a resync revived "t3" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/GETSET", 14, `a resync revived "t7" at b2 on a master that had lost no data`},
-	{"TestSimulationOfLooseLocks/GETSET", 99, `a resync revived "t4" at {b}b3 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 30, `a resync revived "t4" at b0 on a master that had lost no data; a resync revived "t1" at b2 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 109, `a resync revived "t5" at {b}b1 on a master that had lost no data`},
-	{"TestSimulationOfRegisters", 173, `a resync revived "t2" at b0 on a master that had lost no data`},
-	{"TestSimulationOfSharedTokens/long", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
-	{"TestSimulationOfSharedTokens/process", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
-	{"TestSimulationOfSharedTokens/short", 30, `a resync revived "t10" at b0 on a master that had lost no data`},
+	{"TestSimulation", 177, `a resync revived "t2" at {b}b3 on a master that had lost no data`},
+	{"TestSimulationOfMoves", 33, `a resync revived "t5" at b0 on a master that had lost no data`},
+	{"TestSimulationOfRegisters", 30, `a resync revived "t4" at b0 on a master that had lost no data; a resync revived "t2" at {b}b1 on a master that had lost no data; a resync revived "t1" at b2 on a master that had lost no data`},
+	{"TestSimulationOfSharedTokens/process", 36, `a resync revived "t1" at {b}b1 on a master that had lost no data`},
 
 	// A resync replaces the vote of a master that has all its data with a placeholder.
-	{"TestSimulation", 1891, `a resync left b0 undecidable on a master that had lost no data; a resync revived "t10" at {b}b1 on a master that had lost no data`},
-
-	// Repair copies a lock just after a release that a stalled master has missed.
-	{"TestSimulation", 614, `{b}b1 keeps "t4", which nobody holds`},
+	{"TestSimulation", 164, `a resync left {b}b3 undecidable on a master that had lost no data`},
+	{"TestSimulationOfStalls", 15, `a resync left {b}b1 undecidable on a master that had lost no data`},
 
 	// Two durable masters restart in turn after a GETDEL, and both keep a placeholder.
 	{"TestSimulationOfTwoMasters", 1025, `after the faults, m0 keeps a placeholder at b2`},
-
-	// A proxy without grant IDs strips them from a majority. A release then leaves the copy that has one.
-	{"TestSimulationOfLooseLocks/GETSET", 3066, `m3 keeps "t8" at {b}b3 after its release on healthy masters`},
 }
 
 // regressionSeeds have failed in the past. A change to the engine's timing gives a seed another

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/timing"
+	"redlock-proxy/redlock"
 )
 
 type gatedQuorum struct {
@@ -31,7 +32,7 @@ func serveGated(t *testing.T, cfg Config) (q gatedQuorum, s *Server, addr string
 
 func awaitAtGate(t *testing.T, readers int) {
 	t.Helper()
-	waiting, stacks := regexp.MustCompile(`\[select\]:\n.*\(\*Gate\)\.Reserve`), make([]byte, 4<<20)
+	waiting, stacks := regexp.MustCompile(`\[select\]:\n.*(\(\*Gate\)\.Reserve|followAcquire)`), make([]byte, 4<<20)
 	eventually(t, "the readers at the gate", func() bool {
 		return len(waiting.FindAll(stacks[:runtime.Stack(stacks, true)], -1)) == readers
 	})
@@ -90,4 +91,59 @@ func TestEvictionEndsTheWaitAtTheGate(t *testing.T) {
 	if wantReleased(t, s); q.started() > 0 {
 		t.Error("the command was started")
 	}
+}
+
+func TestAcquireRunsIfItsClientClosesItsSideAtTheGate(t *testing.T) {
+	q, _, addr := serveGated(t, Config{OpTimeout: time.Millisecond})
+	c := dial(t, addr)
+	c.send("SET k v NX PX 9000")
+	if err := c.CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	awaitAtGate(t, 1)
+	time.Sleep(10 * time.Millisecond) // many timeouts
+	q.gate.Unreserve(1)
+	done(q.take(1)[0])
+	c.want("+OK")
+}
+
+func TestReleaseDoesNotOvertakeTheAcquireOfItsToken(t *testing.T) {
+	const release = `EVAL "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end" 1 k `
+	for _, acquire := range []string{
+		"SET k the-token NX PX 9000", "REDLOCK LOCK k the-token 9000", "MULTI; SETNX k the-token; PEXPIRE k 9000; EXEC",
+	} {
+		for command, overtakes := range map[string]bool{
+			release + "the-token": false, "DELEX k IFEQ the-token": false,
+			release + "another-token": true, "DELEX other IFEQ the-token": true,
+		} {
+			t.Run(acquire+"/"+command, func(t *testing.T) {
+				q, s, addr := serveGated(t, Config{})
+				for i, lines := range []string{acquire, command} {
+					dial(t, addr).send(strings.Split(lines, "; ")...)
+					awaitAtGate(t, i+1)
+				}
+				q.gate.Unreserve(1)
+				if got := q.take(2)[0].Swap.Mine.Effect == redlock.Delete; got != overtakes {
+					t.Errorf("the release came first: %v, want %v", got, overtakes)
+				}
+				for _, sess := range s.list() {
+					sess.pipeline.Kill()
+				}
+			})
+		}
+	}
+}
+
+func TestReleaseGoesOnIfTheAcquireBeforeItIsEvicted(t *testing.T) {
+	q, s, addr := serveGated(t, Config{})
+	dial(t, addr).send("SET k the-token NX PX 9000")
+	awaitAtGate(t, 1)
+	evicted, c := s.list()[0], dial(t, addr)
+	c.send("DELEX k IFEQ the-token")
+	awaitAtGate(t, 2)
+	evicted.pipeline.Kill()
+	awaitAtGate(t, 1)
+	q.gate.Unreserve(1)
+	absent(q.take(1)[0])
+	c.want(":0")
 }

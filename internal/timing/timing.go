@@ -109,10 +109,6 @@ func (i Intervals) DeadlineSpread() time.Duration { return max(i.pace/8, 2*time.
 // AdmissionSilence is how long a burst stays queued while no master answers. It outlasts a stall.
 func (i Intervals) AdmissionSilence() time.Duration { return i.timeout - i.pace/2 }
 
-// ClientPatience is the wait for admission after which a client that has closed its side is taken
-// to have given up, rather than to await its replies.
-func (i Intervals) ClientPatience() time.Duration { return i.pace }
-
 // AdmissionLatency is the latency beyond which fewer rounds are admitted. A round may wait as long
 // again for the batch before it.
 func (i Intervals) AdmissionLatency() time.Duration { return i.timeout / 2 }

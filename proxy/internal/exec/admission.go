@@ -2,14 +2,10 @@ package exec
 
 import (
 	"bytes"
-	"slices"
 	"sync"
 	"time"
 
 	"redlock-proxy/internal/admission"
-	"redlock-proxy/proxy/internal/locktrace"
-	"redlock-proxy/proxy/internal/wire"
-	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -21,9 +17,9 @@ const pipelineTurn = 16
 type reservation struct {
 	gate   *admission.Gate
 	rounds int
-	used   int    // of those, by the current command
-	script uint64 // the hash of its script, if that has to be classified
-	hungUp bool   // the client has given up during a wait
+	used   int            // of those, by the current command
+	script uint64         // the hash of its script, if that has to be classified
+	queued *queuedCommand // the current command, if it has waited and may acquire
 
 	abort   sync.Once
 	aborted chan struct{}
@@ -75,10 +71,16 @@ func (c *Conn) tryReserve(gate *admission.Gate, n int) bool {
 
 // await waits in the lane of some commands. A script that turns out to acquire changes lanes.
 func (c *Conn) await(gate *admission.Gate, following int, cmds ...[][]byte) bool {
-	lane, n := c.laneOf(cmds), roundsOf(cmds...)
+	r, lane, n, tokens := &c.reservation, c.laneOf(cmds), roundsOf(cmds...), hashTokens(cmds)
+	if lane == admission.Holders && !c.followAcquire(cmds, tokens) {
+		return false
+	}
+	if len(tokens) > 0 && (lane == admission.Ordinary || r.script != 0) {
+		r.queued = c.engine.queued.add(tokens)
+	}
 	usable := c.reserve(gate, lane, n, following)
-	if usable && lane == admission.Holders && c.reservation.script != 0 && c.laneOf(cmds) == admission.Ordinary {
-		c.Unreserve()
+	if usable && lane == admission.Holders && r.script != 0 && c.laneOf(cmds) == admission.Ordinary {
+		r.release()
 		return c.reserve(gate, admission.Ordinary, n, following)
 	}
 	return usable
@@ -89,31 +91,16 @@ func (c *Conn) reserve(gate *admission.Gate, lane admission.Lane, n, following i
 	if lane == admission.Ordinary { // acquires must not follow a holder's command through its lane
 		rounds += min(following, pipelineTurn-1)
 	}
-	began := time.Now()
 	if !gate.Reserve(rounds, lane, r.aborted) {
 		return false
 	}
 	r.gate, r.rounds, r.used = gate, rounds, n
-	r.hungUp = r.hungUp || time.Since(began) >= c.engine.Times.ClientPatience() && wire.HungUp(c.socket)
 	return true
-}
-
-const errHungUp = "NOQUORUM the masters were busy and this connection closed while queued; nothing was changed"
-
-// dropped rejects a parsed acquire whose client has given up, because nobody would release its lock.
-func (j *job) dropped() bool {
-	if !j.conn.reservation.hungUp {
-		return false
-	}
-	acquires := j.cmd.Kind == commands.KindAcquire || j.cmd.Kind == commands.KindRenew
-	if j.cmd.NeedsKeys() {
-		acquires = slices.ContainsFunc(locktrace.Run(&j.cmd, emptyKeys(), 2).Uses, func(u locktrace.Use) bool { return u.Action == locktrace.Acquired })
-	}
-	return acquires && j.rejected(errHungUp)
 }
 
 // Served ends the reservation of a command that has been started or answered.
 func (c *Conn) Served() {
+	c.unlist()
 	r := &c.reservation
 	if r.script = 0; r.used > 0 {
 		r.gate.Unreserve(r.used)
@@ -123,7 +110,12 @@ func (c *Conn) Served() {
 
 // Unreserve ends all reservations. The reader calls it before it waits or ends.
 func (c *Conn) Unreserve() {
-	if r := &c.reservation; r.rounds > 0 {
+	c.unlist()
+	c.reservation.release()
+}
+
+func (r *reservation) release() {
+	if r.rounds > 0 {
 		r.gate.Unreserve(r.rounds)
 		r.rounds, r.used = 0, 0
 	}

@@ -61,6 +61,7 @@ type Engine struct {
 	began         time.Time
 	publishing    *admission.Gate
 	scriptClasses scriptClasses
+	queued        queuedTokens
 }
 
 // New returns an engine.

@@ -8,7 +8,7 @@ import (
 // Fence executes REDLOCK LOCK or REDLOCK FENCE: it acquires or reads a lock, and then gets
 // its fencing token.
 func (c *Conn) Fence(cmd *Command) {
-	if j := c.newJob(cmd); !j.rejected(cmd.Env.Fence(&j.cmd, cmd.Args, c.client.DB)) && !j.dropped() {
+	if j := c.newJob(cmd); !j.rejected(cmd.Env.Fence(&j.cmd, cmd.Args, c.client.DB)) {
 		j.startLock()
 	}
 }

@@ -38,7 +38,7 @@ func (c *Conn) isHolders(args [][]byte) bool {
 		return true
 	case "set", "setex", "psetex", "getset":
 		rest := args[2:]
-		return !hasWord(rest, "nx") && (hasWord(rest, "xx") || hasWord(rest, "ifeq") || c.holds(args[1], rest))
+		return !hasWord(rest, "nx") && (hasWord(rest, "xx") || hasWord(rest, "ifeq") || c.holds(args))
 	case "redlock":
 		return !hasWord(args[1:2], "lock")
 	case "eval", "evalsha":
@@ -52,11 +52,11 @@ func hasWord(args [][]byte, word string) bool {
 	return slices.ContainsFunc(args, func(arg []byte) bool { return bytes.EqualFold(arg, []byte(word)) })
 }
 
-// holds reports whether one of the last arguments is a token that this proxy has granted the key
-// to, or that the connection's WATCH has found there.
-func (c *Conn) holds(key []byte, args [][]byte) bool {
-	const searched = 8
-	return slices.ContainsFunc(args[max(0, len(args)-searched):], func(token []byte) bool {
+// holds reports whether a command names a token that this proxy has granted its key to, or that
+// the connection's WATCH has found there.
+func (c *Conn) holds(args [][]byte) bool {
+	key, tokens := keyAndTokens(args)
+	return slices.ContainsFunc(tokens, func(token []byte) bool {
 		left, known := c.engine.Journal.Left(c.client.DB, key, token)
 		return known && left > 0 || slices.ContainsFunc(c.watches, func(w *watch) bool { return w.found(key, token) })
 	})
@@ -93,7 +93,7 @@ func (c *Conn) isHoldersScript(args [][]byte) bool {
 	case onlyCreates:
 		return false
 	case mayCreate:
-		return len(args) > 4 && c.holds(args[3], args[4:])
+		return c.holds(args)
 	}
 	c.reservation.script = hash
 	return true

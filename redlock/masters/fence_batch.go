@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"redlock-proxy/redlock"
@@ -72,30 +71,48 @@ func (f *fenceBatcher) close(b *fenceBatch) {
 
 // exchange runs a batch. It sends the script only if the master may lack it, because on a slow
 // disk every third copy would cost an fsync.
-func (b *fenceBatch) exchange(conn *masterConn) (replies string, end suffix, err error) {
-	commands, n := b.commands, len(b.answers)
+func (b *fenceBatch) exchange(conn *masterConn) (replies []dial.Reply, end suffix, err error) {
+	replies = make([]dial.Reply, len(b.answers))
+	commands, n, raw := b.commands, len(replies), ""
 	if conn.fenceLoaded.Swap(true) {
-		if replies, end, err = conn.exchange(commands, n, true); err != nil {
-			return "", end, err
+		if raw, end, err = conn.exchange(commands, n, true); err != nil {
+			return nil, end, err
 		}
-		if n, replies = cutNoScript(replies); n == 0 {
+		if fillReplies(replies, raw); !slices.ContainsFunc(replies, didNotRun) {
 			return replies, end, nil
 		}
-		commands = commands[:len(commands)-len(dial.Skip(string(commands), n))]
+		commands, n = b.remaining(replies)
 	}
-	first, end, err := conn.exchange(slices.Concat(b.load, commands), 1+n, true)
-	if err != nil {
-		return "", end, err
-	}
-	return dial.Skip(first, 1) + replies, end, nil
+	raw, end, err = conn.exchange(slices.Concat(b.load, commands), 1+n, true)
+	fillReplies(replies, dial.Skip(raw, 1))
+	return replies, end, err
 }
 
-// cutNoScript counts and removes the leading replies of commands that did not find their script.
-func cutNoScript(replies string) (n int, rest string) {
-	for rest = replies; strings.HasPrefix(rest, "-"+reasonNoScript); rest = dial.Skip(rest, 1) {
-		n++
+// didNotRun reports whether a request has no reply yet, or did not find the script.
+func didNotRun(r dial.Reply) bool {
+	return r.Kind == 0 || r.Kind == '-' && dial.ErrorCode(r.Text) == reasonNoScript
+}
+
+// fillReplies assigns raw replies to the requests that had not run.
+func fillReplies(replies []dial.Reply, raw string) {
+	for i := range replies {
+		if didNotRun(replies[i]) {
+			replies[i], raw = dial.Cut(raw)
+		}
 	}
-	return n, rest
+}
+
+// remaining returns the commands that did not run.
+func (b *fenceBatch) remaining(replies []dial.Reply) (commands []byte, n int) {
+	rest := string(b.commands)
+	for _, r := range replies {
+		next := dial.Skip(rest, 1)
+		if didNotRun(r) {
+			commands, n = append(commands, rest[:len(rest)-len(next)]...), n+1
+		}
+		rest = next
+	}
+	return commands, n
 }
 
 // Fence implements [redlock.Numberer]. A batch does not wait for the replies to earlier ones.
@@ -134,9 +151,7 @@ func (u *upstream) sendFences(b *fenceBatch) []redlock.Numbered {
 	}
 	calls, answers := make([]*redlock.Call, len(results)), make([]redlock.Answer, len(results))
 	read := &redlock.Call{Table: &redlock.Swap{}}
-	for i := range results {
-		var r dial.Reply
-		r, replies = dial.Cut(replies)
+	for i, r := range replies {
 		calls[i] = read
 		results[i], answers[i] = decodeFence(r)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/dial"
 )
 
 func TestFenceBatchesAnswerEachRequest(t *testing.T) {
@@ -51,5 +52,24 @@ func TestClosedFenceBatchTakesNoMoreRequests(t *testing.T) {
 	batcher.close(first)
 	if second := batcher.add("q", redlock.Numbering{}, nil); second == nil || len(first.answers) != 1 {
 		t.Errorf("a request joined a closed batch of %d", len(first.answers))
+	}
+}
+
+func TestFenceBatchSurvivesAScriptFlushBetweenItsRequests(t *testing.T) {
+	t.Parallel()
+	c := openCluster(t, startServers(t, 1)...)
+	awaitVoters(t, c, "1", "")
+	u := c.databases[0].reconciler.ups[0]
+	draw := func(batcher *fenceBatcher, number int64) *fenceBatch {
+		return batcher.add(u.config.Name, redlock.Numbering{Key: fmt.Append(nil, number), Number: number, Draw: true}, nil)
+	}
+	u.sendFences(draw(new(fenceBatcher), 1)) // loads the script
+
+	batcher := new(fenceBatcher)
+	b := draw(batcher, 2)
+	b.commands, b.answers = dial.AppendCommand(b.commands, "SCRIPT", "FLUSH"), append(b.answers, nil)
+	draw(batcher, 3)
+	if got := u.sendFences(b); !got[0].Given || got[0].Number != 2 || !got[2].Given || got[2].Number != 3 {
+		t.Errorf("got %+v, want the tokens 2 and 3 around the flush", got)
 	}
 }

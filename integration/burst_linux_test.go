@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -13,22 +12,22 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// burstKinds are commands in the notation of commandKind, without replies.
+// burstKinds are pipelines in the notation of commandKind.
 var burstKinds = map[string]string{
-	"acquire":      "SET @ mine NX PX $ttl",
-	"cycle":        "SET @ mine NX PX $ttl; EVAL $release 1 @ mine",
-	"hash":         "EVAL $hold 1 @ $ttl mine",
-	"rate-limit":   "EVAL $limit 1 @ $ttl",
-	"one-counter":  "INCR hits",
-	"two-locks":    "EVAL $both 2 @ @:b $ttl",
-	"counted-lock": "EVAL $count 2 @ @:n $ttl",
-	"fenced":       "REDLOCK LOCK @ mine $ttl",
-	"queued":       "REDLOCK LOCK @ mine $ttl WAIT 20000",
-	"multi":        "MULTI; SETNX @ mine; PEXPIRE @ $ttl; EXEC",
-	"mget":         "MGET @ @:b @:c @:d",
-	"blpop":        "RPUSH @ a; BLPOP @ 20",
-	"publish":      "PUBLISH @ released",
-	"database":     "SELECT 5; SET @ mine NX PX $ttl",
+	"acquire":      takesLock,
+	"cycle":        commandKinds["acquire-release"].during,
+	"hash":         commandKinds["hash-acquire"].during,
+	"rate-limit":   commandKinds["rate-limit"].during,
+	"one-counter":  "INCR lock:hits -> :#",
+	"two-locks":    commandKinds["two-locks"].during,
+	"counted-lock": commandKinds["counted-lock"].during,
+	"fenced":       commandKinds["fenced"].during,
+	"queued":       commandKinds["queued"].during,
+	"multi":        commandKinds["multi"].during,
+	"mget":         "MGET @ @:b @:c @:d -> [$-1 $-1 $-1 $-1]",
+	"blpop":        `RPUSH @ a -> :1; BLPOP @ 20 -> ["@" "a"]`,
+	"publish":      commandKinds["publish"].during,
+	"database":     commandKinds["new-database"].during,
 }
 
 // fixedDeadline lets a reply wait for a whole burst.
@@ -37,9 +36,23 @@ type fixedDeadline struct{ net.Conn }
 func (fixedDeadline) SetReadDeadline(time.Time) error  { return nil }
 func (fixedDeadline) SetWriteDeadline(time.Time) error { return nil }
 
-// burst sends n commands of a kind over new connections, and expects no error. It calls
+// progress counts the replies to a burst.
+type progress struct {
+	replies atomic.Int64
+	total   int
+}
+
+func (p *progress) percent() int { return int(p.replies.Load()) * 100 / p.total }
+
+func (p *progress) await(percent int) {
+	for p.percent() < percent {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// burst sends n commands of a kind over new connections, and checks their replies. It calls
 // meanwhile when they are under way.
-func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, meanwhile func(replies *atomic.Int64)) {
+func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, meanwhile func(*progress)) {
 	conns := make([]*harness.Conn, connections)
 	for i := range conns {
 		conns[i] = dial(t, p.Addr)
@@ -53,7 +66,7 @@ func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, mean
 		return (&kindClient{key: fmt.Sprint("lock:", kind, ":", i), ttl: time.Minute}).parse(burstKinds[kind])
 	}
 	var sending, reading sync.WaitGroup
-	var replies atomic.Int64
+	done := &progress{total: n * len(steps(0))}
 	var report sync.Once
 	fail := func(reply string, err error) { report.Do(func() { t.Errorf("got %s, %v", reply, err) }) }
 	if connections > 1 {
@@ -72,11 +85,13 @@ func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, mean
 			}
 		})
 		reading.Go(func() {
-			for range each * len(steps(0)) {
-				if reply, err := c.Read(); err != nil || strings.HasPrefix(reply, "-") {
-					fail(reply, err)
+			for k := range each {
+				for _, s := range steps(i*each + k) {
+					if reply, err := c.Read(); err != nil || !matchesReply(s.want, reply) {
+						fail(reply, err)
+					}
+					done.replies.Add(1)
 				}
-				replies.Add(1)
 			}
 		})
 	}
@@ -85,10 +100,13 @@ func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, mean
 		p.Thaw()
 	}
 	if meanwhile != nil {
-		meanwhile(&replies)
+		meanwhile(done)
 	}
 	reading.Wait()
 	sending.Wait()
+	if kind == "one-counter" {
+		(&kindClient{conn: conns[0]}).run(t, fmt.Sprintf(`GET lock:hits -> "%d"`, n))
+	}
 }
 
 func forEachBurst(t *testing.T, n int, test func(t *testing.T, kind string, connections int)) {
@@ -111,14 +129,14 @@ func TestLargeBurstsOnlyDelayCommands(t *testing.T) {
 	forEachBurst(t, n, func(t *testing.T, kind string, connections int) {
 		m := startMasters(t, 3)
 		p := startProxy(t, m, "--maxclients", "11000")
-		burst(t, p, kind, n, connections, func(*atomic.Int64) {
-			time.Sleep(pause / 10)
+		burst(t, p, kind, n, connections, func(done *progress) {
+			done.await(5)
 			m.whileFrozen(func() { time.Sleep(pause) })
-			time.Sleep(pause / 5)
+			done.await(25)
 			p.Signal(syscall.SIGSTOP)
 			time.Sleep(pause)
 			p.Thaw()
-			time.Sleep(pause / 5)
+			done.await(50)
 			m[0].Kill()
 		})
 	})
@@ -141,14 +159,12 @@ func TestHoldersOvertakeABurst(t *testing.T) {
 	holders := s.prepare(t, "holder", time.Minute, "extend", "pexpire", "release", "del", "keep",
 		"watch", "watch-pexpire", "watch-set", "watch-del", "hash-reenter", "hash-release")
 	fsyncTakes(20*time.Millisecond).around(t, s, func() {
-		burst(t, s.proxy, "hash", n, n, func(replies *atomic.Int64) {
-			for replies.Load() < n/20 {
-				time.Sleep(time.Millisecond)
-			}
+		burst(t, s.proxy, "hash", n, n, func(done *progress) {
+			done.await(5)
 			holders[0].run(t, "PING -> +PONG; INCR data -> :1")
 			holders.send(t)
-			if holders.check(t); replies.Load() > n*3/4 {
-				t.Errorf("the holders waited for %d of %d acquires", replies.Load(), n)
+			if holders.check(t); done.percent() > 75 {
+				t.Errorf("the holders waited for %d%% of the acquires", done.percent())
 			}
 		})
 	})

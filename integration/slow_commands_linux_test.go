@@ -133,11 +133,16 @@ func (c *kindClient) send(t *testing.T, pipeline string) {
 	}
 }
 
+var wildcards = strings.NewReplacer("#", `[1-9]\d*`, "…", ".*")
+
+func matchesReply(want, got string) bool {
+	return got == want || regexp.MustCompile("^"+wildcards.Replace(regexp.QuoteMeta(want))+"$").MatchString(got)
+}
+
 // receive reports whether all replies were right.
 func (c *kindClient) receive(t *testing.T, pipeline string) bool {
 	for _, s := range c.parse(pipeline) {
-		pattern := strings.NewReplacer("#", `[1-9]\d*`, "…", ".*").Replace(regexp.QuoteMeta(s.want))
-		if got, err := c.conn.Read(); err != nil || !regexp.MustCompile("^"+pattern+"$").MatchString(got) {
+		if got, err := c.conn.Read(); err != nil || !matchesReply(s.want, got) {
 			t.Errorf("%s: %s: got %s, %v; want %s", c.key, s.args[0], got, err, s.want)
 			return false
 		}

@@ -180,8 +180,8 @@ func (l *link) speak(c *conns) {
 // which shows whether they are in step with the questions.
 func (l *link) publish(c *conns, list []*publication) {
 	now := l.bus.now()
-	var sent []*publication
-	var commands []byte
+	const usualSize = 128 // of a lock's message with its command
+	sent, commands := make([]*publication, 0, len(list)), make([]byte, 0, usualSize*(len(list)+1))
 	for _, p := range list {
 		if p.deadline < now {
 			p.missed(l, "connection timed out")

@@ -13,7 +13,14 @@ const maxCombined = 2 * maxSize
 // SourcesOf returns the keys that ZINTERSTORE or ZUNIONSTORE reads, and nil for
 // any other command. [AccessOf] covers only their destination.
 func SourcesOf(args [][]byte) [][]byte {
-	if len(args) < 4 || commandOf(args[0]).does&onSources == 0 {
+	if len(args) == 0 {
+		return nil
+	}
+	return commandOf(args[0]).sources(args)
+}
+
+func (c command) sources(args [][]byte) [][]byte {
+	if len(args) < 4 || c.does&onSources == 0 {
 		return nil
 	}
 	n, ok := ParseInt(args[2])

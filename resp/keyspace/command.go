@@ -64,8 +64,10 @@ type Access struct {
 }
 
 // AccessOf tells it of a command; there is none if it is not served here.
-func AccessOf(args [][]byte) Access {
-	c, last := commandOf(args[0]), len(args)-1
+func AccessOf(args [][]byte) Access { return commandOf(args[0]).access(args) }
+
+func (c command) access(args [][]byte) Access {
+	last := len(args) - 1
 	if c.run == nil || last == 0 {
 		return Access{}
 	}
@@ -82,10 +84,12 @@ func AccessOf(args [][]byte) Access {
 }
 
 // KeysOf are the arguments of a command that are keys.
-func KeysOf(args [][]byte) (keys [][]byte) {
-	a := AccessOf(args)
+func KeysOf(args [][]byte) (keys [][]byte) { return commandOf(args[0]).keysOf(args) }
+
+func (c command) keysOf(args [][]byte) (keys [][]byte) {
+	a := c.access(args)
 	if a.Last == 1 {
-		return append(args[1:2:2], SourcesOf(args)...)
+		return append(args[1:2:2], c.sources(args)...)
 	}
 	for i := a.First; 0 < i && i <= a.Last; i += a.Step {
 		keys = append(keys, args[i])
@@ -102,7 +106,7 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	case !catalog.Fits(c.arity, len(args)):
 		return fault(catalog.WrongArity(strings.ToLower(string(args[0]))))
 	}
-	keys := KeysOf(args)
+	keys := c.keysOf(args)
 	for _, key := range keys {
 		if k.use(key); !k.Has(key) {
 			return fault(OtherGroup(key, k.group))
@@ -123,12 +127,12 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 // Cost estimates the work of a command, in units of about one step of a script.
 func (k *Keys) Cost(args [][]byte) int {
 	const copied, matched = 32 << 10, 256 // bytes per unit
-	size := 0
-	for _, key := range KeysOf(args) {
+	c, size := commandOf(args[0]), 0
+	for _, key := range c.keysOf(args) {
 		size += k.byName[string(key)].size(key)
 	}
 	cost := len(args) + size/copied
-	switch does := commandOf(args[0]).does; {
+	switch does := c.does; {
 	case does&onSources != 0:
 		cost += min(size, maxCombined) / perElement
 	case does&matches != 0 && len(args) > 3:

@@ -138,7 +138,10 @@ func (p *Pipeline) Append(size, proto int) *Slot {
 		s = new(Slot)
 	}
 	prefetch.Value(s)
-	s.p, s.seq, s.Proto, s.size, s.held, s.keys = p, p.tail, proto, size, size+p.expected, s.oneKey[:0]
+	s.p, s.seq, s.Proto, s.size, s.held = p, p.tail, proto, size, size+p.expected
+	if s.keys == nil {
+		s.keys = s.oneKey[:0]
+	}
 	p.uncommitted += int64(s.held)
 	*p.at(p.tail), p.accessed = s, false
 	p.tail++

@@ -104,8 +104,11 @@ type Slot struct {
 	listedBlockers int
 }
 
-// maxKept is the capacity of the largest reply buffer that is reused.
-const maxKept = 4 << 10
+// The capacities of the largest buffers that are reused.
+const (
+	maxKept     = 4 << 10 // bytes of a reply
+	maxKeptKeys = 8
+)
 
 // Seq returns the slot's sequence number within its connection.
 func (s *Slot) Seq() uint64 { return s.seq }
@@ -170,8 +173,10 @@ func (s *Slot) release() {
 	if s.job != nil {
 		s.job.Release()
 	}
-	pool, reply, spare := &s.p.cfg.slots, s.Reply[:0], s.Spare
-	*s = Slot{}
+	pool, reply, spare, keys := &s.p.cfg.slots, s.Reply[:0], s.Spare, s.keys[:0]
+	if *s = (Slot{}); cap(keys) <= maxKeptKeys {
+		s.keys = keys
+	}
 	if s.Spare = spare; cap(reply) <= maxKept {
 		s.Reply = reply
 	}

@@ -138,9 +138,27 @@ func (f *fencing) decide() {
 	case mine >= f.voters.Need(): // some have given another number, or a larger one to somebody else
 		f.ask.Anew = true
 		f.send(max(largest+1, f.q.wall()))
-	default:
+	case len(f.answers)-unknown < f.voters.Need() || !f.awaitCopy():
 		f.finish(0, f.noQuorum())
 	}
+}
+
+// awaitCopy asks again after a pause, and reports false if there is no time for that. Requests do
+// not queue behind acquires, so a master may answer before it has received the lock.
+func (f *fencing) awaitCopy() bool {
+	waited := f.q.clock.Now() - f.began
+	pause := max(waited/2, f.q.times.Reread())
+	if waited+pause >= f.q.times.Timeout() {
+		return false
+	}
+	f.q.clock.AfterFunc(pause, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if !f.over {
+			f.send(max(f.ask.Number+1, f.q.wall()))
+		}
+	})
+	return true
 }
 
 // agree is how many masters hold the same grant as the one in place i, and how many of

@@ -113,3 +113,25 @@ func TestSimulatedStopJustAfterALockChangedHands(t *testing.T) {
 		t.Error("the scene also passes without the rule")
 	}
 }
+
+// releaserStopsBeforeRepair has an acquire reach m0 after its release through another proxy. That
+// proxy stops before its first repair, while m2 restarts empty.
+func releaserStopsBeforeRepair(e *episode) {
+	e.block(0, 0, 20)
+	e.on(0).mustApply(0, lockSwap(e.key, "first"))
+	e.at(5, func() { e.on(1).mustApply(0, unlockSwap(e.key, "first")) })
+	e.at(100, func() {
+		restartsEmpty(e.masters[2], nil)
+		e.masters[2].stopped = e.now + millis(300)
+	})
+	e.at(300, func() { e.proxies[1].die() })
+	e.at(4000, func() { e.on(2).mustApply(0, lockSwap(e.key, "second")) })
+}
+
+func TestSimulatedStopOfAProxyWhoseReleaseOvertookTheAcquire(t *testing.T) {
+	checkSeeds(t, 8, func(seed uint64, off rules.Off) *sim {
+		s := newKeyspaceSim(seed, simConfig{masters: 3, calm: true, off: off})
+		s.begin(releaserStopsBeforeRepair)
+		return s.finish(5 * time.Second)
+	})
+}

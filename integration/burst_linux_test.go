@@ -27,6 +27,14 @@ var burstKinds = map[string]string{
 	"mget":         "MGET @ @:b @:c @:d -> [$-1 $-1 $-1 $-1]",
 	"blpop":        `RPUSH @ a -> :1; BLPOP @ 20 -> ["@" "a"]`,
 	"publish":      commandKinds["publish"].during,
+	"subscribe":    `SUBSCRIBE @ -> ["subscribe" "@" :#]`,
+	"script-load":  commandKinds["script-load"].during,
+	"new-script":   `EVAL $new 0 -> "@"`,
+	"keys":         "KEYS @ -> []",
+	"scan":         commandKinds["scan"].during,
+	"dbsize":       "DBSIZE -> :0",
+	"numsub":       `PUBSUB NUMSUB @ -> ["@" :0]`,
+	"watch":        commandKinds["watch-acquire"].before + commandKinds["watch-acquire"].during,
 	"database":     commandKinds["new-database"].during,
 }
 

@@ -12,6 +12,10 @@ import (
 // errListing answers those for whom there was no room in Cluster.listing.
 var errListing = errors.New("other clients are listing keys; try again")
 
+// listingWait outlasts a burst of short listings. Without a limit, clients that give up on long
+// ones and reconnect would pile up.
+const listingWait = time.Minute
+
 // errPattern refuses a pattern before a master is asked.
 var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", keyscan.ErrTooManyKeys, keyscan.MaxPattern)
 
@@ -61,17 +65,19 @@ func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyF
 	if err != nil {
 		return err
 	}
+	select {
+	case room <- struct{}{}:
+		defer func() { <-room }()
+	case <-time.After(listingWait):
+		return errListing
+	case <-ctx.Done():
+		return errListing
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	const trips = 30 // of a short listing; their latency is known by then
 	defer time.AfterFunc(keyscan.ListTimeout, func() { time.AfterFunc(trips*d.perTrip(), cancel) }).Stop()
-	select {
-	case room <- struct{}{}:
-		defer func() { <-room }()
-		return read(ctx, d)
-	case <-ctx.Done():
-		return errListing
-	}
+	return read(ctx, d)
 }
 
 func (d *database) directory() *keyscan.Directory {

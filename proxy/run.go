@@ -19,7 +19,8 @@ import (
 // process gets SIGHUP, or when it has changed. After ctx the server goes on for
 // c.DrainTime while /readyz says that it is going away. Then no new clients are
 // taken, what is in flight may finish for c.ShutdownTimeout, and nil is returned if
-// everything did.
+// everything did. A proxy of a named application returns an error before it serves if
+// its patterns conflict with those of the running proxies.
 func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, status string)) error {
 	relaxed := heap.Relax(c.MaxMemory)
 	fitClients(&c)
@@ -30,6 +31,10 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
+	if err := server.checkPatterns(ctx); err != nil {
+		_ = server.Shutdown(ctx) // it has no clients
+		return err
+	}
 	failed := make(chan error, 5)
 	pages := server.statusServer()
 	if ports.status != nil {

@@ -150,7 +150,10 @@ func (r *Redis) openAt(ctx context.Context, address string) (net.Conn, error) {
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c := dial.Conn{Conn: conn}
-	if err := c.Login(&addr, 0); err != nil {
+	if err = c.Login(&addr, 0); err == nil {
+		err = nameConnection(&c)
+	}
+	if err != nil {
 		conn.Close()
 		return nil, err
 	}

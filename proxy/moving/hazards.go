@@ -14,7 +14,7 @@ import (
 )
 
 // Changing --lock-keys, or starting on a Redis that holds locks, is safe only while the locks are
-// on the data backend. The proxy cannot prevent either, but it reports both.
+// on the data backend. The proxy cannot always prevent either, but it reports both.
 
 const (
 	// The backend is scanned again after rescanSoon if it had lock keys, otherwise after
@@ -27,7 +27,7 @@ const (
 	deniedPause    = time.Minute
 )
 
-var errPatternsDiffer = errors.New("proxies have different --lock-keys; restart them with the same patterns first, or give each application its own --application")
+var errPatternsDiffer = errors.New("proxies have different --lock-keys or --data-keys; restart them with the same patterns first, or give each application its own --application")
 
 // Hazard is a state in which a lock can have two holders. The zero value is none.
 type Hazard struct {
@@ -50,7 +50,7 @@ func (m *Moves) Hazards() (patterns, backend Hazard) {
 	defer f.mu.Unlock()
 	if len(f.differing) > 0 && (t == nil || t.Place() != membership.OnData) {
 		patterns = Hazard{
-			Problem: fmt.Sprintf("A lock can have two holders: the proxy at %.100q has other --lock-keys.", f.differing[0]),
+			Problem: fmt.Sprintf("A lock can have two holders: the proxy at %.100q has other --lock-keys or --data-keys.", f.differing[0]),
 			Action: "Run REDLOCK MOVE DATA, restart the proxies with the same patterns, then run REDLOCK MOVE MASTERS. " +
 				"If they serve different applications, set --application.",
 		}

@@ -1,0 +1,40 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/redlock/membership"
+)
+
+const changePatterns = `Restore the previous patterns, or change them in this order:
+  1. Run REDLOCK MOVE DATA on a running proxy until the locks are on the data backend.
+  2. Restart the proxies with the new patterns.
+  3. Run REDLOCK MOVE MASTERS.
+If this proxy serves another application, give it another --application.`
+
+// checkPatterns returns an error if this proxy would be the first of its application to serve
+// with other patterns, unless all locks are on the backend. That stops an unsafe rollout.
+func (s *Server) checkPatterns(ctx context.Context) error {
+	// Unnamed proxies may serve different applications, and embedded masters share no phase.
+	if s.data == nil || s.data.Routing().Application == "" || s.cfg.EmbeddedMasters > 0 {
+		return nil
+	}
+	peer, err := s.data.ConflictingPeer(ctx)
+	if err != nil && ctx.Err() == nil { // locks must not depend on the backend
+		s.cfg.Logger.Warn("starting without comparing --lock-keys with the running proxies", "error", err)
+	}
+	if peer == "" {
+		return nil
+	}
+	conflict := fmt.Sprintf("not starting: the proxy of application %q that connects to the data backend from %.100q "+
+		"has other --lock-keys or --data-keys, so a lock could have two holders", s.data.Routing().Application, peer)
+	switch term, err := s.moves.Await(ctx, moving.Patience); {
+	case err != nil:
+		return fmt.Errorf("%s.\nNo majority of the masters says where the locks are. If step 1 is complete, check the masters and start again.\n%s", conflict, changePatterns)
+	case term.Place() != membership.OnData:
+		return fmt.Errorf("%s.\n%s", conflict, changePatterns)
+	}
+	return nil
+}

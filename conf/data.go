@@ -46,7 +46,11 @@ func (p *parser) checkData() {
 	if len(p.LockKeys) == 0 && p.Command != Advise {
 		p.warn("--data without --lock-keys: no lock is protected yet, because all keys go to %s; set --lock-keys, like 'lock:*', after REDLOCK MOVE DATA (see docs/migration.md)", p.Data.Address)
 	}
-	p.checkLockKeys()
+	p.checkRouting("lock-keys", p.LockKeys, "Some locks may be unprotected")
+	p.checkRouting("data-keys", p.DataKeys, "Some data may be routed to the masters")
+	if misreading := p.misreading("try-lock-keys", p.TryLockKeys); misreading != "" {
+		p.warn("%s", misreading)
+	}
 	p.warnAboutMistakes("lock-keys", p.LockKeys)
 	p.warnAboutMistakes("data-keys", p.DataKeys)
 	p.warnAboutMistakes("try-lock-keys", p.TryLockKeys)

@@ -91,8 +91,8 @@ func routingPatterns(dst *[]string) func(string) error {
 
 var trailingComment = regexp.MustCompile(`\s#\s.*`)
 
-// intendedLockKeys guesses which patterns the values of --lock-keys stand for.
-func intendedLockKeys(values []string) (patterns []string) {
+// intendedPatterns guesses which patterns the values of a flag like --lock-keys stand for.
+func intendedPatterns(values []string) (patterns []string) {
 	for _, value := range values {
 		for _, pattern := range readList(trailingComment.ReplaceAllString(value, ""), loosePatternEnd) {
 			// --lock-keys cannot express a comma; "?" matches one.
@@ -105,20 +105,29 @@ func intendedLockKeys(values []string) (patterns []string) {
 	return patterns
 }
 
-// checkLockKeys raises a notice if an intended pattern is not in effect.
-func (p *parser) checkLockKeys() {
-	o := p.option("lock-keys")
-	intended := intendedLockKeys(o.texts)
-	if !slices.ContainsFunc(intended, func(pattern string) bool { return !slices.Contains(p.LockKeys, pattern) }) {
-		return
+// misreading describes how an option was read if an intended pattern is not in effect, or returns "".
+func (p *parser) misreading(name string, patterns []string) string {
+	o := p.option(name)
+	intended := intendedPatterns(o.texts)
+	if !slices.ContainsFunc(intended, func(pattern string) bool { return !slices.Contains(patterns, pattern) }) {
+		return ""
 	}
 	list := strings.Join(intended, ",")
 	spelling := o.source + " '" + strings.ReplaceAll(list, "'", `'\''`) + "'"
 	if o.source == variable(o.name) {
 		spelling = o.source + "=" + list + " (without quotes)"
 	}
+	return fmt.Sprintf("%s is read as %q; you probably meant %s", o.source, patterns, spelling)
+}
+
+// checkRouting raises a notice if an option that routes keys was misread.
+func (p *parser) checkRouting(name string, patterns []string, consequence string) {
+	misreading := p.misreading(name, patterns)
+	if misreading == "" {
+		return
+	}
 	p.notices = append(p.notices, Notice{
-		Problem: fmt.Sprintf("Some locks may be unprotected: %s is read as %q; you probably meant %s.", o.source, p.LockKeys, spelling),
+		Problem: consequence + ": " + misreading + ".",
 		Action: "To correct it, run REDLOCK MOVE DATA, restart every proxy with the new value, then run REDLOCK MOVE MASTERS. " +
 			"Proxies with different values grant the same lock twice. " +
 			"If a space or quote is part of the key, escape it with a backslash instead.",

@@ -35,6 +35,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 
 		"env: {REDLOCK_METRICS_PASSWORD: }":      "env.REDLOCK_METRICS_PASSWORD has no value",
 		"env: {REDLOCK_LOCK_KEYS: ['a*', 'b*']}": `write "a*,b*"`,
+		"env: {REDLOCK_DATA_KEYS: ['a*', 'b*']}": "run REDLOCK MOVE DATA first",
 		"env: {REDLOCK_LOCK_KEYS: []}":           "env.REDLOCK_LOCK_KEYS is a list",
 		"env: {REDLOCK_LOCK_KEYS: }":             "env.REDLOCK_LOCK_KEYS has no value",
 		"env: {REDLOCK_UNIQUE_TOKENS: {job}}":    "is a map",

@@ -21,9 +21,11 @@ replicas: 2 # replicaCount is an alias
 
 # Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
-# Write lock keys as one string: REDLOCK_LOCK_KEYS: "lock:*,job:*".
-# Before you set or change REDLOCK_LOCK_KEYS on a running system, run REDLOCK MOVE DATA, and
-# afterwards REDLOCK MOVE MASTERS. Otherwise a lock can have two holders; see docs/migration.md.
+# For a new installation with a data backend, name the application and write patterns as one string:
+#   {REDLOCK_DATA: "redis://cache:6379", REDLOCK_APPLICATION: shop, REDLOCK_LOCK_KEYS: "lock:*,job:*"}
+# Before you set or change REDLOCK_LOCK_KEYS or REDLOCK_DATA_KEYS on a running system, run REDLOCK MOVE DATA,
+# and afterwards REDLOCK MOVE MASTERS. Otherwise a lock can have two holders. REDLOCK_APPLICATION stops
+# such a rollout at its first pod; add it in a rollout of its own. See docs/migration.md.
 env: {}
 extraEnv: [] # Kubernetes EnvVar entries, for valueFrom
 envFrom: []

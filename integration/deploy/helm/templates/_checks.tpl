@@ -44,7 +44,7 @@ with a text such as "null" in $optional: as a name, as a pattern, or while the f
 {{- else if or (not (hasPrefix "REDLOCK_" $name)) (has $name $ignored) (and (not $value) (regexMatch $optional $name)) }}
 {{- else if kindIs "invalid" $value }}
 {{- fail (printf "env.%s has no value: give one, write \"\" for an empty one, or remove it" $name) }}
-{{- else if and (kindIs "slice" $value) (eq $name "REDLOCK_LOCK_KEYS") }}
+{{- else if and (kindIs "slice" $value) (has $name (list "REDLOCK_LOCK_KEYS" "REDLOCK_DATA_KEYS")) }}
 {{- /* Joining it would change which keys are locks in the middle of a rollout. */}}
 {{- fail (printf "env.%s is a list: write %q. On a running system this changes which keys are locks: run REDLOCK MOVE DATA first, as in docs/migration.md" $name (join "," $value)) }}
 {{- else if and (kindIs "slice" $value) (not (has $name $lists)) }}

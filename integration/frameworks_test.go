@@ -32,8 +32,8 @@ func TestFollowingTheAdvice(t *testing.T) {
 	}{
 		{"Celery, redbeat and django-redis", celeryApp, ":*:lock:*,redbeat::lock,unacked_mutex", ""},
 		{"RQ", rqApp, "rq:clean_registries:default,rq:clean_started_registry:default", "rq:scheduler-lock:default"},
-		{"BullMQ", scriptApp("bullmq", "node", "app.cjs"), "lock:stock", "bull:shop:*:lock"},
-		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:stock,shop_mail*", ""},
+		{"BullMQ", scriptApp("bullmq", "node", "app.cjs"), "lock:*", "bull:shop:*:lock"},
+		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:*,shop_mail*", ""},
 		{"Symfony", scriptApp("symfony", "php", "app.php"), "exports,invoice-*", ""},
 		{"PHP sessions", scriptApp("symfony", "php", "sessions.php"), "PHPREDIS_SESSION:*_LOCK", ""},
 		{"Redisson", redissonApp, "catalog,checkout,order:*", ""},
@@ -57,7 +57,7 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, pattern
 	m := startMasters(t, 3)
 	reset := func() { expect(t, dial(t, backend.Addr()), "+OK", "FLUSHALL") } // the applications expect unused rate limits
 	reset()
-	p := startProxy(t, m, "--data", backend.Addr(), "--try-lock-keys", patterns)
+	p := startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--try-lock-keys", patterns)
 	run(t, "REDIS_URL=redis://"+p.Addr)
 	status := do(t, p.Addr, "REDLOCK", "STATUS")
 	t.Log(status[strings.Index(status, "Data backend"):])
@@ -66,8 +66,9 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, pattern
 	}
 	reset()
 	moveUntil(t, p, "DATA")
-	p.Kill()
-	p = startProxy(t, m, "--data", backend.Addr(), "--lock-keys", patterns)
+	old := p
+	p = startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--lock-keys", patterns)
+	old.Kill()
 	moveUntil(t, p, "MASTERS")
 	return p
 }

@@ -72,6 +72,9 @@ func (j *judge) settle(of rank) []Finding {
 			f.patterns, changed = f.patterns[1:], true
 		}
 	}
+	if of == certain {
+		j.widen(families)
+	}
 	findings := j.findings(families)
 	j.reportRejected(families, findings)
 	return findings
@@ -133,7 +136,7 @@ func (j *judge) vetoes(patterns map[string]*family) map[string]veto {
 		var partner, unserved, data string
 		for k := range j.matches(pattern) {
 			partner, unserved = least(partner, split[k]), least(unserved, k.unserved)
-			if j.isData(k, f) {
+			if j.isData(k, f.rank) {
 				data = least(data, k.shape)
 			}
 		}
@@ -142,7 +145,7 @@ func (j *judge) vetoes(patterns map[string]*family) map[string]veto {
 			vetoes[pattern] = veto{reason: "its name is only an ID; give it a prefix"}
 		case partner != "":
 			vetoes[pattern] = veto{reason: fmt.Sprintf("inseparable from %q: one command, script or transaction uses both", partner)}
-		case f.has(fieldAcquired) && !f.has(acquired):
+		case f.isField():
 			vetoes[pattern] = veto{reason: "the lock is a field of a hash that may also hold data"}
 		case unserved != "":
 			vetoes[pattern] = veto{reason: unserved}
@@ -172,14 +175,14 @@ func (j *judge) splitUnits(locks map[*key]bool) map[*key]string {
 	return split
 }
 
-// isData reports whether a key must not move with the locks of a family.
-func (j *judge) isData(k *key, locks *family) bool {
+// isData reports whether a key must not move with the locks of a rank.
+func (j *judge) isData(k *key, locks rank) bool {
 	switch f := j.all[k.shape]; {
 	case k.isPartial():
 		return false
 	case f.has(overwritten):
 		return true
-	case f.rank >= locks.rank, f.has(accompanies):
+	case f.rank >= locks, f.has(accompanies):
 		return false
 	default:
 		return !f.named || f.has(persistent)
@@ -204,6 +207,9 @@ func (j *judge) findings(families []*family) (findings []Finding) {
 		before := len(covered)
 		if maps.Copy(covered, j.matches(pattern)); len(covered) > before {
 			_, reason := patterns[pattern].classify()
+			if from := patterns[pattern].widenedFrom; from != "" {
+				reason += fmt.Sprintf("; widened from %q", from)
+			}
 			findings = append(findings, Finding{Pattern: pattern, Keys: len(j.matches(pattern)), Reason: reason})
 		}
 	}
@@ -211,7 +217,7 @@ func (j *judge) findings(families []*family) (findings []Finding) {
 	return findings
 }
 
-// reportRejected lists the families that are locks, or are named so, and have no pattern.
+// reportRejected lists the families that may be locks and have no pattern.
 func (j *judge) reportRejected(families []*family, accepted []Finding) {
 	var patterns []string
 	for _, f := range accepted {
@@ -222,8 +228,13 @@ func (j *judge) reportRejected(families []*family, accepted []Finding) {
 		moved[k.shape] = true
 	}
 	for _, f := range families {
-		if len(f.patterns) == 0 && !moved[f.shape] && (f.named || f.rank == certain && f.evidence&(acquired|fieldAcquired) != 0 && !f.veto.isData) {
-			j.advice.Inseparable = append(j.advice.Inseparable, Finding{Pattern: f.shape, Keys: len(j.matches(f.shape)), Reason: f.veto.reason})
+		if len(f.patterns) > 0 || moved[f.shape] || !f.deservesMention() {
+			continue
 		}
+		reason := f.veto.reason
+		if f.rank == possible {
+			reason = "a possible lock; " + reason
+		}
+		j.advice.Inseparable = append(j.advice.Inseparable, Finding{Pattern: f.shape, Keys: len(j.matches(f.shape)), Reason: reason})
 	}
 }

@@ -67,7 +67,7 @@ func TestAdvice(t *testing.T) {
 
 		{"PHP sessions", lock("S:0a1b2c3d_LOCK") + "; SETEX S:0a1b2c3d 9 v", "S:*_LOCK"},
 		{"Laravel's funnel", "EVALSHA s 2 mail1 mail2; > mget mail1 mail2; > set mail1 t EX 9; EVALSHA r 1 mail1; > get mail1; > del mail1", "mail*"},
-		{"IDs that are words", lock("lock:user:alice") + ";" + lock("lock:user:bob") + "; stored lock:user:eve", "lock:user:*"},
+		{"IDs that are words", lock("user:alice:lock") + ";" + lock("user:bob:lock") + "; stored user:eve:lock", "user:*:lock"},
 		{"siblings beside data", lock("lock:a") + ";" + lock("lock:b") + "; HINCRBY lock:stats n 1", "lock:a, lock:b, leave lock:stats"},
 		{"siblings beside idle data", lock("lock:a") + ";" + lock("lock:b") + "; endless lock:stats", "lock:a, lock:b, unverified lock:stats"},
 		{"a pattern that matches idle data", lock("user:7") + "; stored user:7:name", "leave user:*"},
@@ -75,7 +75,7 @@ func TestAdvice(t *testing.T) {
 		{"only an ID", lock("12345"), "leave *"},
 
 		{"a script on two locks", "EVALSHA s 2 a b; > exists a; > exists b; > set a t PX 9; > set b t PX 9; DEL a b", "a, b"},
-		{"a derived name", "EVALSHA s 1 report t; > set lock:report t NX PX 9", "lock:report"},
+		{"a derived name", "EVALSHA s 1 report t; > set lock:report t NX PX 9", "lock:*"},
 		{"DEL is split", lock("a") + "; DEL a page", "a"},
 		{"DEL in MULTI is not", lock("a") + "; MULTI; DEL a page; EXEC", "leave a"},
 		{"MSET", lock("a") + "; MSET a 1 page 2", "leave a"},
@@ -113,13 +113,13 @@ func TestLinesAreDecoded(t *testing.T) {
 			t.Errorf("%q was accepted", line)
 		}
 	}
-	for _, line := range []string{`"EVAL"`, `"EVAL" "x" "9"`, `"SET"`, `"SCRIPT"`, `"set" "lock:\xff\n:\"a\\" "] \"" "nx"`} {
+	for _, line := range []string{`"EVAL"`, `"EVAL" "x" "9"`, `"SET"`, `"SCRIPT"`, `"set" "x:\xff\n:\"a\\:lock" "] \"" "nx"`} {
 		if !r.Line([]byte("+1.5 [0 unix:/run/redis.sock] " + line + "\r\n")) {
 			t.Errorf("%s was rejected", line)
 		}
 	}
 	r.Flush()
-	if locks := r.Advice().Locks; len(locks) != 1 || locks[0].Pattern != "lock:*:?a?" {
+	if locks := r.Advice().Locks; len(locks) != 1 || locks[0].Pattern != "x:*:?a?:lock" {
 		t.Errorf("got %v", locks)
 	}
 }

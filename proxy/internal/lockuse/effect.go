@@ -11,6 +11,7 @@ type effect uint16
 const (
 	reads      effect = 1 << iota
 	readsOwner        // the reply can show who holds a lock
+	readsToken        // the same, for a string
 	creates           // only if the key is absent
 	createsField
 	writes
@@ -24,7 +25,9 @@ const (
 // effectOf takes the name in lower case.
 func effectOf(name string, args [][]byte) effect {
 	switch name {
-	case "get", "hexists", "zscore":
+	case "get":
+		return reads | readsOwner | readsToken
+	case "hexists", "zscore":
 		return reads | readsOwner
 	case "mget", "getrange", "exists", "type", "ttl", "pttl", "hget", "hmget", "hgetall", "hlen", "zcard", "zcount", "zrange", "zrank", "scard", "sismember":
 		return reads
@@ -74,7 +77,9 @@ const (
 	acquired evidence = 1 << iota
 	released
 	ownerChecked // before a release or an extension
+	tokenChecked // the same, for a string; a queue also checks its members
 	fieldAcquired
+	fieldLocked // the acquired field was also released, or is named like a lock
 	fetched
 	overwritten   // unconditionally, in a unit that uses no lock
 	scriptWritten // the same, but by a script, which may extend a semaphore that way
@@ -116,6 +121,9 @@ func (h *history) evidence() (found evidence) {
 	// A rate limiter also reads, writes and sets an expiry.
 	if h.checked && (h.effects&writes == 0 || h.effects&deletes != 0) {
 		found |= ownerChecked
+		if h.effects&(readsToken|compares) != 0 {
+			found |= tokenChecked
+		}
 	}
 	return found
 }

@@ -27,17 +27,28 @@ type family struct {
 	named    bool // like a lock
 	rank     rank
 
-	patterns []string // the remaining candidates, best first
-	veto     veto     // of its own shape
+	patterns    []string // the remaining candidates, best first
+	veto        veto     // of its own shape
+	widenedFrom string   // the pattern that a prefix has replaced
 }
 
 func (f *family) has(e evidence) bool { return f.evidence&e == e }
+
+// isField reports whether the lock is only a field of the key.
+func (f *family) isField() bool { return f.has(fieldAcquired) && !f.has(acquired) }
+
+// deservesMention reports whether a rejected family looks enough like a lock to be listed.
+func (f *family) deservesMention() bool {
+	return f.named || f.has(acquired|tokenChecked) || f.evidence&(acquired|fieldAcquired|tokenChecked) != 0 && !f.veto.isData
+}
 
 // classify returns the family's rank, and the reason in words.
 func (f *family) classify() (rank, string) {
 	switch {
 	case f.has(ownerChecked):
 		return certain, "released or extended after an owner check"
+	case f.has(fieldLocked) && f.isField():
+		return certain, "" // always rejected, with a reason
 	case f.has(overwritten) && f.named:
 		return unverified, "" // always rejected, with a reason
 	case f.has(overwritten):

@@ -27,9 +27,9 @@ type Recognizer struct {
 	bonds   [][]*key // the keys of each unit that has several
 	scripts map[string]*scriptkeys.Script
 
-	watched      map[string][]string // by client
-	transactions map[string]*unit    // by client
-	current      *unit               // receives the commands of a script
+	watched      map[string]map[string]effect // by client and key: the reads that decide the next transaction
+	transactions map[string]*unit             // by client
+	current      *unit                        // receives the commands of a script
 }
 
 // key is a name in any database, because patterns apply to all of them.
@@ -37,11 +37,30 @@ type key struct {
 	name     []byte
 	shape    string
 	evidence evidence
-	unserved string // why the masters cannot serve it
+	unserved string          // why the masters cannot serve it
+	fields   map[string]bool // those acquired with HSETNX
+}
+
+// noteFields finds a lock among the fields of a hash that may also hold data.
+func (k *key) noteFields(command string, args [][]byte) {
+	switch {
+	case command == "hsetnx" && len(args) > 2:
+		if k.fields == nil {
+			k.fields = map[string]bool{}
+		}
+		if k.fields[string(args[2])] = true; keyshape.SoundsLikeLock(string(args[2])) {
+			k.evidence |= fieldLocked
+		}
+	case command == "hdel" && slices.ContainsFunc(args[2:], func(field []byte) bool { return k.fields[string(field)] }):
+		k.evidence |= fieldLocked
+	}
 }
 
 // isPartial reports whether only a part of the name is known, from a script's text.
 func (k *key) isPartial() bool { return bytes.Contains(k.name, []byte(scriptkeys.Unknown)) }
+
+// isInternal reports whether a proxy keeps the key for itself. Its name sounds like a lock's.
+func isInternal(name string) bool { return strings.HasPrefix(name, "redlock-proxy:") }
 
 // unit is a command, a script call or a transaction.
 type unit struct {
@@ -53,6 +72,9 @@ type unit struct {
 }
 
 func (u *unit) use(name string, e effect) {
+	if isInternal(name) {
+		return
+	}
 	if u.used[name] == nil {
 		u.used[name] = &history{}
 	}
@@ -63,12 +85,15 @@ func (u *unit) use(name string, e effect) {
 func NewRecognizer(keysOf scriptkeys.KeysOf, matcher Matcher) *Recognizer {
 	return &Recognizer{
 		keysOf: keysOf, matcher: matcher, keys: map[string]*key{}, scripts: map[string]*scriptkeys.Script{},
-		watched: map[string][]string{}, transactions: map[string]*unit{},
+		watched: map[string]map[string]effect{}, transactions: map[string]*unit{},
 	}
 }
 
 // Stored adds a key that exists on the server.
 func (r *Recognizer) Stored(name string, withoutTTL bool) {
+	if isInternal(name) {
+		return
+	}
 	if k := r.key(name); withoutTTL {
 		k.evidence |= persistent
 	}
@@ -116,8 +141,8 @@ func (r *Recognizer) clientCommand(name string, e entry) {
 	switch name {
 	case "multi":
 		u.transaction, r.transactions[e.client] = true, u
-		for _, key := range r.watched[e.client] {
-			u.use(key, reads)
+		for key, read := range r.watched[e.client] {
+			u.use(key, read)
 		}
 	case "exec", "discard", "reset":
 		u.transaction = false
@@ -126,10 +151,7 @@ func (r *Recognizer) clientCommand(name string, e entry) {
 	case "unwatch":
 		delete(r.watched, e.client)
 	case "watch":
-		for _, key := range e.args[1:] {
-			r.watched[e.client] = append(r.watched[e.client], string(key))
-			u.use(string(key), 0)
-		}
+		r.watch(u, e)
 	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro":
 		r.callScript(u, name, e.args)
 	case "script":
@@ -137,18 +159,40 @@ func (r *Recognizer) clientCommand(name string, e entry) {
 			r.learn(e.args[2])
 		}
 	default:
-		u.splittable = !u.transaction && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, name)
-		does := effectOf(name, e.args) &^ (reads | readsOwner)
-		if name == "get" || name == "mget" {
-			does = fetches
-		}
-		r.apply(u, name, e.args, does)
+		r.keyCommand(u, name, e)
 	}
+}
+
+func (r *Recognizer) watch(u *unit, e entry) {
+	if r.watched[e.client] == nil {
+		r.watched[e.client] = map[string]effect{}
+	}
+	for _, key := range e.args[1:] {
+		r.watched[e.client][string(key)] |= reads
+		u.use(string(key), 0)
+	}
+}
+
+// keyCommand adds a command outside a script. Its read decides nothing, unless the key is watched.
+func (r *Recognizer) keyCommand(u *unit, name string, e entry) {
+	u.splittable = !u.transaction && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, name)
+	does := effectOf(name, e.args)
+	if watched := r.watched[e.client]; name == "get" && len(e.args) == 2 && watched[string(e.args[1])] != 0 {
+		watched[string(e.args[1])] |= does
+	}
+	if name == "get" || name == "mget" {
+		does = fetches
+	}
+	r.apply(u, name, e.args, does&^(reads|readsOwner))
 }
 
 func (r *Recognizer) apply(u *unit, name string, args [][]byte, e effect) {
 	keys, _ := r.keysOf(args)
 	for _, key := range keys {
+		if isInternal(string(key)) {
+			continue
+		}
+		r.key(string(key)).noteFields(name, args)
 		if u.use(string(key), e); descriptor.RouteOf(args[0]) == descriptor.Unknown {
 			r.key(string(key)).unserved = "the masters do not support " + strings.ToUpper(name)
 		}

@@ -1,0 +1,58 @@
+package lockuse
+
+import (
+	"slices"
+	"strings"
+
+	"redlock-proxy/proxy/internal/keyshape"
+)
+
+// widen replaces each accepted pattern with its shortest prefix that holds only locks. That
+// covers the jobs that did not run during the window.
+func (j *judge) widen(families []*family) {
+	verdicts := map[string]bool{}
+	isSafe := func(pattern string) bool {
+		if _, known := verdicts[pattern]; !known {
+			verdicts[pattern] = j.holdsOnlyLocks(pattern)
+		}
+		return verdicts[pattern]
+	}
+	for _, f := range families {
+		if len(f.patterns) == 0 {
+			continue
+		}
+		prefixes := lockPrefixes(f.patterns[0])
+		if i := slices.IndexFunc(prefixes, isSafe); i >= 0 && prefixes[i] != f.patterns[0] {
+			f.widenedFrom, f.patterns = f.patterns[0], prefixes[i:i+1]
+		}
+	}
+}
+
+// lockPrefixes returns a pattern for each prefix that is named like a lock, shortest first.
+// A prefix ends with a colon or, after the last colon, with other punctuation. It cuts no hash tag.
+func lockPrefixes(pattern string) (patterns []string) {
+	lastColon := strings.LastIndexByte(pattern, ':')
+	for i := range len(pattern) {
+		prefix := pattern[:i+1]
+		ends := pattern[i] == ':' || i > lastColon && strings.IndexByte("._-/|#", pattern[i]) >= 0
+		if ends && keyshape.SoundsLikeLock(prefix) && strings.Count(prefix, "{") == strings.Count(prefix, "}") {
+			patterns = append(patterns, prefix+"*")
+		}
+	}
+	return patterns
+}
+
+// holdsOnlyLocks judges a pattern without the other advised ones. Those cover the partners of the
+// locks that were seen, but would miss the partners of an unseen lock, and so split its units.
+func (j *judge) holdsOnlyLocks(pattern string) bool {
+	keys := j.matches(pattern)
+	for k := range keys {
+		if k.unserved != "" || j.isData(k, certain) {
+			return false
+		}
+		if f := j.all[k.shape]; f != nil && (f.isField() || f.has(fetched) && !f.has(accompanies)) {
+			return false
+		}
+	}
+	return len(j.splitUnits(keys)) == 0
+}

@@ -26,6 +26,10 @@ func (r *report) write(w *strings.Builder) {
 	writeFindings(w, "Possible locks. Add those that you recognize:", r.Possible)
 	writeFindings(w, "Unverified: these keys are named like locks, but were not seen in use as locks:", r.Unverified)
 	writeFindings(w, "Leave on the backend:", r.Inseparable)
+	if len(r.Inseparable) > 0 {
+		fmt.Fprint(w, "These keep working through the proxy, but without a quorum. To protect one, give it a key and a prefix of its own,\n"+
+			"and keep data out of its scripts and transactions.\n")
+	}
 	if r.Omitted > 0 {
 		fmt.Fprintf(w, "\nNot examined: %d more key shapes. Their IDs are probably words; write those patterns yourself.\n", r.Omitted)
 	}
@@ -35,8 +39,12 @@ func (r *report) write(w *strings.Builder) {
 	case len(r.Unverified) > 0:
 		fmt.Fprint(w, "\nThe patterns below are unverified and may break an application. Do not skip step 1.\n")
 		r.writeProcedure(w, r.Unverified)
+	case len(r.Possible) > 0:
+		fmt.Fprint(w, "\nIf you recognize a possible lock, follow \"From a single Redis\" in docs/migration.md with its pattern.\n")
+	case len(r.Inseparable) > 0:
+		fmt.Fprint(w, "\nNone of the locks that were seen can move to the masters.\n")
 	default:
-		fmt.Fprint(w, "\nNo lock was found that can move to the masters. Try again while locks are in use, with a longer --advise-window,\n"+
+		fmt.Fprint(w, "\nNo lock was found. Try again while locks are in use, with a longer --advise-window,\n"+
 			"or see the patterns of common frameworks in docs/migration.md.\n")
 	}
 }
@@ -71,17 +79,19 @@ const procedure = `
 Follow these steps in order: a plain restart with new patterns can give a lock two holders.
 Fill in your masters and any placeholder in capitals.
 If proxies already run with --lock-keys, keep that flag in step 1, and add its patterns to the new lists.
+Keep their --application too. If they have none, add it first, in a rollout of its own; it also renames their cluster.
 
 1. Start the proxies with a dry run, which routes nothing differently, and point the clients at them.
      %[1]s --try-lock-keys '%[2]s'
-   Let rare jobs run too. On each proxy, this shows what would move and what would be refused:
+   Let rare jobs run too: the patterns rest on a sample. On each proxy, check that only locks would move and nothing would be refused:
      redis-cli -p 6380 redlock status
-2. Keep all locks on the backend. Repeat this until the reply says that none is left on the masters:
+2. Keep all locks on the backend. Repeat this until the reply says that the locks are on the backend:
      redis-cli -p 6380 redlock move data
    REDLOCK LOCK, FENCE and KEEP are rejected until step 4 is complete.
-3. Restart the proxies one at a time. Continue when all have restarted and no client connects to the backend directly.
+3. Restart the proxies one at a time.
      %[1]s --lock-keys '%[2]s'
-4. Move the locks. Repeat this until the reply says that none is left on the backend:
+   Continue when all have restarted, and every client in the backend's CLIENT LIST has a name that begins with redlock-proxy.
+4. Move the locks. Repeat this until the reply says that the locks are on the masters:
      redis-cli -p 6380 redlock move masters
 
 See docs/migration.md.
@@ -92,7 +102,7 @@ func (r *report) writeProcedure(w *strings.Builder, findings []lockuse.Finding) 
 	for i, f := range findings {
 		patterns[i] = f.Pattern
 	}
-	fmt.Fprintf(w, procedure, "redlock-proxy --masters redis-1:6379,redis-2:6379,redis-3:6379 "+dataFlags(r.addr), strings.Join(patterns, ","))
+	fmt.Fprintf(w, procedure, "redlock-proxy --masters redis-1:6379,redis-2:6379,redis-3:6379 --application NAME "+dataFlags(r.addr), strings.Join(patterns, ","))
 }
 
 // dataFlags returns shell-quoted flags that connect to addr, with placeholders for

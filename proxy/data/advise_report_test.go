@@ -1,0 +1,47 @@
+package data
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"redlock-proxy/proxy/internal/lockuse"
+	"redlock-proxy/redlock/dial"
+)
+
+func adviceText(advice lockuse.Advice) string {
+	var out strings.Builder
+	(&report{addr: &dial.Addr{Address: "cache:6379"}, Advice: advice}).write(&out)
+	return out.String()
+}
+
+func TestAdviseAndTheManualGiveTheSameSteps(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/migration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(manual), "\n## From a single Redis\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	steps := func(text string) (found []string) { // each step's first sentence, and its commands
+		for _, line := range regexp.MustCompile(`(?m)^\d\. [^.]*|^ {5,}red.*`).FindAllString(text, -1) {
+			found = append(found, strings.TrimSpace(line))
+		}
+		return found
+	}
+	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}})
+	got, want := steps(strings.ReplaceAll(advice, "--application NAME", "--application shop")), steps(section)
+	if len(got) == 0 || !slices.Equal(got, want) {
+		t.Errorf("advise has\n%q\nthe manual has\n%q", got, want)
+	}
+}
+
+func TestAdviseSuggestsAnotherTryOnlyIfItFoundNothing(t *testing.T) {
+	found := []lockuse.Finding{{Pattern: "results"}}
+	for want, advice := range map[string]lockuse.Advice{"Try again": {}, "None of the locks": {Inseparable: found}, "If you recognize": {Possible: found}} {
+		if got := adviceText(advice); !strings.Contains(got, want) || want != "Try again" && strings.Contains(got, "Try again") {
+			t.Errorf("got %s, want only %q", got, want)
+		}
+	}
+}

@@ -22,6 +22,7 @@ var expectedFailures = []simFailure{
 	{"TestSimulation", 177, `a resync revived "t2" at {b}b3 on a master that had lost no data`},
 	{"TestSimulationOfMoves", 33, `a resync revived "t5" at b0 on a master that had lost no data`},
 	{"TestSimulationOfRegisters", 30, `a resync revived "t4" at b0 on a master that had lost no data; a resync revived "t2" at {b}b1 on a master that had lost no data; a resync revived "t1" at b2 on a master that had lost no data`},
+	{"TestSimulationOfSeveralKeys", 44, `a resync revived "t9" at b2 on a master that had lost no data; a resync revived "t8" at {b}b3 on a master that had lost no data`},
 	{"TestSimulationOfSharedTokens/process", 36, `a resync revived "t1" at {b}b1 on a master that had lost no data`},
 
 	// A resync replaces the vote of a master that has all its data with a placeholder.

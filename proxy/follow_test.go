@@ -34,7 +34,7 @@ func (m heldMaster) answer(c *redlock.Call, sets *atomic.Int32) {
 	c.Deliver(redlock.Answer{Status: redlock.Answered, Votes: true, Applied: set})
 }
 
-func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
+func TestLateGrantIsTriedAgainUnlessAWriteFollows(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		commands []string
@@ -43,7 +43,8 @@ func TestLateGrantIsTriedAgainUnlessItIsFollowed(t *testing.T) {
 	}{
 		{"alone", []string{"SET k a NX PX 20"}, 2, []string{"+OK"}},
 		{"another key behind it", []string{"SET k a NX PX 20", "EXISTS other"}, 2, []string{"+OK", ":0"}},
-		{"the same key behind it", []string{"SET k a NX PX 20", "EXISTS k"}, 1, []string{
+		{"a read behind it", []string{"SET k a NX PX 20", "EXISTS k"}, 2, []string{"+OK", ":0"}}, // the master stores nothing
+		{"a write behind it", []string{"SET k a NX PX 20", "DELEX k IFEQ b"}, 1, []string{
 			"-NOQUORUM too slow: 1 of 1 masters agreed, but only after 30ms, too late to guarantee the TTL. Check master latency, or raise --op-timeout", ":0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

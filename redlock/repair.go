@@ -18,7 +18,7 @@ import (
 //     already at the two looks before. At the first one the lock may just have been
 //     taken, at the next one it may be in the middle of its release: either has ended
 //     at the look that follows (see roundsEnd). Whoever has renewed the copy meanwhile
-//     has given it another end.
+//     has given it another end. A string of another program stays: see [Config.Foreign].
 //   - Copies of attempts that failed are removed at once: see tombstone. So is what is left
 //     of a lock that was released: see released.go.
 //
@@ -52,10 +52,12 @@ type repair struct {
 	saw  []held
 	left atomic.Int32 // answers that are still to come
 	then func()
+
+	foreign bool // see [Config.Foreign]
 }
 
 func (q *Quorum) look(d *doubt, then func()) {
-	r := &repair{Poll: q.NewPoll(), d: d, then: then}
+	r := &repair{Poll: q.NewPoll(), d: d, then: then, foreign: q.foreign != nil && q.foreign(d.key)}
 	r.saw = make([]held, len(r.voters.Masters))
 	r.left.Store(int32(len(r.saw)))
 	r.Ask(d.key, nil, r.began+q.times.Timeout(), r.answer)
@@ -145,6 +147,8 @@ func (r *repair) heal(place int, chosen *held) (well bool) {
 		if r.stood(chosen) || r.q.off.Stood {
 			r.give(place, chosen)
 		}
+	case r.foreign && s.id == 0 && chosen.id == 0 && !IsForever(s.until-r.began.Milliseconds()):
+		return true
 	default:
 		if before := r.before(place); before.token == s.token && before.id == s.id && before.end == s.end {
 			s.stray = before.stray

@@ -17,6 +17,8 @@ type Recovery struct {
 	Sweep     bool // remove the leftovers that the master had before its resync
 	Stands    bool // let a placeholder and a lock keep each other from being removed
 	Library   bool // give a Redlock library two rounds to reach a source
+	Foreign   bool // leave the strings of other programs alone, also in repair
+	Displaced bool // sweep such a string if a source uses its name
 	FirstRead bool // ignore grants that the first read of an unresolved key did not show
 	Tidy      bool // have the register decide placeholders after the resync
 }

@@ -69,6 +69,7 @@ type Off struct {
 	Unused    bool // keep an unused promise only if its Prepare showed no string lock
 	Promised  bool // after a slow Prepare, accept only where its promise still stands
 	Traceable bool // a write is repeated only while its record would still show it
+	Direct    bool // on two masters, respect a lock that a direct client holds on one
 	Thawed    bool // do not rely on the freezes of an old promise
 
 	// Of package queue.

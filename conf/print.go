@@ -69,6 +69,8 @@ func (p *parser) shown(o *option) string {
 		return strings.Join(p.LogLockPatterns, ",")
 	case o.name == "metrics-keys":
 		return strings.Join(p.MetricsKeys, ",")
+	case o.name == "ignore-foreign-keys":
+		return strings.Join(p.IgnoreForeignKeys, ",")
 	case o.name == "unique-tokens":
 		return strings.Join(p.UniqueTokens, ",")
 	case o.name == "lock-keys":

@@ -137,9 +137,9 @@ func TestLeftoversGoAway(t *testing.T) {
 		m := startMasters(t, 3)
 		startProxy(t, m)
 		for i, r := range m { // three attempts that nobody has won, and one that had just begun
-			do(t, r.Addr(), "SET", "split", fmt.Sprint("token-", i), "PX", lockTTL)
+			plantLeftover(t, r, "split", fmt.Sprint("token-", i))
 		}
-		do(t, m[1].Addr(), "SET", "begun", "token", "PX", lockTTL)
+		plantLeftover(t, m[1], "begun", "token")
 		m.waitEmpty(t, soon)
 	})
 	t.Run("of a release that a master missed", func(t *testing.T) {

@@ -220,6 +220,12 @@ func (r *Master) matter() (singular, plural string) {
 // detail is Redis's own words, or why it is so.
 func (r *Master) detail() string { return cmp.Or(r.Refuses, r.Reason) }
 
+// admitAdvice is for a bootstrap over masters that hold keys.
+const admitAdvice = "An application's Redis belongs in --data, not in --masters. " +
+	"If the keys are locks that nobody holds, or you follow docs/migration.md, run REDLOCK ADMIT ALL. " +
+	"The keys then stay, but a resync copies strings to other masters, and old values can return. " +
+	"Under --unique-tokens or record format 3, expiring strings on a minority of three or more masters are deleted."
+
 // step is what to do, with the masters that it is about.
 func (a *assembly) step() string {
 	var steps []string
@@ -230,7 +236,7 @@ func (a *assembly) step() string {
 		steps = append(steps, "Give this proxy the same --masters as the others.")
 	}
 	if a.start != nil && a.start.Cause == membership.HoldsKeys {
-		steps = append(steps, "If no client holds locks on these masters, run REDLOCK ADMIT ALL.")
+		steps = append(steps, admitAdvice)
 	}
 	switch {
 	case len(steps) == 0 && a.locks < a.need:

@@ -65,7 +65,7 @@ func TestHealth(t *testing.T) {
 		{"the first start waits", []Master{masterIn("a", membership.FirstStart, "it waits"), down("b"), masterIn("c", membership.FirstStart, "it waits")}, NoLocks, false,
 			"No locks yet: bootstrap needs all 3 masters, and b is down (connection refused).", "b: start the server, or correct --masters."},
 		{"there are keys", []Master{masterIn("a", membership.HoldsKeys, "a holds 7 keys"), masterIn("b", membership.HoldsKeys, "a holds 7 keys"), masterIn("c", membership.HoldsKeys, "a holds 7 keys")}, NoLocks, false,
-			"No locks yet: a holds 7 keys.", "If no client holds locks on these masters, run REDLOCK ADMIT ALL."},
+			"No locks yet: a holds 7 keys.", admitAdvice},
 		{"two have forgotten", []Master{masterIn("a", membership.Waits, "it waits"), waits("b", 52*time.Second), waits("c", time.Minute)}, NoLocks, false,
 			"No locks for 1m0s at most: b and c do not vote (it restarted without its data).", waitOrForce},
 		{"nobody knows how long it takes", []Master{waits("a", 0), waits("b", 0), waits("c", 0)}, NoLocks, false,

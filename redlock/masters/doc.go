@@ -12,6 +12,7 @@
 //     are votes only if both are as expected (vote_check.go, clocks.go).
 //   - Whenever something changes about a master, package membership decides anew who
 //     may vote, and the records that follow are written (reconciler.go).
+//   - A string that no proxy wrote is no orphan (foreign.go).
 //   - A master may be stopped only after all have been compared (stop.go).
 //   - A master that may have lost locks gets those of the others first (restore.go,
 //     package resync), or waits until none of them can be alive (horizon.go).
@@ -36,6 +37,7 @@
 //	reconciler.measure   lowers the max-expiry watermark to the last lock
 //	upgrader.follow      drives the upgrade to record format 4
 //	database.scrub       compares the masters, if this proxy holds the lease
+//	watchForeign         reads the scrub's count of foreign keys
 //	verifier.run         reports missing members; starts verifier.compare if no other proxy has
 //
 // For each cluster, health.Log reports changes of health, and signal.markReadiness marks the

@@ -17,6 +17,13 @@ func pauseScrub(servers ...*realredis.Server) {
 	}
 }
 
+// plantLeftover stores a copy with a grant ID, as a proxy does.
+func plantLeftover(s *realredis.Server, key, token string) {
+	const ends = " EXAT 4000000000"
+	s.Must("SET " + membership.OwnKey("redlock", "g:"+key) + " 64" + ends)
+	s.Must("SET " + key + " " + token + ends)
+}
+
 // TestWhatNobodyKnowsOfIsHealed: a lock that a master has lost unnoticed, and what a
 // proxy left that is dead.
 func TestWhatNobodyKnowsOfIsHealed(t *testing.T) {
@@ -37,7 +44,7 @@ func TestWhatNobodyKnowsOfIsHealed(t *testing.T) {
 			s.Must("SET lock token PX 60000")
 		}
 	}
-	servers[1].Must("SET leftover token PX 60000")
+	plantLeftover(servers[1], "leftover", "token")
 	realredis.Await(t, "all hold the lock, and none what was left", func() bool { return held("lock") == 3 && held("leftover") == 0 })
 }
 

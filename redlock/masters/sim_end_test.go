@@ -202,7 +202,7 @@ func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 	switch why, excused := e.excused[string(token)]; {
 	case holder != "" && string(token) != holder:
 		s.fault("%s is held with %q, but the masters have %q", key, holder, token)
-	case !e.dead[string(token)]:
+	case !e.dead[string(token)], s.excusesForeign(members, key):
 	case excused && !s.cfg.maintenance():
 		s.excuse(why, key)
 	case e.spread[string(token)]:

@@ -24,12 +24,13 @@ const (
 	excuseUnverified                // the final read of a key found no quorum
 	excuseLateRelease               // a release of a shared token was still in flight at the next grant
 	excuseNotHolder                 // a release answered 0 after its token was reused or overwritten
+	excuseForeign                   // the leftover of a proxy without grant IDs stayed on one of two masters
 	excuses
 )
 
 var excuseNames = [excuses]string{
 	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
-	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder",
+	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder", "foreign",
 }
 
 // excuseCounts has a number of keys for each excuse.
@@ -57,6 +58,7 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfLooseLocks/GETSET":        {excuseNotHolder: 20},
 	"TestSimulationOfMoves":                    {excuseWatermark: 20},
 	"TestSimulationOfRegisters":                {excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
+	"TestSimulationOfTwoMasters":               {excuseForeign: 5},
 	"TestSimulationOfSeveralKeys":              {excuseRevived: 60, excuseLateRelease: 1},
 }
 

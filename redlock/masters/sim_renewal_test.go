@@ -92,6 +92,9 @@ func shortenedDuringRenewal(e *episode) {
 func expiredBeforeRenewal(next string, unique bool) func(*episode) {
 	return func(e *episode) {
 		e.cfg.unique = unique
+		for _, p := range e.proxies {
+			p.reconciler.keyRules.unique = p.keyRules().unique
+		}
 		a := e.acquireLate(500, 480)
 		e.at(11, a.Follow)
 		e.wantOutcome(a, false, next)

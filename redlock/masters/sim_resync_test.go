@@ -27,14 +27,17 @@ func TestSimulationOfResyncCatches(t *testing.T) {
 	placeholders := func(play func(*sim), disable func(*skips)) func(*simConfig) {
 		return func(c *simConfig) { scene(play, disable)(c); c.catch.onlyFormat4 = noPlaceholders }
 	}
+	anonymous := func(play func(*sim), disable func(*skips)) func(*simConfig) { // with grant IDs, the copy is foreign and stays
+		return func(c *simConfig) { scene(play, disable)(c); c.catch.withoutIDs = true }
+	}
 	catches(t, map[string]func(*simConfig){
 		"no sweep":                            scene(leftoverBeforeTwoRestarts, func(k *skips) { k.recovery.Sweep = true }),
 		"removal of a lock that a source has": scene(lockSurvives(restartOfHolder), func(k *skips) { k.lacks = true }),
 		"removal beside a placeholder":        placeholders(lockBehindPlaceholder, func(k *skips) { k.recovery.Stands = true }),
 		"removal of a needed placeholder":     placeholders(placeholderForLock, func(k *skips) { k.recovery.Stands = true }),
-		"removal after an admission":          scene(removalAfterAdmission, func(k *skips) { k.guardRecord = true }),
-		"removal after a flush":               scene(removalAfterFlush, func(k *skips) { k.guardMarker = true }),
-		"removal before a library's quorum":   scene(slowLibrary, func(k *skips) { k.recovery.Library = true }),
+		"removal after an admission":          anonymous(removalAfterAdmission, func(k *skips) { k.guardRecord = true }),
+		"removal after a flush":               anonymous(removalAfterFlush, func(k *skips) { k.guardMarker = true }),
+		"removal before a library's quorum":   anonymous(slowLibrary, func(k *skips) { k.recovery.Library = true }),
 		"copy after a takeover":               scene(copyAfterTakeover, func(k *skips) { k.guardMarker = true }),
 		"placeholder for later grants":        placeholders(lockChangesHands, func(k *skips) { k.recovery.FirstRead = true }),
 		"placeholder left to the scrub":       placeholders(disputeEndsAtAdmission, func(k *skips) { k.recovery.Tidy = true }),
@@ -103,6 +106,7 @@ func (s *sim) loseRecord(proxy int) {
 func leftoverBeforeTwoRestarts(s *sim) {
 	first, second := s.masters[2], s.masters[1]
 	first.plant("released")
+	first.tagLeftover(string(simKey))
 	first.restart()
 	first.afterResync(func() {
 		s.once(s.mayStop, func() {

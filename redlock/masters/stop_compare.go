@@ -51,6 +51,7 @@ func (v *verifier) compare(ctx context.Context, r roster, texts []string) {
 func (a *attempt) run(ctx context.Context, masters []replica.Scanner) error {
 	s := a.reconciler
 	job := converge.Job{Masters: masters, Directory: a.directory(), Store: a.keys, Tasks: s.tasks, Clock: s.clock, RoundsEnd: s.roundsEnd}
+	job.Foreign, job.Ignored = s.isForeign, s.keyRules.ignored.match
 	job.Progress = func(p converge.Progress) error {
 		if s.clock.Now() < a.renewAt {
 			return nil
@@ -76,12 +77,23 @@ func (a *attempt) run(ctx context.Context, masters []replica.Scanner) error {
 func (a *attempt) renew(ctx context.Context, p converge.Progress) error {
 	switch {
 	case a.note.State != noteComparing:
+	case len(p.Stranded) > 0:
+		a.note.Reason, a.note.Wait = a.strandedReason(p), 0
 	case p.Waiting > 0:
 		a.note.Reason, a.note.Wait = fmt.Sprintf("the masters differ (keys: %d, such as %s) and are being repaired", p.Waiting, example(p.Example)), 0
 	default:
 		a.note.Reason, a.note.Wait = "the masters are being compared", a.remaining(p.Read).Milliseconds()
 	}
 	return a.write(ctx)
+}
+
+func (a *attempt) strandedReason(p converge.Progress) string {
+	names := example(p.Stranded[0]) + " on " + a.peers[p.Holder].Name()
+	for _, name := range p.Stranded[1:min(len(p.Stranded), exampleKeys)] {
+		names += ", " + example(name)
+	}
+	return fmt.Sprintf("a resync would spread what another program has written (keys: %d, such as %s); "+
+		"move those keys, let them expire, or set --ignore-foreign-keys", len(p.Stranded), names)
 }
 
 // remaining estimates how long the comparison will take, from its pace so far.

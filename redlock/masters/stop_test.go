@@ -28,9 +28,9 @@ func awaitOKToStop(t *testing.T, c *Cluster) health.Stop {
 
 func TestOKToStopAwaitsRepairs(t *testing.T) {
 	t.Parallel()
-	c, _, m := openUnscrubbed(t)
-	do(t, m[2], "SET", "leftover", "a", "EX", "3600")
-	do(t, m[2], "SET", "outvoted", "a", "EX", "3600")
+	c, servers, m := openUnscrubbed(t)
+	plantLeftover(servers[2], "leftover", "a")
+	plantLeftover(servers[2], "outvoted", "a")
 	do(t, m[2], "SET", "short", "b", "EX", "600")
 	do(t, m[2], "RPUSH", "foreign", "no lock")
 	plantFreeze(t, m[2], "placeholder", frozenCopy("marker", codec.PlaceholderTag.String())...)

@@ -7,6 +7,8 @@
 //   - The caller must know that every write that begins after the comparison reaches all masters.
 //   - A placeholder is awaited until the register removes it. If the key has two possible values,
 //     or placeholders on a majority, it is disputed: it is reported and not awaited.
+//   - An expiring foreign string on a minority is awaited whatever its value, unless it is ignored.
+//     Nothing repairs it, and a resync would spread it.
 //   - Non-lock keys, promises and freezes are not compared.
 //   - Only the usual repairs write, so any number of comparisons may run at once.
 package converge
@@ -47,6 +49,8 @@ type Job struct {
 	Tasks     task.Scheduler
 	Clock     redlock.Clock
 	RoundsEnd func() time.Duration
+	Foreign   func(key []byte) bool // see [redlock.Config.Foreign]
+	Ignored   func(key []byte) bool // foreign keys that are not awaited
 	// Progress is called after each page. An error ends the comparison.
 	Progress func(Progress) error
 }
@@ -56,6 +60,21 @@ type Progress struct {
 	Read    int64  // keys so far
 	Waiting int    // keys whose repair it waits for at present
 	Example string // one of them
+
+	Stranded []string // those of them that are foreign
+	Holder   int      // a master that has the first of these
+}
+
+func (p *Progress) awaits(suspects []suspect) {
+	p.Waiting, p.Example, p.Stranded = len(suspects), suspects[0].name, nil
+	for _, s := range suspects {
+		if !s.stranded {
+			continue
+		}
+		if p.Stranded = append(p.Stranded, s.name); len(p.Stranded) == 1 {
+			p.Holder = s.holder
+		}
+	}
 }
 
 type comparison struct {
@@ -115,11 +134,19 @@ func (c *comparison) appendSuspects(suspects []suspect, names []string) ([]suspe
 		return nil, err
 	}
 	for _, k := range keys {
-		if s := k.suspect(); !k.agrees(s) {
+		if s := k.suspect(); !c.agrees(k, s) {
 			suspects = append(suspects, s.clone())
 		}
 	}
 	return suspects, c.Progress(c.progress)
+}
+
+// agrees reports whether a key need not be awaited.
+func (c *comparison) agrees(k key, s suspect) bool {
+	if k.origin == replica.Stranded {
+		return c.Ignored([]byte(k.name))
+	}
+	return k.origin == replica.Data || k.agrees(s)
 }
 
 // await repairs keys and reads them again, until each agrees or is disputed.
@@ -141,12 +168,12 @@ func (c *comparison) await(ctx context.Context, suspects []suspect) error {
 			left = append(left, differing...)
 		}
 		if suspects = left; len(left) > 0 {
-			c.progress.Waiting, c.progress.Example = len(left), left[0].name
+			c.progress.awaits(left)
 		} else if reads > 0 {
 			c.trusted = c.Clock.Now() + c.Directory.Quorum.Probation()
 		}
 	}
-	c.progress.Waiting, c.progress.Example = 0, ""
+	c.progress = Progress{Read: c.progress.Read}
 	return nil
 }
 
@@ -170,10 +197,11 @@ func (c *comparison) recheck(ctx context.Context, suspects []suspect) (left []su
 			c.report(k.name)
 			continue
 		}
-		if k.agrees(suspects[i]) {
+		if c.agrees(k, suspects[i]) {
 			continue
 		}
-		if left = append(left, suspects[i]); c.repair(k, suspects[i]) {
+		suspects[i].stranded, suspects[i].holder = k.origin == replica.Stranded, k.strandedOn()
+		if left = append(left, suspects[i]); !suspects[i].stranded && c.repair(k, suspects[i]) {
 			groups++
 		}
 		if groups == groupsAtOnce {
@@ -239,7 +267,8 @@ func (c *comparison) read(names []string) ([]key, error) {
 	tolerance := (c.RoundsEnd() + c.Clock.Now() - began).Milliseconds()
 	keys := make([]key, len(names))
 	for i, name := range names {
-		keys[i] = key{name, copies[i*n : (i+1)*n], tolerance}
+		row := copies[i*n : (i+1)*n]
+		keys[i] = key{name, row, tolerance, replica.OriginOf(name, row, c.Foreign)}
 	}
 	return keys, nil
 }

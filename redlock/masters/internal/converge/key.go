@@ -15,6 +15,7 @@ type key struct {
 	name      string
 	copies    []replica.Copy // by master
 	tolerance int64          // milliseconds by which the TTLs of equal copies may differ
+	origin    replica.Origin
 }
 
 // suspect is what the first read of a key found.
@@ -22,6 +23,10 @@ type suspect struct {
 	name   string
 	grants []grant
 	ballot acceptor.Ballot // the highest that a master had accepted
+
+	// Of the last read.
+	stranded bool
+	holder   int // see strandedOn
 }
 
 type grant struct {
@@ -109,6 +114,11 @@ func (k key) possibleValues(group *keystore.Contents) (n int) {
 		}
 	}
 	return n
+}
+
+// strandedOn returns a master whose string without a grant ID has no quorum, or -1.
+func (k key) strandedOn() int {
+	return slices.IndexFunc(k.copies, func(c replica.Copy) bool { return c.IsAnonymous() && len(k.ttls(grant{token: c.Value})) < k.quorum() })
 }
 
 func (k key) quorum() int { return len(k.copies)/2 + 1 }

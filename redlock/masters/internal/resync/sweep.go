@@ -7,7 +7,8 @@ import (
 )
 
 // The sweep finds what the target holds and no source does: leftovers from its disk, from missed
-// releases and from abandoned attempts. Promises, freezes and strings without a TTL stay.
+// releases and from abandoned attempts. Promises, freezes and strings without a TTL stay, and so
+// do foreign strings (foreign.go).
 
 // sweep is a worker that sweeps pages of the target's keys.
 func (x *resyncer) sweep(ctx context.Context, worker int) (err error) {
@@ -62,7 +63,11 @@ func (x *resyncer) sweepKeys(ctx context.Context, q *checkQueue, source int, nam
 		if err := x.dropValues(ctx, source, batch); err != nil {
 			return err
 		}
-		orphans, err := x.orphanedLocks(source, expiringLocks(batch))
+		locks, err := x.withoutForeign(expiringLocks(batch), batch)
+		if err != nil {
+			return err
+		}
+		orphans, err := x.orphanedLocks(source, locks)
 		if err != nil {
 			return err
 		}

@@ -29,6 +29,7 @@ type monitor struct {
 	*Redis
 	last     server      // the server that responded last
 	lostAt   time.Time   // when the connection to it ended
+	acceptAt time.Time   // see rejectMaster
 	watchdog *time.Timer // runs while the backend is silent
 }
 
@@ -55,7 +56,7 @@ func (m *monitor) run(ctx context.Context) {
 // watch probes one server until it fails. It returns nil if the server is a replica: a new
 // connection to the same address may reach its successor.
 func (m *monitor) watch(ctx context.Context) error {
-	conn, err := m.open(ctx)
+	conn, err := m.openUnchecked(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (m *monitor) watch(ctx context.Context) error {
 	m.adopt(found)
 	for err == nil && !m.last.replica {
 		if err = idle(c); err == nil {
-			err = m.last.probe(c)
+			err = cmp.Or(m.rejectMaster(m.last.runID), m.last.probe(c))
 		}
 		m.setProblem(m.last.problem())
 	}
@@ -80,11 +81,17 @@ func (m *monitor) watch(ctx context.Context) error {
 
 // identify probes a newly connected server, and loads its version and its commands.
 func (m *monitor) identify(c *dial.Conn) (server, error) {
+	if err := m.rejectProxy(c); err != nil {
+		return server{}, err
+	}
 	info, err := query(c, dial.Timeout, "INFO", "server")
 	if err != nil {
 		return server{}, err
 	}
 	s := server{address: m.Address(), runID: infoField(info, "run_id"), cluster: infoField(info, "redis_mode") == "cluster"}
+	if err := m.rejectMaster(s.runID); err != nil {
+		return s, err
+	}
 	if version := infoField(info, "redis_version"); version != "" {
 		m.version.Store(&version)
 	}

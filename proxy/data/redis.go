@@ -34,6 +34,9 @@ type Config struct {
 	// Timeout is how long the server may be silent before its connections are closed. The
 	// default is 6 seconds.
 	Timeout time.Duration
+	// MasterWithRunID, if set, returns the address of the master that has a run_id, or "".
+	// A backend that is a master counts as down.
+	MasterWithRunID func(runID string) string
 }
 
 // Redis is the server that has what is no lock. It is looked at all the time, to know
@@ -56,6 +59,7 @@ type Redis struct {
 	table      atomic.Pointer[table]
 	version    atomic.Pointer[string]
 	identified atomic.Pointer[server] // see identity
+	rejected   atomic.Pointer[error]  // see rejection
 	trying     atomic.Bool            // somebody sees whether it is back
 	strays     strays
 	lanes      int64 // how many there are for each database
@@ -132,8 +136,8 @@ func (r *Redis) identity() server {
 	return server{}
 }
 
-// open connects and logs in.
-func (r *Redis) open(ctx context.Context) (net.Conn, error) {
+// openUnchecked connects and logs in.
+func (r *Redis) openUnchecked(ctx context.Context) (net.Conn, error) {
 	address, err := r.resolve(ctx)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,93 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+)
+
+// The backend must be neither a master, whose keys a resync would spread, nor a proxy, which may
+// forward each command back. Such a backend counts as down. Addresses prove nothing, so it is
+// recognized by its replies, and only by those that leave no doubt.
+
+var (
+	errProxy  = errors.New("it is this proxy or another redlock-proxy; set --data to the Redis server itself")
+	errMaster = errors.New("--data needs a Redis that is not in --masters")
+)
+
+// masterReconnect is how long the proxy may take to learn the run_id of a restarted master.
+const masterReconnect = dial.LongestPause + dial.AnswerTimeout
+
+// open connects and logs in, unless the backend is rejected. It waits for the first probe.
+func (r *Redis) open(ctx context.Context) (net.Conn, error) {
+	if err := r.rejection(); err != nil {
+		return nil, err
+	}
+	conn, err := r.openUnchecked(ctx)
+	if err != nil || r.probed == nil { // Advise has no monitor
+		return conn, err
+	}
+	select {
+	case <-r.probed:
+		err = r.rejection()
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// rejection says why the backend must not be used, or is nil.
+func (r *Redis) rejection() error {
+	if err := r.rejected.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// reject closes all connections to the backend and prevents new ones. It returns err.
+func (m *monitor) reject(err error) error {
+	if old := m.rejected.Swap(&err); old == nil {
+		m.cfg.Logger.Error("data backend is rejected", "address", m.Address(), "reason", err)
+	}
+	m.acceptAt = time.Time{}
+	m.conns.retireBefore(time.Now())
+	return err
+}
+
+// rejectProxy must come first on a connection, because a proxy forwards INFO. Only a proxy knows
+// the subcommand, so an ACL error that names it is proof too.
+func (m *monitor) rejectProxy(c *dial.Conn) error {
+	reply, err := query(c, dial.Timeout, "REDLOCK", "HELP")
+	if reply.IsError() && strings.Contains(reply.Text, "'redlock|help'") || reply.N > 0 && strings.Contains(reply.Text, "REDLOCK STATUS") {
+		return m.reject(errProxy)
+	}
+	return err
+}
+
+// rejectMaster rejects a server that has the run_id of a master, and accepts any other.
+func (m *monitor) rejectMaster(runID string) error {
+	if runID != "" && m.cfg.MasterWithRunID != nil {
+		if name := m.cfg.MasterWithRunID(runID); name != "" {
+			return m.reject(fmt.Errorf("it is the same server as the master %s; %w", name, errMaster))
+		}
+	}
+	if err := m.rejection(); errors.Is(err, errMaster) { // it may only have restarted
+		if m.acceptAt.IsZero() {
+			m.acceptAt = time.Now().Add(masterReconnect)
+		}
+		if time.Now().Before(m.acceptAt) {
+			return err
+		}
+	}
+	m.rejected.Store(nil)
+	return nil
+}

@@ -127,3 +127,19 @@ func TestBackendIsRecognizedAsAProxyByARestrictedUser(t *testing.T) {
 	other := startProxy(t, m, "--aclfile", users)
 	wantRejectedBackend(t, startProxy(t, m, "--data", other.Addr, "--lock-keys", "lock:*"), "another redlock-proxy")
 }
+
+// The monitor's connection still leads to the old server.
+func TestBackendAddressIsTakenOverByTheProxy(t *testing.T) {
+	t.Parallel()
+	alias, err := harness.StartRelay(startRedis(t).Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer alias.Close()
+	p := startProxy(t, startMasters(t, 1), "--data", alias.Addr(), "--lock-keys", "lock:*", "--maxclients", "100")
+	expect(t, dial(t, p.Addr), "+OK", "SET", "session", "v")
+	alias.Retarget(p.Addr)
+	if got := do(t, p.Addr, "BLPOP", "queue", "0.01"); !strings.Contains(got, "it is this proxy") { // on a new connection
+		t.Errorf("BLPOP: got %s, want the reason", got)
+	}
+}

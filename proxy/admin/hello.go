@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"redlock-proxy/proxy/internal/roster"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 )
@@ -90,8 +91,12 @@ func parseHello(args [][]byte) (g greeting, fault string) {
 
 // appendHello describes this server: a map, or a flat array in RESP2.
 func appendHello(dst []byte, c *Client, version, mode, role string) []byte {
+	server := "redis"
+	if c.name == roster.Plain {
+		server = roster.ProxyServer
+	}
 	dst = resp.AppendMap(dst, c.Proto, 7)
-	dst = appendPair(dst, "server", "redis")
+	dst = appendPair(dst, "server", server)
 	dst = appendPair(dst, "version", version)
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "proto"), int64(c.Proto))
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "id"), c.id)

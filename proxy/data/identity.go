@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -13,7 +12,8 @@ import (
 
 // The backend must be neither a master, whose keys a resync would spread, nor a proxy, which may
 // forward each command back. Such a backend counts as down. Addresses prove nothing, so it is
-// recognized by its replies, and only by those that leave no doubt.
+// recognized by its replies, and only by those that leave no doubt. Every connection checks for
+// a proxy in nameConnection, because one that is missed starts the loop.
 
 var (
 	errProxy  = errors.New("it is this proxy or another redlock-proxy; set --data to the Redis server itself")
@@ -29,7 +29,7 @@ func (r *Redis) open(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	conn, err := r.openUnchecked(ctx)
-	if err != nil || r.probed == nil { // Advise has no monitor
+	if err != nil || !r.monitored() {
 		return conn, err
 	}
 	select {
@@ -44,6 +44,9 @@ func (r *Redis) open(ctx context.Context) (net.Conn, error) {
 	}
 	return conn, nil
 }
+
+// monitored is false for [Advise], which forwards nothing and accepts any server.
+func (r *Redis) monitored() bool { return r.probed != nil }
 
 // rejection says why the backend must not be used, or is nil.
 func (r *Redis) rejection() error {
@@ -60,16 +63,6 @@ func (m *monitor) reject(err error) error {
 	}
 	m.acceptAt = time.Time{}
 	m.conns.retireBefore(time.Now())
-	return err
-}
-
-// rejectProxy must come first on a connection, because a proxy forwards INFO. Only a proxy knows
-// the subcommand, so an ACL error that names it is proof too.
-func (m *monitor) rejectProxy(c *dial.Conn) error {
-	reply, err := query(c, dial.Timeout, "REDLOCK", "HELP")
-	if reply.IsError() && strings.Contains(reply.Text, "'redlock|help'") || reply.N > 0 && strings.Contains(reply.Text, "REDLOCK STATUS") {
-		return m.reject(errProxy)
-	}
 	return err
 }
 

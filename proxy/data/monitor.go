@@ -57,6 +57,9 @@ func (m *monitor) run(ctx context.Context) {
 // connection to the same address may reach its successor.
 func (m *monitor) watch(ctx context.Context) error {
 	conn, err := m.openUnchecked(ctx)
+	if errors.Is(err, errProxy) {
+		return m.reject(err)
+	}
 	if err != nil {
 		return err
 	}
@@ -81,9 +84,6 @@ func (m *monitor) watch(ctx context.Context) error {
 
 // identify probes a newly connected server, and loads its version and its commands.
 func (m *monitor) identify(c *dial.Conn) (server, error) {
-	if err := m.rejectProxy(c); err != nil {
-		return server{}, err
-	}
 	info, err := query(c, dial.Timeout, "INFO", "server")
 	if err != nil {
 		return server{}, err

@@ -15,10 +15,13 @@ const (
 
 // nameConnection lets an operator tell proxies from direct clients. It prefers HELLO, which needs
 // no permission. A server that rejects both commands is still usable.
+// It returns errProxy if a proxy answers.
 func nameConnection(c *dial.Conn) error {
 	reply, err := query(c, dial.Timeout, "HELLO", "2", "SETNAME", roster.Plain)
 	if err == nil && reply.IsError() {
 		_, err = query(c, dial.Timeout, "CLIENT", "SETNAME", roster.Plain)
+	} else if fields(reply)["server"].Text == roster.ProxyServer {
+		return errProxy
 	}
 	return err
 }

@@ -157,7 +157,7 @@ func (r *Redis) openAt(ctx context.Context, address string) (net.Conn, error) {
 	if err = c.Login(&addr, 0); err == nil {
 		err = nameConnection(&c)
 	}
-	if err != nil {
+	if err != nil && (r.monitored() || !errors.Is(err, errProxy)) {
 		conn.Close()
 		return nil, err
 	}
@@ -176,11 +176,11 @@ func (r *Redis) begin() error {
 	return nil
 }
 
-// dialed ends a client's attempt to connect. Only a rejected login marks the server as down,
+// dialed ends a client's attempt to connect. Only a rejected login or a proxy marks the server as down,
 // because the monitor cannot see that. Other errors may come from a server since replaced.
 func (r *Redis) dialed(err error) {
 	r.trying.Store(false)
-	if refusal, ok := errors.AsType[*dial.Refusal](err); err == nil || ok && dial.ErrorCode(refusal.Reply) != "BUSY" {
+	if refusal, ok := errors.AsType[*dial.Refusal](err); err == nil || errors.Is(err, errProxy) || ok && dial.ErrorCode(refusal.Reply) != "BUSY" {
 		r.tried(err)
 	}
 }

@@ -16,6 +16,10 @@ import (
 // Plain must not begin with "redlock-proxy:". Release 0.4.0 could read the rest as a digest.
 const Plain = "redlock-proxy-data"
 
+// ProxyServer is the field "server" in a proxy's reply to HELLO on a connection named [Plain].
+// It shows that --data leads to a proxy. INFO cannot, because a proxy forwards it.
+const ProxyServer = "redlock-proxy"
+
 // maxIdle is how long a silent proxy counts as serving. The connections of a dead host stay
 // listed until TCP keepalive ends them, or for ever.
 const maxIdle = 30 * time.Second

@@ -30,7 +30,7 @@ var expectedFailures = []simFailure{
 	{"TestSimulationOfStalls", 15, `a resync left {b}b1 undecidable on a master that had lost no data`},
 
 	// Two durable masters restart in turn after a GETDEL, and both keep a placeholder.
-	{"TestSimulationOfTwoMasters", 1025, `after the faults, m0 keeps a placeholder at b2`},
+	{"TestSimulationOfTwoMasters", 253, `after the faults, m0 keeps a placeholder at b2`},
 }
 
 // regressionSeeds have failed in the past. A change to the engine's timing gives a seed another

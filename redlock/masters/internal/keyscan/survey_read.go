@@ -3,6 +3,7 @@ package keyscan
 import (
 	"context"
 	"errors"
+	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
 	"slices"
@@ -78,6 +79,7 @@ func firstNames(r replica.Reader, f replica.KeyFilter, n, most int) (names []str
 		return nil
 	}
 	err = r.Names(f, func(page []string) error {
+		page = slices.DeleteFunc(page, receipt.Is)
 		names, taken, size = append(names, page...), taken+len(page), size+replica.SizeOf(page)
 		switch {
 		case taken > most:

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/keyspace"
@@ -25,8 +26,11 @@ func SizeOf(keys []string) (n int) {
 	return n
 }
 
-// Accepts reports whether a key of a type is asked for.
+// Accepts reports whether a key of a type is asked for. Only a pattern for receipts lists them.
 func (f *KeyFilter) Accepts(key, typ string) bool {
+	if receipt.Is(key) && !receipt.Is(f.Pattern) {
+		return false
+	}
 	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, typ))
 }
 

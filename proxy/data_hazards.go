@@ -7,6 +7,7 @@ func (s *Server) watchData() {
 	if s.data != nil {
 		s.moves.Join(s.cfg.Locks.Bus())
 		go s.moves.Watch(s.ctx, s.cfg.Logger)
+		go s.dropStrandedClients()
 	}
 }
 

@@ -109,6 +109,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	if cfg.Locks != nil {
 		s.moves = moving.New(cfg.Locks, s.data)
 	}
+	carrier := s.newCarrier()
 	if s.data != nil {
 		s.hub.data, behind, version = s.data.Bus(), s.moves, s.data.Version
 		s.hub.data.OnGap(s.dropDataSubscribers)
@@ -121,7 +122,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	})
 	cfg.Metrics.attach(s.journal)
 	s.engine = exec.New(exec.Config{
-		Quorum: open, Bus: bus, Queue: waiters, Moves: s.moves, Journal: s.journal,
+		Quorum: open, Bus: bus, Queue: waiters, Moves: s.moves, Carrier: carrier, Journal: s.journal,
 		Times: timing.For(cfg.OpTimeout), WaitFor: s.cfg.waitFor, OnDefaultTTL: s.noteDefaultTTL,
 	})
 	s.pipelines = s.pipelineConfig()
@@ -152,9 +153,9 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	s.admin = admin.New(admin.Config{
 		RedisVersion: version, Successor: s.successor,
 		Version: s.cfg.Version, User: s.cfg.User, MaxClients: s.cfg.MaxClients, Settings: s.cfg.settings(),
-		Scripts: scripts, Journal: s.journal, Clients: &s.clients, Masters: s.cfg.Locks, Topics: s.hub, Reload: s.Reload, Flush: flush, Move: s.moves.Move,
+		Scripts: scripts, Journal: s.journal, Clients: &s.clients, Masters: s.cfg.Locks, Topics: s.hub, Reload: s.Reload, Flush: flush, Move: s.moves.Move, Carry: s.moves.Carry,
 	}, acl.Only(s.cfg.User, s.cfg.RequirePass, &s.env))
-	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Admin: s.admin, PhaseWait: s.engine.AwaitMasters, AllowFlush: cfg.AllowFlush, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
+	s.forwarding = forward.Config{Context: s.ctx, Redis: s.data, Moves: s.moves, Carrier: carrier, ExpectsQuorum: s.knowsPhase, Admin: s.admin, PhaseWait: s.engine.AwaitMasters, AllowFlush: cfg.AllowFlush, Receivers: s.hub.receivers, ShardReceivers: s.hub.ShardSubscribers}
 	s.exchangeScripts(bus)
 	return s
 }

@@ -145,11 +145,11 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 
 // serve starts or answers one command. It reports whether to read on.
 func (s *session) serve(cmd redcon.Command, following int) bool {
-	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args) || s.forwards() && !s.data.Route(cmd) {
+	if !s.pipeline.AwaitUnblocked() || !s.awaitWatched(cmd.Args) {
 		return false
 	}
 	route := descriptor.RouteOf(cmd.Args[0])
-	if !s.admit(route, cmd.Args, following) {
+	if !s.routeAndAdmit(route, cmd, following) {
 		return false
 	}
 	slot := s.pipeline.Append(len(cmd.Raw), s.Proto)
@@ -173,7 +173,7 @@ func (s *session) serve(cmd redcon.Command, following int) bool {
 	case s.whileListening(slot, cmd.Args):
 	case s.Cluster != nil && s.redirect(slot, cmd.Args):
 	case s.forwards() && s.data.Serve(slot, cmd):
-	case s.Authed && namesReservedKey(cmd.Args):
+	case s.Authed && namesReservedKey(cmd.Args) && s.env.Reserved != "":
 		s.rejectCommand(slot, shortName(cmd.Args[0]), errReservedKey)
 	case s.tx.Local() && s.queue(slot, cmd.Args, len(cmd.Raw)):
 	case route != descriptor.Keys && route != descriptor.Blocking:
@@ -186,6 +186,21 @@ func (s *session) serve(cmd redcon.Command, following int) bool {
 		s.locks.Run(s.command(slot, cmd.Args))
 	}
 	return true
+}
+
+// routeAndAdmit starts over if the migration phase changes while the command waits. It reports
+// whether the connection is usable.
+func (s *session) routeAndAdmit(route descriptor.Route, cmd redcon.Command, following int) bool {
+	if !s.forwards() {
+		return s.admit(route, cmd.Args, following)
+	}
+	for s.data.Route(cmd) && s.admit(route, cmd.Args, following) {
+		if !s.data.Outdated() {
+			return true
+		}
+		s.locks.Served()
+	}
+	return false
 }
 
 // forwards reports whether commands may go to the data backend.
@@ -354,17 +369,20 @@ func (s *session) Finished() {
 func (s *session) RunLocks(slot *pipeline.Slot, args [][]byte) { s.locks.Run(s.command(slot, args)) }
 
 // DialLocks implements [forward.Owner].
-func (s *session) DialLocks() net.Conn {
+func (s *session) DialLocks() net.Conn { return s.srv.dialLocks(&s.Client) }
+
+// dialLocks opens an in-process session that forwards nothing, with the login of a client.
+func (s *Server) dialLocks(as *admin.Client) net.Conn {
 	here, there := net.Pipe()
-	in := newSession(s.srv, resp.NewGuard(there, s.srv.cfg.Limits))
-	in.LogInAs(&s.Client)
+	in := newSession(s, resp.NewGuard(there, s.cfg.Limits))
+	in.LogInAs(as)
 	in.tellGuard()
 	in.isInner = true
-	if !s.srv.enter(in) {
+	if !s.enter(in) {
 		there.Close()
 		return here
 	}
-	s.srv.inner.Add(1)
+	s.inner.Add(1)
 	go in.run(nil)
 	return here
 }

@@ -194,7 +194,7 @@ var table = []Descriptor{
 	{"redlock|lock", -5, Sub, KeySpec{2, 2, 1}, "write", Doc{}},
 	{"redlock|locks", -2, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|masters", -4, Sub, noKeys, "admin dangerous", Doc{}},
-	{"redlock|move", 3, Sub, noKeys, "admin dangerous", Doc{}},
+	{"redlock|move", -3, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|overruns", -2, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|status", 2, Sub, noKeys, "admin dangerous", Doc{}},
 	{"redlock|upgrade", -2, Sub, noKeys, "admin dangerous", Doc{}},

@@ -50,9 +50,10 @@ func redlockCommand() *Command {
 			"REDLOCK MASTERS REPLACE <host:port> <host:port>",
 			"    Change the set of masters online, one at a time. First add a new master to",
 			"    --masters on every proxy.",
-			"REDLOCK MOVE DATA|MASTERS",
+			"REDLOCK MOVE DATA|MASTERS [NODOWNGRADE [FORCE]]",
 			"    Migrate locks online to the data backend (--data) or to the masters. Repeat the",
-			"    command until no locks remain.",
+			"    command until no locks remain. NODOWNGRADE moves held locks and counters instead of",
+			"    waiting for them; no proxy of release 0.4.0 or earlier may start until it is complete.",
 			"REDLOCK UPGRADE [FORCE]",
 			"    Switch the masters to record format 4. Older proxies must never use them again.",
 			"    FORCE proceeds although a master cannot be checked for older proxies.",
@@ -150,8 +151,16 @@ func redlockMove(s *Commands, _ *Client, args [][]byte) Later {
 	case !is(args[2], "masters"):
 		return failed("ERR syntax error: REDLOCK MOVE DATA or MASTERS")
 	}
+	move := s.cfg.Move
+	if options := args[3:]; len(options) > 0 {
+		force := len(options) == 2 && is(options[1], "force")
+		if !is(options[0], "nodowngrade") || len(options) > 1 && !force || s.cfg.Carry == nil {
+			return failed("ERR syntax error: REDLOCK MOVE DATA|MASTERS [NODOWNGRADE [FORCE]]")
+		}
+		move = func(ctx context.Context, to membership.Phase) ([]string, error) { return s.cfg.Carry(ctx, to, force) }
+	}
 	return func(ctx context.Context, dst []byte) []byte {
-		lines, err := s.cfg.Move(ctx, to)
+		lines, err := move(ctx, to)
 		return appendDone(dst, lines, err)
 	}
 }

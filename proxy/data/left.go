@@ -40,22 +40,26 @@ func (l *Left) String() string {
 		text = "more than " + text
 	}
 	if l.endless != "" {
-		text += fmt.Sprintf(", and %s has no TTL: delete it if nobody holds it", l.endless)
+		text += fmt.Sprintf(", and %s has no TTL", l.endless)
 	}
 	return text
 }
 
 // Locks tells of all locks that are on this server, in whatever database.
 func (r *Redis) Locks(ctx context.Context) (string, error) {
-	return r.LocksUnder(ctx, []Routing{r.Routing()})
+	return r.keysMatching(ctx, r.isLockItself)
 }
 
-// LocksUnder is Locks for the keys that are locks by any of these routings.
+// LocksUnder is Locks for the keys that are locks by any of these routings, and their companions.
 func (r *Redis) LocksUnder(ctx context.Context, routings []Routing) (string, error) {
 	var matchers []func([]byte) bool
 	for _, routing := range routings {
-		matchers = append(matchers, routing.isLockItself())
+		matchers = append(matchers, routing.Matcher())
 	}
+	return r.keysMatching(ctx, matchers...)
+}
+
+func (r *Redis) keysMatching(ctx context.Context, matchers ...func([]byte) bool) (string, error) {
 	isLock := func(key string) bool {
 		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
 	}

@@ -39,9 +39,9 @@ func (p Routing) SharesBackend(other Routing) bool {
 	return p.RunID == other.RunID
 }
 
-// isLockItself is [Redis.isLockItself] of a proxy with this routing.
-func (p Routing) isLockItself() func(key []byte) bool {
-	return (&Redis{cfg: Config{LockKeys: p.LockKeys, DataKeys: p.DataKeys}}).isLockItself
+// Matcher returns [Redis.IsLock] of a proxy with this routing.
+func (p Routing) Matcher() func(key []byte) bool {
+	return (&Redis{cfg: Config{LockKeys: p.LockKeys, DataKeys: p.DataKeys}}).IsLock
 }
 
 // DeniedError is the backend's error reply to a command of the proxy's own.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -179,7 +180,7 @@ func (r *Redis) DataKeys() []string { return r.cfg.DataKeys }
 // IsLock reports whether a key or a channel belongs to a lock: by its name, by that in its
 // hash tag, or because a library keeps it beside a lock. [Config.DataKeys] overrides all three.
 func (r *Redis) IsLock(key []byte) bool {
-	return (matchesAny(r.cfg.LockKeys, key) || r.accompaniesLock(key)) && !matchesAny(r.cfg.DataKeys, key)
+	return (matchesAny(r.cfg.LockKeys, key) || r.accompaniesLock(key)) && !matchesAny(r.cfg.DataKeys, key) && !receipt.Is(key)
 }
 
 func (r *Redis) accompaniesLock(key []byte) bool {
@@ -203,12 +204,15 @@ func Matcher(pattern string) func(key []byte) bool {
 // isLockItself reports whether a key is no companion, if it belongs to a lock.
 func (r *Redis) isLockItself(key []byte) bool {
 	for _, c := range companions {
-		if bytes.HasPrefix(key, []byte(c.prefix)) {
+		if bytes.HasPrefix(key, []byte(c.prefix)) && c.prefix != mutexTokens {
 			return false
 		}
 	}
 	return r.IsLock(key)
 }
+
+// mutexTokens is a counter that must not restart, so a migration locates it like a lock.
+const mutexTokens = "@simple-redis-mutex:fencing-tokens"
 
 // companions are what libraries keep beside their locks: how it begins, and how the name of
 // the lock does that has the same end. Without them a lock could be taken but not released.
@@ -220,7 +224,7 @@ var companions = []struct{ prefix, lock string }{
 	{"redisson_rwlock:", ""},
 	{"redisson_unlock_latch:", ""},
 	{"@simple-redis-mutex:locks-releases", "@simple-redis-mutex:lock-"},
-	{"@simple-redis-mutex:fencing-tokens", "@simple-redis-mutex:lock-"},
+	{mutexTokens, "@simple-redis-mutex:lock-"},
 }
 
 // matches reports whether a name is that of a lock. An excluded lock takes its companions along.

@@ -71,6 +71,7 @@ func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 	defer tasks.Wait()
 	tasks.Go(func() { m.watchPeers(ctx, log) })
 	tasks.Go(func() { m.watchBackend(ctx, log) })
+	tasks.Go(func() { m.watchOldProxy(ctx, log) })
 	var last [2]Hazard
 	for ; ctx.Err() == nil; dial.Pause(ctx, lease) {
 		patterns, backend := m.Hazards()

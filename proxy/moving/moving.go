@@ -22,6 +22,8 @@
 //   - On the way each lock is looked for on the side where they were taken before, and if it
 //     is there the command is run there, by WATCH and MULTI: only while it is there.
 //   - The way ends when no lock is left behind, which an operator has looked at.
+//
+// [Moves.Carry] uses the same phases and leases, but moves the keys; see package carry.
 package moving
 
 import (
@@ -34,6 +36,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
 )
@@ -72,6 +75,7 @@ type Moves struct {
 	mu          sync.Mutex // held to change the term
 	peers       atomic.Pointer[peers]
 	findings    *findings
+	coordinator *coordinator // nil if keys cannot be carried
 }
 
 // New returns what masters say. redis is nil where there is no other.
@@ -95,6 +99,9 @@ func (m *Moves) Present() *Term {
 	if t == nil || phase > t.Phase {
 		if t = (&Term{Phase: phase, from: now}); t.isOnWay() {
 			t.from += settles
+		}
+		if m.coordinator != nil {
+			m.coordinator.Enter(phase)
 		}
 	}
 	t.until.Store(max(t.until.Load(), int64(at+lease)))
@@ -172,15 +179,15 @@ func (m *Moves) Await(ctx context.Context, patience time.Duration) (*Term, error
 
 // Move is REDLOCK MOVE: it goes on with the way to a place as far as that can be done now.
 func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error) {
-	if m == nil || m.Redis == nil {
-		return nil, errors.New("no data backend is configured: start all proxies with --data and --lock-keys")
-	}
-	if !m.Redis.AtLeast(6, 0, 9) {
-		return nil, fmt.Errorf("%s runs Redis %s, whose WATCH ignores expiry; migration requires 6.0.9 or later", m.Redis.Address(), m.Redis.Version())
+	if err := m.checkBackend(); err != nil {
+		return nil, err
 	}
 	t, err := m.Await(ctx, Patience)
 	if err != nil {
 		return nil, err
+	}
+	if m.coordinator.cancelUnless(to); carry.In(t.Phase) { // a key may be on both sides, so waiting is no longer safe
+		return m.Carry(ctx, to, false)
 	}
 	if t.Place() == to {
 		return []string{"Locks are " + m.names(to) + " already."}, nil
@@ -189,7 +196,13 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	if err != nil {
 		return nil, err
 	}
+	if err := m.checkWaiting(ctx, t, to, routings); err != nil {
+		return nil, err
+	}
 	way := t.Next(to) - 1
+	if carry.In(way) {
+		way = way.Next(way.Place())
+	}
 	if way != t.Phase {
 		if err := m.begin(ctx, way); err != nil {
 			return nil, err
@@ -199,9 +212,9 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	case err != nil:
 		return nil, err
 	case left != "" && way != t.Phase:
-		return []string{fmt.Sprintf("New locks are acquired %s. Not yet migrated: %s. Repeat this command after they are released or expire.", m.names(to), left)}, nil
+		return []string{fmt.Sprintf("New locks are acquired %s. Not yet migrated: %s. Repeat this command after they are released or expire. %s.", m.names(to), left, carryAdvice(to))}, nil
 	case left != "":
-		return nil, fmt.Errorf("new locks are acquired %s, but some have not migrated: %s. Wait until they are released or expire", m.names(to), left)
+		return nil, fmt.Errorf("new locks are acquired %s, but some have not migrated: %s. Wait until they are released or expire. %s", m.names(to), left, carryAdvice(to))
 	}
 	if err := m.begin(ctx, way+1); err != nil {
 		return nil, err
@@ -209,8 +222,21 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 	return []string{"Locks are " + m.names(to) + "."}, nil
 }
 
+func (m *Moves) checkBackend() error {
+	if m == nil || m.Redis == nil {
+		return errors.New("no data backend is configured: start all proxies with --data and --lock-keys")
+	}
+	if !m.Redis.AtLeast(6, 0, 9) {
+		return fmt.Errorf("%s runs Redis %s, whose WATCH ignores expiry; migration requires 6.0.9 or later", m.Redis.Address(), m.Redis.Version())
+	}
+	return nil
+}
+
 // begin begins a phase, and waits until locks are served by it.
 func (m *Moves) begin(ctx context.Context, phase membership.Phase) error {
+	if ctx.Err() != nil {
+		return carry.ErrPhaseEnded
+	}
 	if err := m.locks.Begin(phase); err != nil {
 		return err
 	}
@@ -222,7 +248,7 @@ func (m *Moves) begin(ctx context.Context, phase membership.Phase) error {
 		case t.Phase == phase:
 			return nil
 		case t.Phase > phase:
-			return errors.New("another REDLOCK MOVE changed the migration phase; see REDLOCK STATUS")
+			return carry.ErrPhaseEnded
 		}
 		m.again.Store(0)
 	}
@@ -277,5 +303,5 @@ func (m *Moves) State() (line string, up bool) {
 	case t.Place() == membership.ToData:
 		line += " Locks are migrating to the data backend; REDLOCK MOVE DATA shows what remains."
 	}
-	return line, up
+	return line + m.coordinator.progress(), up
 }

@@ -1,15 +1,19 @@
 package moving
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/inquiry"
+	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
 )
@@ -26,6 +30,7 @@ const (
 type introduction struct {
 	ID       string
 	Question bool
+	Carry    *readiness `json:",omitempty"` // nil from release 0.4.0
 	data.Routing
 }
 
@@ -33,62 +38,104 @@ func (i introduction) Header() (id string, isQuestion bool) { return i.ID, i.Que
 
 // peers knows the routings of the other proxies that have a data backend.
 type peers struct {
-	redis   *data.Redis
-	channel *inquiry.Channel[introduction]
+	redis       *data.Redis
+	coordinator *coordinator
+	channel     *inquiry.Channel[introduction]
 
-	mu    sync.Mutex
-	heard map[string]data.Routing // since all proxies last answered; they stand in for a silent one
+	mu       sync.Mutex
+	heard    map[string]data.Routing // since all proxies last answered; they stand in for a silent one
+	oldHeard time.Time               // when a proxy that cannot carry was last heard
 }
 
 // Join makes this proxy known to the others on the bus. Until then, [Moves.Move] assumes that all
 // proxies route alike.
 func (m *Moves) Join(bus *pubsub.Bus) {
-	p := &peers{redis: m.Redis, heard: map[string]data.Routing{}}
+	p := &peers{redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
-		p.note(false, question)
+		p.note(time.Time{}, question)
 		return p.introduce(question.ID, false)
 	})
 	m.peers.Store(p)
-	go func() { _, _ = p.ask() }() // Move asks again
+	go func() { _, _, _ = p.ask() }() // Move asks again
 }
 
 func (p *peers) introduce(id string, question bool) introduction {
 	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
-	return introduction{ID: id, Question: question, Routing: p.redis.Routing()}
+	return introduction{ID: id, Question: question, Carry: p.coordinator.readiness(), Routing: p.redis.Routing()}
 }
 
-// ask returns the routings of the other proxies. A nil p has none.
-func (p *peers) ask() ([]data.Routing, error) {
+// ask returns the answers of the other proxies, and whether all have answered. A nil p has none.
+func (p *peers) ask() (answers []introduction, complete bool, err error) {
 	if p == nil {
-		return nil, nil
+		return nil, true, nil
 	}
-	answers, complete, err := p.channel.Ask(p.introduce(rand.Text(), true), answersAwaited)
+	asked := time.Now()
+	answers, complete, err = p.channel.Ask(p.introduce(rand.Text(), true), answersAwaited)
 	if err != nil {
-		return nil, fmt.Errorf("cannot ask the other proxies for their data backends: %w", err)
+		return nil, false, fmt.Errorf("cannot ask the other proxies for their data backends: %w", err)
 	}
-	return p.note(complete, answers...), nil
+	if !complete {
+		asked = time.Time{}
+	}
+	p.note(asked, answers...)
+	return answers, complete, nil
 }
 
-// note adds routings, or replaces all if these are complete. It returns those that it knows.
-func (p *peers) note(complete bool, from ...introduction) []data.Routing {
+// note adds introductions. Unless completeAt is zero, they are those of all proxies at that time.
+func (p *peers) note(completeAt time.Time, from ...introduction) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if complete {
+	if !completeAt.IsZero() {
 		clear(p.heard)
+	}
+	if completeAt.After(p.oldHeard) {
+		p.oldHeard = time.Time{}
 	}
 	for _, i := range from {
 		if len(p.heard) < maxRoutings {
 			p.heard[fmt.Sprintf("%q", i.Routing)] = i.Routing
 		}
+		if i.Carry == nil {
+			p.oldHeard = time.Now()
+		}
 	}
+	if p.coordinator != nil {
+		p.coordinator.OldProxy.Store(!p.oldHeard.IsZero())
+	}
+}
+
+// known returns the routings of the other proxies.
+func (p *peers) known() []data.Routing {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	return slices.Collect(maps.Values(p.heard))
+}
+
+// watchOldProxy notices when a proxy that has stopped a carry is gone.
+func (m *Moves) watchOldProxy(ctx context.Context, log *slog.Logger) {
+	for stopped := false; ctx.Err() == nil && m.coordinator != nil; dial.Pause(ctx, lease/4) {
+		before := stopped
+		if stopped = false; !m.coordinator.OldProxy.Load() {
+			continue
+		}
+		if t := m.Present(); t != nil && carry.In(t.Phase) {
+			_, _, _ = m.peers.Load().ask() // without an answer, the proxy still counts
+			stopped = m.coordinator.OldProxy.Load()
+		}
+		if stopped && !before {
+			log.Error("stopped carrying keys; a lock can have two holders", "error", carry.ErrOldProxy)
+		}
+	}
 }
 
 // routings returns those of all proxies, or the reason why their locks cannot move to a place.
 func (m *Moves) routings(to membership.Phase) ([]data.Routing, error) {
-	all, err := m.peers.Load().ask()
-	own := m.Routing()
-	all = append(all, own)
+	p, own := m.peers.Load(), m.Routing()
+	_, _, err := p.ask()
+	all := append(p.known(), own)
 	digests := map[string]string{} // by application
 	for _, r := range all {
 		if !r.SharesBackend(own) {

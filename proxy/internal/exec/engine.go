@@ -11,6 +11,7 @@ import (
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/timing"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
@@ -36,13 +37,14 @@ type Quorum interface {
 	Fence(key, token []byte, taken bool, done func(number int64, err error))
 }
 
-// Config is what an [Engine] needs. Moves may be nil, and Register if there are only string locks.
+// Config is what an [Engine] needs. Moves and Carrier may be nil, and Register if there are only string locks.
 type Config struct {
 	Quorum   func(db int) (Quorum, error)
 	Register func(db int) (*register.Register, error)
 	Bus      *pubsub.Bus
 	Queue    *Queue
 	Moves    *moving.Moves
+	Carrier  *carry.Carrier
 	Journal  *status.Journal
 
 	Times        timing.Intervals

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
@@ -86,7 +87,7 @@ func (j *job) continueLease(out *redlock.Outcome) {
 	case out.Applied:
 		if l.safe = l.sent + 2*l.ttl/3; first {
 			l.counted.Store(true)
-			j.engine.Journal.Keeps(1)
+			j.engine.countKeeps(1)
 		}
 		j.renewAt((l.sent + l.ttl/3).Truncate(renewalTick))
 	case first && out.Err != nil:
@@ -99,7 +100,7 @@ func (j *job) continueLease(out *redlock.Outcome) {
 		j.slot.Fail(errNotHeld)
 	case out.Err != nil:
 		j.renewAt(j.q.Now() + min(l.ttl/30, maxRetryPause))
-	case out.Case == redlock.CaseAbsent:
+	case out.Case == redlock.CaseAbsent && !j.mayHaveMoved():
 		j.finishKeep(keepReleased)
 	default:
 		j.finishKeep(keepLost)
@@ -141,6 +142,21 @@ func (j *job) finishKeep(reply string) {
 
 func (j *job) endLease() {
 	if j.lease != nil && j.lease.counted.Swap(false) {
-		j.engine.Journal.Keeps(-1)
+		j.engine.countKeeps(-1)
 	}
+}
+
+func (e *Engine) countKeeps(delta int) {
+	if e.Journal.Keeps(delta); e.Carrier != nil {
+		e.Carrier.Keeps.Add(int64(delta))
+	}
+}
+
+// mayHaveMoved reports whether the lock may have been carried to the data backend.
+func (j *job) mayHaveMoved() bool {
+	if j.slot.Term == nil {
+		return false
+	}
+	now := j.engine.Moves.Present()
+	return now == nil || j.engine.Moves.IsOver(now) || carry.Between(j.slot.Term.Phase, now.Phase)
 }

@@ -13,7 +13,7 @@ import (
 // their number precedes them.
 const maxFiltered = 16 << 20
 
-const errListingTooLarge = "ERR redlock-proxy: the reply exceeds 16 MiB of keys, the limit on the Cluster port; use SCAN with a small COUNT"
+const errListingTooLarge = "ERR redlock-proxy: the reply exceeds 16 MiB of keys, the limit on the Cluster port and during a migration; use SCAN with a small COUNT"
 
 // sendListing forwards KEYS, SCAN or DBSIZE. On the Cluster port, it limits the reply to
 // this proxy's slots.
@@ -29,7 +29,7 @@ func (c *Conn) sendListing(slot *pipeline.Slot, command []byte, args [][]byte, t
 			to = &keyFilter{Receiver: to, keep: own.Has}
 		}
 	}
-	c.send(slot, command, to)
+	c.send(slot, command, c.hideReceipts(args, to))
 }
 
 func isListing(args [][]byte) bool { return is(args, "keys") || is(args, "scan") || is(args, "dbsize") }

@@ -19,6 +19,7 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
@@ -30,8 +31,10 @@ type Config struct {
 	Context        context.Context // ends when the server shuts down
 	Redis          *data.Redis
 	Moves          *moving.Moves
+	Carrier        *carry.Carrier
 	Admin          *admin.Commands
 	PhaseWait      func() time.Duration       // how long a command waits for the first migration phase
+	ExpectsQuorum  func() bool                // a majority of the masters is not known to be down
 	AllowFlush     bool                       // FLUSHDB and FLUSHALL also delete the locks
 	Receivers      func(channel string) int64 // counts this proxy's subscribers
 	ShardReceivers func(channel string) int
@@ -60,7 +63,7 @@ type Owner interface {
 }
 
 // Conn forwards the commands of one client. Only the reader may call its methods, except
-// for Close and CloseWrite.
+// for Close, CloseWrite and DropIfStranded.
 type Conn struct {
 	cfg    *Config
 	owner  Owner
@@ -72,7 +75,7 @@ type Conn struct {
 	route
 	lastSide data.Side    // of the last command with keys
 	watched  []byte       // a key that is watched on the data backend, or nil
-	txTerm   *moving.Term // of the locks in the transaction
+	txTerm   *moving.Term // of the first lock in the transaction
 	txRights *acl.Rights  // the user's at MULTI
 	txDB     *int         // the last database that the remote transaction selects, or nil
 
@@ -89,6 +92,7 @@ type Conn struct {
 	inFlight  int                          // commands since the pipeline was last empty
 	backendID *backendID
 	blockers  blockers
+	blockedIn atomic.Pointer[moving.Term] // of the last command, if it may block on a lock key
 }
 
 // Init prepares a zero Conn for use.
@@ -114,7 +118,12 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	if c.script != nil && c.errText == "" {
 		c.noteScriptCall(cmd.Args)
 	}
+	c.noteTerm(cmd.Args)
 	switch {
+	case c.mode == abortMoved:
+		c.serveMoved(slot)
+	case c.mode == deleteStuck:
+		c.serveStuck(slot, cmd.Args)
 	case c.mode == splitKeys && c.errText == "":
 		c.serveSplit(slot, cmd)
 	case c.migrating && c.serveUnmigrated(slot, cmd.Args):
@@ -152,7 +161,7 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.sendPublish(slot, cmd, c.cfg.Receivers(string(cmd.Args[1])))
 	case is(cmd.Args, "spublish") && len(cmd.Args) == 3:
 		c.sendPublish(slot, cmd, int64(c.cfg.ShardReceivers(string(cmd.Args[1]))))
-	case c.client.Cluster != nil && isListing(cmd.Args):
+	case isListing(cmd.Args):
 		c.sendListing(slot, cmd.Raw, cmd.Args, slot)
 	case c.mayBlock(cmd.Args):
 		c.sendBlocking(slot, cmd)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
@@ -27,11 +28,11 @@ const (
 // applyPhase adjusts the route of a lock command to the migration phase.
 func (c *Conn) applyPhase(args [][]byte) {
 	switch {
-	case c.side != data.Own || c.txTerm == nil:
-	case is(args, "exec"):
-		c.term, c.txTerm = c.txTerm, nil
-	case is(args, "multi") && !c.transactional(args) && !c.locks.Watching():
-		c.txTerm = nil // left by a discarded transaction
+	case c.txTerm == nil:
+	case !c.queueing() && c.watched == nil && !c.locks.Watching():
+		c.txTerm = nil
+	case c.queueing() && is(args, "exec"):
+		c.routeExec()
 	}
 	if c.side != data.Locks || c.errText != "" {
 		return
@@ -39,29 +40,52 @@ func (c *Conn) applyPhase(args [][]byte) {
 	if c.term, c.errText = c.awaitTerm(); c.term == nil {
 		return
 	}
-	if c.transactional(args) {
-		c.txTerm = c.term
-	}
+	c.noteOpaque(args)
 	switch {
+	case c.txTerm != nil && (c.queueing() || is(args, "watch")) && c.txMoved():
+		c.side = homeOf(c.txTerm)
 	case c.term.Place() == membership.OnMasters:
 	case is(args, "redlock"):
 		c.errText = errElsewhere
 	case c.term.Place() == membership.OnData:
 		c.side = data.Data
+	case carry.In(c.term.Phase):
+		c.fetch(args)
 	default:
 		c.migrating = true
+	}
+}
+
+// noteTerm records the term in which a transaction or a blocking command begins.
+func (c *Conn) noteTerm(args [][]byte) {
+	if c.term != nil && c.txTerm == nil && (c.queueing() || is(args, "watch")) {
+		c.txTerm = c.term
+	}
+	if c.term != nil && commands.Blocks(args[0]) {
+		c.blockedIn.Store(c.term)
+	} else if c.blockedIn.Load() != nil {
+		c.blockedIn.Store(nil)
 	}
 }
 
 // awaitTerm returns a term in which locks are served.
 func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
 	last, timeout := c.cfg.Moves.Present(), moving.Patience
-	if last == nil {
-		timeout = c.cfg.PhaseWait()
-	} else if last.Place() == membership.OnMasters || c.cfg.Moves.Serves(last) {
+	if last != nil && c.cfg.Moves.Serves(last) {
 		return last, ""
 	}
-	c.pipe.AwaitEmpty()
+	if last != nil && last.Place() == membership.OnMasters {
+		// After a pause of this proxy, the command could recreate a key that was carried away.
+		// Without a quorum it goes on, to get the masters' error.
+		if c.pipe.Commit(); !c.cfg.ExpectsQuorum() {
+			return last, ""
+		}
+	} else {
+		c.pipe.AwaitEmpty()
+	}
+	if last == nil {
+		timeout = c.cfg.PhaseWait()
+	}
 	term, err := c.cfg.Moves.Await(c.cfg.Context, timeout)
 	switch {
 	case err == nil:

@@ -33,6 +33,8 @@ const (
 	flushBoth        // FLUSHDB or FLUSHALL
 	selectData       // SELECT, as the data backend allows
 	shardTopics      // SSUBSCRIBE or SUNSUBSCRIBE
+	deleteStuck      // DEL of a key that cannot be carried
+	abortMoved       // EXEC of a transaction whose keys may have moved
 )
 
 // Route decides where a command goes, before its slot is appended. It waits for earlier
@@ -42,6 +44,8 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 	c.route = route{}
 	c.side, c.errText = c.cfg.Redis.SideOf(args)
 	switch {
+	case c.side == data.Data && namesReceipt(args):
+		c.errText = errReceipt
 	case isScriptCall(args) && len(c.cfg.Redis.LockKeys()) > 0:
 		c.refineScript(args)
 	case c.side == data.Locks:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/prefetch"
+	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/resp"
@@ -76,7 +77,8 @@ func (p *Pipeline) writeBlocking() {
 
 // writeConfirmed waits until the term of the next reply is confirmed, then continues with write.
 func (p *Pipeline) writeConfirmed(term *moving.Term) {
-	if !p.cfg.Moves.Confirm(term) {
+	m := p.cfg.Moves
+	if current := m.Present() == term; !m.Confirm(term) && (!current || m.Present() == term) { // claim judges a new term
 		p.CutOff(status.CutMigration)
 	}
 	p.write(allBatches)
@@ -138,13 +140,13 @@ func (p *Pipeline) takeSlots() {
 
 // claim copies replies to the output buffer. The first failed claim ends the batch. If the
 // reply's term was over, claim returns that term.
-func (p *Pipeline) claim() (lapsed *moving.Term) {
+func (p *Pipeline) claim() *moving.Term {
 	for i, s := range p.batch {
 		if i+1 < len(p.batch) && p.batch[i+1].job != nil {
 			p.batch[i+1].job.Prefetch()
 		}
-		if s.outlivedTerm() {
-			if lapsed = s.Term; lapsed == nil {
+		if lapsed, outlived := s.outlivedTerm(); outlived {
+			if lapsed == nil {
 				p.CutOff(status.CutMigration)
 			}
 			p.putBack(p.batch[i:])
@@ -184,20 +186,25 @@ func (p *Pipeline) noteError(s *Slot) {
 	}
 }
 
-// outlivedTerm reports whether the reply must be withheld because locks may have migrated.
-// Errors and reads from the masters are always safe to deliver.
-func (s *Slot) outlivedTerm() bool {
+// outlivedTerm reports whether the reply must be withheld because locks may have migrated, and
+// returns the term whose confirmation would release it. Errors are always safe to deliver.
+func (s *Slot) outlivedTerm() (*moving.Term, bool) {
 	m := s.p.cfg.Moves
-	switch {
-	case m == nil || bytes.HasPrefix(s.Reply, []byte("-")) || s.job != nil && !s.job.Changed():
-		return false
-	case s.Term != nil:
-		return m.IsOver(s.Term)
-	case s.job != nil && m.Redis == nil:
-		m.Present()
-		return m.AreElsewhere()
+	if m == nil || bytes.HasPrefix(s.Reply, []byte("-")) || s.Term != nil && !m.IsOver(s.Term) {
+		return nil, false
 	}
-	return false
+	read := s.job != nil && !s.job.Changed()
+	if s.Term == nil {
+		return nil, s.job != nil && !read && m.Redis == nil && m.Present() != nil && m.AreElsewhere()
+	}
+	switch now := m.Present(); {
+	case read && (now == nil || s.Renews):
+		return nil, false
+	case read && !carry.Between(s.Term.Phase, now.Phase), // its keys are still on the masters
+		carry.In(s.Term.Phase) && now.Phase == s.Term.Phase+1: // it ran on the target
+		return now, m.IsOver(now)
+	}
+	return s.Term, true
 }
 
 // putBack leaves unclaimed slots for a later batch.

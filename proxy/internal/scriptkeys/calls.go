@@ -95,6 +95,10 @@ func (a *analyzer) command(args []value) {
 	if a.dryRun || len(args) == 0 {
 		return
 	}
+	if name := single(args[0]); name.source == fromArgv && len(a.named) < maxParts {
+		a.named = append(a.named, name)
+		return
+	}
 	words, templates := make([][]byte, len(args)), map[string]template{}
 	for i, arg := range args {
 		t, word := templateOf(arg), Unknown+strconv.Itoa(i)

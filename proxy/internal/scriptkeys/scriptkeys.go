@@ -37,7 +37,8 @@ type Script struct {
 	Literals []string // the string constants
 
 	uses     []use
-	complete bool // uses covers every command that the script can run
+	complete bool   // uses covers every command that the script can run, except for named
+	named    []part // the arguments that name a command
 }
 
 // use is a key that the script may use if all guards hold.
@@ -107,11 +108,32 @@ func (s *Script) Derives() bool {
 }
 
 // OnlyDeclared reports whether the script is known to use only elements of KEYS.
-func (s *Script) OnlyDeclared() bool { return s.complete && !s.Derives() }
+func (s *Script) OnlyDeclared() bool { return s.complete && s.named == nil && !s.Derives() }
 
 // EachKey visits the keys that one call may use, and reports whether those are all. A key
 // is valid only during its visit, and may contain [Unknown]. Keys are built in buf if they fit.
 func (s *Script) EachKey(buf []byte, keys, argv [][]byte, visit func(key []byte)) (complete bool) {
+	return s.eachUse(buf, keys, argv, visit) && s.complete && s.named == nil
+}
+
+// Reach is EachKey, but reports whether the call is not [Script.Opaque].
+func (s *Script) Reach(keys, argv [][]byte, visit func(key []byte)) bool {
+	return !s.Opaque(argv) && s.eachUse(nil, keys, argv, visit)
+}
+
+// Opaque reports whether a call may use a key of which not even a prefix is known. Redisson
+// passes the name of its PUBLISH command as an argument.
+func (s *Script) Opaque(argv [][]byte) bool {
+	c := call{argv: argv}
+	return !s.complete || slices.ContainsFunc(s.uses, func(u use) bool { return u.key[0].source == unknown }) ||
+		slices.ContainsFunc(s.named, func(p part) bool {
+			name, _ := c.argument(p)
+			return !bytes.EqualFold(name, []byte("publish")) && !bytes.EqualFold(name, []byte("spublish"))
+		})
+}
+
+// eachUse reports false if the keys are too long to visit them all.
+func (s *Script) eachUse(buf []byte, keys, argv [][]byte, visit func(key []byte)) bool {
 	c, expanded := call{keys: keys, argv: argv}, 0
 	key := buf
 	for _, u := range s.uses {
@@ -133,7 +155,7 @@ func (s *Script) EachKey(buf []byte, keys, argv [][]byte, visit func(key []byte)
 			}
 		}
 	}
-	return s.complete
+	return true
 }
 
 // call holds the arguments of one call.

@@ -1,0 +1,176 @@
+package carry
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"redlock-proxy/internal/receipt"
+	"redlock-proxy/redlock/dial"
+)
+
+const (
+	batchSize = 250
+	ttlMargin = 100 // milliseconds; PTTL on the masters leaves out the padding
+
+	absent  = "none"
+	deleted = "deleted" // makes the write delete the target's key
+	differs = "differs" // a reason in step.lua
+)
+
+// ErrOldProxy says why nothing is carried while [Carrier.OldProxy] is set.
+var ErrOldProxy = errors.New("a proxy of release 0.4.0 is running; upgrade or stop it")
+
+// StuckError describes a key that no further attempt can carry.
+type StuckError struct {
+	DB          int
+	Key, Reason string
+}
+
+func (e *StuckError) Error() string {
+	reason := e.Reason
+	if reason == differs {
+		reason = "is on both sides"
+	}
+	return fmt.Sprintf("%.64q in database %d %s", e.Key, e.DB, reason)
+}
+
+// parcel is one key during an attempt.
+type parcel struct {
+	key, kind string
+	items     []string // as the command that stores them takes them
+	ttl       int64    // milliseconds when it was read, or -1
+	reply     dial.Reply
+}
+
+func parcelsOf(keys []string) []*parcel {
+	parcels := make([]*parcel, len(keys))
+	for i, key := range keys {
+		parcels[i] = &parcel{key: key}
+	}
+	return parcels
+}
+
+// outcome is what became of some keys. Unless err is set, all but the stuck ones are on the target.
+type outcome struct {
+	moved int
+	stuck []*StuckError
+	err   error
+}
+
+// sift records the parcels whose last step failed, and returns the others.
+func (o *outcome) sift(db int, parcels []*parcel) []*parcel {
+	return slices.DeleteFunc(parcels, func(p *parcel) bool {
+		switch code, reason, _ := strings.Cut(p.reply.Text, " "); {
+		case !p.reply.IsError():
+			return false
+		case code == "STUCK":
+			o.stuck = append(o.stuck, &StuckError{db, p.key, reason})
+		case code == "OOM", code == "WRONGTYPE", code == "CROSSSLOT", code == "ERR" && strings.HasPrefix(reason, "redlock-proxy: this script"):
+			o.stuck = append(o.stuck, &StuckError{db, p.key, fmt.Sprintf("is refused (%.160s)", p.reply.Text)})
+		case o.err == nil:
+			o.err = fmt.Errorf("%.64q: %s", p.key, p.reply.Text)
+		}
+		return true
+	})
+}
+
+func (o *outcome) failure() error {
+	if len(o.stuck) > 0 {
+		return o.stuck[0]
+	}
+	return o.err
+}
+
+// carry makes one attempt for a batch of keys.
+func (t *Transfer) carry(db int, keys []string) (o outcome) {
+	o.err = t.attempt(db, func(l *link) error {
+		pending, err := l.pending(keys)
+		if err != nil {
+			return err
+		}
+		return l.deliver(l.read(pending, &o), &o)
+	})
+	return o
+}
+
+func exists(key string) []string { return []string{"EXISTS", key} }
+
+func hasMark(key string) []string { return []string{"HEXISTS", receipt.Of(key), "mark"} }
+
+// pending returns the keys that must be carried. A key is marked before it can vanish in
+// transit, so the mark is read second.
+func (l *link) pending(keys []string) ([]string, error) {
+	present, rest, err := partition(l.source, keys, exists)
+	if err != nil {
+		return nil, err
+	}
+	marked, rest, err := partition(l.source, rest, func(key string) []string { return exists(receipt.Of(key)) })
+	if err != nil || l.t.toMasters {
+		return append(present, marked...), err
+	}
+	turned, _, err := partition(l.backend, rest, hasMark)
+	return slices.Concat(present, marked, turned), err
+}
+
+func receiptLife() string { return strconv.FormatInt(receiptTTL.Milliseconds(), 10) }
+
+func (l *link) read(keys []string, o *outcome) []*parcel {
+	parcels := parcelsOf(keys)
+	run(l.source, parcels, func(*parcel) []string { return []string{"read", receiptLife()} })
+	parcels = o.sift(l.db, parcels)
+	for _, p := range parcels {
+		fields := p.reply.Elements()
+		if p.kind, p.ttl = fields[0].Text, fields[1].Int(); p.ttl < -1 {
+			p.kind = absent
+		}
+		for _, element := range fields[2].Elements() {
+			p.items = append(p.items, element.Text)
+		}
+		if p.kind == "zset" {
+			slices.Reverse(p.items) // ZADD takes the score first
+		}
+	}
+	return parcels
+}
+
+// deliver writes parcels that were just read, and deletes them on the source.
+func (l *link) deliver(parcels []*parcel, o *outcome) error {
+	if len(parcels) > 0 && l.t.OldProxy.Load() {
+		return ErrOldProxy
+	}
+	read, phase := time.Now(), strconv.FormatUint(uint64(l.t.phase), 10)
+	err := l.leased(l.target, "write", parcels, func(p *parcel) []string {
+		ttl := p.ttl
+		if ttl >= 0 {
+			ttl = max(ttl+ttlMargin-time.Since(read).Milliseconds(), 1)
+		}
+		return append([]string{receiptLife(), phase, p.kind, strconv.FormatInt(ttl, 10)}, p.items...)
+	})
+	if err != nil {
+		return err
+	}
+	parcels = o.sift(l.db, parcels)
+	for _, p := range parcels {
+		if p.kind != absent && (p.kind != deleted || p.reply.Int() == 1) {
+			o.moved++
+		}
+	}
+	err = l.leased(l.source, "delete", parcels, noArgs)
+	o.sift(l.db, parcels)
+	return cmp.Or(err, o.err)
+}
+
+func noArgs(*parcel) []string { return nil }
+
+// Delete deletes a stuck key on both sides. It reports false if another attempt came first,
+// so that the target decides.
+func (t *Transfer) Delete(db int, key string) (bool, error) {
+	var o outcome
+	o.err = t.attempt(db, func(l *link) error { return l.deliver([]*parcel{{key: key, kind: deleted}}, &o) })
+	return o.moved > 0, o.failure()
+}

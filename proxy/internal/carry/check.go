@@ -1,0 +1,232 @@
+package carry
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"redlock-proxy/internal/receipt"
+	"redlock-proxy/redlock/membership"
+	"redlock-proxy/resp/keyspace"
+)
+
+// A key that cannot be carried is unusable in a carrying phase, so the checks in this file
+// precede that phase.
+
+const (
+	// A group holds 1 MiB, including its receipts. One that moves to the masters must also have
+	// room to grow.
+	maxArriving = 512 << 10
+	maxLeaving  = 900 << 10
+	keyOverhead = 300 // bytes of a key and its receipt, without the name and the value
+
+	// maxAwaited is how many keys a script with unknown key names may have to wait for.
+	maxAwaited = 1000
+)
+
+// Check is a look at both sides before a migration.
+type Check struct {
+	t     *Transfer
+	order Order
+	keys  map[int][]string // the source's lock keys, by database
+	other *StuckError      // a key on the masters that is no lock key
+}
+
+// Check lists the keys that would move to a place. The result is usable until ctx or the phase ends.
+func (c *Carrier) Check(ctx context.Context, phase, to membership.Phase, order Order) (*Check, error) {
+	k := &Check{t: c.start(ctx, phase, to == membership.OnMasters), order: order, keys: map[int][]string{}}
+	databases, err := k.t.databases()
+	if err != nil {
+		return nil, err
+	}
+	for _, db := range databases {
+		order.Progress(fmt.Sprintf("listing the keys of database %d", db))
+		keys, unrouted, err := k.t.list(db, routed(order.Routings))
+		if err != nil {
+			return nil, err
+		}
+		if len(keys) > 0 {
+			k.keys[db] = keys
+		}
+		if unrouted != "" {
+			k.other = &StuckError{db, unrouted, isUnrouted}
+		}
+	}
+	return k, nil
+}
+
+// FencingCounter returns a key in which a known library counts fencing tokens, or "". It never
+// expires, and the library's locks fail while they are on the other side.
+func (k *Check) FencingCounter() string {
+	for _, keys := range k.keys {
+		for _, key := range keys {
+			if key == "@simple-redis-mutex:fencing-tokens" || strings.HasPrefix(key, "redisson_lock_token:") {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
+// DropLateWrites deletes the masters' copies of the backend's keys while all locks are on the
+// backend. A command that outlived its phase has written them, and no client was told. A
+// migration would take them for the real values.
+func (k *Check) DropLateWrites() error {
+	if k.t.phase.Place() != membership.OnData || !Between(0, k.t.phase) {
+		return nil
+	}
+	return k.eachBatch(func(l *link, keys []string) error {
+		copies, _, err := partition(l.masters, keys, exists)
+		if err != nil {
+			return err
+		}
+		var o outcome
+		parcels := parcelsOf(copies)
+		err = l.leased(l.masters, "delete", parcels, noArgs)
+		o.sift(l.db, parcels)
+		return cmp.Or(err, o.failure())
+	})
+}
+
+func (k *Check) eachBatch(f func(l *link, keys []string) error) error {
+	for db := range membership.MaxDatabases {
+		done := 0
+		for batch := range slices.Chunk(k.keys[db], batchSize) {
+			k.order.Progress(fmt.Sprintf("checked %d of %d keys of database %d", done, len(k.keys[db]), db))
+			if err := k.t.attempt(db, func(l *link) error { return f(l, batch) }); err != nil {
+				return err
+			}
+			done += len(batch)
+		}
+	}
+	return nil
+}
+
+// Obstacle says why the keys cannot be carried, and what to do. It returns nil if they can.
+func (k *Check) Obstacle() error {
+	err := k.checkDatabases()
+	if err == nil {
+		err = k.t.attempt(0, (*link).probeBackend)
+	}
+	if sizes := map[item]int64{}; err == nil {
+		err = k.eachBatch(func(l *link, keys []string) error { return cmp.Or(l.measure(keys, sizes), l.findTwin(keys)) })
+	}
+	if stuck, ok := errors.AsType[*StuckError](err); ok {
+		return fmt.Errorf("%w. %s", stuck, k.t.remedy(stuck))
+	}
+	return err
+}
+
+func (k *Check) checkDatabases() error {
+	unified := k.t.cfg.Unified(0)
+	for db, keys := range k.keys {
+		if db >= membership.MaxDatabases {
+			return &StuckError{db, keys[0], "is outside the masters' databases"}
+		}
+		unified = unified && k.t.cfg.Unified(db)
+	}
+	switch {
+	case !unified:
+		return errors.New("the masters have record format 3. Run REDLOCK UPGRADE first")
+	case k.other != nil:
+		return k.other
+	}
+	return nil
+}
+
+// probeBackend runs every step on every type, because the backend may deny any command.
+func (l *link) probeBackend() error {
+	key := receipt.Prefix + rand.Text()
+	for kind, items := range map[string][]string{"string": {"1"}, "list": {"1"}, "set": {"1"}, "hash": {"1", "1"}, "zset": {"1", "1"}} {
+		write := func(phase, ttl string) []string {
+			return append([]string{"write", "", receiptLife(), phase, kind, ttl}, items...)
+		}
+		for _, args := range [][]string{write("1", receiptLife()), {"read", receiptLife()}, write("2", "-1"), {"delete", ""}} {
+			var o outcome
+			probes := parcelsOf([]string{key, key}) // for EVAL and EVALSHA
+			run(l.backend, probes, func(*parcel) []string { return args })
+			if o.sift(l.db, probes); o.failure() != nil {
+				return fmt.Errorf("the data backend refuses the script that carries keys (%.200s). Let the proxy's user run scripts and write keys that begin with %q", o.failure().Error(), receipt.Prefix)
+			}
+		}
+	}
+	return nil
+}
+
+// measure adds keys to the sizes of their groups.
+func (l *link) measure(keys []string, sizes map[item]int64) error {
+	limit := int64(maxLeaving)
+	if l.t.toMasters {
+		limit = maxArriving
+	}
+	var o outcome
+	parcels := parcelsOf(keys)
+	run(l.source, parcels, func(*parcel) []string { return []string{"size"} })
+	for _, p := range o.sift(l.db, parcels) {
+		group := item{db: l.db, name: string(keyspace.Group([]byte(p.key)))}
+		if sizes[group] += p.reply.Int() + int64(keyOverhead+2*len(p.key)); sizes[group] > limit {
+			return &StuckError{l.db, p.key, fmt.Sprintf("is too large: with the other keys of its hash tag, it exceeds %d KiB", limit>>10)}
+		}
+	}
+	return o.failure()
+}
+
+// findTwin reports a key that both sides have. A key may have moved since it was listed, so the
+// source is read again.
+func (l *link) findTwin(keys []string) error {
+	twins, _, err := partition(l.target, keys, exists)
+	if err == nil {
+		twins, _, err = partition(l.source, twins, exists)
+	}
+	if len(twins) > 0 {
+		return &StuckError{l.db, twins[0], differs}
+	}
+	return err
+}
+
+// Risks returns the obstacles that an operator may accept. opaqueScript is the
+// [Carrier.OpaqueScript] of any proxy.
+func (k *Check) Risks(opaqueScript string) (risks []string) {
+	if address := k.directClient(); address != "" {
+		risks = append(risks, "the client at "+address+" uses the data backend directly, and would lose its locks. Point it at the proxies, or append FORCE if no direct client takes locks")
+	}
+	for _, keys := range k.keys {
+		if opaqueScript != "" && len(keys) > maxAwaited {
+			return append(risks, fmt.Sprintf("the script %.40s computes its key names, so its calls would wait until %d keys have moved. Append FORCE if its locks can wait that long for a renewal", opaqueScript, len(keys)))
+		}
+	}
+	return risks
+}
+
+// directClient returns the address of a client that bypasses the proxies, or "". It finds none
+// on a backend that does not name or list connections.
+func (k *Check) directClient() string {
+	const proxyName = "redlock-proxy"
+	if own, _ := k.t.askBackend("CLIENT", "GETNAME"); !k.t.toMasters || !strings.HasPrefix(own.Text, proxyName) {
+		return ""
+	}
+	list, _ := k.t.askBackend("CLIENT", "LIST", "TYPE", "normal")
+	for line := range strings.Lines(list.Text) {
+		client := map[string]string{}
+		for field := range strings.FieldsSeq(line) {
+			name, value, _ := strings.Cut(field, "=")
+			client[name] = value
+		}
+		if !strings.HasPrefix(client["name"], proxyName) && mayLock(client["cmd"]) {
+			return client["addr"]
+		}
+	}
+	return ""
+}
+
+// mayLock reports whether a client's last command is more than monitoring tools and Sentinels send.
+func mayLock(command string) bool {
+	command, _, _ = strings.Cut(command, "|")
+	return !slices.Contains([]string{
+		"", "NULL", "auth", "client", "cluster", "command", "config", "dbsize", "hello", "info", "latency", "memory", "monitor", "ping", "publish", "role", "slowlog",
+	}, command)
+}

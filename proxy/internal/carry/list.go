@@ -1,0 +1,128 @@
+package carry
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"redlock-proxy/internal/receipt"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/masters"
+)
+
+// filter selects keys.
+type filter func(key string) bool
+
+// routed selects the lock keys of any of these routings.
+func routed(routings []data.Routing) filter {
+	var matchers []func([]byte) bool
+	for _, r := range routings {
+		matchers = append(matchers, r.Matcher())
+	}
+	return func(key string) bool {
+		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
+	}
+}
+
+// databases returns those that may have keys on the source.
+func (t *Transfer) databases() (all []int, err error) {
+	if !t.toMasters {
+		return t.cfg.Databases(t.ctx)
+	}
+	info, err := t.askBackend("INFO", "keyspace")
+	for line := range strings.Lines(info.Text) {
+		var db int
+		if _, err := fmt.Sscanf(line, "db%d:", &db); err == nil {
+			all = append(all, db)
+		}
+	}
+	return all, err
+}
+
+func (t *Transfer) askBackend(command ...string) (reply dial.Reply, err error) {
+	err = t.attempt(0, func(l *link) error {
+		if reply = ask(l.backend, command)[0]; reply.IsError() {
+			return fmt.Errorf("%s: %s", command[0], reply.Text)
+		}
+		return nil
+	})
+	return reply, err
+}
+
+// list returns the source's lock keys in order. unrouted is one other key, if the source is the
+// masters.
+func (t *Transfer) list(db int, isLock filter) (keys []string, unrouted string, err error) {
+	scan := t.scanMasters
+	if t.toMasters {
+		scan = t.scanBackend
+	}
+	err = scan(db, "*", func(key string) {
+		if isLock(key) {
+			keys = append(keys, strings.Clone(key))
+		} else if !t.toMasters {
+			unrouted = key
+		}
+	})
+	slices.Sort(keys)
+	return slices.Compact(keys), unrouted, err
+}
+
+// remaining is list plus the keys that may be marked. As in [link.pending], marks are read second.
+func (t *Transfer) remaining(db int, isLock filter) (keys []string, unrouted string, err error) {
+	keys, unrouted, err = t.list(db, isLock)
+	var marked []string
+	add := func(name string) {
+		if key := receipt.Key(name); isLock(key) {
+			marked = append(marked, strings.Clone(key))
+		}
+	}
+	if err == nil {
+		err = t.scanBackend(db, receipt.Prefix+"*", add)
+	}
+	if err == nil && len(marked) > 0 {
+		err = t.attempt(db, func(l *link) (err error) {
+			marked, _, err = partition(l.backend, marked, hasMark)
+			return err
+		})
+	}
+	if err == nil && !t.toMasters {
+		err = t.scanMasters(db, receipt.Prefix+"*", add)
+	}
+	keys = append(keys, marked...)
+	slices.Sort(keys)
+	return slices.Compact(keys), unrouted, err
+}
+
+func (t *Transfer) scanMasters(db int, pattern string, visit func(key string)) error {
+	for cursor := uint64(0); ; {
+		keys, next, err := t.cfg.Masters.Scan(t.ctx, db, cursor, masters.KeyFilter{Pattern: []byte(pattern)})
+		for _, key := range keys {
+			visit(key)
+		}
+		if cursor = next; cursor == 0 || err != nil {
+			return err
+		}
+	}
+}
+
+func (t *Transfer) scanBackend(db int, pattern string, visit func(key string)) error {
+	conn, err := t.cfg.Backend.Connect(t.ctx, db, 2) // one connection, because a failover voids the cursor
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for cursor := "0"; ; {
+		reply := ask(conn, []string{"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"})[0]
+		page := reply.Elements()
+		if len(page) != 2 {
+			return fmt.Errorf("SCAN: %s", reply.Text)
+		}
+		for _, key := range page[1].Elements() {
+			visit(key.Text)
+		}
+		if cursor = page[0].Text; cursor == "0" {
+			return nil
+		}
+	}
+}

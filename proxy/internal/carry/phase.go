@@ -1,0 +1,27 @@
+package carry
+
+import "redlock-proxy/redlock/membership"
+
+// Earlier releases read only a phase's place, so two numbers in each block can mean more.
+const (
+	block     = 1 << 16
+	toData    = block/2 + membership.ToData
+	toMasters = block/4*3 + membership.ToMasters
+)
+
+// In reports whether a phase carries keys instead of waiting for them.
+func In(p membership.Phase) bool { return p%block == toData || p%block == toMasters }
+
+// Toward returns the first carrying phase from p on that leads to a place.
+func Toward(place, p membership.Phase) membership.Phase {
+	offset := toData
+	if place == membership.OnMasters {
+		offset = toMasters
+	}
+	return p + (offset+block-p%block)%block
+}
+
+// Between reports whether a carrying phase may have begun after one phase, up to a later one.
+func Between(after, until membership.Phase) bool {
+	return until >= min(Toward(membership.OnData, after+1), Toward(membership.OnMasters, after+1))
+}

@@ -1,0 +1,129 @@
+package forward
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"redlock-proxy/internal/receipt"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/scriptkeys"
+	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/status"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/keyspace"
+)
+
+// Package carry describes the rules of a carrying phase.
+
+const (
+	errNotCarried = "ERR redlock-proxy: locks are moving, and a key could not be carried: "
+	errReceipt    = "ERR keys that begin with '" + receipt.Prefix + "' belong to this proxy and are reserved; use another prefix"
+)
+
+// fetch brings the routed command's keys to the target, and routes it there.
+func (c *Conn) fetch(args [][]byte) {
+	c.side = homeOf(c.term)
+	if isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !is(args, "eval") && !is(args, "eval_ro") {
+		c.errText = errNoScript // only its text tells which keys it uses
+		return
+	}
+	keys, prefixes := c.reach(args)
+	err := c.cfg.Carrier.During(c.term.Phase).Fetch(c.client.DB, keys, prefixes, func() { c.pipe.Commit() })
+	_, stuck := errors.AsType[*carry.StuckError](err)
+	switch {
+	case stuck && len(args) == 2 && (is(args, "del") || is(args, "unlink")) && !c.queueing():
+		c.mode = deleteStuck
+	case err != nil:
+		c.errText = errNotCarried + err.Error()
+	}
+}
+
+// reach returns the lock keys that a command may use, and the prefixes of those whose names a
+// script computes.
+func (c *Conn) reach(args [][]byte) (keys, prefixes []string) {
+	add := func(key []byte) {
+		if prefix, _, partial := bytes.Cut(key, []byte(scriptkeys.Unknown)); partial {
+			prefixes = append(prefixes, string(prefix))
+		} else if c.cfg.Redis.IsLock(key) {
+			keys = append(keys, string(key))
+		}
+	}
+	named, _ := data.KeysOf(args)
+	if len(named) == 0 && !is(args, "publish") {
+		named = args[1:]
+	}
+	for _, key := range named {
+		add(key)
+	}
+	if c.script != nil {
+		n, _ := keyspace.ParseInt(args[2])
+		if !c.script.Reach(args[3:3+n], args[3+n:], add) {
+			prefixes = []string{""}
+		}
+	} else if is(args, "fcall") || is(args, "fcall_ro") {
+		prefixes = []string{""}
+	}
+	return keys, prefixes
+}
+
+// noteOpaque remembers a lock script that would have to wait for all keys in a carrying phase.
+func (c *Conn) noteOpaque(args [][]byte) {
+	if s := c.script; s != nil && !s.trustedKeys && !s.onlyMarked && c.cfg.Carrier.OpaqueScript.Load() == nil {
+		if n, _ := keyspace.ParseInt(args[2]); s.Opaque(args[3+n:]) {
+			c.cfg.Carrier.OpaqueScript.Store(&s.sha)
+		}
+	}
+}
+
+// serveStuck serves the DEL of a key that cannot be carried.
+func (c *Conn) serveStuck(slot *pipeline.Slot, args [][]byte) {
+	switch deleted, err := c.cfg.Carrier.During(c.term.Phase).Delete(c.client.DB, string(args[1])); {
+	case err != nil:
+		slot.Fail(errNotCarried + err.Error())
+	case deleted:
+		slot.Answer(resp.AppendInt(slot.Reply, 1))
+	default:
+		c.serveLockPart(slot, args)
+	}
+}
+
+// Outdated reports whether the phase has changed while the routed command waited for its keys
+// or for admission. The command must then be routed again.
+func (c *Conn) Outdated() bool {
+	if c.term == nil {
+		return false
+	}
+	now := c.cfg.Moves.Present()
+	return now != nil && now != c.term
+}
+
+// DropIfStranded disconnects a client whose blocking command began before its keys were carried.
+// No push would wake it. Any goroutine may call it.
+func (c *Conn) DropIfStranded(now *moving.Term) {
+	if began := c.blockedIn.Load(); began != nil && carry.Between(began.Phase, now.Phase) && c.pipe.State().Pending > 0 {
+		c.pipe.CutOff(status.CutMigration)
+	}
+}
+
+func namesReceipt(args [][]byte) bool {
+	if !slices.ContainsFunc(args[1:], receipt.Is) {
+		return false
+	}
+	keys, _ := data.KeysOf(args)
+	return slices.ContainsFunc(keys, receipt.Is)
+}
+
+// hideReceipts filters the backend's reply to KEYS or SCAN while it may have receipts.
+func (c *Conn) hideReceipts(args [][]byte, to data.Receiver) data.Receiver {
+	if is(args, "dbsize") || c.cfg.Moves.Present() == nil || !c.cfg.Carrier.MayHaveReceipts() {
+		return to
+	}
+	filter := &keyFilter{Receiver: to, keep: func(key []byte) bool { return !receipt.Is(key) }}
+	if is(args, "scan") {
+		filter.preamble = 3
+	}
+	return filter
+}

@@ -1,0 +1,262 @@
+package moving
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/redlock/membership"
+)
+
+// replyAfter is how long REDLOCK MOVE waits for a carry before it shows the progress instead.
+const replyAfter = 10 * time.Second
+
+// coordinator runs this proxy's carrying migration in the background.
+type coordinator struct {
+	*carry.Carrier
+	ctx context.Context
+
+	mu  sync.Mutex
+	job *job // the latest, until its result is reported
+}
+
+// job is one run of [Moves.carryTo].
+type job struct {
+	to       membership.Phase
+	force    bool
+	cancel   context.CancelFunc
+	progress atomic.Pointer[string]
+	done     chan struct{}
+	err      error // set before done is closed
+}
+
+func (j *job) note(progress string) { j.progress.Store(&progress) }
+
+func (j *job) running() bool {
+	select {
+	case <-j.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// leases implements [carry.Leases].
+type leases struct{ *Moves }
+
+func (l leases) Left(phase membership.Phase) time.Duration {
+	if t := l.term.Load(); t.Phase == phase {
+		return time.Duration(t.until.Load()) - l.locks.Now()
+	}
+	return 0
+}
+
+func (l leases) Refresh() membership.Phase {
+	l.again.Store(0)
+	return l.Present().Phase
+}
+
+// UseCarrier enables [Moves.Carry]. The server calls it before any other method. The argument's
+// type is internal to this module.
+func (m *Moves) UseCarrier(carrier any) {
+	if c, ok := carrier.(*carry.Carrier); ok {
+		m.coordinator = &coordinator{Carrier: c, ctx: c.Attach(leases{m})}
+	}
+}
+
+// Carry is [Moves.Move], but moves the keys instead of waiting for their end. The caller vouches
+// that no proxy of release 0.4.0 or earlier starts meanwhile. force accepts the obstacles whose
+// error says so. After some seconds it returns the progress as an error, and continues.
+func (m *Moves) Carry(ctx context.Context, to membership.Phase, force bool) ([]string, error) {
+	if err := m.checkBackend(); err != nil {
+		return nil, err
+	}
+	c := m.coordinator
+	if c == nil {
+		return nil, errors.New("this proxy cannot carry keys")
+	}
+	j := m.jobFor(to, force)
+	select {
+	case <-j.done:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(replyAfter):
+		return nil, fmt.Errorf("the migration is not complete yet: %s. It continues; repeat this command to follow it", *j.progress.Load())
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.job == j {
+		c.job = nil
+	}
+	if j.err != nil {
+		return nil, j.err
+	}
+	return []string{"Locks are " + m.names(to) + "."}, nil
+}
+
+// jobFor returns the job that is running or has failed unreported, or else starts one.
+func (m *Moves) jobFor(to membership.Phase, force bool) *job {
+	c := m.coordinator
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if j := c.job; j != nil {
+		if j.to == to && (j.force || !force) && (j.running() || j.err != nil) {
+			return j
+		}
+		j.cancel()
+	}
+	ctx, cancel := context.WithCancel(c.ctx)
+	j := &job{to: to, force: force, cancel: cancel, done: make(chan struct{})}
+	j.note("asking the other proxies")
+	c.job = j
+	go func() {
+		defer close(j.done)
+		defer cancel()
+		before := m.Present()
+		j.err = m.carryTo(ctx, j)
+		// Another coordinator may have begun or completed the same migration.
+		if t := m.Present(); j.err != nil && t != before && (t.Place() == to || t.Phase == carry.Toward(to, t.Phase)) {
+			j.err = m.carryTo(ctx, j)
+		}
+	}()
+	return j
+}
+
+// cancelUnless stops a job that leads elsewhere from beginning a further phase.
+func (c *coordinator) cancelUnless(to membership.Phase) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.job != nil && c.job.to != to {
+		c.job.cancel()
+		c.job = nil
+	}
+}
+
+func (m *Moves) carryTo(ctx context.Context, j *job) error {
+	t, err := m.Await(ctx, Patience)
+	if err != nil || t.Place() == j.to {
+		return err
+	}
+	routings, err := m.routings(j.to)
+	if err != nil {
+		return err
+	}
+	order := carry.Order{Routings: routings, Progress: j.note}
+	if !carry.In(t.Phase) {
+		if err := m.obstacle(ctx, t, j, order); err != nil {
+			return fmt.Errorf("cannot carry the keys, and nothing has moved: %w", err)
+		}
+	}
+	way := carry.Toward(j.to, t.Phase)
+	if err := m.begin(ctx, way); err != nil {
+		return err
+	}
+	if err := m.coordinator.During(way).Sweep(order); err != nil {
+		return err
+	}
+	return m.begin(ctx, way+1)
+}
+
+// obstacle says why a carrying phase must not begin.
+func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order) error {
+	check, err := m.coordinator.Check(ctx, t.Phase, j.to, order)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(check.DropLateWrites(), check.Obstacle()); err != nil {
+		return err
+	}
+	opaqueScript, err := m.checkProxies(j.to) // last, because the other checks take long
+	if err != nil || j.force {
+		return err
+	}
+	if risks := check.Risks(opaqueScript); risks != nil {
+		return errors.New(strings.Join(risks, ". Also, "))
+	}
+	return nil
+}
+
+// readiness is what a proxy that can carry keys adds to its introduction.
+type readiness struct {
+	Keeps        bool
+	OpaqueScript string
+}
+
+func (c *coordinator) readiness() *readiness {
+	if c == nil {
+		return nil
+	}
+	return &readiness{Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new(""))}
+}
+
+func (m *Moves) checkProxies(to membership.Phase) (opaqueScript string, err error) {
+	answers, complete, err := m.peers.Load().ask()
+	if err != nil {
+		return "", err
+	}
+	if !complete {
+		return "", errors.New("a proxy does not answer. Wait for it, or stop it")
+	}
+	for _, proxy := range append(answers, introduction{Carry: m.coordinator.readiness()}) {
+		switch {
+		case proxy.Carry == nil:
+			return "", carry.ErrOldProxy
+		case proxy.Carry.Keeps && to == membership.OnData:
+			return "", errors.New("a client is in REDLOCK KEEP, which renews only on the masters. Wait until it has released its lock")
+		}
+		opaqueScript = cmp.Or(opaqueScript, proxy.Carry.OpaqueScript)
+	}
+	return opaqueScript, nil
+}
+
+// checkWaiting says why a phase that waits for the keys must not begin.
+func (m *Moves) checkWaiting(ctx context.Context, t *Term, to membership.Phase, routings []data.Routing) error {
+	if m.coordinator == nil || t.isOnWay() {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	check, err := m.coordinator.Check(ctx, t.Phase, to, carry.Order{Routings: routings, Progress: func(string) {}})
+	if err != nil {
+		return err
+	}
+	if key := check.FencingCounter(); key != "" {
+		return fmt.Errorf("nothing has moved, because %.64q counts fencing tokens and will never expire. %s", key, carryAdvice(to))
+	}
+	return check.DropLateWrites()
+}
+
+func carryAdvice(to membership.Phase) string {
+	place := "DATA"
+	if to == membership.OnMasters {
+		place = "MASTERS"
+	}
+	return "To move the keys with their values now, run REDLOCK MOVE " + place + " NODOWNGRADE; no proxy of release 0.4.0 or earlier may start until that is complete"
+}
+
+// progress is a sentence about the latest job, or empty.
+func (c *coordinator) progress() string {
+	if c == nil {
+		return ""
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch j := c.job; {
+	case j == nil:
+	case j.running():
+		return " REDLOCK MOVE is running: " + *j.progress.Load() + "."
+	case j.err != nil:
+		return " REDLOCK MOVE has failed: " + j.err.Error() + "."
+	}
+	return ""
+}

@@ -87,12 +87,14 @@ Keep their --application too. If they have none, add it first, in a rollout of i
      redis-cli -p 6380 redlock status
 2. Keep all locks on the backend. Repeat this until the reply says that the locks are on the backend:
      redis-cli -p 6380 redlock move data
+   If the masters already hold keys, append nodowngrade, as in step 4.
    REDLOCK LOCK, FENCE and KEEP are rejected until step 4 is complete.
 3. Restart the proxies one at a time.
      %[1]s --lock-keys '%[2]s'
    Continue when all have restarted, and every client in the backend's CLIENT LIST has a name that begins with redlock-proxy.
 4. Move the locks. Repeat this until the reply says that the locks are on the masters:
-     redis-cli -p 6380 redlock move masters
+     redis-cli -p 6380 redlock move masters nodowngrade
+   NODOWNGRADE carries held locks and counters. It states that no proxy of release 0.4.0 or earlier starts until the move is complete.
 
 See docs/migration.md.
 `

@@ -109,6 +109,10 @@ step_frameworks() { # follow the advice for real frameworks
 	integration_tests frameworks 1 -frameworks
 }
 
+step_carry() { # carry keys under real libraries, on slow disks and under overload
+	integration_tests carry 1 -frameworks
+}
+
 step_cluster() { # ten Cluster clients through a rolling restart and kills
 	local suite
 	for suite in java node php python; do

@@ -55,7 +55,8 @@ func TestFollowingTheAdvice(t *testing.T) {
 // followAdvice returns a proxy on which the patterns are in force.
 func followAdvice(t *testing.T, run application, backend *harness.Redis, patterns string) *harness.Proxy {
 	m := startMasters(t, 3)
-	reset := func() { expect(t, dial(t, backend.Addr()), "+OK", "FLUSHALL") } // the applications expect unused rate limits
+	direct := dial(t, backend.Addr())
+	reset := func() { expect(t, direct, "+OK", "FLUSHALL") } // the applications expect unused rate limits
 	reset()
 	p := startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--try-lock-keys", patterns)
 	run(t, "REDIS_URL=redis://"+p.Addr)
@@ -69,14 +70,15 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, pattern
 	old := p
 	p = startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--lock-keys", patterns)
 	old.Kill()
-	moveUntil(t, p, "MASTERS")
+	_ = direct.Close()
+	moveUntil(t, p, "MASTERS", "NODOWNGRADE")
 	return p
 }
 
-func moveUntil(t *testing.T, p *harness.Proxy, side string) {
+func moveUntil(t *testing.T, p *harness.Proxy, side string, options ...string) {
 	t.Helper()
 	eventually(t, 2*time.Minute, func() error {
-		if reply := do(t, p.Addr, "REDLOCK", "MOVE", side); !strings.Contains(reply, "Locks are on") {
+		if reply := do(t, p.Addr, append([]string{"REDLOCK", "MOVE", side}, options...)...); !strings.Contains(reply, "Locks are on") {
 			return fmt.Errorf("REDLOCK MOVE %s: %s", side, reply)
 		}
 		return nil

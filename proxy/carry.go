@@ -9,7 +9,7 @@ import (
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/listing"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/proxy/moving"
 )
 
 // newCarrier returns nil if locks cannot migrate.
@@ -41,7 +41,8 @@ func (s *Server) dialCarrier(guard func() string) net.Conn {
 
 // dropStrandedClients disconnects the clients that are blocked on a side that their keys have left.
 func (s *Server) dropStrandedClients() {
-	for last := s.moves.Present(); s.ctx.Err() == nil; dial.Pause(s.ctx, time.Second/2) {
+	var last *moving.Term
+	for ; s.ctx.Err() == nil; time.Sleep(time.Second / 2) {
 		if term := s.moves.Present(); term != last && s.moves.Serves(term) {
 			for _, sess := range s.list() {
 				sess.data.DropIfStranded(term)

@@ -91,13 +91,14 @@ func TestClientsDoNotSeeThatTheBackendIsACluster(t *testing.T) {
 type stalling struct {
 	*masters.Cluster
 	phase, now, confirmed, asked atomic.Int64
+	away                         atomic.Bool // known to be, so commands do not wait for the phase
 }
 
 func (s *stalling) Now() time.Duration { return time.Duration(s.now.Load()) }
 
 func (s *stalling) Phase() (membership.Phase, time.Duration, bool) {
 	s.asked.Add(1)
-	return membership.Phase(s.phase.Load()), time.Duration(s.confirmed.Load()), true
+	return membership.Phase(s.phase.Load()), time.Duration(s.confirmed.Load()), !s.away.Load()
 }
 
 func TestReplyWaitsUntilItsPhaseIsConfirmed(t *testing.T) {
@@ -107,12 +108,14 @@ func TestReplyWaitsUntilItsPhaseIsConfirmed(t *testing.T) {
 		_, addr := serveBackend(t, realredis.Run(t).Addr, patience, func(c *Config) { locks.Cluster, c.Locks = c.Locks.(*masters.Cluster), locks })
 		c := dial(t, addr)
 		c.exchange("SET lock:a t NX EX 60", "+OK")
+		locks.away.Store(true)
 		locks.now.Add(int64(moving.Patience))
 		asked := locks.asked.Load()
 		c.send("SET lock:b t NX EX 60", "PING")
-		eventually(t, "the proxy asks repeatedly", func() bool { return locks.asked.Load() > asked+4 })
+		eventually(t, "the proxy asks repeatedly", func() bool { return locks.asked.Load() > asked+12 })
 		locks.phase.Store(int64(next))
 		locks.confirmed.Store(locks.now.Load())
+		locks.away.Store(false)
 		if delivered {
 			c.want("+OK", "+PONG")
 		} else {

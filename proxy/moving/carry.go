@@ -34,7 +34,10 @@ type job struct {
 	cancel   context.CancelFunc
 	progress atomic.Pointer[string]
 	done     chan struct{}
-	err      error // set before done is closed
+
+	// Set before done is closed.
+	err     error
+	endedIn *Term
 }
 
 func (j *job) note(progress string) { j.progress.Store(&progress) }
@@ -47,6 +50,8 @@ func (j *job) running() bool {
 		return true
 	}
 }
+
+func (j *job) failedIn(t *Term) bool { return j.err != nil && j.endedIn == t }
 
 // leases implements [carry.Leases].
 type leases struct{ *Moves }
@@ -107,7 +112,7 @@ func (m *Moves) jobFor(to membership.Phase, force bool) *job {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if j := c.job; j != nil {
-		if j.to == to && (j.force || !force) && (j.running() || j.err != nil) {
+		if j.to == to && (j.force || !force) && (j.running() || j.failedIn(m.Present())) {
 			return j
 		}
 		j.cancel()
@@ -125,6 +130,7 @@ func (m *Moves) jobFor(to membership.Phase, force bool) *job {
 		if t := m.Present(); j.err != nil && t != before && (t.Place() == to || t.Phase == carry.Toward(to, t.Phase)) {
 			j.err = m.carryTo(ctx, j)
 		}
+		j.endedIn = m.Present()
 	}()
 	return j
 }
@@ -245,7 +251,7 @@ func carryAdvice(to membership.Phase) string {
 }
 
 // progress is a sentence about the latest job, or empty.
-func (c *coordinator) progress() string {
+func (c *coordinator) progress(t *Term) string {
 	if c == nil {
 		return ""
 	}
@@ -255,7 +261,7 @@ func (c *coordinator) progress() string {
 	case j == nil:
 	case j.running():
 		return " REDLOCK MOVE is running: " + *j.progress.Load() + "."
-	case j.err != nil:
+	case j.failedIn(t):
 		return " REDLOCK MOVE has failed: " + j.err.Error() + "."
 	}
 	return ""

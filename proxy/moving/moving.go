@@ -303,5 +303,5 @@ func (m *Moves) State() (line string, up bool) {
 	case t.Place() == membership.ToData:
 		line += " Locks are migrating to the data backend; REDLOCK MOVE DATA shows what remains."
 	}
-	return line + m.coordinator.progress(), up
+	return line + m.coordinator.progress(t), up
 }

@@ -94,13 +94,11 @@ func (k *Check) DropLateWrites() error {
 
 func (k *Check) eachBatch(f func(l *link, keys []string) error) error {
 	for db := range membership.MaxDatabases {
-		done := 0
-		for batch := range slices.Chunk(k.keys[db], batchSize) {
-			k.order.Progress(fmt.Sprintf("checked %d of %d keys of database %d", done, len(k.keys[db]), db))
-			if err := k.t.attempt(db, func(l *link) error { return f(l, batch) }); err != nil {
-				return err
-			}
-			done += len(batch)
+		err := k.order.inBatches("checked", db, k.keys[db], func(batch []string) error {
+			return k.t.attempt(db, func(l *link) error { return f(l, batch) })
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -113,7 +111,12 @@ func (k *Check) Obstacle() error {
 		err = k.t.attempt(0, (*link).probeBackend)
 	}
 	if sizes := map[item]int64{}; err == nil {
-		err = k.eachBatch(func(l *link, keys []string) error { return cmp.Or(l.measure(keys, sizes), l.findTwin(keys)) })
+		err = k.eachBatch(func(l *link, keys []string) error {
+			if err := l.findTwin(keys); err != nil {
+				return err
+			}
+			return l.measure(keys, sizes)
+		})
 	}
 	if stuck, ok := errors.AsType[*StuckError](err); ok {
 		return fmt.Errorf("%w. %s", stuck, k.t.remedy(stuck))
@@ -166,13 +169,16 @@ func (l *link) measure(keys []string, sizes map[item]int64) error {
 	var o outcome
 	parcels := parcelsOf(keys)
 	run(l.source, parcels, func(*parcel) []string { return []string{"size"} })
-	for _, p := range o.sift(l.db, parcels) {
+	if o.sift(l.db, parcels); o.failure() != nil {
+		return o.failure()
+	}
+	for _, p := range parcels {
 		group := item{db: l.db, name: string(keyspace.Group([]byte(p.key)))}
 		if sizes[group] += p.reply.Int() + int64(keyOverhead+2*len(p.key)); sizes[group] > limit {
 			return &StuckError{l.db, p.key, fmt.Sprintf("is too large: with the other keys of its hash tag, it exceeds %d KiB", limit>>10)}
 		}
 	}
-	return o.failure()
+	return nil
 }
 
 // findTwin reports a key that both sides have. A key may have moved since it was listed, so the

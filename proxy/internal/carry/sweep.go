@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"redlock-proxy/proxy/data"
 )
 
 const (
-	maxPasses  = 5
-	batchTries = 3
+	maxPasses    = 5
+	batchRetries = 3
 )
 
 // Order is a REDLOCK MOVE.
@@ -51,29 +50,37 @@ func (t *Transfer) pass(order Order) (all outcome) {
 		if unrouted != "" {
 			all.stuck = append(all.stuck, &StuckError{db, unrouted, isUnrouted})
 		}
-		done := 0
-		for batch := range slices.Chunk(keys, batchSize) {
-			order.Progress(fmt.Sprintf("carried %d of %d keys of database %d", done, len(keys), db))
-			o := t.carryPatiently(db, batch)
-			if o.err != nil {
-				return o
+		all.err = order.inBatches("carried", db, keys, func(batch []string) error {
+			o := t.carry(db, batch)
+			if all.moved += o.moved; o.err == nil {
+				all.stuck = append(all.stuck, o.stuck...)
 			}
-			all.moved, all.stuck, done = all.moved+o.moved, append(all.stuck, o.stuck...), done+len(batch)
+			return o.err
+		})
+		if all.err != nil {
+			break
 		}
 	}
 	return all
 }
 
-func (t *Transfer) carryPatiently(db int, keys []string) (o outcome) {
-	moved := 0
-	for range batchTries {
-		o = t.carry(db, keys)
-		if moved += o.moved; o.err == nil {
-			break
+// inBatches calls f for all keys, and reports the progress. It retries with smaller batches,
+// because slow or busy masters may not finish a large one within an attempt.
+func (o Order) inBatches(verb string, db int, keys []string, f func(batch []string) error) error {
+	for done, size, failures := 0, batchSize, 0; done < len(keys); {
+		o.Progress(fmt.Sprintf("%s %d of %d keys of database %d", verb, done, len(keys), db))
+		batch := keys[done:min(done+size, len(keys))]
+		err := f(batch)
+		switch _, stuck := errors.AsType[*StuckError](err); {
+		case err == nil:
+			done, size, failures = done+len(batch), min(size+size/8+1, batchSize), 0
+		case stuck || failures == batchRetries:
+			return err
+		default:
+			size, failures = size/4+1, failures+1
 		}
 	}
-	o.moved = moved
-	return o
+	return nil
 }
 
 const isUnrouted = "is on the masters, but matches no running proxy's --lock-keys"

@@ -79,6 +79,8 @@ type Conn struct {
 	txRights *acl.Rights  // the user's at MULTI
 	txDB     *int         // the last database that the remote transaction selects, or nil
 
+	unconfirmed bool // see confirm
+
 	lastScript *script       // of the last EVALSHA, which clients tend to repeat
 	keyBuffers *[2][128]byte // let usedKeys run without allocating
 	trial      *trial

@@ -71,21 +71,17 @@ func (c *Conn) noteTerm(args [][]byte) {
 // awaitTerm returns a term in which locks are served.
 func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
 	last, timeout := c.cfg.Moves.Present(), moving.Patience
-	if last != nil && c.cfg.Moves.Serves(last) {
-		return last, ""
-	}
-	if last != nil && last.Place() == membership.OnMasters {
-		// After a pause of this proxy, the command could recreate a key that was carried away.
-		// Without a quorum it goes on, to get the masters' error.
-		if c.pipe.Commit(); !c.cfg.ExpectsQuorum() {
+	switch {
+	case last == nil:
+		timeout = c.cfg.PhaseWait()
+	case last.Place() == membership.OnMasters:
+		if c.confirm(last) {
 			return last, ""
 		}
-	} else {
-		c.pipe.AwaitEmpty()
+	case c.cfg.Moves.Serves(last):
+		return last, ""
 	}
-	if last == nil {
-		timeout = c.cfg.PhaseWait()
-	}
+	c.pipe.AwaitEmpty()
 	term, err := c.cfg.Moves.Await(c.cfg.Context, timeout)
 	switch {
 	case err == nil:
@@ -94,6 +90,21 @@ func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
 		return &moving.Term{}, "" // already over, so the client gets the masters' error but no grant
 	}
 	return nil, err.Error()
+}
+
+// confirm reports whether locks are still on the masters. After a pause of this proxy, a command
+// could otherwise recreate a key that was carried away. In an outage a connection waits at most
+// once, and its commands go on to get the masters' error.
+func (c *Conn) confirm(last *moving.Term) bool {
+	if !c.cfg.Moves.IsOver(last) {
+		c.unconfirmed = false
+		return true
+	}
+	if !c.unconfirmed && c.cfg.ExpectsQuorum() && c.pipe.Commit() {
+		_, err := c.cfg.Moves.Await(c.cfg.Context, c.cfg.PhaseWait())
+		c.unconfirmed = err != nil
+	}
+	return c.cfg.Moves.Present() == last
 }
 
 // transactional reports whether a command is part of a transaction, including its WATCH.

@@ -1,0 +1,243 @@
+package integration
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// carrySite has two proxies, and counters that start on the data backend.
+type carrySite struct {
+	t       *testing.T
+	masters []string
+	backend *harness.Redis
+	a, b    *harness.Proxy
+	keys    int
+}
+
+func startCarrySite(t *testing.T, masters []string, keys int) *carrySite {
+	s := &carrySite{t: t, masters: masters, backend: startRedis(t), keys: keys}
+	s.a, s.b = s.start(binary), s.start(binary)
+	eventually(t, soon, func() error { return moved(t, s.a.Addr, "DATA") })
+	do(t, s.backend.Addr(), "EVAL", "for i = 1, ARGV[1] do redis.call('set', 'lock:idle:' .. i, i) end", "0", strconv.Itoa(keys))
+	return s
+}
+
+func (s *carrySite) start(program string) *harness.Proxy {
+	p := startProgram(s.t, program, s.masters, "--data", s.backend.Addr(), "--lock-keys", "lock:*")
+	if err := p.WaitReady(soon); err != nil {
+		s.t.Fatal(err)
+	}
+	return p
+}
+
+// carry repeats REDLOCK MOVE only while it shows progress.
+func (s *carrySite) carry(to string) {
+	s.t.Helper()
+	for began := time.Now(); ; {
+		reply := do(s.t, s.a.Addr, "REDLOCK", "MOVE", to, "NODOWNGRADE")
+		s.t.Logf("%v: %s", time.Since(began).Round(time.Millisecond), reply)
+		if strings.Contains(reply, "Locks are on") {
+			return
+		}
+		if !strings.Contains(reply, "is not complete yet") || time.Since(began) > 5*time.Minute {
+			s.t.Fatal("want progress or completion")
+		}
+	}
+}
+
+// killCoordinator starts a migration on a further proxy, and kills that after its first batch.
+func (s *carrySite) killCoordinator(to string) {
+	s.t.Helper()
+	p := s.start(binary)
+	c := dial(s.t, p.Addr)
+	c.Queue("REDLOCK", "MOVE", to, "NODOWNGRADE")
+	if err := c.Flush(); err != nil {
+		s.t.Fatal(err)
+	}
+	eventually(s.t, 3*soon, func() error {
+		status := do(s.t, p.Addr, "REDLOCK", "STATUS")
+		return errorUnless(strings.Contains(status, "running: carried") && !strings.Contains(status, "carried 0 of"), status)
+	})
+	p.Kill()
+}
+
+// checkIdleKeys expects them back on the backend.
+func (s *carrySite) checkIdleKeys() {
+	s.t.Helper()
+	const firstWrong = "for i = 1, ARGV[1] do local k = 'lock:idle:' .. i if redis.call('get', k) ~= tostring(i) or redis.call('ttl', k) ~= -1 then return i end end return 0"
+	if wrong := do(s.t, s.backend.Addr(), "EVAL", firstWrong, "0", strconv.Itoa(s.keys)); wrong != ":0" {
+		s.t.Errorf("lock:idle%s has changed", wrong)
+	}
+}
+
+// roundTrip carries the keys both ways while clients each count and renew a lock of their own.
+// An error or a disconnect leaves an increment unknown; every other reply must be exact.
+func (s *carrySite) roundTrip(clients, depth int) {
+	do(s.t, s.backend.Addr(), "EVAL", "for i = 1, ARGV[1] do redis.call('set', 'lock:leader:' .. i - 1, 'me', 'EX', 600) end", "0", strconv.Itoa(clients))
+	var workers sync.WaitGroup
+	var stop atomic.Bool
+	var answered, failed atomic.Int64
+	defer workers.Wait()
+	defer stop.Store(true)
+	for i := range clients {
+		owner := &keyOwner{t: s.t, addr: []string{s.a.Addr, s.b.Addr}[i%2], lock: fmt.Sprint("lock:leader:", i), counter: fmt.Sprint("lock:count:", i)}
+		workers.Go(func() {
+			for !stop.Load() && !s.t.Failed() {
+				if err := owner.round(depth); err == nil {
+					answered.Add(1)
+				} else if failed.Add(1) < 5 {
+					s.t.Log(err)
+				}
+			}
+		})
+	}
+	for _, to := range []string{"MASTERS", "DATA"} {
+		s.carry(to)
+		goal := answered.Load() + int64(clients)
+		eventually(s.t, 3*soon, func() error { return errorUnless(answered.Load() > goal, "the clients make no progress") })
+	}
+	s.checkIdleKeys()
+	s.t.Logf("%d rounds were answered, %d failed", answered.Load(), failed.Load())
+}
+
+type keyOwner struct {
+	t                   *testing.T
+	addr, lock, counter string
+	conn                *harness.Conn
+	count, sent         int
+}
+
+// round pipelines some renewals and an increment.
+func (o *keyOwner) round(renewals int) (err error) {
+	if o.conn == nil {
+		if o.conn, err = harness.Dial(o.addr); err != nil {
+			return err
+		}
+	}
+	for range renewals {
+		o.conn.Queue(extend(o.lock, "me", "600000")...)
+	}
+	o.conn.Queue("INCR", o.counter)
+	o.sent++
+	_ = o.conn.Flush() // Read fails too
+	for i := range renewals + 1 {
+		reply, err := o.conn.Read()
+		switch n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":")); {
+		case err != nil || reply[0] == '-':
+			_ = o.conn.Close()
+			o.conn = nil
+			return fmt.Errorf("%s: %s", o.lock, fmt.Sprint(reply, " ", err))
+		case i < renewals && n != 1:
+			o.t.Errorf("renewing %s: got %s", o.lock, reply)
+		case i == renewals && (n <= o.count || n > o.sent):
+			o.t.Errorf("%s: got %s after %d, with %d increments sent", o.counter, reply, o.count, o.sent)
+		case i == renewals:
+			o.count = n
+		}
+	}
+	return nil
+}
+
+func TestCarryUnderLoad(t *testing.T) {
+	startCarrySite(t, startMasters(t, 3).addrs(), 300).roundTrip(4, 1)
+}
+
+func TestCarryUnderOverload(t *testing.T) {
+	startCarrySite(t, startMasters(t, 3).addrs(), 300).roundTrip(1000, 16)
+}
+
+func TestCarryOnSlowDisks(t *testing.T) {
+	slow := startSlowSite(t)
+	slow.proxy.Kill()
+	s := startCarrySite(t, slow.addrs, 300)
+	if err := slow.disk.SetLatency(300 * time.Millisecond); err != nil {
+		t.Fatal(err)
+	}
+	s.roundTrip(4, 1)
+}
+
+func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
+	const release040 = "a00fa44"
+	s, program := startCarrySite(t, startMasters(t, 3).addrs(), 5000), releasedBinary(t, release040)
+	refused := func(reason string, command ...string) {
+		t.Helper()
+		if reply := do(t, s.a.Addr, command...); !strings.HasPrefix(reply, "-ERR") || !strings.Contains(reply, reason) {
+			t.Fatalf("%q: got %s, want an error with %q", command, reply, reason)
+		}
+	}
+	old := s.start(program)
+	eventually(t, soon, func() error { return moved(t, old.Addr, "DATA") })
+	refused("release 0.4.0", "REDLOCK", "MOVE", "MASTERS", "NODOWNGRADE")
+	if !old.FreezeIdle() {
+		t.Fatal("the proxy is never idle")
+	}
+	refused("does not answer", "REDLOCK", "MOVE", "MASTERS", "NODOWNGRADE")
+	old.Kill()
+
+	s.killCoordinator("MASTERS")
+	old = s.start(program)
+	eventually(t, soon, func() error {
+		return errorUnless(strings.Contains(s.a.Log(), "stopped carrying"), "the old proxy is not noticed")
+	})
+	refused("release 0.4.0", "GET", "lock:idle:999")
+	refused("release 0.4.0", "REDLOCK", "MOVE", "MASTERS")
+	old.Kill()
+	s.carry("MASTERS")
+
+	old = s.start(program) // a rollback is safe again
+	expect(t, dial(t, old.Addr), `"999"`, "GET", "lock:idle:999")
+	old.Kill()
+	s.carry("DATA")
+	s.checkIdleKeys()
+}
+
+// The applications exit on any error.
+func TestCarryWithRealLibraries(t *testing.T) {
+	if !*frameworks {
+		t.Skip("installs libraries; run integration/run.sh carry")
+	}
+	t.Run("dramatiq", func(t *testing.T) {
+		app := installApp(t, "dramatiq", "python3", "-c", "import venv, ensurepip")
+		carryBeneath(t, filepath.Join(app, ".venv/bin/python"), filepath.Join(app, "mutex.py"))
+	})
+	t.Run("Redisson", func(t *testing.T) {
+		redissonApp(t) // installs it
+		carryBeneath(t, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "clients/java/redisson3/target/lib/*", "apps/redisson/Contend.java")
+	})
+}
+
+func carryBeneath(t *testing.T, program string, args ...string) {
+	s := startCarrySite(t, startMasters(t, 3).addrs(), 3000)
+	app := startApp(t, nil, program, append(args, s.a.Addr, s.b.Addr)...)
+	works := func() {
+		t.Helper()
+		do(t, s.a.Addr, "DEL", "uses")
+		eventually(t, 3*soon, func() error {
+			if !app.Alive() {
+				t.Fatal(app.Log())
+			}
+			uses, _ := strconv.Atoi(strings.Trim(do(t, s.a.Addr, "GET", "uses"), `"`))
+			return errorUnless(uses >= 100, "the application makes no progress")
+		})
+	}
+	works()
+	for _, to := range []string{"MASTERS", "DATA"} {
+		s.killCoordinator(to)
+		works()
+		s.carry(to)
+		works()
+	}
+	do(t, s.a.Addr, "SET", "stop", "1")
+	if code, err := app.Wait(3 * soon); code != 0 || err != nil {
+		t.Fatalf("exit code %d, %v\n%s", code, err, app.Log())
+	}
+	s.checkIdleKeys()
+}

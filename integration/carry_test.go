@@ -79,7 +79,7 @@ func (s *carrySite) checkIdleKeys() {
 }
 
 // roundTrip carries the keys both ways while clients each count and renew a lock of their own.
-// An error or a disconnect leaves an increment unknown; every other reply must be exact.
+// NOQUORUM or a disconnect leaves an increment unknown; every other reply must be exact.
 func (s *carrySite) roundTrip(clients, depth int) {
 	do(s.t, s.backend.Addr(), "EVAL", "for i = 1, ARGV[1] do redis.call('set', 'lock:leader:' .. i - 1, 'me', 'EX', 600) end", "0", strconv.Itoa(clients))
 	var workers sync.WaitGroup
@@ -131,7 +131,7 @@ func (o *keyOwner) round(renewals int) (err error) {
 	for i := range renewals + 1 {
 		reply, err := o.conn.Read()
 		switch n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":")); {
-		case err != nil || reply[0] == '-':
+		case err != nil || strings.HasPrefix(reply, "-NOQUORUM"):
 			_ = o.conn.Close()
 			o.conn = nil
 			return fmt.Errorf("%s: %s", o.lock, fmt.Sprint(reply, " ", err))

@@ -369,15 +369,15 @@ func (s *session) Finished() {
 func (s *session) RunLocks(slot *pipeline.Slot, args [][]byte) { s.locks.Run(s.command(slot, args)) }
 
 // DialLocks implements [forward.Owner].
-func (s *session) DialLocks() net.Conn { return s.srv.dialLocks(&s.Client) }
+func (s *session) DialLocks() net.Conn { return s.srv.dialLocks(&s.Client, false) }
 
 // dialLocks opens an in-process session that forwards nothing, with the login of a client.
-func (s *Server) dialLocks(as *admin.Client) net.Conn {
+func (s *Server) dialLocks(as *admin.Client, carries bool) net.Conn {
 	here, there := net.Pipe()
 	in := newSession(s, resp.NewGuard(there, s.cfg.Limits))
 	in.LogInAs(as)
 	in.tellGuard()
-	in.isInner = true
+	in.isInner, in.locks.Carries = true, carries
 	if !s.enter(in) {
 		there.Close()
 		return here

@@ -208,7 +208,7 @@ func (k *Check) Risks(opaqueScript string) (risks []string) {
 	return risks
 }
 
-// directClient returns the address of a client that bypasses the proxies, or "". It finds none
+// directClient describes a client that bypasses the proxies, or returns "". It finds none
 // on a backend that does not name or list connections.
 func (k *Check) directClient() string {
 	const proxyName = "redlock-proxy"
@@ -223,7 +223,7 @@ func (k *Check) directClient() string {
 			client[name] = value
 		}
 		if !strings.HasPrefix(client["name"], proxyName) && mayLock(client["cmd"]) {
-			return client["addr"]
+			return fmt.Sprintf("%s (last command %.32q)", client["addr"], client["cmd"])
 		}
 	}
 	return ""

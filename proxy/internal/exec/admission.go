@@ -25,10 +25,10 @@ type reservation struct {
 	aborted chan struct{}
 }
 
-// gateOf returns nil if the database cannot be used, or its quorum has no gate.
+// gateOf returns nil if the database cannot be used, or no gate applies.
 func (c *Conn) gateOf(db int) *admission.Gate {
 	q, _ := c.quorumOf(db)
-	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok {
+	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok && !c.Carries {
 		return gated.Admission()
 	}
 	return nil

@@ -144,6 +144,12 @@ func TestCarryNamesItsObstacle(t *testing.T) {
 	}
 }
 
+func TestConnectionThatOnlyLoggedInIsNoDirectClient(t *testing.T) {
+	s := newCarrySite(t)
+	s.backend.exchange("SELECT 0", "+OK")
+	s.exchange("REDLOCK MOVE MASTERS NODOWNGRADE", arrived)
+}
+
 func TestObstaclesOnTheMasters(t *testing.T) {
 	s := newCarrySite(t)
 	s.begin(4 + membership.OnMasters)

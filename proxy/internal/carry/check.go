@@ -229,10 +229,11 @@ func (k *Check) directClient() string {
 	return ""
 }
 
-// mayLock reports whether a client's last command is more than monitoring tools and Sentinels send.
+// mayLock reports whether a client's last command is more than monitoring tools and Sentinels send,
+// or a proxy before it names its connection.
 func mayLock(command string) bool {
 	command, _, _ = strings.Cut(command, "|")
 	return !slices.Contains([]string{
-		"", "NULL", "auth", "client", "cluster", "command", "config", "dbsize", "hello", "info", "latency", "memory", "monitor", "ping", "publish", "role", "slowlog",
+		"", "NULL", "auth", "client", "cluster", "command", "config", "dbsize", "hello", "info", "latency", "memory", "monitor", "ping", "publish", "role", "select", "slowlog",
 	}, command)
 }

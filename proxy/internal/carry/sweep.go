@@ -89,7 +89,7 @@ const isUnrouted = "is on the masters, but matches no running proxy's --lock-key
 func (t *Transfer) remedy(e *StuckError) string {
 	switch {
 	case e.Reason == differs:
-		return "RENAME the backend's copy, directly on the backend, to a name outside --lock-keys. Then compare the two values, correct the key through a proxy, and repeat this command"
+		return "Directly on the backend, RENAME its copy to a name outside --lock-keys. Then compare the two values, correct the key through a proxy, and repeat this command"
 	case e.Reason == isUnrouted:
 		return "Start a proxy whose patterns match it, or wait until it is released or expires"
 	case t.toMasters && t.phase.Place() == toMasters.Place():

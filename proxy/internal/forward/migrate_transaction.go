@@ -11,7 +11,10 @@ import (
 // A transaction stays on the side where it began. If its keys may have moved since, it is
 // queued there as usual, and discarded at EXEC.
 
-const errMovedTransaction = "EXECABORT Transaction discarded because of: redlock-proxy: locks are moving, and the phase changed after MULTI; nothing was changed, try again"
+const (
+	errDiscarded        = "EXECABORT Transaction discarded because of: "
+	errMovedTransaction = errDiscarded + "redlock-proxy: locks are moving, and the phase changed after MULTI; nothing was changed, try again"
+)
 
 // homeOf returns the side on which a term creates locks.
 func homeOf(t *moving.Term) data.Side {
@@ -29,7 +32,10 @@ func (c *Conn) txMoved() bool {
 
 // routeExec sets the term of an EXEC whose transaction uses locks.
 func (c *Conn) routeExec() {
-	if c.term, _ = c.awaitTerm(); (c.term == nil || c.txMoved()) && !c.tx.Failed() {
+	if c.tx.Failed() {
+		return
+	}
+	if c.term, c.errText = c.awaitTerm(); c.term == nil || c.txMoved() {
 		c.term, c.mode = nil, abortMoved
 	}
 }
@@ -40,9 +46,12 @@ func (c *Conn) serveMoved(slot *pipeline.Slot) {
 	c.Discard()
 	c.locks.Unwatch()
 	c.tx.Reset()
-	if watching {
+	switch {
+	case c.errText != "":
+		slot.Reject(errDiscarded + c.errText)
+	case watching:
 		slot.Answer(resp.AppendNullArray(slot.Reply, slot.Proto))
-	} else {
+	default:
 		slot.Reject(errMovedTransaction)
 	}
 }

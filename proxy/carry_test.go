@@ -225,7 +225,7 @@ func TestWaitingMigrationLeavesNoCompanionBehind(t *testing.T) {
 func TestBlockedClientIsNotLeftOnTheOldSide(t *testing.T) {
 	s := newCarrySite(t)
 	go s.server.dropStrandedClients()
-	s.send("BLPOP lock-signal:a 0")
+	s.send("BLPOP lock-signal:a 0", "PING")
 	eventually(t, "the client is blocked", func() bool { return strings.Contains(sayAll(t, s.addr, "INFO clients"), "blocked_clients:1") })
 	s.carryTo(membership.OnMasters)
 	s.wantEnd()

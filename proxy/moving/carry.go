@@ -150,8 +150,11 @@ func (c *coordinator) cancelUnless(to membership.Phase) {
 
 func (m *Moves) carryTo(ctx context.Context, j *job) error {
 	t, err := m.Await(ctx, Patience)
-	if err != nil || t.Place() == j.to {
+	if err != nil {
 		return err
+	}
+	if t.Place() == j.to {
+		return m.checkArrived(ctx, j.to)
 	}
 	routings, err := m.routings(j.to)
 	if err != nil {
@@ -182,11 +185,11 @@ func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order
 	if err := cmp.Or(check.DropLateWrites(), check.Obstacle()); err != nil {
 		return err
 	}
-	opaqueScript, err := m.checkProxies(j.to) // last, because the other checks take long
+	seen, err := m.checkProxies(j.to) // last, because the other checks take long
 	if err != nil || j.force {
 		return err
 	}
-	if risks := check.Risks(opaqueScript); risks != nil {
+	if risks := check.Risks(seen.OpaqueScript, seen.RestrictedScript); risks != nil {
 		return errors.New(strings.Join(risks, ". Also, "))
 	}
 	return nil
@@ -194,35 +197,52 @@ func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order
 
 // readiness is what a proxy that can carry keys adds to its introduction.
 type readiness struct {
-	Keeps        bool
-	OpaqueScript string
+	Keeps            bool
+	OpaqueScript     string
+	RestrictedScript bool
 }
 
 func (c *coordinator) readiness() *readiness {
 	if c == nil {
 		return nil
 	}
-	return &readiness{Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new(""))}
+	return &readiness{Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new("")), RestrictedScript: c.RestrictedScript.Load()}
 }
 
-func (m *Moves) checkProxies(to membership.Phase) (opaqueScript string, err error) {
+// checkProxies returns the scripts that any proxy has seen.
+func (m *Moves) checkProxies(to membership.Phase) (seen readiness, err error) {
 	answers, complete, err := m.peers.Load().ask()
 	if err != nil {
-		return "", err
+		return seen, err
 	}
 	if !complete {
-		return "", errors.New("a proxy does not answer. Wait for it, or stop it")
+		return seen, errors.New("a proxy does not answer. Wait for it, or stop it")
 	}
 	for _, proxy := range append(answers, introduction{Carry: m.coordinator.readiness()}) {
 		switch {
 		case proxy.Carry == nil:
-			return "", carry.ErrOldProxy
+			return seen, carry.ErrOldProxy
 		case proxy.Carry.Keeps && to == membership.OnData:
-			return "", errors.New("a client is in REDLOCK KEEP, which renews only on the masters. Wait until it has released its lock")
+			return seen, errors.New("a client is in REDLOCK KEEP, which renews only on the masters. Wait until it has released its lock")
 		}
-		opaqueScript = cmp.Or(opaqueScript, proxy.Carry.OpaqueScript)
+		seen.OpaqueScript = cmp.Or(seen.OpaqueScript, proxy.Carry.OpaqueScript)
+		seen.RestrictedScript = seen.RestrictedScript || proxy.Carry.RestrictedScript
 	}
-	return opaqueScript, nil
+	return seen, nil
+}
+
+// checkArrived reports lock keys that the backend has although locks are on the masters, as after a
+// start that skipped REDLOCK MOVE DATA.
+func (m *Moves) checkArrived(ctx context.Context, at membership.Phase) error {
+	if at != membership.OnMasters {
+		return nil
+	}
+	left, err := m.left(ctx, at, []data.Routing{m.Routing()})
+	if err != nil || left == "" {
+		return err
+	}
+	return fmt.Errorf("locks are acquired on the masters, but the data backend has keys that match --lock-keys (%s). "+
+		"Make all clients use the proxies, run REDLOCK MOVE DATA NODOWNGRADE, then repeat this command", left)
 }
 
 // checkWaiting says why a phase that waits for the keys must not begin.

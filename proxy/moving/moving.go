@@ -190,6 +190,9 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 		return m.Carry(ctx, to, false)
 	}
 	if t.Place() == to {
+		if err := m.checkArrived(ctx, to); err != nil {
+			return nil, err
+		}
 		return []string{"Locks are " + m.names(to) + " already."}, nil
 	}
 	routings, err := m.routings(to)

@@ -48,9 +48,10 @@ type Leases interface {
 
 // Carrier holds one proxy's state across phases. It is safe for concurrent use.
 type Carrier struct {
-	Keeps        atomic.Int64           // running REDLOCK KEEP commands
-	OpaqueScript atomic.Pointer[string] // SHA1 of a lock script that may use any key
-	OldProxy     atomic.Bool            // a proxy of an earlier release is running
+	Keeps            atomic.Int64           // running REDLOCK KEEP commands
+	OpaqueScript     atomic.Pointer[string] // SHA1 of a lock script that may use any key
+	RestrictedScript atomic.Bool            // a user with limited permissions has run a lock script
+	OldProxy         atomic.Bool            // a proxy of an earlier release is running
 
 	cfg      Config
 	leases   Leases
@@ -71,15 +72,15 @@ func (c *Carrier) Attach(leases Leases) context.Context {
 
 // Enter notes that this proxy has learned of a phase.
 func (c *Carrier) Enter(phase membership.Phase) {
-	switch {
+	switch until := c.receipts.Load(); {
 	case In(phase):
 		c.receipts.Store(&time.Time{})
-	case Between(0, phase):
+	case until != nil && until.IsZero():
 		c.receipts.Store(new(time.Now().Add(receiptTTL + attemptTime)))
 	}
 }
 
-// MayHaveReceipts reports whether keys are being carried, or may have been recently.
+// MayHaveReceipts reports whether keys are being carried, or this proxy saw that recently.
 func (c *Carrier) MayHaveReceipts() bool {
 	until := c.receipts.Load()
 	return until != nil && (until.IsZero() || time.Now().Before(*until))

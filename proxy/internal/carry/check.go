@@ -22,7 +22,8 @@ const (
 	// room to grow.
 	maxArriving = 512 << 10
 	maxLeaving  = 900 << 10
-	keyOverhead = 300 // bytes of a key and its receipt, without the name and the value
+	maxItems    = 8000 // of an arriving key; they are the arguments of one script call
+	keyOverhead = 300  // bytes of a key and its receipt, without the name and the value
 
 	// maxAwaited is how many keys a script with unknown key names may have to wait for.
 	maxAwaited = 1000
@@ -34,11 +35,14 @@ type Check struct {
 	order Order
 	keys  map[int][]string // the source's lock keys, by database
 	other *StuckError      // a key on the masters that is no lock key
+	risk  string           // found by Obstacle, see Risks
+	sizes map[item]int64   // by group
+	total int64
 }
 
 // Check lists the keys that would move to a place. The result is usable until ctx or the phase ends.
 func (c *Carrier) Check(ctx context.Context, phase, to membership.Phase, order Order) (*Check, error) {
-	k := &Check{t: c.start(ctx, phase, to == membership.OnMasters), order: order, keys: map[int][]string{}}
+	k := &Check{t: c.start(ctx, phase, to == membership.OnMasters), order: order, keys: map[int][]string{}, sizes: map[item]int64{}}
 	databases, err := k.t.databases()
 	if err != nil {
 		return nil, err
@@ -108,15 +112,21 @@ func (k *Check) eachBatch(f func(l *link, keys []string) error) error {
 func (k *Check) Obstacle() error {
 	err := k.checkDatabases()
 	if err == nil {
+		err = k.checkMemory(0)
+	}
+	if err == nil {
 		err = k.t.attempt(0, (*link).probeBackend)
 	}
-	if sizes := map[item]int64{}; err == nil {
+	if err == nil {
 		err = k.eachBatch(func(l *link, keys []string) error {
 			if err := l.findTwin(keys); err != nil {
 				return err
 			}
-			return l.measure(keys, sizes)
+			return k.measure(l, keys)
 		})
+	}
+	if err == nil && !k.t.toMasters {
+		err = k.checkMemory(k.total)
 	}
 	if stuck, ok := errors.AsType[*StuckError](err); ok {
 		return fmt.Errorf("%w. %s", stuck, k.t.remedy(stuck))
@@ -161,11 +171,7 @@ func (l *link) probeBackend() error {
 }
 
 // measure adds keys to the sizes of their groups.
-func (l *link) measure(keys []string, sizes map[item]int64) error {
-	limit := int64(maxLeaving)
-	if l.t.toMasters {
-		limit = maxArriving
-	}
+func (k *Check) measure(l *link, keys []string) error {
 	var o outcome
 	parcels := parcelsOf(keys)
 	run(l.source, parcels, func(*parcel) []string { return []string{"size"} })
@@ -174,8 +180,15 @@ func (l *link) measure(keys []string, sizes map[item]int64) error {
 	}
 	for _, p := range parcels {
 		group := item{db: l.db, name: string(keyspace.Group([]byte(p.key)))}
-		if sizes[group] += p.reply.Int() + int64(keyOverhead+2*len(p.key)); sizes[group] > limit {
-			return &StuckError{l.db, p.key, fmt.Sprintf("is too large: with the other keys of its hash tag, it exceeds %d KiB", limit>>10)}
+		counts := p.reply.Elements()
+		size := counts[0].Int() + int64(keyOverhead+2*len(p.key))
+		k.total += size
+		switch k.sizes[group] += size; {
+		case k.sizes[group] <= maxArriving && counts[1].Int() <= maxItems:
+		case l.t.toMasters || k.sizes[group] > maxLeaving:
+			return &StuckError{l.db, p.key, "is too large, alone or with the other keys of its hash tag"}
+		default:
+			k.risk = fmt.Sprintf("%.64q in database %d is too large to return to the masters. Append FORCE if it will shrink or expire, or may stay on the backend", p.key, l.db)
 		}
 	}
 	return nil
@@ -195,8 +208,14 @@ func (l *link) findTwin(keys []string) error {
 }
 
 // Risks returns the obstacles that an operator may accept. opaqueScript is the
-// [Carrier.OpaqueScript] of any proxy.
-func (k *Check) Risks(opaqueScript string) (risks []string) {
+// [Carrier.OpaqueScript] of any proxy, and restricted its [Carrier.RestrictedScript].
+func (k *Check) Risks(opaqueScript string, restricted bool) (risks []string) {
+	if k.risk != "" {
+		risks = append(risks, k.risk)
+	}
+	if restricted && !k.t.toMasters {
+		risks = append(risks, "a restricted user runs scripts on locks, and may be unable to renew or release them on the backend. Append FORCE once such users have ~* and every command that a script can call")
+	}
 	if address := k.directClient(); address != "" {
 		risks = append(risks, "the client at "+address+" uses the data backend directly, and would lose its locks. Point it at the proxies, or append FORCE if no direct client takes locks")
 	}
@@ -217,11 +236,7 @@ func (k *Check) directClient() string {
 	}
 	list, _ := k.t.askBackend("CLIENT", "LIST", "TYPE", "normal")
 	for line := range strings.Lines(list.Text) {
-		client := map[string]string{}
-		for field := range strings.FieldsSeq(line) {
-			name, value, _ := strings.Cut(field, "=")
-			client[name] = value
-		}
+		client := parseFields(line, "=")
 		if !strings.HasPrefix(client["name"], proxyName) && mayLock(client["cmd"]) {
 			return fmt.Sprintf("%s (last command %.32q)", client["addr"], client["cmd"])
 		}

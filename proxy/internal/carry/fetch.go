@@ -59,11 +59,23 @@ func (t *Transfer) Fetch(db int, keys, prefixes []string, beforeWait func()) err
 	return nil
 }
 
+// FetchEverywhere is Fetch for a command that may use other databases than its own.
+func (t *Transfer) FetchEverywhere(own int, keys, prefixes []string, beforeWait func()) error {
+	beforeWait()
+	databases, err := t.databases()
+	for _, db := range append(databases, own) {
+		if err == nil && db < len(t.indexes) {
+			err = t.Fetch(db, keys, prefixes, beforeWait)
+		}
+	}
+	return err
+}
+
 func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string) {
 	t.state.Lock()
 	defer t.state.Unlock()
 	for _, name := range names {
-		if !t.fetched[item{db, name, prefix}] {
+		if !t.fetched[item{db, name, prefix}] && !isReserved(name) {
 			rest = append(rest, name)
 		}
 	}

@@ -14,6 +14,9 @@ import (
 // filter selects keys.
 type filter func(key string) bool
 
+// isReserved reports whether a key belongs to the proxies. It stays even if a pattern matches it.
+func isReserved(key string) bool { return strings.HasPrefix(key, "redlock-proxy:") }
+
 // routed selects the lock keys of any of these routings.
 func routed(routings []data.Routing) filter {
 	var matchers []func([]byte) bool
@@ -21,7 +24,7 @@ func routed(routings []data.Routing) filter {
 		matchers = append(matchers, r.Matcher())
 	}
 	return func(key string) bool {
-		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
+		return !isReserved(key) && slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
 	}
 }
 

@@ -75,7 +75,7 @@ function steps.size()
   if not kind then return stuck(items) end
   local size = 0
   for i = 1, #items do size = size + #items[i] end
-  return size + #items * ((kind == 'hash' or kind == 'zset') and 35 or 70)
+  return {size + #items * ((kind == 'hash' or kind == 'zset') and 35 or 70), #items}
 end
 
 function steps.read(life)

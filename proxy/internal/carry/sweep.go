@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"redlock-proxy/proxy/data"
 )
@@ -90,6 +91,8 @@ func (t *Transfer) remedy(e *StuckError) string {
 	switch {
 	case e.Reason == differs:
 		return "Directly on the backend, RENAME its copy to a name outside --lock-keys. Then compare the two values, correct the key through a proxy, and repeat this command"
+	case strings.Contains(e.Reason, "(OOM "):
+		return "Raise maxmemory on the server that is full, and repeat this command"
 	case e.Reason == isUnrouted:
 		return "Start a proxy whose patterns match it, or wait until it is released or expires"
 	case t.toMasters && t.phase.Place() == toMasters.Place():

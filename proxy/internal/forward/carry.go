@@ -31,14 +31,27 @@ func (c *Conn) fetch(args [][]byte) {
 		return
 	}
 	keys, prefixes := c.reach(args)
-	err := c.cfg.Carrier.During(c.term.Phase).Fetch(c.client.DB, keys, prefixes, func() { c.pipe.Commit() })
+	transfer := c.cfg.Carrier.During(c.term.Phase)
+	fetch := transfer.Fetch
+	if c.leavesDatabase(args) {
+		fetch = transfer.FetchEverywhere
+	}
+	err := fetch(c.client.DB, keys, prefixes, func() { c.pipe.Commit() })
 	_, stuck := errors.AsType[*carry.StuckError](err)
 	switch {
 	case stuck && len(args) == 2 && (is(args, "del") || is(args, "unlink")) && !c.queueing():
 		c.mode = deleteStuck
+	case err != nil && prefixes != nil && !c.client.Account.Rights().Unlimited(): // it may name another user's key
+		c.errText = errNotCarried + "REDLOCK MOVE shows which"
 	case err != nil:
 		c.errText = errNotCarried + err.Error()
 	}
+}
+
+// leavesDatabase reports whether a command may use another database than the connection's.
+func (c *Conn) leavesDatabase(args [][]byte) bool {
+	return c.queueing() && c.txDB != nil || c.script != nil && c.script.Selects() ||
+		is(args, "move") || is(args, "copy") || is(args, "fcall") || is(args, "fcall_ro")
 }
 
 // reach returns the lock keys that a command may use, and the prefixes of those whose names a
@@ -69,9 +82,13 @@ func (c *Conn) reach(args [][]byte) (keys, prefixes []string) {
 	return keys, prefixes
 }
 
-// noteOpaque remembers a lock script that would have to wait for all keys in a carrying phase.
-func (c *Conn) noteOpaque(args [][]byte) {
-	if s := c.script; s != nil && !s.trustedKeys && !s.onlyMarked && c.cfg.Carrier.OpaqueScript.Load() == nil {
+// noteRisks remembers a lock script that the backend may deny, or that would have to wait for all
+// keys in a carrying phase.
+func (c *Conn) noteRisks(args [][]byte) {
+	if restricted := &c.cfg.Carrier.RestrictedScript; c.script != nil && !restricted.Load() && !c.client.Account.Rights().Unlimited() {
+		restricted.Store(true)
+	}
+	if s := c.script; s != nil && !s.onlyMarked && c.cfg.Carrier.OpaqueScript.Load() == nil {
 		if n, _ := keyspace.ParseInt(args[2]); s.Opaque(args[3+n:]) {
 			c.cfg.Carrier.OpaqueScript.Store(&s.sha)
 		}

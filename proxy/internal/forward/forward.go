@@ -94,7 +94,7 @@ type Conn struct {
 	inFlight  int                          // commands since the pipeline was last empty
 	backendID *backendID
 	blockers  blockers
-	blockedIn atomic.Pointer[moving.Term] // of the last command, if it may block on a lock key
+	blockedIn atomic.Pointer[moving.Term] // of the oldest command that may be blocked on a lock key
 }
 
 // Init prepares a zero Conn for use.

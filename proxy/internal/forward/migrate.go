@@ -40,7 +40,7 @@ func (c *Conn) applyPhase(args [][]byte) {
 	if c.term, c.errText = c.awaitTerm(); c.term == nil {
 		return
 	}
-	c.noteOpaque(args)
+	c.noteRisks(args)
 	switch {
 	case c.txTerm != nil && (c.queueing() || is(args, "watch")) && c.txMoved():
 		c.side = homeOf(c.txTerm)
@@ -61,10 +61,11 @@ func (c *Conn) noteTerm(args [][]byte) {
 	if c.term != nil && c.txTerm == nil && (c.queueing() || is(args, "watch")) {
 		c.txTerm = c.term
 	}
-	if c.term != nil && commands.Blocks(args[0]) {
-		c.blockedIn.Store(c.term)
-	} else if c.blockedIn.Load() != nil {
+	if c.blockedIn.Load() != nil && !c.blockers.any() {
 		c.blockedIn.Store(nil)
+	}
+	if c.term != nil && commands.Blocks(args[0]) {
+		c.blockedIn.CompareAndSwap(nil, c.term)
 	}
 }
 

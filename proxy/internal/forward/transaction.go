@@ -134,7 +134,7 @@ func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case name == "exec", name == "discard", name == "reset":
 		c.unwatch()
 		return false
-	case c.errText == errNoScript && (c.tx.Key() != nil || c.locks.Watching()), c.errText != errNoScript && c.errText != "":
+	case c.errText == errNoScript && (c.side == data.Locks || c.tx.Key() != nil || c.locks.Watching()), c.errText != errNoScript && c.errText != "":
 		c.fail(slot, c.errText)
 	case isNeutral(name) || c.side == data.Own || c.side == data.Both:
 		return false

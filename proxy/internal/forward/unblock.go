@@ -106,3 +106,10 @@ func (b *blockedCommand) Receive(fragment []byte, last, others bool) {
 	}
 	b.Receiver.Receive(fragment, last, others)
 }
+
+// any reports whether a blocking command awaits the backend's reply.
+func (b *blockers) any() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.pending > 0
+}

@@ -193,10 +193,11 @@ func (s *Slot) outlivedTerm() (*moving.Term, bool) {
 	if m == nil || bytes.HasPrefix(s.Reply, []byte("-")) || s.Term != nil && !m.IsOver(s.Term) {
 		return nil, false
 	}
-	read := s.job != nil && !s.job.Changed()
 	if s.Term == nil {
-		return nil, s.job != nil && !read && m.Redis == nil && m.Present() != nil && m.AreElsewhere()
+		elsewhere := s.job != nil && m.Redis == nil && m.Present() != nil && m.AreElsewhere()
+		return nil, elsewhere && (s.job.Changed() || carry.Between(0, m.Present().Phase))
 	}
+	read := s.job != nil && !s.job.Changed()
 	switch now := m.Present(); {
 	case read && (now == nil || s.Renews):
 		return nil, false

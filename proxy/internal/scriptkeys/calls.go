@@ -107,6 +107,12 @@ func (a *analyzer) command(args []value) {
 		}
 		words[i], templates[word] = []byte(word), t
 	}
+	switch strings.ToLower(string(words[0])) {
+	case "keys", "scan", "randomkey", "dbsize":
+		a.lists = true
+	case "select", "move", "copy":
+		a.selects = true
+	}
 	keys, fixed := a.keysOf(words)
 	a.complete = a.complete && fixed
 	for _, key := range keys {

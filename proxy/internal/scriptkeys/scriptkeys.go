@@ -39,6 +39,8 @@ type Script struct {
 	uses     []use
 	complete bool   // uses covers every command that the script can run, except for named
 	named    []part // the arguments that name a command
+	lists    bool   // it sees keys that it does not name
+	selects  bool   // it may use another database
 }
 
 // use is a key that the script may use if all guards hold.
@@ -125,12 +127,15 @@ func (s *Script) Reach(keys, argv [][]byte, visit func(key []byte)) bool {
 // passes the name of its PUBLISH command as an argument.
 func (s *Script) Opaque(argv [][]byte) bool {
 	c := call{argv: argv}
-	return !s.complete || slices.ContainsFunc(s.uses, func(u use) bool { return u.key[0].source == unknown }) ||
+	return !s.complete || s.lists || slices.ContainsFunc(s.uses, func(u use) bool { return u.key[0].source == unknown }) ||
 		slices.ContainsFunc(s.named, func(p part) bool {
 			name, _ := c.argument(p)
 			return !bytes.EqualFold(name, []byte("publish")) && !bytes.EqualFold(name, []byte("spublish"))
 		})
 }
+
+// Selects reports whether the script is seen to use another database.
+func (s *Script) Selects() bool { return s.selects }
 
 // eachUse reports false if the keys are too long to visit them all.
 func (s *Script) eachUse(buf []byte, keys, argv [][]byte, visit func(key []byte)) bool {

@@ -25,10 +25,10 @@ type reservation struct {
 	aborted chan struct{}
 }
 
-// gateOf returns nil if the database cannot be used, or no gate applies.
+// gateOf returns nil if the database cannot be used, or its quorum has no gate.
 func (c *Conn) gateOf(db int) *admission.Gate {
 	q, _ := c.quorumOf(db)
-	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok && !c.Carries {
+	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok {
 		return gated.Admission()
 	}
 	return nil
@@ -39,7 +39,7 @@ func (c *Conn) gateOf(db int) *admission.Gate {
 // read. Earlier replies are not held back. Admit reports whether the connection is usable.
 func (c *Conn) Admit(following int, cmds ...[][]byte) bool {
 	gate := c.gateOf(c.client.DB)
-	return gate == nil || c.tryReserve(gate, roundsOf(cmds...)) || c.pipe.Commit() && c.await(gate, following, cmds...)
+	return gate == nil || c.tryReserve(gate, c.roundsOf(cmds...)) || c.pipe.Commit() && c.await(gate, following, cmds...)
 }
 
 // AdmitPublish is Admit for [Engine.Publish], which has its own connections to the masters.
@@ -49,8 +49,11 @@ func (c *Conn) AdmitPublish(following int) bool {
 }
 
 // roundsOf estimates how many rounds commands start at once. Many arguments are probably keys.
-func roundsOf(cmds ...[][]byte) (n int) {
+func (c *Conn) roundsOf(cmds ...[][]byte) (n int) {
 	const options = 8
+	if c.Carries {
+		return 1 // its arguments are the elements of one key
+	}
 	for _, args := range cmds {
 		n += max(1, len(args)-options)
 	}
@@ -71,7 +74,10 @@ func (c *Conn) tryReserve(gate *admission.Gate, n int) bool {
 
 // await waits in the lane of some commands. A script that turns out to acquire changes lanes.
 func (c *Conn) await(gate *admission.Gate, following int, cmds ...[][]byte) bool {
-	r, lane, n, tokens := &c.reservation, c.laneOf(cmds), roundsOf(cmds...), hashTokens(cmds)
+	if c.Carries {
+		return c.reserve(gate, admission.Holders, 1, following)
+	}
+	r, lane, n, tokens := &c.reservation, c.laneOf(cmds), c.roundsOf(cmds...), hashTokens(cmds)
 	if lane == admission.Holders && !c.followAcquire(cmds, tokens) {
 		return false
 	}
@@ -88,7 +94,7 @@ func (c *Conn) await(gate *admission.Gate, following int, cmds ...[][]byte) bool
 
 func (c *Conn) reserve(gate *admission.Gate, lane admission.Lane, n, following int) bool {
 	r, rounds := &c.reservation, n
-	if lane == admission.Ordinary { // acquires must not follow a holder's command through its lane
+	if lane == admission.Ordinary || c.Carries { // acquires must not follow a holder's command through its lane
 		rounds += min(following, pipelineTurn-1)
 	}
 	if !gate.Reserve(rounds, lane, r.aborted) {
@@ -127,7 +133,7 @@ func (c *Conn) Abort() { c.reservation.abort.Do(func() { close(c.reservation.abo
 // admitLate is Admit for a command whose slot exists, so that nothing can be committed. If the
 // connection dies meanwhile, the next commit abandons the command.
 func (c *Conn) admitLate(db int, args [][]byte) {
-	if gate := c.gateOf(db); gate != nil && !c.tryReserve(gate, roundsOf(args)) {
+	if gate := c.gateOf(db); gate != nil && !c.tryReserve(gate, c.roundsOf(args)) {
 		c.await(gate, 0, args)
 	}
 }

@@ -1,6 +1,9 @@
 package redlock
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // A string has expired once its copies have only [Padding] left. Reads no longer find it, and
 // masters refuse to renew it. Its holder may still count the TTL from the reply, so nothing is
@@ -78,12 +81,12 @@ func (r *round) tokenExpired(t *tally) bool {
 
 // straddlesExpiry handles a round whose masters may disagree on whether a key has expired. It
 // reports false if the votes are to be counted as they are.
-func (o *operation) straddlesExpiry(r *round, t *tally, do *actions) bool {
+func (o *operation) straddlesExpiry(r *round, t *tally, over bool, do *actions) bool {
 	switch {
 	case o.op == nil, t.applied >= t.need:
 		return false
 	case r.class == classRead:
-		return r.readIsSplit(t) && r.awaitVotes(t)
+		return r.readIsSplit(t) && r.awaitVotes(t) || !over && r.awaitLastCopy(t)
 	case r.countVotes(r.refusedBy) == 0:
 		return false
 	case r.lacksOnlyRefusals(t) && r.repeatable() && !o.followed.Load() && !o.q.off.Lagging:
@@ -104,6 +107,17 @@ func (r *round) readIsSplit(t *tally) bool {
 	value := r.value(t.topVote)
 	live := r.countVotes(func(i int) bool { return r.sawToken(i, 0, value) && !r.saw(i, 0).InPadding() })
 	return live+t.unknown < t.need && live+t.unknown+t.pending >= t.need
+}
+
+// awaitLastCopy reports whether a read still holds back that its key has just expired. Another
+// copy may end slightly later, and an extend or the register would revive the key from it.
+func (r *round) awaitLastCopy(t *tally) bool {
+	if r.lastCopy == notWaiting && !t.several && t.top >= t.need {
+		if ms := r.paddingLeft(0, r.value(t.topVote), t) + clockError - Padding; ms > 0 {
+			r.wait(&r.lastCopy, time.Duration(ms)*time.Millisecond)
+		}
+	}
+	return r.lastCopy == waiting
 }
 
 // lacksOnlyRefusals reports whether a master has renewed a live copy, and would have a quorum

@@ -26,7 +26,6 @@ func (s *Swap) MayShorten() bool {
 // shorten gives the keys that r has given a TTL the same again, and those less time that
 // live longer. It is false if none does.
 func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
-	const unsure = 5 // milliseconds: as little is known of the clocks of masters
 	var keys []Part
 	for k := range r.table.Keys() {
 		found, given, asked := &out.State, r.table.Leaf(out.Case), r.o.swap().Leaf(out.Case)
@@ -40,7 +39,7 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 			continue
 		}
 		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, ID: found.ID, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
-		if found.Longest > given.TTL+unsure {
+		if found.Longest > given.TTL+clockError {
 			key.TTLAtMost, ok = found.Longest, true
 		}
 		keys = append(keys, key)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -86,13 +87,45 @@ func TestCarryWarnsOfAKeyThatCouldNotReturn(t *testing.T) {
 	s.refused(carryIn, "nothing has moved", "too large")
 }
 
-func TestCarryWarnsOfRestrictedUsersScripts(t *testing.T) {
+// withUsers configures a proxy with the lines of an ACL file.
+func withUsers(t *testing.T, users ...string) func(*Config) {
 	file := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(file, []byte("user default on nopass ~* &* +@all\nuser app on >p ~lock:* +@all\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.Join(users, "\n")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := newCarrySite(t, func(c *Config) { c.ACLFile = file })
+	return func(c *Config) { c.ACLFile = file }
+}
+
+func TestCarryWarnsOfRestrictedUsersScripts(t *testing.T) {
+	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~lock:* +@all"))
 	s.begin(4 + membership.OnMasters)
 	dial(t, s.addr).exchange("AUTH app p", "+OK", releasing+" lock:a t", ":0")
 	s.refused(carryOut, "restricted user", "FORCE")
+}
+
+func TestStuckKeyIsNotNamedToARestrictedUser(t *testing.T) {
+	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~lock:a +@all"))
+	s.exchange("XADD lock:secret * f 1", "$")
+	s.carryTo(membership.OnMasters)
+	script := evalOf("return redis.call('get',(redis.call('get',KEYS[1])))", "1 lock:a")
+	s.refused(script, "lock:secret")
+	if got := sayAll(t, s.addr, "AUTH app p", script); strings.Contains(got, "secret") || !strings.Contains(got, "could not be carried") {
+		t.Errorf("got %q, want an error without the key", got)
+	}
+}
+
+func TestIdleProxyWithoutABackendRunsNothingAfterAMove(t *testing.T) {
+	for _, command := range []string{"INCR lock:n", "GET lock:n"} {
+		t.Run(command, func(t *testing.T) {
+			s, addr, begin := runPlaced(t, func(c *Config) { c.Data = nil })
+			locks := s.cfg.Locks.(*placed)
+			c := dial(t, addr)
+			c.exchange("INCR lock:n", ":1")
+			locks.phase.Store(uint64(membership.OnData))
+			locks.ahead.Add(int64(moving.Patience))
+			c.exchange(command, "-ERR "+moving.ErrNoData.Error())
+			begin(4 + membership.OnMasters)
+			c.exchange("GET lock:n", "$1 1")
+		})
+	}
 }

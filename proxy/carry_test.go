@@ -3,7 +3,6 @@ package proxy
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -95,11 +94,7 @@ func TestCommandsFetchTheirKeys(t *testing.T) {
 }
 
 func TestCarryIgnoresTheClientsPermissions(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(file, []byte("user default on nopass ~lock:n +incr\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s := newCarrySite(t, func(c *Config) { c.ACLFile = file })
+	s := newCarrySite(t, withUsers(t, "user default on nopass ~lock:n +incr"))
 	s.exchange("INCR lock:n", ":1")
 	s.backend.exchange("XADD lock:s * f 1", "$")
 	s.carryTo(membership.OnMasters)

@@ -144,10 +144,7 @@ func (m *Moves) AreElsewhere() bool {
 	if m == nil || m.Redis != nil {
 		return false
 	}
-	t := m.term.Load()
-	if t == nil || t.Place() != membership.OnMasters {
-		t = m.Present() // they may be back
-	}
+	t := m.Present()
 	return t != nil && t.Place() != membership.OnMasters
 }
 

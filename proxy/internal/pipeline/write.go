@@ -194,8 +194,7 @@ func (s *Slot) outlivedTerm() (*moving.Term, bool) {
 		return nil, false
 	}
 	if s.Term == nil {
-		elsewhere := s.job != nil && m.Redis == nil && m.Present() != nil && m.AreElsewhere()
-		return nil, elsewhere && (s.job.Changed() || carry.Between(0, m.Present().Phase))
+		return nil, s.job != nil && m.AreElsewhere() && (s.job.Changed() || carry.Between(0, m.Present().Phase))
 	}
 	read := s.job != nil && !s.job.Changed()
 	switch now := m.Present(); {

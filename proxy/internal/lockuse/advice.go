@@ -149,6 +149,8 @@ func (j *judge) vetoes(patterns map[string]*family) map[string]veto {
 			vetoes[pattern] = veto{reason: "the lock is a field of a hash that may also hold data"}
 		case unserved != "":
 			vetoes[pattern] = veto{reason: unserved}
+		case data == pattern:
+			vetoes[pattern] = veto{reason: "it is used like data", isData: data == f.shape}
 		case data != "":
 			vetoes[pattern] = veto{reason: fmt.Sprintf("the pattern also matches %q, which looks like data", data), isData: data == f.shape}
 		}
@@ -208,7 +210,7 @@ func (j *judge) findings(families []*family) (findings []Finding) {
 		if maps.Copy(covered, j.matches(pattern)); len(covered) > before {
 			_, reason := patterns[pattern].classify()
 			if from := patterns[pattern].widenedFrom; from != "" {
-				reason += fmt.Sprintf("; widened from %q", from)
+				reason += fmt.Sprintf("; widened from %q", from) + j.idleNote(pattern)
 			}
 			findings = append(findings, Finding{Pattern: pattern, Keys: len(j.matches(pattern)), Reason: reason})
 		}

@@ -12,7 +12,7 @@ import (
 
 // advise summarizes the advice for a trace. Commands are separated by ";". A command may start
 // with ">" for one inside a script, "CLIENT@DB" for its source, or "stored" or "endless" for an idle key.
-func advise(trace string) string {
+func adviceFor(trace string) lockuse.Advice {
 	r := lockuse.NewRecognizer(data.KeysOf, data.Matcher)
 	for command := range strings.SplitSeq(trace, ";") {
 		words, source := strings.Fields(command), "0 [::1]:1"
@@ -32,7 +32,11 @@ func advise(trace string) string {
 		r.Line([]byte(line + "\r\n"))
 	}
 	r.Flush()
-	a := r.Advice()
+	return r.Advice()
+}
+
+func advise(trace string) string {
+	a := adviceFor(trace)
 	var summary []string
 	for i, findings := range [][]lockuse.Finding{a.Locks, a.Possible, a.Unverified, a.Inseparable} {
 		for _, f := range findings {

@@ -1,6 +1,9 @@
 package lockuse_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 type adviceCase struct{ name, trace, want string }
 
@@ -31,11 +34,19 @@ func TestPatternsWidenToALockPrefix(t *testing.T) {
 		{"only a name", "stored lock:poll", "unverified lock:poll"},
 		{"idle data", lock("lock:poll") + "; endless lock:settings", "lock:poll, unverified lock:settings"},
 		{"data that is only read", lock("lock:poll") + "; GET lock:settings", "lock:poll, unverified lock:settings"},
+		{"a collection that is only read", lock("lock:poll") + "; HGETALL lock:settings", "lock:poll, unverified lock:settings"},
 		{"an unsupported command", lock("lock:poll") + "; XLEN lock:events", "lock:poll, leave lock:events"},
 		{"a lock in a field", lock("lock:poll") + "; HSETNX lock:all:jobs a 1; HDEL lock:all:jobs a", "lock:poll, leave lock:all:jobs"},
 		{"an inseparable sibling", lock("lock:a") + ";" + lock("lock:b") + "; EVALSHA s 2 lock:b page", "lock:a, leave lock:b"},
 		{"a partner outside the prefix", lock("lock:a") + ";" + lock("owner:a") + "; EVALSHA s 2 lock:a owner:a", "lock:a, owner:a"},
 	})
+}
+
+func TestWidenedPatternNamesItsIdleKeys(t *testing.T) {
+	locks := adviceFor(lock("lock:poll") + "; stored lock:parcel:1; stored lock:parcel:2; stored other").Locks
+	if want := `check that ["lock:parcel:*"] are locks too`; len(locks) != 1 || !strings.HasSuffix(locks[0].Reason, want) {
+		t.Errorf("got %+v, want a reason that ends with %s", locks, want)
+	}
 }
 
 func TestLocksThatCannotMoveAreNamed(t *testing.T) {

@@ -1,6 +1,7 @@
 package lockuse
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -55,4 +56,24 @@ func (j *judge) holdsOnlyLocks(pattern string) bool {
 		}
 	}
 	return len(j.splitUnits(keys)) == 0
+}
+
+// idleNote names the shapes under a widened pattern that only their name marks as locks. A lock that
+// is held throughout the window looks the same as idle data with a TTL.
+func (j *judge) idleNote(pattern string) string {
+	const maxNamed = 5
+	var shapes []string
+	for k := range j.matches(pattern) {
+		if f := j.all[k.shape]; f != nil && f.rank < certain && !f.has(accompanies) {
+			shapes = append(shapes, k.shape)
+		}
+	}
+	slices.Sort(shapes)
+	switch shapes = slices.Compact(shapes); {
+	case len(shapes) > maxNamed:
+		return fmt.Sprintf("; check that %q and %d more are locks too", shapes[:maxNamed], len(shapes)-maxNamed)
+	case len(shapes) > 0:
+		return fmt.Sprintf("; check that %q are locks too", shapes)
+	}
+	return ""
 }

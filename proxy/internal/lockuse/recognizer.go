@@ -180,7 +180,7 @@ func (r *Recognizer) keyCommand(u *unit, name string, e entry) {
 	if watched := r.watched[e.client]; name == "get" && len(e.args) == 2 && watched[string(e.args[1])] != 0 {
 		watched[string(e.args[1])] |= does
 	}
-	if name == "get" || name == "mget" {
+	if slices.Contains([]string{"get", "mget", "hgetall", "hmget", "hvals", "smembers", "lrange", "zrange"}, name) {
 		does = fetches
 	}
 	r.apply(u, name, e.args, does&^(reads|readsOwner))

@@ -88,12 +88,35 @@ func TestTwoMastersRespectDirectLocks(t *testing.T) {
 	}
 }
 
+func TestAdmitNamesTheDatabasesThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 2)
+	direct := dial(t, m[0].Addr())
+	expect(t, direct, "+OK", "SELECT", "2")
+	expect(t, direct, "+OK", acquire("held", "first", "600000")...)
+	p := startProxy(t, m)
+	c := dial(t, p.Addr)
+	if got := on(t, c, "REDLOCK", "ADMIT", "ALL"); !strings.Contains(got, "SELECT 2") {
+		t.Errorf("got %s, want the steps for database 2", got)
+	}
+	expect(t, c, "+OK", "SELECT", "2")
+	if got := on(t, c, "REDLOCK", "ADMIT", "ALL"); !strings.Contains(got, "db 2: "+m[0].Addr()+" is admitted") || strings.Contains(got, "SELECT") {
+		t.Fatalf("got %s, want database 2 admitted", got)
+	}
+	expect(t, c, "+OK", acquire("free", "second", lockTTL)...)
+	expect(t, c, "$-1", acquire("held", "second", lockTTL)...)
+	awaitTextInReply(t, p.Addr, "in database 2", "REDLOCK", "STATUS")
+}
+
 // wantRejectedBackend checks that non-lock keys fail with a reason, and that locks work.
 func wantRejectedBackend(t *testing.T, p *harness.Proxy, reason string) {
 	t.Helper()
 	awaitTextInReply(t, p.Addr, reason, "REDLOCK", "STATUS")
 	if got := do(t, p.Addr, "SET", "session", "v"); !strings.HasPrefix(got, "-LOADING") || !strings.Contains(got, reason) {
 		t.Errorf("SET: got %s, want LOADING with %q", got, reason)
+	}
+	if got := do(t, p.Addr, "REDLOCK", "MOVE", "DATA"); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, reason) {
+		t.Errorf("MOVE: got %s, want ERR with %q", got, reason)
 	}
 	expect(t, dial(t, p.Addr), "+OK", acquire("lock:"+reason+p.Addr, "token", lockTTL)...)
 }
@@ -114,6 +137,14 @@ func TestBackendThatIsAMasterOrTheProxyIsDown(t *testing.T) {
 	awaitTextInReply(t, p.Addr, "+OK", "SET", "session", "v")
 	for _, r := range m {
 		expect(t, dial(t, r.Addr()), ":0", "EXISTS", "session")
+	}
+}
+
+func TestBackendThatIsAMasterTakesNoWriteAtTheStart(t *testing.T) {
+	m := startMasters(t, 1)
+	p := startUnreadyProxy(t, m.addrs(), "--data", strings.Replace(m[0].Addr(), "127.0.0.1", "localhost", 1), "--lock-keys", "lock:*")
+	if got := do(t, p.Addr, "SET", "session", "v"); !strings.HasPrefix(got, "-LOADING") {
+		t.Errorf("got %s, want LOADING", got)
 	}
 }
 

@@ -119,10 +119,15 @@ func setChange(args [][]byte) (c masters.SetChange, fault string) {
 }
 
 // redlockAdmit answers REDLOCK ADMIT.
-func redlockAdmit(s *Commands, _ *Client, args [][]byte) Later {
+func redlockAdmit(s *Commands, c *Client, args [][]byte) Later {
 	name, force, fault := admitTarget(args)
 	if fault != "" {
 		return failed(fault)
+	}
+	if s.cfg.Open != nil {
+		if err := s.cfg.Open(c.DB); err != nil {
+			return failed("ERR " + err.Error())
+		}
 	}
 	return func(ctx context.Context, dst []byte) []byte {
 		lines, err := s.cfg.Masters.Admit(ctx, name, force)

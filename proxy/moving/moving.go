@@ -192,6 +192,9 @@ func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error)
 		}
 		return []string{"Locks are " + m.names(to) + " already."}, nil
 	}
+	if line, up := m.Redis.State(); !up && to == membership.OnData {
+		return nil, errors.New("nothing has moved. " + line)
+	}
 	routings, err := m.routings(to)
 	if err != nil {
 		return nil, err

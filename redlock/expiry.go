@@ -104,18 +104,28 @@ func (r *round) readIsSplit(t *tally) bool {
 	if t.several || t.top < t.need {
 		return false
 	}
-	value := r.value(t.topVote)
-	live := r.countVotes(func(i int) bool { return r.sawToken(i, 0, value) && !r.saw(i, 0).InPadding() })
+	live := r.liveCopies(r.value(t.topVote))
 	return live+t.unknown < t.need && live+t.unknown+t.pending >= t.need
 }
 
-// awaitLastCopy reports whether a read still holds back that its key has just expired. Another
-// copy may end slightly later, and an extend or the register would revive the key from it.
+// liveCopies counts the votes that saw a value with more than its padding left.
+func (r *round) liveCopies(value []byte) int {
+	return r.countVotes(func(i int) bool { return r.sawToken(i, 0, value) && !r.saw(i, 0).InPadding() })
+}
+
+// awaitLastCopy reports whether a read still holds back that its key has just expired. A master may
+// take its copy for live slightly longer, and an extend or the register would revive the key from it.
 func (r *round) awaitLastCopy(t *tally) bool {
-	if r.lastCopy == notWaiting && !t.several && t.top >= t.need {
-		if ms := r.paddingLeft(0, r.value(t.topVote), t) + clockError - Padding; ms > 0 {
-			r.wait(&r.lastCopy, time.Duration(ms)*time.Millisecond)
-		}
+	if t.several || t.top < t.need {
+		return false
+	}
+	value := r.value(t.topVote)
+	ms := r.paddingLeft(0, value, t) + clockError - Padding
+	if ms <= 0 || t.pending+r.liveCopies(value)+r.countVotes(func(i int) bool { return r.votes[i].Lingers }) == 0 {
+		return false
+	}
+	if r.lastCopy == notWaiting {
+		r.wait(&r.lastCopy, time.Duration(ms)*time.Millisecond)
 	}
 	return r.lastCopy == waiting
 }

@@ -58,6 +58,9 @@ type Answer struct {
 	ReasonKind abstain.Kind
 	Mine       bool // Before holds the table's token
 	Applied    bool // a writing leaf was applied
+	// Lingers says that Before is in its padding only after a correction for the master's clock, so
+	// the master would still renew it. It is for use within this module.
+	Lingers bool
 	// andExists and andWrong say that some state in And is not Absent, or is WrongType.
 	andExists, andWrong bool
 	// Reason says in a word or a few why the answer is no vote; empty if it is.

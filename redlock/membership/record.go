@@ -136,6 +136,9 @@ func (a Admission) isLife() bool {
 	return a.Identity != "" && a.Identity != leaving && !a.isClaim()
 }
 
+// Admits reports whether the admission lets an incarnation vote.
+func (a Admission) Admits() bool { return a.isLife() }
+
 // Leaves reports whether the master is about to leave the quorum.
 func (a Admission) Leaves() bool { return a.Identity == leaving }
 

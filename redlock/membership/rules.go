@@ -151,6 +151,9 @@ func (m *evaluation) judge(i int) {
 	switch {
 	case m.order(i) == Force || m.order(i) == Admit && !m.known:
 		m.statuses[i].Way = ByOperator
+		if stepped {
+			a.Serial = v.LastSeen
+		}
 		m.admit(i, "was admitted by an operator (REDLOCK ADMIT)")
 	case m.order(i) == Refill:
 		*a = Admission{Serial: a.Serial + 1}
@@ -193,9 +196,19 @@ func (m *evaluation) judge(i int) {
 func (m *evaluation) claim(i int, gap string) {
 	m.lose(i, gap)
 	if a := &m.merged.Admitted[i]; !m.Unclaimed {
-		*a = Admission{a.Serial + 1, claimFor(m.views[i].ID)}
+		*a = Admission{m.lossSerial(i), claimFor(m.views[i].ID)}
 		m.statuses[i].Claim, m.statuses[i].Gap = *a, gap
 	}
+}
+
+// lossSerial is the serial that ends the vote of master i. If the records went back, it skips
+// those that were used, so that this proxy accepts another proxy's readmission.
+func (m *evaluation) lossSerial(i int) uint64 {
+	next := m.merged.Admitted[i].Serial + 1
+	if v := &m.views[i]; v.Stepped != "" {
+		return max(next, v.LastSeen)
+	}
+	return next
 }
 
 // survived reports whether master i has restarted with every write, as far as a disk
@@ -350,8 +363,7 @@ func (m *evaluation) admit(i int, why string) {
 func (m *evaluation) withdraw(i int) {
 	v := &m.views[i]
 	m.statuses[i].Reason = v.Stepped
-	a := &m.merged.Admitted[i]
-	*a = Admission{Serial: a.Serial + 1}
+	m.merged.Admitted[i] = Admission{Serial: m.lossSerial(i)}
 	m.notes = append(m.notes, fmt.Sprintf("%s may have lost locks (%s); starting a resync", v.Name, v.Stepped))
 }
 

@@ -21,4 +21,8 @@ type Recovery struct {
 	Displaced bool // sweep such a string if a source uses its name
 	FirstRead bool // ignore grants that the first read of an unresolved key did not show
 	Tidy      bool // have the register decide placeholders after the resync
+
+	Stamps bool // end the vote of a master whose stamp went back
+	Learn  bool // read the stamps that another proxy writes
+	Listed bool // use the stamps that other masters list
 }

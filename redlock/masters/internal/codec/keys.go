@@ -22,6 +22,9 @@ func MeasuredKey(quorum string) string { return membership.OwnKey(quorum, "measu
 // from the membership record, where older releases remove unknown fields.
 func OffsetsKey(quorum string) string { return membership.OwnKey(quorum, "clocks") }
 
+// StampKey holds the master's stamp. It is separate from the offsets, which older proxies overwrite.
+func StampKey(quorum string) string { return membership.OwnKey(quorum, "stamp") }
+
 // ShiftKey holds the progress of the pass.
 func ShiftKey(quorum string) string { return membership.OwnKey(quorum, "shift") }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"redlock-proxy/redlock/masters/internal/stamp"
 	"time"
 )
 
@@ -46,7 +47,10 @@ type IO interface {
 
 	// Shift runs one page of shift.lua. It returns 0 until the pass is complete.
 	Shift(ctx context.Context, need Shift) (added time.Duration, err error)
-	StoreOffsets(ctx context.Context, text string) error
+	// Offsets returns the stored clock offsets and the stamp.
+	Offsets(ctx context.Context) (string, stamp.Stamp, error)
+	// StoreOffsets runs offsets.lua, and returns the new stamp if there is one.
+	StoreOffsets(ctx context.Context, text string, first stamp.Stamp) (stamp.Stamp, error)
 }
 
 // Reader reads one master.

@@ -6,6 +6,7 @@ import (
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
+	"redlock-proxy/redlock/masters/internal/stamp"
 	"redlock-proxy/redlock/membership"
 	"strconv"
 
@@ -189,9 +190,18 @@ func (s RedisWriter) Replace(ctx context.Context, g Guard, keys []Merged) error 
 	return err
 }
 
-func (s RedisWriter) StoreOffsets(ctx context.Context, text string) error {
+func (s RedisWriter) Offsets(ctx context.Context) (string, stamp.Stamp, error) {
+	values, err := s.do(ctx, "MGET", codec.OffsetsKey(s.Quorum), codec.StampKey(s.Quorum)).AsStrSlice()
+	if err != nil || len(values) != 2 {
+		return "", stamp.Stamp{}, err
+	}
+	return values[0], stamp.Parse(values[1]), nil
+}
+
+func (s RedisWriter) StoreOffsets(ctx context.Context, text string, first stamp.Stamp) (stamp.Stamp, error) {
 	name := s.Quorum
-	return s.do(ctx, "EVAL", offsetsScript, "2", membership.RecordKey(name), codec.OffsetsKey(name), text).Error()
+	reply, err := s.do(ctx, "EVAL", offsetsScript, "3", membership.RecordKey(name), codec.OffsetsKey(name), codec.StampKey(name), text, first.String()).ToString()
+	return stamp.Parse(reply), err
 }
 
 //go:embed offsets.lua

@@ -1,0 +1,192 @@
+package masters
+
+import (
+	"redlock-proxy/redlock/masters/internal/stamp"
+	"redlock-proxy/redlock/membership"
+	"slices"
+	"time"
+)
+
+// Proxies remember the stamps that they read from the masters, and list them with the clock
+// offsets. A master that shows an older one was restored or reverted, and is treated as after any
+// other data loss. The finding belongs to one connection, because the next may reach another server.
+
+const reasonWentBack = "its data went back to an earlier state (restored from a backup or snapshot?)"
+
+// stampWatch is a reconciler's state for stamps, guarded by its mutex.
+type stampWatch struct {
+	set     string
+	members []memberStamps // by member index in that set
+}
+
+// memberStamps is what a proxy knows of one member's stamp.
+type memberStamps struct {
+	read   stamp.Stamp   // the last that the member showed to this proxy
+	readAt time.Duration // Clock time
+	newest stamp.Stamp   // the same, or a later one that another master lists
+}
+
+// setback is the finding that a master's data went back. The zero value is none.
+type setback struct {
+	serial uint64        // no admission up to this one counts
+	at     time.Duration // Clock time
+}
+
+// follow carries the stamps over to the set in force.
+func (w *stampWatch) follow(set *membership.Record) {
+	name := set.SetName()
+	if name == w.set && len(w.members) == len(set.Admitted) {
+		return
+	}
+	members := make([]memberStamps, len(set.Admitted))
+	for i := range members {
+		if was, ok := stamp.Renumber(set, i, w.set); ok && was < len(w.members) {
+			members[i] = w.members[was]
+		}
+	}
+	w.set, w.members = name, members
+}
+
+// learn takes the stamps that one member lists for the others.
+func (w *stampWatch) learn(set *membership.Record, from int, list stamp.List) {
+	for i := range w.members {
+		if listed := list.Of(set, i); i != from && w.members[i].newest.Before(listed) {
+			w.members[i].newest = listed
+		}
+	}
+}
+
+func (w *stampWatch) list() stamp.List {
+	list := stamp.List{Set: w.set}
+	for _, m := range w.members {
+		list.Members = append(list.Members, m.newest)
+	}
+	return list
+}
+
+// predating returns the newest stamp that is certainly from before a connection was verified.
+func (m memberStamps) predating(f *facts) stamp.Stamp {
+	switch {
+	case m.newest.Admission.Identity != f.id.String():
+		return m.newest
+	case m.readAt < f.sent:
+		return m.read
+	}
+	return stamp.Stamp{}
+}
+
+// checkStamps compares what each member had when it was connected with its known stamp. It updates
+// the views of those that went back, and reports whether there are any. s.mu is held.
+func (s *reconciler) checkStamps(views []membership.View, plan *membership.Plan) (found bool) {
+	if !plan.Known {
+		return false
+	}
+	s.stamps.follow(plan.Set)
+	for member, i := range plan.Voters.Masters {
+		if p, ok := s.viewed(views, i); ok && !s.off.Listed {
+			s.stamps.learn(plan.Set, member, p.conn.facts.listed)
+		}
+	}
+	for member, i := range plan.Voters.Masters {
+		p, ok := s.viewed(views, i)
+		if !ok {
+			if i != membership.Nobody && views[i].Open { // it cannot be checked, so it must not be admitted
+				views[i], found = membership.View{Name: views[i].Name, Reason: "connection lost"}, true
+			}
+			continue
+		}
+		known, admission := s.stamps.members[member].predating(p.conn.facts), plan.Set.Admitted[member]
+		recovered := admission.Admits() && admission.Serial > known.Admission.Serial+1 && plan.Statuses[i].Way == 0
+		if !recovered && s.lacksStamp(p.conn.facts, known) {
+			found = s.wentBack(p, known).apply(&views[i]) || found
+		}
+	}
+	return found
+}
+
+// viewed returns the connection behind the view of master i, which may be [membership.Nobody].
+func (s *reconciler) viewed(views []membership.View, i int) (peer, bool) {
+	if i == membership.Nobody {
+		return peer{}, false
+	}
+	return s.ups[i].peer(views[i].Generation)
+}
+
+// lacksStamp reports whether a master should have had a stamp when it was connected, and did not.
+// One that restarts without persisting every write is not expected to. Nor is one that may have
+// been readmitted since, because older proxies write no stamp after a resync.
+func (s *reconciler) lacksStamp(f *facts, known stamp.Stamp) bool {
+	if !f.stamp.Before(known) {
+		return false
+	}
+	r, err := s.config.Parse(f.end.record)
+	if err != nil {
+		return false
+	}
+	was, is, id := known.Admission, r.Own(), f.id.String()
+	if !f.durable && was.Identity != id && is.Identity != id {
+		return false
+	}
+	return is.Serial <= was.Serial || !is.Admits() && (is.Serial == was.Serial+1 || continues(was, is, f.id))
+}
+
+// wentBack ends the vote of a master that has lost a stamp. It returns the finding if it is new.
+func (s *reconciler) wentBack(p peer, lost stamp.Stamp) setback {
+	u := p.u
+	b := setback{lost.Admission.Serial + 1, s.clock.Now()} // another proxy may be readmitting it from disk
+	u.mu.Lock()
+	fresh := p.conn.facts.setback.serial < b.serial && !s.off.Stamps
+	if fresh {
+		p.conn.facts.setback, u.gap = b, reasonWentBack
+	}
+	u.mu.Unlock()
+	if !fresh {
+		return setback{}
+	}
+	s.log.Warn("a master's data went back to an earlier state, so it may have lost locks; never restore a master from a backup or snapshot",
+		"master", u.Name(), "db", s.db)
+	return b
+}
+
+// apply adds the finding to a view, and reports whether there is one.
+func (b setback) apply(v *membership.View) bool {
+	switch {
+	case b.serial == 0:
+		return false
+	case v.Stepped == "":
+		v.LastSeen = b.serial
+	default:
+		v.LastSeen = max(v.LastSeen, b.serial)
+	}
+	v.Stepped, v.SteppedAt = reasonWentBack, max(v.SteppedAt, b.at)
+	return true
+}
+
+// stampRequest is a read or write of a voting master's stamp.
+type stampRequest struct {
+	peer
+	admission membership.Admission
+	known     stamp.Stamp // before the request was sent
+}
+
+// noteStamp takes the reply to a request, and reports whether the master went back.
+func (s *reconciler) noteStamp(q stampRequest, got stamp.Stamp) (back bool) {
+	now := s.clock.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got.Number > 0 && q.known.Admission == q.admission && got.Before(q.known) && !s.off.Stamps {
+		s.wentBack(q.peer, q.known)
+		s.changed()
+		return true
+	}
+	member := slices.Index(s.set.Admitted, got.Admission)
+	if got.Admission != q.admission || member < 0 || s.set.SetName() != s.stamps.set {
+		return false
+	}
+	m := &s.stamps.members[member]
+	m.read, m.readAt = got, now
+	if !got.Before(m.newest) {
+		m.newest = got
+	}
+	return false
+}

@@ -25,4 +25,10 @@ type Recovery struct {
 	Stamps bool // end the vote of a master whose stamp went back
 	Learn  bool // read the stamps that another proxy writes
 	Listed bool // use the stamps that other masters list
+
+	Doubt    bool // give an intact master no lock that may be another's leftover
+	Survived bool // only if it could be readmitted from disk
+	Outage   bool // only if too few masters voted while it was away
+	Matches  bool // only if it has the stamp of its last admission
+	Stayed   bool // still copy from a source that never left
 }

@@ -23,6 +23,7 @@
 //     attempt's marker exists.
 //
 // No removal touches a held lock, so the target may be admitted in another way after any step.
+// A target that could be admitted from its disk needs no copy, and gets no doubtful one (doubt.go).
 //
 // No rule relates two keys, so keys are streamed. All sources are scanned at once, and
 // the worker that finds a name first copies that key. Copying a key twice is harmless.

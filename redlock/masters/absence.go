@@ -1,0 +1,63 @@
+package masters
+
+import (
+	"redlock-proxy/redlock/membership"
+	"slices"
+)
+
+// If durable masters are away together, the first to return is readmitted from disk, with every
+// lock whose release it missed. The resync of the next must not give those a quorum. So it trusts
+// its target's disk, as the proxy would have if the masters had returned in the other order.
+
+// absence is what this proxy has seen since a master last voted.
+type absence struct {
+	outage  bool     // too few masters voted for a resync at some time
+	present []uint64 // by master, the generation that was admitted when it left; 0 for none
+}
+
+// noteAbsences follows a decision. s.mu is held.
+func (s *reconciler) noteAbsences(views []membership.View, plan *membership.Plan, outage bool) {
+	present := make([]uint64, len(views))
+	for i := range views {
+		status, a := &plan.Statuses[i], s.absences[i]
+		if status.Serial > 0 || status.Cause == membership.Waits {
+			present[i] = views[i].Generation
+		}
+		if status.Serial > 0 || outage && a.present == nil { // or it left before this proxy started
+			a.present = present
+		}
+		a.outage = status.Serial == 0 && (a.outage || outage)
+		s.absences[i] = a
+	}
+}
+
+// doubted returns the value of [resync.Job.Doubted]. Without an outage it is empty, so that a
+// single restart does not depend on an honest fsync.
+func (s *reconciler) doubted(r *restoration, to peer, sources []peer) (away membership.Bitset) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.absences[to.u.number]
+	if s.off.Doubt || !a.outage && !s.off.Outage || !s.restartedIntact(r, to) {
+		return 0
+	}
+	for i, p := range sources {
+		if n := p.u.number; n >= len(a.present) || a.present[n] != p.conn.generation || s.off.Stayed {
+			away.Set(i)
+		}
+	}
+	return away
+}
+
+// restartedIntact reports whether nothing but one restart has ended a master's vote, and its disk
+// has the newest known stamp of that vote. Another proxy may have noticed the restart. s.mu is held.
+func (s *reconciler) restartedIntact(r *restoration, p peer) bool {
+	f, v := p.conn.facts, p.u.view()
+	member := slices.Index(s.config.Voters.Masters, p.u.number)
+	if member < 0 || (!f.durable || v.Stepped != "" || v.Comparing) && !s.off.Survived {
+		return false
+	}
+	known := s.stamps.list().Of(s.set, member)
+	last := known.Admission
+	return s.off.Matches || last.Admits() && last.Identity != f.id.String() && r.loss.By.Serial == last.Serial+1 &&
+		f.stamp.Admission == last && !f.stamp.Before(known)
+}

@@ -12,7 +12,7 @@ import (
 
 func TestStoredOffsetsStandIn(t *testing.T) {
 	reading := func(wall, ahead, longest time.Duration, serial uint64) offsets {
-		return offsets{wall * time.Second, []offset{{membership.Admission{Serial: serial}, ahead * time.Second, ahead * time.Second}}, longest}
+		return offsets{Wall: wall * time.Second, Masters: []offset{{membership.Admission{Serial: serial}, ahead * time.Second, ahead * time.Second}}, Longest: longest}
 	}
 	for name, c := range map[string]struct {
 		stored offsets

@@ -21,9 +21,14 @@ type stampWatch struct {
 
 // memberStamps is what a proxy knows of one member's stamp.
 type memberStamps struct {
-	read   stamp.Stamp   // the last that the member showed to this proxy
-	readAt time.Duration // Clock time
-	newest stamp.Stamp   // the same, or a later one that another master lists
+	read   sighting // the last that the member showed to this proxy
+	newest sighting // the same, or a later one that another master lists
+}
+
+// sighting is a stamp that existed at a Clock time.
+type sighting struct {
+	stamp.Stamp
+	at time.Duration
 }
 
 // setback is the finding that a master's data went back. The zero value is none.
@@ -48,10 +53,10 @@ func (w *stampWatch) follow(set *membership.Record) {
 }
 
 // learn takes the stamps that one member lists for the others.
-func (w *stampWatch) learn(set *membership.Record, from int, list stamp.List) {
+func (w *stampWatch) learn(set *membership.Record, from int, f *facts) {
 	for i := range w.members {
-		if listed := list.Of(set, i); i != from && w.members[i].newest.Before(listed) {
-			w.members[i].newest = listed
+		if listed := f.listed.Of(set, i); i != from && w.members[i].newest.Before(listed) {
+			w.members[i].newest = sighting{listed, f.received}
 		}
 	}
 }
@@ -59,7 +64,7 @@ func (w *stampWatch) learn(set *membership.Record, from int, list stamp.List) {
 func (w *stampWatch) list() stamp.List {
 	list := stamp.List{Set: w.set}
 	for _, m := range w.members {
-		list.Members = append(list.Members, m.newest)
+		list.Members = append(list.Members, m.newest.Stamp)
 	}
 	return list
 }
@@ -67,41 +72,52 @@ func (w *stampWatch) list() stamp.List {
 // predating returns the newest stamp that is certainly from before a connection was verified.
 func (m memberStamps) predating(f *facts) stamp.Stamp {
 	switch {
-	case m.newest.Admission.Identity != f.id.String():
-		return m.newest
-	case m.readAt < f.sent:
-		return m.read
+	case m.newest.at < f.sent || m.newest.Admission.Identity != f.id.String():
+		return m.newest.Stamp
+	case m.read.at < f.sent:
+		return m.read.Stamp
 	}
 	return stamp.Stamp{}
 }
 
-// checkStamps compares what each member had when it was connected with its known stamp. It updates
-// the views of those that went back, and reports whether there are any. s.mu is held.
-func (s *reconciler) checkStamps(views []membership.View, plan *membership.Plan) (found bool) {
+// checkStamps compares what each member had when it was connected with its known stamp. It reports
+// whether it has changed a view. s.mu is held.
+func (s *reconciler) checkStamps(views []membership.View, plan *membership.Plan) (changed bool) {
 	if !plan.Known {
 		return false
 	}
 	s.stamps.follow(plan.Set)
 	for member, i := range plan.Voters.Masters {
 		if p, ok := s.viewed(views, i); ok && !s.off.Listed {
-			s.stamps.learn(plan.Set, member, p.conn.facts.listed)
+			s.stamps.learn(plan.Set, member, p.conn.facts)
 		}
 	}
 	for member, i := range plan.Voters.Masters {
-		p, ok := s.viewed(views, i)
-		if !ok {
-			if i != membership.Nobody && views[i].Open { // it cannot be checked, so it must not be admitted
-				views[i], found = membership.View{Name: views[i].Name, Reason: "connection lost"}, true
-			}
-			continue
-		}
-		known, admission := s.stamps.members[member].predating(p.conn.facts), plan.Set.Admitted[member]
-		recovered := admission.Admits() && admission.Serial > known.Admission.Serial+1 && plan.Statuses[i].Way == 0
-		if !recovered && s.lacksStamp(p.conn.facts, known) {
-			found = s.wentBack(p, known).apply(&views[i]) || found
+		if i != membership.Nobody && views[i].Open && !plan.Statuses[i].Taken {
+			changed = s.checkStamp(&views[i], plan, member) || changed
 		}
 	}
-	return found
+	return changed
+}
+
+func (s *reconciler) checkStamp(v *membership.View, plan *membership.Plan, member int) (changed bool) {
+	i := plan.Voters.Masters[member]
+	p, ok := s.ups[i].peer(v.Generation)
+	if !ok { // the other masters' records must not admit it unchecked
+		*v = membership.View{Name: v.Name, Reason: "connection lost"}
+		return true
+	}
+	known := s.stamps.members[member].predating(p.conn.facts)
+	if p.conn.facts.lackedStamp || !s.lacksStamp(p.conn.facts, known) {
+		return false
+	}
+	p.conn.facts.lackedStamp = true
+	// Another proxy may be readmitting it from disk, and its last admission may have had no stamp.
+	last := plan.Set.Admitted[member]
+	if last.Admits() && plan.Statuses[i].Way == 0 {
+		last.Serial++
+	}
+	return s.wentBack(p, max(known.Admission.Serial+1, last.Serial)).apply(v)
 }
 
 // viewed returns the connection behind the view of master i, which may be [membership.Nobody].
@@ -130,12 +146,11 @@ func (s *reconciler) lacksStamp(f *facts, known stamp.Stamp) bool {
 	return is.Serial <= was.Serial || !is.Admits() && (is.Serial == was.Serial+1 || continues(was, is, f.id))
 }
 
-// wentBack ends the vote of a master that has lost a stamp. It returns the finding if it is new.
-func (s *reconciler) wentBack(p peer, lost stamp.Stamp) setback {
-	u := p.u
-	b := setback{lost.Admission.Serial + 1, s.clock.Now()} // another proxy may be readmitting it from disk
+// wentBack ends a master's admissions up to a serial. It returns the finding if it is new.
+func (s *reconciler) wentBack(p peer, serial uint64) setback {
+	u, b := p.u, setback{serial, s.clock.Now()}
 	u.mu.Lock()
-	fresh := p.conn.facts.setback.serial < b.serial && !s.off.Stamps
+	fresh := p.conn.facts.setback.serial == 0 && !s.off.Stamps
 	if fresh {
 		p.conn.facts.setback, u.gap = b, reasonWentBack
 	}
@@ -166,7 +181,7 @@ func (b setback) apply(v *membership.View) bool {
 type stampRequest struct {
 	peer
 	admission membership.Admission
-	known     stamp.Stamp // before the request was sent
+	known     stamp.Stamp // the least that the reply can show
 }
 
 // noteStamp takes the reply to a request, and reports whether the master went back.
@@ -175,7 +190,7 @@ func (s *reconciler) noteStamp(q stampRequest, got stamp.Stamp) (back bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if got.Number > 0 && q.known.Admission == q.admission && got.Before(q.known) && !s.off.Stamps {
-		s.wentBack(q.peer, q.known)
+		s.wentBack(q.peer, q.admission.Serial+1)
 		s.changed()
 		return true
 	}
@@ -184,9 +199,9 @@ func (s *reconciler) noteStamp(q stampRequest, got stamp.Stamp) (back bool) {
 		return false
 	}
 	m := &s.stamps.members[member]
-	m.read, m.readAt = got, now
-	if !got.Before(m.newest) {
-		m.newest = got
+	m.read = sighting{got, now}
+	if !got.Before(m.newest.Stamp) {
+		m.newest = m.read
 	}
 	return false
 }

@@ -11,16 +11,20 @@ import (
 
 // absence is what this proxy has seen since a master last voted.
 type absence struct {
-	outage  bool     // too few masters voted for a resync at some time
-	present []uint64 // by master, the generation that was admitted when it left; 0 for none
+	outage   bool     // too few masters voted for a resync at some time
+	returned bool     // it came back after that, and the members have not all voted since
+	present  []uint64 // by master, the generation that was there when it left; 0 if it had only just returned, or for none
 }
 
 // noteAbsences follows a decision. s.mu is held.
 func (s *reconciler) noteAbsences(views []membership.View, plan *membership.Plan, outage bool) {
-	present := make([]uint64, len(views))
+	present, complete := make([]uint64, len(views)), plan.Votes() == len(plan.Voters.Masters)
 	for i := range views {
 		status, a := &plan.Statuses[i], s.absences[i]
-		if status.Serial > 0 || status.Cause == membership.Waits {
+		admitted := status.Serial > 0 || status.Cause == membership.Waits
+		// Repair needs every member to remove a leftover.
+		a.returned = !complete && (a.returned || admitted && a.outage && a.present[i] != views[i].Generation)
+		if admitted && !a.returned {
 			present[i] = views[i].Generation
 		}
 		if status.Serial > 0 || outage && a.present == nil { // or it left before this proxy started
@@ -31,21 +35,21 @@ func (s *reconciler) noteAbsences(views []membership.View, plan *membership.Plan
 	}
 }
 
-// doubted returns the value of [resync.Job.Doubted]. Without an outage it is empty, so that a
-// single restart does not depend on an honest fsync.
-func (s *reconciler) doubted(r *restoration, to peer, sources []peer) (away membership.Bitset) {
+// trust returns the values of [resync.Job.Intact] and [resync.Job.Doubted]. It takes an outage,
+// so that a single restart does not depend on an honest fsync.
+func (s *reconciler) trust(r *restoration, to peer, sources []peer) (intact bool, away membership.Bitset) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.absences[to.u.number]
 	if s.off.Doubt || !a.outage && !s.off.Outage || !s.restartedIntact(r, to) {
-		return 0
+		return false, 0
 	}
 	for i, p := range sources {
 		if n := p.u.number; n >= len(a.present) || a.present[n] != p.conn.generation || s.off.Stayed {
 			away.Set(i)
 		}
 	}
-	return away
+	return true, away
 }
 
 // restartedIntact reports whether nothing but one restart has ended a master's vote, and its disk

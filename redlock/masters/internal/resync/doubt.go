@@ -6,7 +6,7 @@ import "redlock-proxy/redlock/masters/internal/replica"
 // only a minority of doubted sources holds. It still has every lock that it voted for, and any
 // other may be a leftover. backed tells for each key whether a source that is not doubted has a lock.
 func (x *resyncer) dropDoubtful(merged []replica.Merged, backed []bool) {
-	if x.Doubted == 0 || x.guard().Bare() {
+	if !x.Intact || x.guard().Bare() {
 		return
 	}
 	need := x.To.Need()

@@ -42,7 +42,7 @@ step_race() { # the unit tests that use several goroutines, with the race detect
 	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
 }
 
-step_simulation() { # fixed seeds, expected failures and seeds that once failed
+step_simulation() { # fixed seeds, and seeds that once failed
 	# The step "unit" has run the skipped tests, which have scenes instead of random schedules.
 	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=400 -sim.keyspace=5
 }

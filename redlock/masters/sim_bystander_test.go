@@ -29,7 +29,7 @@ func (s *sim) startBystanders() {
 		return
 	case s.cfg.calamities:
 		from = s.cfg.length - s.cfg.last
-	case s.cfg.rolling != nil:
+	case s.cfg.rolling != nil, s.cfg.overlaps, s.cfg.restores:
 		from = 0
 	}
 	for i := range bystanders {

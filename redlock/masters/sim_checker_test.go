@@ -109,18 +109,6 @@ func TestSimulatedScheduleMustRepeatAndNotPanic(t *testing.T) {
 	wantViolation(t, schedule(func(uint64) *sim { runs++; return newSim(runs) }).checked(*simTwice), "not deterministic")
 }
 
-func TestSimulatedFailureMustMatchExactly(t *testing.T) {
-	f := simFailure{message: "k: lost"}
-	if problem := f.mismatch([]string{"at 1s: k: lost"}); problem != "" {
-		t.Errorf("the expected violation is reported: %s", problem)
-	}
-	for _, faults := range [][]string{nil, {"at 1s: two holders"}, {"at 1s: k: lost", "at 1s: two holders"}} {
-		if f.mismatch(faults) == "" {
-			t.Errorf("%q is accepted as %q", faults, f.message)
-		}
-	}
-}
-
 // A seed that is listed under a wrong name would never run.
 func TestSimulatedSeedsNameTheirTests(t *testing.T) {
 	files, _ := filepath.Glob("sim*_test.go") // the pattern is valid
@@ -139,9 +127,6 @@ func TestSimulatedSeedsNameTheirTests(t *testing.T) {
 		if i < 0 || slices.ContainsFunc(parts[1:], func(sub string) bool { return !strings.Contains(sources[i], sub+`"`) }) {
 			t.Errorf("there is no test %s", test)
 		}
-	}
-	for _, f := range expectedFailures {
-		check(f.test)
 	}
 	for test := range higherRates {
 		check(test)

@@ -85,14 +85,19 @@ func (s *sim) awaitVotes() bool {
 }
 
 // excuseWait reports whether a delayed restart is too long to wait for, and counts its cause.
-// Every quorum must include a master that may have lost data.
+// Every quorum must include a master that may have lost data, as far as a proxy can tell.
 func (l *simLink) excuseWait() bool {
 	u, s := l.u, l.s
 	long := time.Duration(u.votesAt.Load())-u.clock.Now() > s.recoveryBound()
 	unknown := !l.proxy.reconciler.config.Seen || u.barred == membership.Uncertain
 	switch {
-	case !l.up() || !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData }):
+	case !l.up() || !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData || m.revoked() }):
 		return false
+	case !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData }):
+		if !long || !s.hasCounters() && s.end.endlessRecord == "" {
+			return false
+		}
+		s.excuse(excuseRevoked, "")
 	case long && s.hasCounters(), unknown && s.majorityLost():
 		s.excuse(excuseEndless, "")
 	case long && s.end.endlessRecord != "":
@@ -109,11 +114,12 @@ func (s *sim) hasCounters() bool {
 }
 
 // followAdvice does what the manual asks of an operator. REDLOCK ADMIT, without FORCE, follows a
-// failed removal or an address that another server had taken. A member is flushed if it keeps
+// failed removal, an address that another server had taken, or the return of an earlier
+// incarnation, which looks the same. A member is flushed if it keeps
 // the record of a change that lost against a concurrent one.
 func (l *simLink) followAdvice() {
 	switch p := l.proxy; {
-	case !l.s.cfg.changes && l.s.count.moved == 0:
+	case !l.s.cfg.changes && l.s.count.moved == 0 && !l.master.resumed:
 	case l.u.claim.Leaves() || l.u.taken:
 		l.s.excuse(excuseOperator, "")
 		p.Start(func() { p.reconciler.give(l.index, membership.Admit) })

@@ -19,8 +19,9 @@ type simEnd struct {
 	released map[string]bool      // tokens whose release was sent
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 
-	resynced map[string]bool // keys that a resync has written
-	lostVote map[string]bool // by key that got a placeholder, whether a master that got one had lost data
+	resynced map[string]bool   // keys that a resync has written
+	lostVote map[string]bool   // by key that got a placeholder, whether a master that got one had lost data
+	voided   map[string]excuse // by such a key, why a master got one without that
 
 	endlessRecord string // a record without an expiry that was read to set the watermark
 }
@@ -29,7 +30,7 @@ func newSimEnd() simEnd {
 	return simEnd{
 		dead: map[string]bool{}, excused: map[string]excuse{}, spread: map[string]bool{},
 		attempts: map[string]*simProxy{}, released: map[string]bool{}, repaired: map[string]*simProxy{},
-		resynced: map[string]bool{}, lostVote: map[string]bool{},
+		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
 	}
 }
 
@@ -46,10 +47,14 @@ func (e *simEnd) mayReturn(token string, why excuse) {
 }
 
 // copied notes that a resync gave a master a token. If the token is dead, the copy was made from a
-// leftover, and the two can be a majority. That is unavoidable only if the master has lost data.
-func (e *simEnd) copied(to *simMaster, token string) {
+// leftover, and the two can be a majority. That is unavoidable only if the master may have lost data.
+func (e *simEnd) copied(to *simMaster, key, token string) {
 	if to.lacksData {
 		e.mayReturn(token, excuseRevived)
+	} else if why, ok := to.copyExcuse(key); ok {
+		if _, excused := e.excused[token]; !excused {
+			e.mayReturn(token, why)
+		}
 	} else if e.dead[token] {
 		e.spread[token] = true
 	}
@@ -89,9 +94,12 @@ func (s *sim) copiesOf(key []byte, token string) (n int) {
 // abstains notes a placeholder, which counts as a copy of every lock at its key.
 func (e *simEnd) abstains(on *simMaster, key string) {
 	e.lostVote[key] = e.lostVote[key] || on.lacksData
+	if why, ok := on.copyExcuse(key); ok {
+		e.voided[key] = why
+	}
 	for _, m := range on.s.masters {
 		if held := m.held(key); held.Lock() != nil {
-			e.copied(on, held.Lock().Value)
+			e.copied(on, key, held.Lock().Value)
 		}
 	}
 }
@@ -147,10 +155,10 @@ func (e *simEnd) got(c *simClient) { e.revive(string(c.token)) }
 
 // undecidable reports whether only a lost vote could decide a key: one master has a placeholder,
 // and the others hold different values; or a majority has placeholders, see lockBehindTwoPlaceholders.
-// No maintenance schedule may come to that.
+// No maintenance schedule with more than two masters may come to that.
 func (e *simEnd) undecidable(members []*simMaster, name string) bool {
 	if members[0].s.cfg.maintenance() {
-		return false
+		return bothAbstain(members, name)
 	}
 	abstained, values := 0, []string{}
 	for _, m := range members {
@@ -172,10 +180,12 @@ func (e *simEnd) undecidable(members []*simMaster, name string) bool {
 // check compares the contended keys, on which the members agree, with the clients' history.
 func (e *simEnd) check(s *sim) {
 	for _, key := range slices.Sorted(maps.Keys(e.lostVote)) {
-		switch {
+		switch why, excused := e.voided[key]; {
 		case !e.undecidable(s.members(), key):
-		case e.lostVote[key]:
+		case e.lostVote[key], bothAbstain(s.members(), key):
 			s.excuse(excuseUndecidable, key)
+		case excused:
+			s.excuse(why, key)
 		default:
 			s.fault("a resync left %s undecidable on a master that had lost no data", key)
 		}
@@ -203,6 +213,8 @@ func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 	case holder != "" && string(token) != holder:
 		s.fault("%s is held with %q, but the masters have %q", key, holder, token)
 	case !e.dead[string(token)], s.excusesForeign(members, key):
+	case excused && why == excuseRevived && s.count.overlapped+s.count.restored > 0:
+		s.excuse(excuseRevivedLate, key)
 	case excused && !s.cfg.maintenance():
 		s.excuse(why, key)
 	case e.spread[string(token)]:

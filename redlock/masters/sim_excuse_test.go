@@ -25,12 +25,17 @@ const (
 	excuseLateRelease               // a release of a shared token was still in flight at the next grant
 	excuseNotHolder                 // a release answered 0 after its token was reused or overwritten
 	excuseForeign                   // the leftover of a proxy without grant IDs stayed on one of two masters
+	excuseRevivedLate               // excuseRevived beside restores or overlapping restarts, which leave more leftovers
+	excuseUnproven                  // a resync gave a leftover or placeholder to a master that could not be known to be intact
+	excuseNoOverlap                 // or to an intact one, whose restart did not overlap that of the leftover's master
+	excuseRevoked                   // an intact master without a vote turned a minority's loss into an hour's delayed restart
 	excuses
 )
 
 var excuseNames = [excuses]string{
 	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
 	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder", "foreign",
+	"revived in an outage", "unproven", "no overlap", "revoked",
 }
 
 // excuseCounts has a number of keys for each excuse.
@@ -41,25 +46,28 @@ type excuseCounts [excuses]int
 var usualRates = excuseCounts{
 	excuseRevived: 40, excuseLateCopy: 1, excuseAbandoned: 4, excuseUndecidable: 14,
 	excuseEndless: 5, excuseWatermark: 6, excuseOperator: 7, excuseForgotten: 1, excuseNotHolder: 1,
+	excuseRevivedLate: 35, excuseUnproven: 16, excuseNoOverlap: 7, excuseRevoked: 1,
 }
 
 // higherRates are for tests that provoke a limit. Counters have no TTL, so every delayed restart
 // beside them is endless, and leaves up to four workloads unverified.
 var higherRates = map[string]excuseCounts{
-	"TestSimulationOfChanges":                  {excuseUndecidable: 30, excuseOperator: 50, excuseWatermark: 20},
-	"TestSimulationOfDistantProxies/registers": {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseDisputed: 2},
-	"TestSimulationOfHorizons":                 {excuseWatermark: 120},
-	"TestSimulationOfKeyspace/counter/losses":  {excuseUndecidable: 200, excuseDisputed: 200},
-	"TestSimulationOfKeyspace/exchange/losses": {excuseUndecidable: 200, excuseDisputed: 200},
-	"TestSimulationOfKeyspace/lease/losses":    {excuseProlonged: 20},
-	"TestSimulationOfKeyspace/lock/losses":     {excuseUndecidable: 200, excuseDisputed: 200},
-	"TestSimulationOfKeyspace/pair/losses":     {excuseUndecidable: 600, excuseDisputed: 400},
-	"TestSimulationOfKeyspace/transfer/losses": {excuseUndecidable: 50, excuseDisputed: 50},
-	"TestSimulationOfLooseLocks/GETSET":        {excuseNotHolder: 20},
-	"TestSimulationOfMoves":                    {excuseWatermark: 20},
-	"TestSimulationOfRegisters":                {excuseEndless: 180, excuseUnverified: 550, excuseDisputed: 2},
-	"TestSimulationOfTwoMasters":               {excuseForeign: 5},
-	"TestSimulationOfSeveralKeys":              {excuseRevived: 60, excuseLateRelease: 1},
+	"TestSimulationOfChanges":                         {excuseUndecidable: 30, excuseOperator: 50, excuseWatermark: 20},
+	"TestSimulationOfDistantProxies/registers":        {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseRevoked: 10, excuseDisputed: 2},
+	"TestSimulationOfHorizons":                        {excuseWatermark: 120},
+	"TestSimulationOfKeyspace/counter/losses":         {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/exchange/losses":        {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/lease/losses":           {excuseProlonged: 20},
+	"TestSimulationOfKeyspace/lock/losses":            {excuseUndecidable: 200, excuseDisputed: 200},
+	"TestSimulationOfKeyspace/pair/losses":            {excuseUndecidable: 600, excuseDisputed: 400},
+	"TestSimulationOfKeyspace/transfer/losses":        {excuseUndecidable: 50, excuseDisputed: 50},
+	"TestSimulationOfLooseLocks/GETSET":               {excuseNotHolder: 20},
+	"TestSimulationOfMoves":                           {excuseWatermark: 20},
+	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseUnverified: 650, excuseRevoked: 8, excuseDisputed: 2},
+	"TestSimulationOfTwoMasters":                      {excuseForeign: 5},
+	"TestSimulationOfOverlappingRestarts/with_faults": {excuseRevivedLate: 160, excuseUnproven: 60, excuseUndecidable: 30},
+	"TestSimulationOfRestores/with_faults":            {excuseRevivedLate: 160, excuseOperator: 60, excuseUndecidable: 30},
+	"TestSimulationOfSeveralKeys":                     {excuseRevived: 60, excuseLateRelease: 1},
 }
 
 // ceiling returns the limit for n schedules. It allows four standard deviations of a Poisson

@@ -217,6 +217,7 @@ func (m *simMaster) restartBehind() {
 // arrives now reaches nobody.
 func (m *simMaster) restart() {
 	m.newLife()
+	m.restarts, m.restartedAt = m.restarts+1, m.s.now
 	m.stopped, m.replica = m.s.now, false
 	m.broken()
 }

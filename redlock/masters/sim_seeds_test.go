@@ -45,7 +45,7 @@ func runSchedules(t *testing.T, n int, run schedule) simCount {
 		seeds[i] = *simFirst + uint64(i)
 	}
 	total := run.each(t, seeds)
-	run.each(t, slices.DeleteFunc(knownSeeds(t.Name()), func(seed uint64) bool { return slices.Contains(seeds, seed) }))
+	run.each(t, slices.DeleteFunc(slices.Clone(regressionSeeds[t.Name()]), func(seed uint64) bool { return slices.Contains(seeds, seed) }))
 	if total.excused != (excuseCounts{}) {
 		t.Logf("excused in %d schedules: %v", n, total.excused)
 	}
@@ -122,17 +122,14 @@ func (s *sim) fingerprint() string {
 	return fmt.Sprintf("%d events until %v, next random number %x, %q, %+v", s.seq, s.now, s.rand.Uint64(), s.faults, s.count)
 }
 
-// report fails the test unless the schedule has exactly the violations that are expected, normally none.
+// report fails the test if the schedule has a violation.
 func report(t *testing.T, seed uint64, s *sim) {
 	t.Helper()
 	if seed == *simSeed && s.verbose {
 		t.Log(strings.Join(s.log, "\n"))
 	}
-	want := expectedFailure(t.Name(), seed)
-	if problem := want.mismatch(s.faults); problem != "" {
-		t.Errorf("seed %d (%v): %s\nreplay: %s -sim.seed=%d", seed, &s.cfg, problem, replayCommand(t.Name()), seed)
-	} else if want.message != "" {
-		t.Logf("seed %d fails as expected: %s", seed, want.message)
+	if len(s.faults) > 0 {
+		t.Errorf("seed %d (%v): %s\nreplay: %s -sim.seed=%d", seed, &s.cfg, strings.Join(s.faults, "; "), replayCommand(t.Name()), seed)
 	}
 }
 

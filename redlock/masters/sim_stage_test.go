@@ -3,7 +3,6 @@ package masters
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -56,9 +55,7 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 			broken(c, unique)
 			c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub}
 		})
-		if len(s.faults) == 0 || s.showsHarm() {
-			report(t, seed, s)
-		}
+		report(t, seed, s)
 	}
 }
 
@@ -75,19 +72,13 @@ func defaultSeeds() (seeds []uint64) {
 // firstViolation returns the first of those seeds that fails, and ends the test if there is none.
 func firstViolation(t *testing.T, run schedule) uint64 {
 	for _, seed := range defaultSeeds() {
-		if s := run(seed); s.showsHarm() {
+		if s := run(seed); len(s.faults) > 0 {
 			t.Logf("found with seed %d: %s", seed, s.faults[0])
 			return seed
 		}
 	}
 	t.Fatalf("%d schedules found nothing", catchSeeds)
 	return 0
-}
-
-// showsHarm reports whether a schedule has a violation other than the most frequent expected
-// failure, which any change to a schedule can provoke.
-func (s *sim) showsHarm() bool {
-	return slices.ContainsFunc(s.faults, func(f string) bool { return !strings.HasSuffix(f, "on a master that had lost no data") })
 }
 
 // play runs n seeds of a scene in each record format.

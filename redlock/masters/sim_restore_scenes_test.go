@@ -1,0 +1,228 @@
+package masters
+
+import (
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/codec"
+)
+
+// In these scenes all masters are durable. They get stamps at the start, after a second, and then
+// every five seconds.
+
+func durableScene(scene func(*sim), disable func(*simConfig)) func(*simConfig) {
+	return func(c *simConfig) {
+		c.stage(func(s *sim) { s.makeDurable(); scene(s) })
+		c.length = 30 * time.Second
+		disable(c)
+	}
+}
+
+func TestSimulationOfRestoresCatches(t *testing.T) {
+	noStamps := func(c *simConfig) { c.skip.recovery.Stamps = true }
+	catches(t, map[string]func(*simConfig){
+		"majority restored":               durableScene(goBack(2, simImage.restore, underProxies), noStamps),
+		"majority reverted":               durableScene(goBack(2, simImage.revert, underProxies), noStamps),
+		"all restored":                    durableScene(goBack(3, simImage.restore, underProxies), noStamps),
+		"reverted on a connection":        durableScene(reloadUnderConnections, noStamps),
+		"only a reader survives":          durableScene(goBack(3, simImage.restore, withoutWriter), func(c *simConfig) { c.skip.recovery.Learn = true }),
+		"only a master survives":          durableScene(goBack(2, simImage.restore, (*sim).withoutProxies), func(c *simConfig) { c.skip.recovery.Listed = true }),
+		"only a master survives a revert": durableScene(goBack(2, simImage.revert, (*sim).withoutProxies), func(c *simConfig) { c.skip.recovery.Listed = true }),
+	})
+}
+
+func TestSimulationOfOverlapsCatches(t *testing.T) {
+	noDoubt := func(c *simConfig) { c.skip.recovery.Doubt = true }
+	catches(t, map[string]func(*simConfig){
+		"leftover copied":                    durableScene(releaseBeforeOverlap(false), noDoubt),
+		"leftover disputes the next lock":    durableScene(releaseBeforeOverlap(true), noDoubt),
+		"leftover after a chain of restarts": durableScene(releaseBeforeChain, noDoubt),
+		"target is not durable":              durableScene(lossyRestartInOverlap, func(c *simConfig) { c.skip.recovery.Survived = true }),
+		"target has no known stamp":          durableScene(imageFromOlderRelease, func(c *simConfig) { c.skip.recovery.Matches = true }),
+		"target has an old stamp":            durableScene(imageInOverlap, func(c *simConfig) { c.skip.recovery.Matches, c.skip.recovery.Stamps = true, true }),
+		"source never left":                  durableScene(twoYoungImages, func(c *simConfig) { c.skip.recovery.Stayed = true }),
+		"no outage":                          durableScene(lostFsyncWithoutOutage, func(c *simConfig) { c.masters, c.skip.recovery.Outage = 5, true }),
+	})
+}
+
+// TestSimulationOfOverlappingRestarts excuses nothing unless there are other faults.
+func TestSimulationOfOverlappingRestarts(t *testing.T) {
+	n := max(*simSchedules/40, 1)
+	t.Run("alone", func(t *testing.T) { simulate(t, n, onlyOverlaps) })
+	t.Run("with faults", func(t *testing.T) { simulate(t, n, func(c *simConfig) { c.calm, c.overlaps = false, true }) })
+}
+
+func TestSimulationOfRestores(t *testing.T) {
+	n := max(*simSchedules/40, 1)
+	t.Run("alone", func(t *testing.T) { simulate(t, n, onlyRestores) })
+	t.Run("with faults", func(t *testing.T) {
+		simulate(t, n, func(c *simConfig) { c.calm, c.deaths, c.restores = false, false, true })
+	})
+}
+
+func TestSimulationOfRandomRestartsCatches(t *testing.T) {
+	catches(t, map[string]func(*simConfig){
+		"overlaps": func(c *simConfig) { onlyOverlaps(c); c.skip.recovery.Doubt = true },
+		"restores": func(c *simConfig) { onlyRestores(c); c.skip.recovery.Stamps = true },
+	})
+}
+
+func onlyOverlaps(c *simConfig) {
+	c.calm, c.rolling, c.changes, c.overlaps, c.scene = true, nil, false, true, (*sim).overlap
+}
+
+func onlyRestores(c *simConfig) {
+	c.calm, c.rolling, c.changes, c.restores, c.scene = true, nil, false, true, (*sim).restoreSome
+}
+
+// holdLong acquires the scene's lock for the rest of the schedule.
+func (s *sim) holdLong(ms int, token string) {
+	swap := s.acquire(token)
+	swap.Absent.TTL = lastTTL
+	s.mustApply(ms, swap, "the lock was not granted to "+token)
+}
+
+func (s *sim) mustApply(ms int, swap redlock.Swap, otherwise string) {
+	s.at(ms, func() {
+		s.ask(0, 0, swap, func(out *redlock.Outcome) {
+			if !out.Applied {
+				s.fault("%s", otherwise)
+			}
+		})
+	})
+}
+
+// lateRival is rival through whichever proxy is the first by then.
+func (s *sim) lateRival(ms int) { s.at(ms, func() { s.rival(0, 0) }) }
+
+func underProxies(_ *sim, fault func()) { fault() }
+
+func withoutWriter(s *sim, fault func()) { s.proxies[1].die(); fault() }
+
+// goBack puts n masters back to images from before a grant. The second proxy starts late, so it
+// writes the stamps, and the first only reads them.
+func goBack(n int, how func(simImage, time.Duration), around func(*sim, func())) func(*sim) {
+	return func(s *sim) {
+		var images []simImage
+		s.proxies[1].die()
+		s.at(1300, func() { s.proxies[1] = newSimProxy(s, 1); s.proxies[1].Open() })
+		for _, l := range s.proxies[0].links {
+			l.master.raiseHorizon(3 * lastTTL) // a new longest TTL would have every proxy write
+		}
+		s.at(1400, func() { s.proxies[1].links[0].u.longest.raise(millis(3 * lastTTL)) })
+		s.at(4000, func() {
+			for _, m := range s.masters[:n] {
+				images = append(images, m.image())
+			}
+		})
+		s.holdLong(4100, "a")
+		s.at(26_000, func() {
+			around(s, func() {
+				for _, i := range images {
+					how(i, 0)
+				}
+			})
+		})
+		s.lateRival(31_000)
+	}
+}
+
+// reloadUnderConnections replaces the data of a majority, whose connections stay open.
+func reloadUnderConnections(s *sim) {
+	for _, m := range s.masters[:2] {
+		s.at(100, func() {
+			image := m.image()
+			s.at(8000, func() { m.store.entries = image.entries })
+		})
+	}
+	s.holdLong(200, "a")
+	s.lateRival(15_000)
+}
+
+// releaseBeforeOverlap has m0 miss a release, and return while m1 is away too.
+func releaseBeforeOverlap(changesHands bool) func(*sim) {
+	return func(s *sim) {
+		s.holdLong(100, "a")
+		s.at(200, func() { s.masters[0].away(millis(7000)) })
+		s.try(400, 0, s.release("a"))
+		s.at(6000, func() { s.masters[1].away(millis(2000)) })
+		if !changesHands {
+			s.holdLong(18_000, "b")
+			return
+		}
+		s.holdLong(500, "b")
+		s.mustApply(18_000, s.onLock(extendSwap("", "b")), "a held lock cannot be extended")
+	}
+}
+
+// releaseBeforeChain has m0 miss a release, and return just before the last master leaves.
+func releaseBeforeChain(s *sim) {
+	s.holdLong(100, "a")
+	s.at(200, func() { s.masters[0].away(millis(7000)) })
+	s.try(400, 0, s.release("a"))
+	s.at(6000, func() { s.masters[1].away(millis(3000)) })
+	s.at(7500, func() { s.masters[2].away(millis(3000)) })
+	s.holdLong(18_000, "b")
+}
+
+// holderReturnsFirst has m0 and m1 hold a lock and restart. m1 returns later, without the lock.
+func holderReturnsFirst(s *sim) {
+	s.masters[1].miss()
+	s.masters[2].miss()
+	s.masters[0].away(millis(4000))
+	s.masters[1].away(millis(5000))
+	s.lateRival(10_000)
+}
+
+func lossyRestartInOverlap(s *sim) {
+	s.holdLong(100, "a")
+	s.at(3000, func() { holderReturnsFirst(s); s.masters[1].durable = false })
+}
+
+func imageInOverlap(s *sim) {
+	image := s.masters[1].image()
+	s.holdLong(100, "a")
+	s.at(3000, func() { holderReturnsFirst(s); image.restore(millis(5000)) })
+}
+
+// imageFromOlderRelease replaces the proxies during the outage. The old ones wrote no stamps.
+func imageFromOlderRelease(s *sim) {
+	s.holdLong(100, "a")
+	s.at(3000, func() {
+		s.withoutProxies(func() {
+			for _, m := range s.masters {
+				m.del(codec.StampKey(simQuorum))
+				m.del(codec.OffsetsKey(simQuorum))
+			}
+			holderReturnsFirst(s)
+		})
+	})
+}
+
+// twoYoungImages restores m1 and m2 from images that have their last stamps.
+func twoYoungImages(s *sim) {
+	s.at(3000, func() {
+		for i, m := range s.masters[1:] {
+			image := m.image()
+			s.at(100, func() { image.restore(millis(1000 + 1000*i)) })
+		}
+		s.holdLong(10, "a")
+		s.lateRival(8000)
+	})
+}
+
+// lostFsyncWithoutOutage restarts one of a lock's three holders without it. Meanwhile the other
+// two reconnect, one at a time.
+func lostFsyncWithoutOutage(s *sim) {
+	s.holdLong(100, "a")
+	s.at(3000, func() {
+		for _, m := range s.masters[2:] {
+			m.miss()
+		}
+		s.masters[2].away(millis(2000))
+		s.at(200, s.masters[0].broken)
+		s.at(1000, s.masters[1].broken)
+		s.lateRival(8000)
+	})
+}

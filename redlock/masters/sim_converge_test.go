@@ -76,7 +76,11 @@ func (s *sim) awaitVotes() bool {
 			if endless = slices.ContainsFunc(s.proxies[i].links, (*simLink).excuseWait); endless {
 				break
 			}
-			l.followAdvice()
+			for _, each := range s.proxies[i].links {
+				if each == l || each.master.resumed { // l may be waiting for that one
+					each.followAdvice()
+				}
+			}
 			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down())
 		}
 		return ""

@@ -65,8 +65,8 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfMoves":                           {excuseWatermark: 20},
 	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseUnverified: 650, excuseRevoked: 8, excuseDisputed: 2},
 	"TestSimulationOfTwoMasters":                      {excuseForeign: 5},
-	"TestSimulationOfOverlappingRestarts/with_faults": {excuseRevivedLate: 160, excuseUnproven: 60, excuseUndecidable: 30},
-	"TestSimulationOfRestores/with_faults":            {excuseRevivedLate: 160, excuseOperator: 60, excuseUndecidable: 30},
+	"TestSimulationOfOverlappingRestarts/with_faults": {excuseRevivedLate: 130, excuseUnproven: 40, excuseNoOverlap: 12, excuseUndecidable: 25, excuseOperator: 20},
+	"TestSimulationOfRestores/with_faults":            {excuseRevivedLate: 50, excuseOperator: 45, excuseWatermark: 10},
 	"TestSimulationOfSeveralKeys":                     {excuseRevived: 60, excuseLateRelease: 1},
 }
 

@@ -148,19 +148,24 @@ func (s *reconciler) lacksStamp(f *facts, known stamp.Stamp) bool {
 
 // wentBack ends a master's admissions up to a serial. It returns the finding if it is new.
 func (s *reconciler) wentBack(p peer, serial uint64) setback {
-	u, b := p.u, setback{serial, s.clock.Now()}
-	u.mu.Lock()
-	fresh := p.conn.facts.setback.serial == 0 && !s.off.Stamps
-	if fresh {
-		p.conn.facts.setback, u.gap = b, reasonWentBack
-	}
-	u.mu.Unlock()
-	if !fresh {
+	b := setback{serial, s.clock.Now()}
+	if s.off.Stamps || !p.u.noteSetback(p.conn.facts, b) {
 		return setback{}
 	}
 	s.log.Warn("a master's data went back to an earlier state, so it may have lost locks; never restore a master from a backup or snapshot",
-		"master", u.Name(), "db", s.db)
+		"master", p.Name(), "db", s.db)
 	return b
+}
+
+// noteSetback reports false if the connection already has one.
+func (u *upstream) noteSetback(f *facts, b setback) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if f.setback.serial > 0 {
+		return false
+	}
+	f.setback, u.gap = b, reasonWentBack
+	return true
 }
 
 // apply adds the finding to a view, and reports whether there is one.

@@ -19,7 +19,7 @@ func TestInnerPackagesImportOnlyDownward(t *testing.T) {
 		"converge":   {"keyscan", "nameset", "replica", "task"},
 		"keyscan":    {"replica", "codec"},
 		"resync":     {"nameset", "replica", "codec", "task"},
-		"replica":    {"codec"},
+		"replica":    {"codec", "stamp"},
 		"codec":      {"skew"},
 		"mastertest": {"replica", "codec", "skew"},
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
@@ -180,6 +181,25 @@ func TestRestoresAreNoticedByAnySurvivor(t *testing.T) {
 			}
 			wantSetback(t, survivor, tt.db)
 		})
+	}
+}
+
+func TestASurvivorRevokesWhatANewProxyAdmitted(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3, persistent...)
+	p := startReady(t, binary, m)
+	awaitStamps(t, m, 0, 1)
+	restore := takeImages(t, m)
+	expect(t, dial(t, p.Addr), "+OK", acquire("lock", "first", "600000")...)
+	awaitStamps(t, m, 0, 2)
+	p.Signal(syscall.SIGSTOP)
+	restore()
+	next := startReady(t, binary, m)
+	awaitStamps(t, m, 0, 2)
+	p.Thaw()
+	wantSetback(t, p, 0)
+	for _, r := range m {
+		waitStanding(t, next.Addr, r, "delayed restart")
 	}
 }
 

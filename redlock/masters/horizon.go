@@ -81,6 +81,7 @@ func (u *upstream) heard(conn *masterConn, ttl int64, sent time.Duration, end su
 		defer u.changed() // else all masters may pass for new ones
 	}
 	if votes && now+left < known-reachHolds && u.raisedAt.Load() < int64(sent) {
+		u.lowered.raise(known)
 		u.memory.until.Store(int64(now + left)) // it was measured
 		u.longest.until.Store(int64(max(left, measuredLife)))
 	} else if left > 0 {

@@ -14,6 +14,9 @@ func TestSimulatedStampRules(t *testing.T) {
 		"a restart from a snapshot":             honest(restartThatIsNotDurable),
 		"an admission without a stamp":          restoreAfterUnstampedAdmission,
 		"ADMIT FORCE through a new proxy":       forceAfterRestore,
+		"a new proxy that admits first":         goBack(3, simImage.restore, behindNewProxy),
+		"a new proxy that connects first":       goBack(3, simImage.restore, besideNewProxy),
+		"a watermark that went back":            reloadAllUnderConnections,
 	} {
 		t.Run(name, func(t *testing.T) { play(t, 6, durableScene(scene, func(*simConfig) {})) })
 	}
@@ -77,4 +80,37 @@ func forceAfterRestore(s *sim) {
 	s.at(14_000, s.proxies[1].die)
 	s.at(15_500, func() { s.revive(1) })
 	s.holdLong(22_000, "b")
+}
+
+// behindNewProxy lets a new proxy readmit and stamp the masters before the survivor reaches them.
+func behindNewProxy(s *sim, fault func()) {
+	s.proxies[1].die()
+	s.revive(1)
+	for i := range s.masters {
+		s.block(0, i, 3000)
+	}
+	fault()
+	s.rival(6500, 1)
+}
+
+// besideNewProxy has a new proxy connect, and ask for the lock, just before the survivor does.
+func besideNewProxy(s *sim, fault func()) {
+	s.proxies[1].die()
+	fault()
+	p := newSimProxy(s, 1)
+	s.proxies[1], p.reconciler.hears = p, millis(500) // a simulated proxy reconnects within 350 ms
+	p.Open()
+	for ms := 10; ms < 1000; ms += 100 {
+		s.rival(ms, 1)
+	}
+}
+
+// reloadAllUnderConnections also takes every watermark back, which looks like a measurement.
+func reloadAllUnderConnections(s *sim) {
+	for _, m := range s.masters {
+		image := m.image()
+		s.at(8000, func() { m.store.entries = image.entries })
+	}
+	s.holdLong(200, "a")
+	s.lateRival(29_000)
 }

@@ -69,15 +69,9 @@ func (w *stampWatch) list() stamp.List {
 	return list
 }
 
-// predating returns the newest stamp that is certainly from before a connection was verified.
-func (m memberStamps) predating(f *facts) stamp.Stamp {
-	switch {
-	case m.newest.at < f.sent || m.newest.Admission.Identity != f.id.String():
-		return m.newest.Stamp
-	case m.read.at < f.sent:
-		return m.read.Stamp
-	}
-	return stamp.Stamp{}
+// predates reports whether the stamp is certainly from before a connection was verified.
+func (s sighting) predates(f *facts) bool {
+	return s.at < f.sent || s.Admission.Identity != f.id.String()
 }
 
 // checkStamps compares what each member had when it was connected with its known stamp. It reports
@@ -107,17 +101,30 @@ func (s *reconciler) checkStamp(v *membership.View, plan *membership.Plan, membe
 		*v = membership.View{Name: v.Name, Reason: "connection lost"}
 		return true
 	}
-	known := s.stamps.members[member].predating(p.conn.facts)
-	if p.conn.facts.lackedStamp || !s.lacksStamp(p.conn.facts, known) {
-		return false
+	f, known := p.conn.facts, s.stamps.members[member]
+	if f.lackedStamp || !s.lacksStamp(f, known.read) && !s.lacksStamp(f, known.newest) {
+		return plan.Statuses[i].Way == membership.Persisted && known.read.Number == 0 && s.yield(v, f)
 	}
-	p.conn.facts.lackedStamp = true
+	f.lackedStamp = true
 	// Another proxy may be readmitting it from disk, and its last admission may have had no stamp.
 	last := plan.Set.Admitted[member]
 	if last.Admits() && plan.Statuses[i].Way == 0 {
 		last.Serial++
 	}
-	return s.wentBack(p, max(known.Admission.Serial+1, last.Serial)).apply(v)
+	return s.wentBack(p, max(known.newest.Admission.Serial+1, last.Serial)).apply(v)
+}
+
+// yield reports whether a master still counts as connecting, and updates its view. A proxy that
+// has never read its stamp gives the others time to check it first.
+func (s *reconciler) yield(v *membership.View, f *facts) bool {
+	left := f.received + s.hears - s.clock.Now()
+	if left <= 0 {
+		return false
+	}
+	*v = membership.View{Name: v.Name, Reason: membership.ReasonConnecting}
+	s.early = s.early || !s.config.Seen
+	s.clock.AfterFunc(left, s.changed)
+	return true
 }
 
 // viewed returns the connection behind the view of master i, which may be [membership.Nobody].
@@ -129,21 +136,30 @@ func (s *reconciler) viewed(views []membership.View, i int) (peer, bool) {
 }
 
 // lacksStamp reports whether a master should have had a stamp when it was connected, and did not.
-// One that restarts without persisting every write is not expected to. Nor is one that may have
-// been readmitted since, because older proxies write no stamp after a resync.
-func (s *reconciler) lacksStamp(f *facts, known stamp.Stamp) bool {
-	if !f.stamp.Before(known) {
+func (s *reconciler) lacksStamp(f *facts, known sighting) bool {
+	had := f.stamp
+	if had.Admission != known.Admission && f.prior.Number > 0 {
+		had = f.prior
+	}
+	if !had.Before(known.Stamp) || !known.predates(f) {
 		return false
 	}
 	r, err := s.config.Parse(f.end.record)
 	if err != nil {
 		return false
 	}
-	was, is, id := known.Admission, r.Own(), f.id.String()
-	if !f.durable && was.Identity != id && is.Identity != id {
-		return false
+	switch was, is, id := known.Admission, r.Own(), f.id.String(); {
+	case !f.durable && was.Identity != id && is.Identity != id:
+		return false // its restart is expected to lose writes
+	case is.Serial <= was.Serial:
+		return true
+	case !is.Admits():
+		return is.Serial == was.Serial+1 || continues(was, is, f.id)
+	default:
+		// A proxy that did not know the stamp may have readmitted it from disk, which takes one
+		// serial. Any other readmission has made up for the loss.
+		return is.Serial == was.Serial+1 && is.Identity != was.Identity && f.durable && had.Number > 0
 	}
-	return is.Serial <= was.Serial || !is.Admits() && (is.Serial == was.Serial+1 || continues(was, is, f.id))
 }
 
 // wentBack ends a master's admissions up to a serial. It returns the finding if it is new.
@@ -165,6 +181,7 @@ func (u *upstream) noteSetback(f *facts, b setback) bool {
 		return false
 	}
 	f.setback, u.gap = b, reasonWentBack
+	u.memory.raise(u.lowered.get())
 	return true
 }
 
@@ -186,7 +203,8 @@ func (b setback) apply(v *membership.View) bool {
 type stampRequest struct {
 	peer
 	admission membership.Admission
-	known     stamp.Stamp // the least that the reply can show
+	known     stamp.Stamp   // the least that the reply can show
+	lowered   time.Duration // upstream.lowered before the request
 }
 
 // noteStamp takes the reply to a request, and reports whether the master went back.
@@ -203,6 +221,7 @@ func (s *reconciler) noteStamp(q stampRequest, got stamp.Stamp) (back bool) {
 	if got.Admission != q.admission || member < 0 || s.set.SetName() != s.stamps.set {
 		return false
 	}
+	q.u.lowered.until.CompareAndSwap(int64(q.lowered), 0)
 	m := &s.stamps.members[member]
 	m.read = sighting{got, now}
 	if !got.Before(m.newest.Stamp) {

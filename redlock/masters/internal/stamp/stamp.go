@@ -23,6 +23,7 @@ const maxNumber = 1e15
 
 // Parse returns the zero Stamp for a missing or invalid value.
 func Parse(text string) (s Stamp) {
+	text, _, _ = strings.Cut(text, ";")
 	number, admission, _ := strings.Cut(text, " ")
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n <= 0 || n >= maxNumber || s.Admission.UnmarshalText([]byte(admission)) != nil {
@@ -30,6 +31,12 @@ func Parse(text string) (s Stamp) {
 	}
 	s.Number = n
 	return s
+}
+
+// Prior returns the last stamp of the previous admission, which a master stores after a semicolon.
+func Prior(text string) Stamp {
+	_, text, _ = strings.Cut(text, ";")
+	return Parse(text)
 }
 
 // String returns the stored form, "number serial identity".

@@ -7,7 +7,7 @@ import (
 )
 
 func TestParse(t *testing.T) {
-	if got := Parse("7 3 run/original"); got.String() != "7 3 run/original" || got.Number != 7 {
+	if got := Parse("7 3 run/original;5 1 old/original"); got.String() != "7 3 run/original" || got.Number != 7 {
 		t.Errorf("got %v", got)
 	}
 	for _, text := range []string{"", "7", "7 3", "7 x a", "0 3 a", "-1 3 a", "9007199254740993 3 a", "WRONGTYPE Operation against"} {

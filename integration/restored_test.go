@@ -31,7 +31,7 @@ func awaitStamps(t *testing.T, m masters, db, n int) {
 	conns, seen := make([]*harness.Conn, len(m)), make([]map[string]bool, len(m))
 	for i, r := range m {
 		conns[i], seen[i] = dialDB(t, r, db), map[string]bool{}
-		defer conns[i].Close()
+		defer func() { _ = conns[i].Close() }()
 	}
 	eventually(t, 2*soon, func() (err error) {
 		for i, c := range conns {

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"redlock-proxy/redlock/masters/internal/stamp"
 	"redlock-proxy/redlock/membership"
 	"slices"
 )
@@ -13,7 +14,7 @@ import (
 type absence struct {
 	outage   bool     // too few masters voted for a resync at some time
 	returned bool     // it came back after that, and the members have not all voted since
-	present  []uint64 // by master, the generation that was there when it left; 0 if it had only just returned, or for none
+	present  []uint64 // by master, the generation that was admitted when this one left; 0 for none, or if returned
 }
 
 // noteAbsences follows a decision. s.mu is held.
@@ -27,7 +28,7 @@ func (s *reconciler) noteAbsences(views []membership.View, plan *membership.Plan
 		if admitted && !a.returned {
 			present[i] = views[i].Generation
 		}
-		if status.Serial > 0 || outage && a.present == nil { // or it left before this proxy started
+		if status.Serial > 0 || outage && a.present == nil { // nil: it left before this proxy started
 			a.present = present
 		}
 		a.outage = status.Serial == 0 && (a.outage || outage)
@@ -57,8 +58,12 @@ func (s *reconciler) trust(r *restoration, to peer, sources []peer) (intact bool
 func (s *reconciler) restartedIntact(r *restoration, p peer) bool {
 	f, v := p.conn.facts, p.u.view()
 	member := slices.Index(s.config.Voters.Masters, p.u.number)
-	if member < 0 || (!f.durable || v.Stepped != "" || v.Comparing) && !s.off.Survived {
+	loaded, err := s.config.Parse(f.end.record)
+	if member < 0 || err != nil || (!f.durable || v.Stepped != "" || v.Comparing) && !s.off.Survived {
 		return false
+	}
+	if _, ok := stamp.Renumber(s.set, member, loaded.SetName()); !ok {
+		return false // it missed a membership change
 	}
 	known := s.stamps.list().Of(s.set, member)
 	last := known.Admission

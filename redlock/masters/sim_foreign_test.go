@@ -19,6 +19,14 @@ func (p *simProxy) keyRules() *keyRules {
 	return r
 }
 
+// useUniqueTokens changes --unique-tokens, also on the running proxies.
+func (s *sim) useUniqueTokens(on bool) {
+	s.cfg.unique = on
+	for _, p := range s.proxies {
+		p.reconciler.keyRules.unique = p.keyRules().unique
+	}
+}
+
 // tagLeftover gives a planted copy the grant ID that a proxy would have written.
 func (m *simMaster) tagLeftover(key string) {
 	if !m.s.cfg.unique {

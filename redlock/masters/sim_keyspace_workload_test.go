@@ -155,7 +155,9 @@ type bank struct {
 // transferWorkload moves amounts between groups, beside readers and deposits to one group.
 func transferWorkload(e *episode) {
 	b := &bank{episode: e, accounts: []string{e.key, fmt.Sprint("a", len(e.episodes)), fmt.Sprintf("{z%d}z", len(e.episodes))}}
-	e.swap("SETNX", lockSwap(e.key, "1000"), func(out redlock.Outcome, ok bool) {
+	open := lockSwap(e.key, "1000")
+	open.Absent.TTL = 3_600_000 // the account must outlast the schedule
+	e.swap("SETNX", open, func(out redlock.Outcome, ok bool) {
 		if ok && out.Applied {
 			b.deposits++
 		}

@@ -53,7 +53,7 @@ func pairDeletedBySlowMaster(e *episode) {
 
 // uniquePairInRegister releases a lock that the register granted, while one master is slow.
 func uniquePairInRegister(e *episode) {
-	e.cfg.unique = true
+	e.useUniqueTokens(true)
 	e.on(0).script([]string{"INCR " + e.key, "DEL " + e.key}, func([]keyspace.Reply, bool) {
 		e.mustApply(0, e.onPair(lockSwap(e.key, "1")))
 	})

@@ -91,10 +91,7 @@ func shortenedDuringRenewal(e *episode) {
 // expiredBeforeRenewal delays the renewal until the next holder has the lock.
 func expiredBeforeRenewal(next string, unique bool) func(*episode) {
 	return func(e *episode) {
-		e.cfg.unique = unique
-		for _, p := range e.proxies {
-			p.reconciler.keyRules.unique = p.keyRules().unique
-		}
+		e.useUniqueTokens(unique)
 		a := e.acquireLate(500, 480)
 		e.at(11, a.Follow)
 		e.wantOutcome(a, false, next)
@@ -161,7 +158,7 @@ func changedAfterAdoption(e *episode) {
 }
 
 func uniqueChangedAfterAdoption(e *episode) {
-	e.cfg.unique = true
+	e.useUniqueTokens(true)
 	changedAfterAdoption(e)
 }
 

@@ -153,8 +153,8 @@ func TestSimulatedReleasesInStalls(t *testing.T) {
 	single := func(_ *episode, s redlock.Swap) redlock.Swap { return s }
 	release := unlockSwap("", "1")
 	del := redlock.Swap{Other: redlock.Leaf{Effect: redlock.Delete}, Wrong: redlock.Leaf{Effect: redlock.Delete}}
-	unique := func(e *episode) { e.cfg.unique = true; releaseInStall(1, single, release)(e) }
-	uniqueInRegister := func(e *episode) { e.cfg.unique = true; registerStringInStall(release, "1")(e) }
+	unique := func(e *episode) { e.useUniqueTokens(true); releaseInStall(1, single, release)(e) }
+	uniqueInRegister := func(e *episode) { e.useUniqueTokens(true); registerStringInStall(release, "1")(e) }
 	for name, tt := range map[string]struct {
 		scene func(*episode)
 		off   rules.Off

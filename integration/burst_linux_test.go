@@ -61,6 +61,14 @@ func (p *progress) await(percent int) {
 // burst sends n commands of a kind over new connections, and checks their replies. It calls
 // meanwhile when they are under way.
 func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, meanwhile func(*progress)) {
+	burstOf(t, p, "lock:"+kind+":", burstKinds[kind], n, connections, meanwhile)
+	if kind == "one-counter" {
+		(&kindClient{conn: dial(t, p.Addr)}).run(t, fmt.Sprintf(`GET lock:hits -> "%d"`, n))
+	}
+}
+
+// burstOf is burst for any pipeline, on numbered keys with a prefix.
+func burstOf(t *testing.T, p *harness.Proxy, prefix, pipeline string, n, connections int, meanwhile func(*progress)) {
 	conns := make([]*harness.Conn, connections)
 	for i := range conns {
 		conns[i] = dial(t, p.Addr)
@@ -71,7 +79,7 @@ func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, mean
 		conns[i] = harness.NewConn(fixedDeadline{conns[i].Conn})
 	}
 	steps := func(i int) []step {
-		return (&kindClient{key: fmt.Sprint("lock:", kind, ":", i), ttl: time.Minute}).parse(burstKinds[kind])
+		return (&kindClient{key: fmt.Sprint(prefix, i), ttl: time.Minute}).parse(pipeline)
 	}
 	var sending, reading sync.WaitGroup
 	done := &progress{total: n * len(steps(0))}
@@ -112,9 +120,6 @@ func burst(t *testing.T, p *harness.Proxy, kind string, n, connections int, mean
 	}
 	reading.Wait()
 	sending.Wait()
-	if kind == "one-counter" {
-		(&kindClient{conn: conns[0]}).run(t, fmt.Sprintf(`GET lock:hits -> "%d"`, n))
-	}
 }
 
 func forEachBurst(t *testing.T, n int, test func(t *testing.T, kind string, connections int)) {

@@ -35,9 +35,9 @@ func (o *operation) nextID() GrantID {
 	case o.id != 0 && o.id&last != last:
 		o.id++
 	case len(s.And) == 0:
-		o.id = o.q.sharedID(s.Key)
+		o.id = o.q.sharedID(s.Key) | o.mark()
 	default:
-		o.id = randomID()
+		o.id = randomID() | o.mark()
 	}
 	return o.id
 }

@@ -70,9 +70,9 @@ func (c *Contents) encode(dst []byte) []byte {
 // Pending reports whether a transaction has not finished with the group.
 func (c *Contents) Pending() bool { return c.meta.Intent != nil || len(c.meta.Commits) > 0 }
 
-// Untidy reports whether the value has metadata that never expires unless [Store.Tidy] visits a key.
-func (c *Contents) Untidy(key []byte) bool {
-	return c.Pending() || slices.ContainsFunc(notesOn(c.meta.Notes, key), func(n note) bool { return redlock.IsForever(n.Life) })
+// Untidy reports whether the value has metadata that stays for long unless [Store.Tidy] visits a key.
+func (c *Contents) Untidy(key []byte, noteMargin time.Duration) bool {
+	return c.Pending() || countLasting(notesOn(c.meta.Notes, key), noteMargin.Milliseconds()+maxExcess) > 0
 }
 
 // Life returns for how many milliseconds the value must be kept.

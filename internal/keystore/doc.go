@@ -16,7 +16,8 @@
 //   - A task on several groups first runs on a read of each (spread.go). If it writes more
 //     than TTLs, it becomes a transaction (transaction.go).
 //   - Whoever meets a transaction waits, and completes or aborts one that takes too long (wait.go).
-//   - Leftover copies and freezes are removed in the background (tidy.go).
+//   - Leftover copies and freezes are removed in the background (tidy.go). The note of an
+//     adoption stays until no master has a copy (census.go).
 //
 // Under record format 3 nothing is frozen or adopted, and there are no transactions (format3.go).
 // The package does no I/O and uses only the quorum's clock, so it runs in the simulation.

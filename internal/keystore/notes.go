@@ -31,6 +31,16 @@ func addNote(notes []note, n note) []note {
 	return slices.Insert(notes, to, n)
 }
 
+// countLasting counts the notes that have more than some milliseconds left.
+func countLasting(notes []note, left int64) (n int) {
+	for i := range notes {
+		if notes[i].left() > left {
+			n++
+		}
+	}
+	return n
+}
+
 func sortNotes(notes []note) {
 	slices.SortStableFunc(notes, func(a, b note) int { return bytes.Compare(a.Key, b.Key) })
 }
@@ -40,6 +50,9 @@ func sortNotes(notes []note) {
 const noteMarker = 3
 
 const noteAdopted = 1 // flag
+
+// HasNotes reports whether a group's value has adoption notes. Its first byte is enough.
+func HasNotes(value []byte) bool { return len(value) > 0 && value[0] == noteMarker }
 
 func (n *note) encode(dst []byte) []byte {
 	var flags uint64
@@ -55,7 +68,7 @@ func (n *note) encode(dst []byte) []byte {
 
 // decodeNotes reads the notes at the start of a value. Their keys point into it.
 func decodeNotes(value []byte) (notes []note, rest []byte, err error) {
-	for len(value) > 0 && value[0] == noteMarker {
+	for HasNotes(value) {
 		var flags, token, id, age, life, size uint64
 		value = value[1:]
 		for _, field := range [...]*uint64{&flags, &token, &id, &age, &life, &size} {

@@ -20,6 +20,7 @@ const (
 	maxUntidy  = 1 << 16
 	tidyAtOnce = 64  // groups
 	tidyKeys   = 256 // per round, during which a master serves nobody else
+	keptNotes  = 256 // per group for an absent master, because every write sends them all
 )
 
 // Tidy cleans up around a key in the background. It adopts or discards the copies there, cuts
@@ -65,14 +66,24 @@ func (s *Store) tidyGroups(keys keyMap, groups []string) {
 		return
 	}
 	s.each(n, func(i int, next func()) {
-		op := &register.Op{Group: []byte(groups[i]), Keys: keys.take(groups[i], tidyKeys), Alone: true}
-		s.submit(op, func(g *group) register.Result { return g.tidy(op.Keys) }, func(r register.Result, _ error) {
-			if left, ok := r.Reply.(*leftovers); ok {
-				s.clear(op.Group, left)
-			}
-			next()
-		})
+		s.tidyGroup([]byte(groups[i]), keys.take(groups[i], tidyKeys), next)
 	}, func() { s.tidyGroups(keys, groups[n:]) })
+}
+
+func (s *Store) tidyGroup(name []byte, keys [][]byte, done func()) {
+	began := s.now()
+	s.takeCensus(name, keys, func(clean map[string]bool) {
+		gone := func(n *note) bool { // the census says nothing about a later grant
+			return clean[string(n.Key)] && n.Age > (s.now()-began).Milliseconds() || s.r.Off.Census
+		}
+		op := &register.Op{Group: name, Keys: keys, Alone: true}
+		s.submit(op, func(g *group) register.Result { return g.tidy(keys, gone) }, func(r register.Result, _ error) {
+			if left, ok := r.Reply.(*leftovers); ok {
+				s.clear(name, left)
+			}
+			done()
+		})
+	})
 }
 
 // leftovers is what remains to be done once a tidied value is chosen.
@@ -82,9 +93,10 @@ type leftovers struct {
 }
 
 // tidy is a step that replies with *leftovers. It must have the turn to itself, so that no
-// freeze is cut for a write that is not chosen yet.
-func (g *group) tidy(keys [][]byte) register.Result {
-	left := &leftovers{meta: g.meta}
+// freeze is cut for a write that is not chosen yet. gone reports whether no master has a copy.
+func (g *group) tidy(keys [][]byte, gone func(*note) bool) register.Result {
+	left, margin := &leftovers{meta: g.meta}, g.s.times.NoteMargin().Milliseconds()
+	kept := countLasting(g.meta.Notes, margin)
 	for i := range g.meta.Notes {
 		n := &g.meta.Notes[i]
 		if !g.view.Names(n.Key) {
@@ -96,8 +108,9 @@ func (g *group) tidy(keys [][]byte) register.Result {
 			if g.s.Tidy(n.Key); n.Adopted || n.Age > g.s.times.TwoRounds().Milliseconds() {
 				left.copies = append(left.copies, g.view.Grants[shown].Grant)
 			}
-		default:
-			n.Life = min(n.Life, n.Age+g.s.times.NoteMargin().Milliseconds())
+		case n.left() > margin && (gone(n) || kept > keptNotes):
+			n.Life = n.Age + margin
+			kept--
 		}
 	}
 	first := len(g.frozen)

@@ -7,8 +7,8 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// claimWorkload races three deletes of one lock, of which at least one and at most one per
-// proxy must answer 1. Half of the time a script moves the key into the register meanwhile.
+// claimWorkload races three deletes of a lock taken with NX, of which at least one and at most one
+// per proxy must answer 1. Half of the time a script moves the key into the register meanwhile.
 func claimWorkload(e *episode) {
 	claims := map[int]int{} // by proxy
 	claim := func(next func()) {

@@ -26,6 +26,7 @@ func (p *plan) deriveSeveral(m *machine) error {
 	if err != nil {
 		return err
 	}
+	p.Swap.Overwrites = m.model.overwrote(absent)
 	var mine []redlock.Leaf
 	if tokens != nil {
 		if mine, err = p.guessMine(m, tokens); err != nil {
@@ -125,6 +126,27 @@ func (p *plan) tokens(m *machine) ([]givenKey, error) {
 	return tokens, nil
 }
 
+// overwrote reports whether the last run, in which every key held a string, has set all those
+// that the leaves create, without comparing them.
+func (l *lockModel) overwrote(absent []redlock.Leaf) bool {
+	created, blind := 0, 0
+	for i := range absent {
+		if absent[i].Effect == redlock.Set {
+			created++
+		}
+	}
+	for i := range l.keys() {
+		k := l.at(i)
+		if k.isBound {
+			return false
+		}
+		if k.wrote && k.exists() && k.place < len(absent) && absent[k.place].Effect == redlock.Set {
+			blind++
+		}
+	}
+	return created > 0 && blind == created
+}
+
 // guessMine runs the script where every key holds its token.
 func (p *plan) guessMine(m *machine, tokens []givenKey) ([]redlock.Leaf, error) {
 	n := len(p.names)
@@ -163,7 +185,7 @@ func (p *plan) fill(absent []redlock.Leaf, tokens []givenKey, mine []redlock.Lea
 	}
 	s := &parts[0]
 	p.Swap = redlock.Swap{Key: s.Key, Token: s.Token, HasToken: s.HasToken, ID: s.ID, Absent: s.Absent, Mine: s.Mine,
-		Other: look, Wrong: look, And: parts[1:]}
+		Other: look, Wrong: look, And: parts[1:], Overwrites: p.Swap.Overwrites}
 	if absent == nil {
 		p.Swap.Absent = look
 	}

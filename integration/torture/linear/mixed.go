@@ -46,7 +46,7 @@ const (
 	None Limit = iota
 	// DeniedByAttempt: SET NX answers nil because of another attempt's copies.
 	DeniedByAttempt
-	// ConcurrentDeletes: overlapping deletes of one value all answer 1.
+	// ConcurrentDeletes: overlapping deletes of a value that SET NX created all answer 1.
 	ConcurrentDeletes
 	// RolledBack: a read or delete meets a slow or failed attempt before its rollback.
 	RolledBack
@@ -133,7 +133,8 @@ type input struct {
 // key is the state of the model.
 type key struct {
 	value    int64
-	deleted  int64         // the value that the last write deleted
+	byNX     bool          // SET NX created it
+	deleted  int64         // such a value, if the last write deleted it
 	deleting time.Duration // when that command ended
 }
 
@@ -150,10 +151,10 @@ func (l Limit) model() porcupine.Model {
 				return c.excused && (k.value == Absent || c.Verb == CompareDelete) || l >= ConcurrentDeletes && repeats, k
 			case next == k.value:
 				return true, k
-			case c.deletes(k.value):
+			case c.deletes(k.value) && k.byNX:
 				return true, key{deleted: k.value, deleting: c.end()}
 			default:
-				return true, key{value: next}
+				return true, key{value: next, byNX: c.Verb == SetNX}
 			}
 		},
 	}

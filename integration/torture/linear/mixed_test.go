@@ -33,6 +33,8 @@ func TestCheckMixed(t *testing.T) {
 		{"unknown INCR not applied", []Command{lost(do(Incr, 0, 0, 3, 4)), do(Get, 0, 10, 5, 6)}, Fine, None},
 		{"unknown INCR applied twice", []Command{lost(do(Incr, 0, 0, 3, 4)), do(Get, 0, 12, 5, 6)}, Impossible, None},
 		{"concurrent deletes", []Command{del, do(CompareDelete, 0, 1, 3, 6)}, Fine, ConcurrentDeletes},
+		{"two winners after SET", []Command{del, do(Set, 20, 1, 5, 6), do(Del, 0, 1, 7, 9), do(Del, 0, 1, 8, 10)}, Impossible, None},
+		{"two winners after INCR", []Command{do(Incr, 0, 11, 5, 6), do(Del, 0, 1, 7, 9), do(Del, 0, 1, 8, 10)}, Impossible, None},
 		{"consecutive deletes", []Command{del, do(CompareDelete, 0, 1, 5, 6)}, Impossible, None},
 		{"release of a leftover", []Command{del, slow(do(CompareDelete, 0, 1, 5, 6))}, Fine, Leftover},
 		{"denied without a contender", []Command{del, do(SetNX, 20, 0, 5, 6)}, Impossible, None},

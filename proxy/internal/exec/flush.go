@@ -87,6 +87,7 @@ func swapEach(q Quorum, keys []string, swap redlock.Swap, unified bool) (ops []r
 	for i, key := range keys {
 		swap.Key = []byte(key)
 		ops[i].Swap, ops[i].Unified, ops[i].Done = swap, unified, func(*redlock.Op) { undecided.Done() }
+		ops[i].Bulk = true
 		q.Start(&ops[i], 0)
 	}
 	undecided.Wait()

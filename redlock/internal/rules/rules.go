@@ -42,6 +42,8 @@ type Off struct {
 	Extended    bool // do so only if no other command has extended it
 	Undelivered bool // do not hand off an acquire that is being renewed
 	Tolerated   bool // let a late grant that cannot be renewed or repeated use a tenth of its TTL
+	Claim       bool // delete the grant of a plain SET in the register, unless its hint is at hand
+	Behind      bool // do not aim a release at an unanswered plain SET
 
 	// Of package keystore.
 	Grace     bool // do not write after finding a key absent that is in its grace
@@ -53,6 +55,8 @@ type Off struct {
 	Aborted   bool // commit only while the primary has the intent
 	Applied   bool // keep a commit record until all patches are applied
 	Reread    bool // read several groups twice
+	Census    bool // keep a note until every master has shown that it has no copy
+	Outrun    bool // a retried claim loses if the register has adopted and removed its grant
 
 	Placeholder bool // count a master with a placeholder as silent
 	Unrivalled  bool // adopt a grant that needs a placeholder only if the key has no other value

@@ -1,0 +1,39 @@
+package redlock
+
+// Deletes through several proxies can each remove some copies of one grant, and all answer 1.
+// That is harmless for a lock, which only its holder releases, but clients race to delete a
+// one-time token.
+//
+// A grant's ID therefore shows whether an unconditional SET created it. Only the operation that
+// takes the granting proxy's hint deletes such a grant by Redlock. Every other delete runs in the
+// register, as GETDEL does. If the register adopts the grant, its first delete wins. Otherwise
+// the hinted one does.
+
+// claimable marks such an ID. The register's own IDs have it too, and release 0.4.0 ignores it.
+const claimable GrantID = 1 << 62
+
+// mark returns the bits to set in the IDs of the operation's grants.
+func (o *operation) mark() GrantID {
+	if s := &o.op.Swap; o.unified && (s.Other.Effect == Set || s.Overwrites) && !o.q.off.Claim {
+		return claimable
+	}
+	return 0
+}
+
+// claims reports whether the round would delete a claimable grant.
+func (r *round) claims() bool {
+	if o := r.o; !o.unified || o.bulk || o.partial {
+		return false
+	}
+	found := r.table.ID&claimable != 0 && r.table.Mine.Effect == Delete
+	for i := range r.table.And {
+		p := &r.table.And[i]
+		found = found || p.ID&claimable != 0 && p.Mine.Effect == Delete
+	}
+	return found
+}
+
+// mayRace reports whether the round is a claim that only the register can decide.
+func (r *round) mayRace() bool {
+	return r.claims() && (r.table.ID != r.o.hint || r.class != classDelete || len(r.table.And) > 0)
+}

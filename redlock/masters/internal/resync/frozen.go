@@ -88,6 +88,11 @@ func (x *resyncer) copyLateFreezes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if x.placeholders.hasAll(unresolved) { // the scan has already waited for these disputes
+			if unresolved, err = x.abstain(ctx, pass{source: source, mode: replica.Overwrite}, unresolved, nil); err != nil {
+				return err
+			}
+		}
 		return x.retry(ctx, source, unresolved)
 	})
 }

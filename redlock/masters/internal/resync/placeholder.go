@@ -5,6 +5,7 @@ import (
 	"context"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/replica"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -75,11 +76,21 @@ func (x *resyncer) tidyPlaceholders() {
 // maxListBytes bounds a nameList. The scrub finds the placeholders that do not fit.
 const maxListBytes = 2 << 20
 
-// nameList is a bounded list of keys. Its method is safe for concurrent use.
+// nameList is a bounded list of keys. Its methods are safe for concurrent use.
 type nameList struct {
 	mu    sync.Mutex
 	names []string
 	bytes int
+}
+
+func (l *nameList) hasAll(names []string) bool {
+	l.mu.Lock()
+	sorted := slices.Sorted(slices.Values(l.names))
+	l.mu.Unlock()
+	return !slices.ContainsFunc(names, func(name string) bool {
+		_, found := slices.BinarySearch(sorted, name)
+		return !found
+	})
 }
 
 func (l *nameList) add(name string) {

@@ -19,6 +19,10 @@ import (
 //
 // Most writes leave a promise for the next one (ahead.go). Its own proxy knows that it is unused.
 // Other proxies wait briefly for the remaining masters, and need no further round if they answer.
+//
+// A write that no master has yet can still contradict a read: its Prepare may have seen a lock
+// whose frozen copies a release has deleted since. The masters that showed such a copy refuse the
+// read, which then outbids that Prepare.
 
 // settle ends a turn whose operations have left the chosen value st as it is.
 func (t *turn) settle(rd *round, a *attempt, st *state) func() {

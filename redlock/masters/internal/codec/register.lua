@@ -15,7 +15,10 @@
 --
 -- A frozen key is a hash with the field `promised`. If it was a string, `copy`, `tag` and
 -- `ends` hold that lock, and the hash does not expire before it. `owned` marks a tagged key
--- that an accepted value has named.
+-- that an accepted value has named. `showed` is the last promised ballot that was shown the copy.
+--
+-- A read is not done if that promise is still unused and the copy is gone: its owner may be about
+-- to adopt a lock that the reader cannot see.
 --
 -- Returns nothing after the deadline. Otherwise it returns what was there (0 nothing, 1 a
 -- record, 2 a string, 3 anything else), and 1 if the step was done or 2 for a promise
@@ -125,7 +128,10 @@ for i = 1, step ~= 'a' and KEYS[2] and #KEYS or 1 do
   elseif ends then
     local copy = held == 1 and call('HMGET', name, 'copy', 'tag') or {call('GET', name), select(2, grantOf(name))}
     out[#out + 1] = {i - 1, copy[1], copy[2] or '0', math.max(ends - millis, 0)}
+  elseif step == 'r' and held == 1 and (record[6] or '0') ~= '0' and call('HGET', name, 'showed') == promised then
+    out[2] = 0
   end
   if i > 1 and held ~= 3 and freezes and step == 'p' then write(name, held, ends, life, false, 'promised', anyBallot) end
+  if ends and freezes and step ~= 'r' and done > 0 then call('HSET', name, 'showed', ballot) end
 end
 return out

@@ -30,6 +30,8 @@ var (
 	// lockVerbs leave a key with Redlock.
 	lockVerbs = []linear.Verb{linear.SetNX, linear.SetNX, linear.SetNX, linear.Get, linear.Del, linear.CompareDelete}
 	allVerbs  = append([]linear.Verb{linear.Set, linear.Set, linear.GetSet, linear.GetDel, linear.Incr, linear.CompareSet}, lockVerbs[1:]...)
+
+	claimVerbs = []linear.Verb{linear.Del, linear.CompareDelete}
 )
 
 // mixedKey is a key that several clients write with every kind of command.
@@ -55,23 +57,28 @@ func (c *Crew) runMixed(ctx context.Context) {
 	for ctx.Err() == nil {
 		number := int(c.mixedKeys.Add(1))
 		key, parts := newMixedKey(Mixed, number), make([][]linear.Command, len(clients))
+		first, n := lockVerbs, number/2%(mixedCommands+1)
+		var issue []linear.Command
+		if n == mixedCommands { // begin with a race for a one-time token
+			first, n, issue = claimVerbs, 1, []linear.Command{clients[0].send(key, linear.Set)}
+		}
 		var wg sync.WaitGroup
 		for i, client := range clients {
-			wg.Go(func() { parts[i] = client.mix(key, number/2%mixedCommands) })
+			wg.Go(func() { parts[i] = client.mix(key, first, n) })
 		}
 		wg.Wait()
-		history := append(slices.Concat(parts...), clients[0].send(key, linear.Get))
+		history := append(slices.Concat(append(parts, issue)...), clients[0].send(key, linear.Get))
 		result, limit := linear.CheckMixed(history, c.copiesOf(key.name), checkTimeout)
 		c.judge(Mixed, key.name, result, limit)
 	}
 }
 
-// mix sends one client's commands. The first few leave the key with Redlock.
-func (c *caller) mix(key *mixedKey, lockCommands int) (history []linear.Command) {
+// mix sends one client's commands. It draws the first n from other verbs.
+func (c *caller) mix(key *mixedKey, first []linear.Verb, n int) (history []linear.Command) {
 	for failures := 0; len(history) < mixedCommands && failures < mixedFailures; {
 		verbs := allVerbs
-		if len(history) < lockCommands {
-			verbs = lockVerbs
+		if len(history) < n {
+			verbs = first
 		}
 		command := c.send(key, verbs[c.rand.IntN(len(verbs))])
 		if history = append(history, command); !command.Known {

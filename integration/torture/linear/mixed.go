@@ -50,7 +50,7 @@ const (
 	ConcurrentDeletes
 	// RolledBack: a read or delete meets a slow or failed attempt before its rollback.
 	RolledBack
-	// Leftover: a delete answers 1 for a leftover copy while a master is silent.
+	// Leftover: a delete answers 1 for a leftover copy of a SET NX while a master is silent.
 	Leftover
 	// Reappeared: a deleted value returns because a master was given a copy afterwards.
 	Reappeared
@@ -172,7 +172,7 @@ func (l Limit) excuses(history []Command, i int) bool {
 		switch {
 		case l >= DeniedByAttempt && c.Verb == SetNX && c.Reply == 0 && (c.Disturbed || c.overlaps(attempt)),
 			l >= RolledBack && met && attempt.Disturbed && c.overlaps(attempt),
-			l >= Leftover && met && c.Disturbed && c.Verb != Get:
+			l >= Leftover && met && c.Disturbed && c.Verb != Get && attempt.Verb == SetNX:
 			return true
 		}
 	}

@@ -57,11 +57,11 @@ func (k *oneTimeToken) claim(what string, swap redlock.Swap, next func()) {
 func (k *oneTimeToken) won() {
 	noted := func(m *simMaster) bool { return m.groupOf(k.key).Untidy([]byte(k.key), 0) }
 	k.winners++
-	switch why, excused := k.end.excused[k.value]; {
+	switch {
 	case k.winners == 1 && !slices.ContainsFunc(k.masters, noted):
 		k.end.kill(k.value)
-	case k.winners == 2 && excused && why == excuseRevived:
-		k.excuse(why, k.key)
+	case k.winners == 2 && k.revivedAfterLoss(k.value):
+		k.excuse(excuseRevived, k.key)
 	case k.winners > 1:
 		k.fault("%s has %d winners", k.key, k.winners)
 	}

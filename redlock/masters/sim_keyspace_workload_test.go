@@ -108,7 +108,7 @@ func exchangeWorkload(e *episode) {
 	stored, taken, values := map[string]bool{}, map[string]int{}, 0
 	e.clients(3, 3, func(next func()) {
 		values++
-		value := strconv.Itoa(values)
+		value := fmt.Sprint(e.key, ":", values)
 		what, swap := "SETNX", lockSwap(e.key, value)
 		switch e.rand.IntN(3) {
 		case 0:
@@ -120,6 +120,8 @@ func exchangeWorkload(e *episode) {
 			if ok {
 				if stored[value] = out.Applied && what != "GETDEL"; swap.Shows {
 					taken[string(out.State.Value)]++
+				} else if !out.Applied {
+					e.end.kill(value)
 				}
 			}
 			next()
@@ -130,8 +132,10 @@ func exchangeWorkload(e *episode) {
 			taken[last]++
 			lost := 0
 			for i := range values {
-				value := strconv.Itoa(i + 1)
+				value := fmt.Sprint(e.key, ":", i+1)
 				switch was, known := stored[value]; {
+				case taken[value] == 1 && known && !was && e.revivedAfterLoss(value):
+					e.excuse(excuseRevived, e.key)
 				case taken[value] > 1, taken[value] > 0 && known && !was:
 					e.fault("%s: %s was handed out %d times (stored: %v)", e.key, value, taken[value], was)
 				case taken[value] == 0 && was:
@@ -143,6 +147,12 @@ func exchangeWorkload(e *episode) {
 			}
 		})
 	}
+}
+
+// revivedAfterLoss reports whether a resync has copied a dead value to a master that had lost data.
+func (e *episode) revivedAfterLoss(value string) bool {
+	why, excused := e.end.excused[value]
+	return excused && why == excuseRevived
 }
 
 // bank is three accounts in different groups. Their sum is a multiple of 1000.

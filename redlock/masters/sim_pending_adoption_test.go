@@ -52,7 +52,7 @@ func TestReadWaitsForAPendingAdoption(t *testing.T) {
 	}
 }
 
-// Release 0.4.0 reads without that rule, which must not give a token a second winner.
+// A read through release 0.4.0 can miss a pending adoption. That must not give a token a second winner.
 func TestClaimsDuringAnAdoption(t *testing.T) {
 	run := keyspaceScene(func(e *episode) {
 		e.on(0).issueToken(func(k *oneTimeToken) {

@@ -19,8 +19,10 @@ import (
 type monitor struct {
 	mu     sync.Mutex
 	lines  []executed
-	copies []executed // the lines that store a string, which are thus kept for longer
+	copies []executed // the lines that store a lock or a placeholder, which are thus kept for longer
 	ended  bool
+
+	resyncing bool // the running script is one of recovery
 }
 
 type executed struct {
@@ -61,7 +63,13 @@ func (m *monitor) note(line string) {
 	defer m.mu.Unlock()
 	e := executed{time.Now(), line}
 	m.lines = remember(m.lines, e)
-	if _, command, _ := strings.Cut(line, "] "); strings.HasPrefix(command, `"SET" `) || strings.HasPrefix(command, `"MSET`) {
+	client, command, _ := strings.Cut(line, "] ")
+	if !strings.HasSuffix(client, " lua") {
+		m.resyncing = strings.HasPrefix(command, `"EVAL" `) && strings.Contains(command, `"`+recordKey+`"`)
+	}
+	// The register writes the same field when it freezes a copy, which adds none.
+	frozen := m.resyncing && strings.HasPrefix(command, `"HSET" `) && strings.Contains(command, ` "copy" `)
+	if frozen || strings.HasPrefix(command, `"SET" `) || strings.HasPrefix(command, `"MSET`) {
 		m.copies = remember(m.copies, e)
 	}
 }
@@ -74,16 +82,22 @@ func remember(lines []executed, e executed) []executed {
 }
 
 // Copied reports whether any server was seen to be sent a copy of a lock after some time: by a
-// late acquire, a repair or a resync.
+// late acquire, a repair or a resync. A placeholder counts as a copy of every lock at its key.
 func (s *Stage) Copied(key, token string, after time.Time) bool {
-	pair := fmt.Sprintf("%q %q", key, token)
+	forms := []string{
+		fmt.Sprintf("%q %q", key, token),
+		fmt.Sprintf(`%q "copy" %q`, key, token),
+		fmt.Sprintf(`%q "copy" "redlock-proxy:{redlock}:restoring:`, key),
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(s.spares, func(server *Server) bool {
 		m := server.monitor
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		return slices.ContainsFunc(m.copies, func(e executed) bool { return e.at.After(after) && strings.Contains(e.line, pair) })
+		return slices.ContainsFunc(m.copies, func(e executed) bool {
+			return e.at.After(after) && slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(e.line, form) })
+		})
 	})
 }
 

@@ -274,7 +274,7 @@ var remedies = [...]string{
 	membership.SameServer:     "list each server once in --masters",
 	membership.OtherQuorum:    "list the masters of one quorum only in --masters",
 	membership.NewerProxy:     "upgrade this proxy",
-	membership.Displaced:      "make its address resolve to the same server for every proxy",
+	membership.Displaced:      "make its address resolve to the same server for every proxy; if it stays out, run REDLOCK ADMIT with that address",
 	membership.Stalled:        "fix the error shown or logged, or delete the keys that differ; recovery keeps retrying",
 	membership.Uncounted:      "fix the error shown; if it is slow, check its load and the network, or raise --op-timeout",
 	membership.Leaving:        "repeat REDLOCK MASTERS REMOVE, or run REDLOCK ADMIT to keep it",

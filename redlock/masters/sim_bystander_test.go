@@ -126,6 +126,7 @@ func (b *bystander) release(what string, swap redlock.Swap) {
 // releases its lock, which must leave nothing.
 func (s *sim) checkBystanders() {
 	var released []*bystander
+	wait := millis(140 + s.roundsMs(2)) // a master that had promised a rival needs repair
 	for _, b := range s.bystanders {
 		if s.now+time.Second > b.until {
 			b.token = "" // a delayed restart has outlasted the lock
@@ -134,11 +135,14 @@ func (s *sim) checkBystanders() {
 			if s.cfg.distance > 0 {
 				b.on(0) // the others are too far away for a command of two rounds
 			}
+			if s.hasMixedIDs(b.key) {
+				wait = millis(140 + s.roundsMs(4)) // repair reads an orphan three times
+			}
 			b.healthyFrom, released = s.now, append(released, b)
 			b.extend(func(bool) { b.release("release", unlockSwap(b.key, b.token)) })
 		}
 	}
-	s.runFor(millis(140 + s.roundsMs(2))) // a master that had promised a rival needs repair
+	s.runFor(wait)
 	for _, b := range released {
 		for _, m := range s.members() {
 			if token, ttl := m.lockAt([]byte(b.key)); ttl != 0 && len(s.faults) == 0 {
@@ -146,6 +150,18 @@ func (s *sim) checkBystanders() {
 			}
 		}
 	}
+}
+
+// hasMixedIDs reports whether a proxy without grant IDs has removed a lock's ID from some masters.
+// A release that has read only those leaves the other copies to repair.
+func (s *sim) hasMixedIDs(key string) bool {
+	tagged := 0
+	for _, m := range s.members() {
+		if m.tagOf(key).ID != 0 {
+			tagged++
+		}
+	}
+	return s.cfg.legacy && tagged > 0 && tagged < len(s.members())
 }
 
 // bootstrapped is a new quorum. If all masters and proxies have lost their state together,

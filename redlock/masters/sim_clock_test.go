@@ -162,7 +162,7 @@ func TestSimulationOfClocks(t *testing.T) {
 // checkOutage runs a scene and checks how long it leaves any proxy without a
 // quorum that does not stand still itself.
 func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*sim)) *sim {
-	var out, longest time.Duration
+	var out, longest, noted time.Duration
 	s := runSeed(seed, func(c *simConfig) {
 		*c = simConfig{masters: 3, proxies: 3, clients: 3, length: 12 * time.Second, calm: true, format: format}
 		c.registers = most < 6*time.Second // counters have no end, and a majority that forgets waits for that
@@ -179,13 +179,29 @@ func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*
 					out = s.now - since[i]
 					longest = max(longest, out)
 				}
+				if longest > most && noted == 0 && !s.cfg.registers {
+					noted = s.awaitNote()
+				}
 				s.AfterFunc(every, look)
 			}
 			look()
 		}
 	})
-	if longest > most {
-		s.fault("a proxy had no quorum for %v, want at most %v", longest, most)
+	if longest > most+noted {
+		s.fault("a proxy had no quorum for %v, want at most %v", longest, most+noted)
 	}
 	return s
+}
+
+// awaitNote returns by how much an adoption note on the last master can prolong a delayed restart,
+// and extends the schedule by that. It returns 0 if there is no note.
+func (s *sim) awaitNote() time.Duration {
+	group := s.masters[len(s.masters)-1].groupOf(string(simKey))
+	if group.Life() <= group.Keys.Life() {
+		return 0
+	}
+	wait := millis(int(horizonFor(0, 0, s.cfg.times().NoteMargin().Milliseconds())))
+	s.cfg.length += wait
+	s.excuse(excuseWatermark, string(simKey))
+	return wait
 }

@@ -77,7 +77,7 @@ func (s *sim) awaitVotes() bool {
 				break
 			}
 			for _, each := range s.proxies[i].links {
-				if each == l || each.master.resumed { // l may be waiting for that one
+				if each == l || each.master.resumed || each.u.taken && l.u.barred == membership.Waits { // l may be waiting for that one
 					each.followAdvice()
 				}
 			}

@@ -75,10 +75,25 @@ func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 }
 
 // repairedLate notes a copy from repair that gives a released token a majority again. Only the
-// proxy that sent it can take it back.
+// proxy that sent it can take it back, and only until another proxy's repair builds on it.
 func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
 	if e.released[token] && p.s.copiesOf(key, token) > len(p.s.members())/2 {
+		if first := e.repaired[token]; first != nil && first != p {
+			e.mayReturn(token, excuseLateCopy)
+		}
 		e.repaired[token] = p
+	}
+}
+
+// lostRollbacks notes the failed attempts that have a majority again, because a master has gone
+// back to before their rollback.
+func (e *simEnd) lostRollbacks(m *simMaster, before map[string]entry) {
+	for _, key := range m.names() {
+		held := m.held(key)
+		l := held.Lock()
+		if l != nil && !e.released[l.Value] && string(before[key].value) != l.Value && m.s.copiesOf([]byte(key), l.Value) > len(m.s.members())/2 {
+			e.mayReturn(l.Value, excuseAbandoned)
+		}
 	}
 }
 

@@ -12,13 +12,13 @@ type excuse int
 
 const (
 	excuseRevived     excuse = iota // a resync copied a leftover to a master that had lost data
-	excuseLateCopy                  // a late acquire gave a released lock a majority
-	excuseAbandoned                 // a proxy died before it could remove its copies
+	excuseLateCopy                  // a late acquire or repair gave a released lock a majority
+	excuseAbandoned                 // a proxy died before it could remove its copies, or a majority lost their removal
 	excuseUndecidable               // only a lost vote could decide a key
 	excuseDisputed                  // a command failed on a key that has a placeholder
 	excuseProlonged                 // a lock outlived its TTL after a resync had copied it
 	excuseEndless                   // a delayed restart takes an hour for a counter, or has no known end
-	excuseWatermark                 // it takes an hour because of a record whose keys all have a TTL
+	excuseWatermark                 // it outlasts every TTL because of a record or an adoption note
 	excuseOperator                  // a master needed an operator to vote again
 	excuseForgotten                 // a lock, a counter or a fencing token was lost with a majority
 	excuseUnverified                // the final read of a key found no quorum

@@ -140,6 +140,7 @@ func (m *simMaster) lose(how func()) {
 	how()
 	if !reflect.DeepEqual(before, m.liveEntries()) {
 		m.noteDataLoss()
+		s.end.lostRollbacks(m, before)
 	}
 }
 

@@ -206,8 +206,9 @@ func (m *evaluation) newID() string {
 
 // plan is the outcome, by master.
 func (m *evaluation) plan(first bool) Plan {
+	set := m.merged // a pointer into m would retain Config.Last, and with it every earlier evaluation
 	p := Plan{
-		Statuses: make([]Status, len(m.all)), First: first, Known: m.known, Set: &m.merged,
+		Statuses: make([]Status, len(m.all)), First: first, Known: m.known, Set: &set,
 		Voters: &Voters{m.masters, m.names(), m.merged.SetName()}, Notes: m.notes,
 	}
 	for k := range m.all {

@@ -43,6 +43,7 @@ func (v *verifier) compare(ctx context.Context, r roster, texts []string) {
 		err = replica.WithScanners(ctx, r.peers, func(masters []replica.Scanner) error { return a.run(ctx, masters) })
 	}
 	if err != nil && ctx.Err() == nil {
+		v.failed.Store(&a.note.Attempt)
 		s.log.Debug("the comparison of the masters has ended early", "db", s.db, "error", err)
 	}
 }

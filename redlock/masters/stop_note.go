@@ -13,6 +13,7 @@ import (
 //
 //	missing    A proxy does not get every write to some member. It repeats the note while that
 //	           lasts, over any other note. That aborts a comparison, and voids a finished one.
+//	           It also ends the lease of a comparison that has failed.
 //	comparing  One proxy compares the masters. The note is its lease.
 //	verified   That comparison has ended. Only the note "comparing" is replaced by this one.
 //

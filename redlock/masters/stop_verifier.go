@@ -25,6 +25,7 @@ type verifier struct {
 
 	finding   atomic.Pointer[finding] // of the last check
 	comparing atomic.Bool
+	failed    atomic.Pointer[string] // the [note.Attempt] of the last comparison that ended early
 
 	// Only run uses these.
 	admitted    []membership.Admission // at the last check
@@ -98,6 +99,10 @@ func (v *verifier) check(ctx context.Context) finding {
 		return r.findingOf(n)
 	}
 	texts, n := v.read(ctx, r)
+	if id := v.failed.Load(); id != nil && n.State == noteComparing && n.Attempt == *id { // its lease is long on slow masters
+		n = note{State: noteMissing, Proxy: v.host, Reason: "the comparison of the masters was interrupted"}
+		v.report(ctx, r, n)
+	}
 	// An older proxy reports nothing. It may take its longest pause to reconnect to a member.
 	if wait := v.steadySince + dial.LongestPause - s.clock.Now(); n.State == "" {
 		n.Reason, n.Wait = "the masters have not been compared yet", (max(wait, 0) + verifyPeriod + time.Duration(r.keyCount())*usualPace).Milliseconds()

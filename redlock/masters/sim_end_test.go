@@ -16,6 +16,7 @@ type simEnd struct {
 	spread  map[string]bool   // dead tokens that a resync gave to a master that had lost no data
 
 	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
+	failed   map[string]bool      // tokens whose acquire had an unknown outcome
 	released map[string]bool      // tokens whose release was sent
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 
@@ -29,7 +30,7 @@ type simEnd struct {
 func newSimEnd() simEnd {
 	return simEnd{
 		dead: map[string]bool{}, excused: map[string]excuse{}, spread: map[string]bool{},
-		attempts: map[string]*simProxy{}, released: map[string]bool{}, repaired: map[string]*simProxy{},
+		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{}, repaired: map[string]*simProxy{},
 		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
 	}
 }
@@ -85,6 +86,17 @@ func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
 	}
 }
 
+// adopted notes a token in the register, where removing its copies no longer ends it.
+func (e *simEnd) adopted(token string) {
+	switch _, excused := e.excused[token]; {
+	case excused, e.spread[token]:
+	case e.repaired[token] != nil:
+		e.mayReturn(token, excuseLateCopy)
+	case e.failed[token]:
+		e.mayReturn(token, excuseAbandoned)
+	}
+}
+
 // lostRollbacks notes the failed attempts that have a majority again, because a master has gone
 // back to before their rollback.
 func (e *simEnd) lostRollbacks(m *simMaster, before map[string]entry) {
@@ -127,6 +139,7 @@ func (e *simEnd) revive(token string) {
 	delete(e.excused, token)
 	delete(e.spread, token)
 	delete(e.attempts, token)
+	delete(e.failed, token)
 }
 
 // attempted notes the proxy of an acquire.
@@ -224,6 +237,9 @@ func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 		return false
 	}
 	token, _ := members[0].lockAt([]byte(key))
+	if members[0].groupOf(key).Keys.LifeOf([]byte(key)) > 0 {
+		e.adopted(string(token))
+	}
 	switch why, excused := e.excused[string(token)]; {
 	case holder != "" && string(token) != holder:
 		s.fault("%s is held with %q, but the masters have %q", key, holder, token)

@@ -13,7 +13,7 @@ type excuse int
 const (
 	excuseRevived     excuse = iota // a resync copied a leftover to a master that had lost data
 	excuseLateCopy                  // a late acquire or repair gave a released lock a majority
-	excuseAbandoned                 // a proxy died before it could remove its copies, or a majority lost their removal
+	excuseAbandoned                 // a proxy died before it could remove its copies, or their removal was lost or too late
 	excuseUndecidable               // only a lost vote could decide a key
 	excuseDisputed                  // a command failed on a key that has a placeholder
 	excuseProlonged                 // a lock outlived its TTL after a resync had copied it

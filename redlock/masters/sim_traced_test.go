@@ -19,6 +19,8 @@ func TestSimulatedRareInterleavings(t *testing.T) {
 		excused excuseCounts
 	}{
 		{"a majority loses a rollback", simConfig{masters: 3}, majorityLosesRollback, excuseCounts{excuseAbandoned: 1}},
+		{"a failed acquire is adopted", simConfig{masters: 3}, failedAcquireAdopted, excuseCounts{excuseAbandoned: 1}},
+		{"a late repair is adopted", simConfig{masters: 3}, lateRepairAdopted, excuseCounts{excuseLateCopy: 1}},
 		{"a late repair is taken back", simConfig{masters: 3}, repairAfterRelease(0), excuseCounts{}},
 		{"a late repair is spread", simConfig{masters: 3}, repairAfterRelease(8000), excuseCounts{excuseLateCopy: 1}},
 		{"a late repair is spread in format 3", simConfig{masters: 3, format: format3}, repairAfterRelease(8000), excuseCounts{excuseLateCopy: 1}},
@@ -100,6 +102,29 @@ func repairAfterRelease(cutOffMs int) func(*sim) {
 			}
 		})
 	}
+}
+
+// lateRepairAdopted moves the lock into the register before the late copy can be taken back.
+func lateRepairAdopted(s *sim) {
+	repairAfterRelease(0)(s)
+	s.adoptOnceOn(2)
+}
+
+// failedAcquireAdopted moves a lock into the register while its proxy gets no replies.
+func failedAcquireAdopted(s *sim) {
+	for _, l := range s.proxies[0].links {
+		l.back = millis(never)
+		s.at(5, func() { l.blocked = s.now + 8*time.Second })
+	}
+	s.end.kill("a")
+	s.ask(0, 0, s.acquireForLong("a"), func(out *redlock.Outcome) { s.end.failed["a"] = out.Err != nil })
+	s.adoptOnceOn(2)
+}
+
+func (s *sim) adoptOnceOn(master int) {
+	s.once(func() bool { return s.masters[master].holds("a") }, func() {
+		s.at(2, func() { s.proxies[2].keys.Do(scriptTask("STRLEN " + string(simKey))) })
+	})
 }
 
 // restartsAfterGetdel restarts m0 before the frozen copies of a claimed token are removed, and m1

@@ -64,6 +64,11 @@ func (t *trial) run() (_ *result, err error) {
 	if err := t.useHealthyMasters(); err != nil {
 		return nil, err
 	}
+	if t.runs(caller.Scripted) && t.masters > 2 {
+		if err := t.runScripted(); err != nil {
+			return nil, err
+		}
+	}
 	if err := t.disturb(); err != nil {
 		return nil, err
 	}
@@ -157,8 +162,8 @@ func (t *trial) spreadOverZones(ctx context.Context, length time.Duration) {
 
 // untilOver ends the faults when the time is over, or something was violated.
 func (t *trial) untilOver(ctx context.Context, cancel func()) {
-	for ctx.Err() == nil {
-		now := t.ledger.Now()
+	for began := t.ledger.Now(); ctx.Err() == nil; {
+		now := t.ledger.Now() - began
 		over := now > t.length && (!t.complete || len(t.director.Missing()) == 0) || now > t.length+mostPatience
 		if over || len(t.ledger.Violations()) > 0 {
 			cancel()

@@ -1,0 +1,77 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/torture/stage"
+)
+
+// runScripted injects the faults that random ones rarely time well enough to test anything.
+func (t *trial) runScripted() error {
+	for _, script := range []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority} {
+		if err := script(); err != nil || len(t.ledger.Violations()) > 0 {
+			return err
+		}
+		if err := harness.Eventually(votesWithin, t.allVote); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func setDelay(networks []*harness.Relay, d time.Duration) {
+	for _, network := range networks {
+		network.Delay(d)
+	}
+}
+
+func (t *trial) releaseOnMinority() error {
+	t.event("a release reaches only one master")
+	lossy := t.stage.Proxies[0].Networks[1:]
+	t.crew.ReleaseAndRead("scripted:release", func() {
+		time.Sleep(t.slack()) // the acquire reaches the last master
+		for _, network := range lossy {
+			network.LoseRequests(true)
+		}
+	})
+	for _, network := range lossy {
+		network.LoseRequests(false)
+		network.Cut()
+	}
+	return nil
+}
+
+func (t *trial) grantLate() error {
+	t.event("a grant arrives late")
+	slow := t.stage.Proxies[0].Networks
+	setDelay(slow, t.timeout()/4)
+	t.crew.Contest("scripted:late", time.Second, func() { setDelay(slow, 0) })
+	return nil
+}
+
+func (t *trial) stepUnderBareMajority() error {
+	t.event("a clock steps past the expiry of a lock with a bare majority")
+	stepped, full := t.stage.Masters[0], t.stage.Masters[t.masters/2+1:]
+	since, _ := stepped.Admission()
+	err := setMaxMemory(full, "1")
+	t.crew.Contest("scripted:step", time.Second, func() {
+		stepped.Server().Clock.Step(3 * time.Second)
+		err = errors.Join(err, setMaxMemory(full, "0"))
+	})
+	t.check("votes", votesWithin, func() error { return stepped.Readmitted(since) })
+	return err
+}
+
+func setMaxMemory(masters []*stage.Master, bytes string) error {
+	for _, m := range masters {
+		if reply, err := harness.Do(m.Server().Addr(), "CONFIG", "SET", "maxmemory", bytes); reply != "+OK" {
+			return errors.Join(fmt.Errorf("CONFIG SET on master %d answered %q", m.Place+1, reply), err)
+		}
+	}
+	return nil
+}

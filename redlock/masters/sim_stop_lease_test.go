@@ -32,3 +32,28 @@ func TestSimulatedInterruptedComparisonGivesUpItsLease(t *testing.T) {
 		c.proxies, c.length = 1, 15*time.Second
 	})
 }
+
+// Each of three proxies has the scrub's lease on one master. Their requests must not keep those
+// copies alive.
+func TestSimulatedSplitLeaseEnds(t *testing.T) {
+	play(t, 2, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			led := false
+			for i, p := range s.proxies {
+				l := newLease(p.database(), simQuorum, "work")
+				s.masters[i].set(string(l.key), l.token, scrubLease)
+				p.Start(func() {
+					for p.Sleep(simContext, scrubPause) == nil {
+						led = l.leads() || led
+					}
+				})
+			}
+			s.AfterFunc(s.cfg.length, func() {
+				if !led {
+					s.fault("no proxy has got the lease")
+				}
+			})
+		})
+		c.proxies, c.unique, c.length = 3, true, 10*time.Second
+	})
+}

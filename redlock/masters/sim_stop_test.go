@@ -20,7 +20,7 @@ func (c *simConfig) signalBound() time.Duration {
 type simOperator struct {
 	*sim
 	signals map[*simProxy]signal
-	since   time.Duration // the last yes, or the last time with faults or without a vote
+	since   time.Duration // the last yes, the last time with faults or without a vote, or the end of a dead proxy's lease
 	yes     func()
 }
 
@@ -47,10 +47,15 @@ func (o *simOperator) ask() {
 		return
 	}
 	for _, p := range o.proxies {
-		o.signalOf(p)
+		if g := o.signalOf(p); p.dead && g.root.comparing.Swap(false) { // its lease is long on slow masters
+			for _, m := range o.masters {
+				_, ttl, _ := m.get(verifiedKey(simQuorum))
+				o.since = max(o.since, o.now+millis(int(ttl)))
+			}
+		}
 	}
 	if !o.mayStop() || !o.calm() {
-		o.since = o.now
+		o.since = max(o.since, o.now)
 	}
 	p, waiting := o.proxies[o.rand.IntN(len(o.proxies))], true
 	next := func() {

@@ -146,9 +146,8 @@ func (t *outage) awaitVotes(masters []*stage.Master) {
 
 func (t *outage) take(ttl time.Duration) { t.step("locks are taken", func() { t.holder.Take(ttl) }) }
 
-// replaceProxies leaves no proxy that remembers anything.
-func (t *outage) replaceProxies() {
-	for _, p := range t.stage.Proxies {
+func (t *outage) replace(proxies []*stage.Proxy) {
+	for _, p := range proxies {
 		t.step(fmt.Sprintf("proxy %d is replaced", p.Number+1), func() { t.err = p.Restart(func() {}) })
 	}
 }

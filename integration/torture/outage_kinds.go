@@ -42,9 +42,12 @@ var outageKinds = []outageKind{
 		t.returnInTurn(slices.Concat(t.rest, t.first), t.second)
 	}},
 	{"one master restored while all restart", true, (*outage).restoreOne},
-	{"majority restored", true, func(t *outage) { t.restore(slices.Concat(t.first, t.second), func() {}) }},
-	{"majority restored, proxies replaced", true, func(t *outage) { t.restore(slices.Concat(t.first, t.second), t.replaceProxies) }},
-	{"all masters restored", true, func(t *outage) { t.restore(t.stage.Masters, func() {}) }},
+	{"majority restored", true, func(t *outage) { t.restore(slices.Concat(t.first, t.second), nil) }},
+	{"majority restored, proxies replaced", true, func(t *outage) { t.restore(slices.Concat(t.first, t.second), t.stage.Proxies) }},
+	{"all masters restored, one proxy survives", true, func(t *outage) {
+		t.restore(t.stage.Masters, t.stage.Proxies[1:])
+	}},
+	{"all masters restored", true, func(t *outage) { t.restore(t.stage.Masters, nil) }},
 }
 
 // missReleases stops the first masters, which then miss both releases and acquires.
@@ -78,13 +81,13 @@ func (t *outage) restoreOne() {
 	t.returnInTurn(slices.Concat(t.rest, t.first), t.second)
 }
 
-// restore puts masters back to a time before some locks were granted.
-func (t *outage) restore(masters []*stage.Master, meanwhile func()) {
+// restore puts masters back to a time before some locks were granted, and replaces proxies meanwhile.
+func (t *outage) restore(masters []*stage.Master, replaced []*stage.Proxy) {
 	t.saveImages(masters)
 	t.take(restoredTTL)
 	t.pause(imageAge)
 	t.each(masters, "is restored", (*stage.Server).RestoreImage)
-	meanwhile()
+	t.replace(replaced)
 	t.boot(masters)
 	t.step("a rival asks for the locks", func() { t.holder.Outlast(votesWithin) })
 }

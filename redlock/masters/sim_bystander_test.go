@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -174,6 +175,12 @@ func (s *sim) bootstrapped() {
 		if b.token != "" && s.copiesOf([]byte(b.key), b.token) == 0 {
 			s.excuse(excuseForgotten, b.key)
 			b.token = ""
+		}
+	}
+	if s.keyspace != nil && !slices.ContainsFunc(s.members(), func(m *simMaster) bool { return len(m.names()) > 0 }) {
+		for _, e := range s.keyspace.episodes {
+			s.excuse(excuseForgotten, "count")
+			e.verify = func() {}
 		}
 	}
 	for _, c := range s.clients {

@@ -47,7 +47,7 @@ func (l *simLink) noteOutage() {
 func (m *simMaster) revoked() bool {
 	s := m.s
 	forgotten := m.restarts == 1 && slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return p.startedAt > m.restartedAt })
-	return !m.admitted().Admits() && (m.restarts > 1 || forgotten || m.restarts == 1 && m.promoted || s.cfg.changes || s.count.stops > 0)
+	return !m.admitted().Admits() && (m.restarts > 1 || forgotten || m.restarts == 1 && m.promoted || s.cfg.changes || s.count.stops > 0 || m.before != nil)
 }
 
 // bothAbstain reports whether the only two masters are not durable, and have a placeholder at a key.

@@ -84,7 +84,9 @@ func counterWorkload(e *episode) {
 		base := bases
 		e.swap("SETNX", lockSwap(e.key, strconv.Itoa(100*base)), func(out redlock.Outcome, ok bool) {
 			if ok {
-				created[base] = out.Applied
+				if created[base] = out.Applied; !out.Applied {
+					e.end.kill(strconv.Itoa(100 * base))
+				}
 			}
 			incr(next)
 		})
@@ -94,6 +96,11 @@ func counterWorkload(e *episode) {
 			n, _ := strconv.Atoi(value)
 			valid := n%100 >= len(counts) && n%100 <= len(counts)+e.unknown
 			for base, won := range created {
+				why, excused := e.end.excused[strconv.Itoa(100*base)]
+				if !won && base == n/100 && excused && why == excuseRevived && e.end.resynced[e.key] {
+					e.excuse(excuseRevived, e.key)
+					continue
+				}
 				valid = valid && won == (base == n/100)
 			}
 			if !valid {

@@ -20,6 +20,7 @@ func TestSimulatedRareInterleavings(t *testing.T) {
 	}{
 		{"a majority loses a rollback", simConfig{masters: 3}, majorityLosesRollback, excuseCounts{excuseAbandoned: 1}},
 		{"a failed acquire is adopted", simConfig{masters: 3}, failedAcquireAdopted, excuseCounts{excuseAbandoned: 1}},
+		{"an acquire arrives after a missed release", simConfig{masters: 3}, acquireAfterMissedRelease, excuseCounts{excuseLateCopy: 1}},
 		{"a late repair is adopted", simConfig{masters: 3}, lateRepairAdopted, excuseCounts{excuseLateCopy: 1}},
 		{"a late repair is taken back", simConfig{masters: 3}, repairAfterRelease(0), excuseCounts{}},
 		{"a late repair is spread", simConfig{masters: 3}, repairAfterRelease(8000), excuseCounts{excuseLateCopy: 1}},
@@ -102,6 +103,16 @@ func repairAfterRelease(cutOffMs int) func(*sim) {
 			}
 		})
 	}
+}
+
+// acquireAfterMissedRelease has an acquire reach m2 within its deadline, but after a release
+// through a proxy that cannot reach m0.
+func acquireAfterMissedRelease(s *sim) {
+	s.block(1, 0, 8000)
+	s.proxies[1].links[0].fail()
+	s.block(0, 2, 500)
+	s.try(0, 0, s.acquireForLong("a"))
+	s.try(100, 1, s.release("a"), func() { s.end.release("a") })
 }
 
 // lateRepairAdopted moves the lock into the register before the late copy can be taken back.

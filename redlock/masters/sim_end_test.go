@@ -83,6 +83,12 @@ func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
 			e.mayReturn(token, excuseLateCopy)
 		}
 		e.repaired[token] = p
+		given := p.s.now
+		p.s.AfterFunc(p.quorum.Probation(), func() { // the copy is permanent now
+			if p.stopped || p.awake > given || p.silent(given) {
+				e.mayReturn(token, excuseLateCopy)
+			}
+		})
 	}
 }
 
@@ -125,8 +131,10 @@ func (e *simEnd) abstains(on *simMaster, key string) {
 		e.voided[key] = why
 	}
 	for _, m := range on.s.masters {
-		if held := m.held(key); held.Lock() != nil {
-			e.copied(on, key, held.Lock().Value)
+		for ; m != nil; m = m.before { // a source may be the old server at an address
+			if held := m.held(key); held.Lock() != nil {
+				e.copied(on, key, held.Lock().Value)
+			}
 		}
 	}
 }

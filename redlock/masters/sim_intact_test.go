@@ -43,7 +43,8 @@ func (l *simLink) noteOutage() {
 }
 
 // revoked reports whether the records have ended the master's vote, and no proxy knows that only a
-// restart was the cause: there was a second one, a membership change, a paused clock, or a proxy's death.
+// restart was the cause: there was a second one, a membership change, a moved address, a paused clock,
+// or a proxy's death.
 func (m *simMaster) revoked() bool {
 	s := m.s
 	forgotten := m.restarts == 1 && slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return p.startedAt > m.restartedAt })

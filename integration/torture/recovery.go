@@ -28,9 +28,16 @@ const (
 
 const keysAtOnce = 16
 
+// noteRounds is by how many timeouts an adoption note outlives its lock.
+const noteRounds = 50
+
 // checkRecovery looks whether faults have left anything behind.
 func (t *trial) checkRecovery() {
-	t.check("votes", votesWithin, t.allVote)
+	within := votesWithin
+	if t.anyLoss { // a delayed restart also waits for adoption notes
+		within += noteRounds * t.timeout()
+	}
+	t.check("votes", within, t.allVote)
 	t.check(caller.Transactions, votesWithin, t.crew.Audit)
 	t.checkKeys(t.crew.Persistent(), t.remove)
 	t.checkKeys(t.ledger.Keys(), t.lockOnce)

@@ -19,6 +19,7 @@ type simEnd struct {
 	failed   map[string]bool      // tokens whose acquire had an unknown outcome
 	released map[string]bool      // tokens whose release was sent
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
+	tipped   map[string]*simProxy // the same, if that copy completed the majority
 
 	resynced map[string]bool   // keys that a resync has written
 	lostVote map[string]bool   // by key that got a placeholder, whether a master that got one had lost data
@@ -30,7 +31,8 @@ type simEnd struct {
 func newSimEnd() simEnd {
 	return simEnd{
 		dead: map[string]bool{}, excused: map[string]excuse{}, spread: map[string]bool{},
-		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{}, repaired: map[string]*simProxy{},
+		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{},
+		repaired: map[string]*simProxy{}, tipped: map[string]*simProxy{},
 		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
 	}
 }
@@ -78,28 +80,39 @@ func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 // repairedLate notes a copy from repair that gives a released token a majority again. Only the
 // proxy that sent it can take it back, and only until another proxy's repair builds on it.
 func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
-	if e.released[token] && p.s.copiesOf(key, token) > len(p.s.members())/2 {
-		if first := e.repaired[token]; first != nil && first != p {
-			e.mayReturn(token, excuseLateCopy)
+	s, given := p.s, p.s.now
+	surplus := s.copiesOf(key, token) - (len(s.members())/2 + 1)
+	if !e.released[token] || surplus < 0 {
+		return
+	}
+	e.repaired[token] = p
+	if first := e.tipped[token]; first != nil && first != p {
+		e.mayStay(token, excuseLateCopy)
+	}
+	if surplus > 0 {
+		return
+	}
+	e.tipped[token] = p
+	s.AfterFunc(p.quorum.Probation(), func() { // the copy is permanent now
+		if p.stopped || p.awake > given || p.silent(given) {
+			e.mayStay(token, excuseLateCopy)
 		}
-		e.repaired[token] = p
-		given := p.s.now
-		p.s.AfterFunc(p.quorum.Probation(), func() { // the copy is permanent now
-			if p.stopped || p.awake > given || p.silent(given) {
-				e.mayReturn(token, excuseLateCopy)
-			}
-		})
+	})
+}
+
+// mayStay is mayReturn for a token whose return has no other explanation yet.
+func (e *simEnd) mayStay(token string, why excuse) {
+	if _, excused := e.excused[token]; !excused && !e.spread[token] {
+		e.mayReturn(token, why)
 	}
 }
 
 // adopted notes a token in the register, where removing its copies no longer ends it.
 func (e *simEnd) adopted(token string) {
-	switch _, excused := e.excused[token]; {
-	case excused, e.spread[token]:
-	case e.repaired[token] != nil:
-		e.mayReturn(token, excuseLateCopy)
-	case e.failed[token]:
-		e.mayReturn(token, excuseAbandoned)
+	if e.tipped[token] != nil {
+		e.mayStay(token, excuseLateCopy)
+	} else if e.failed[token] {
+		e.mayStay(token, excuseAbandoned)
 	}
 }
 
@@ -110,7 +123,7 @@ func (e *simEnd) lostRollbacks(m *simMaster, before map[string]entry) {
 		held := m.held(key)
 		l := held.Lock()
 		if l != nil && !e.released[l.Value] && string(before[key].value) != l.Value && m.s.copiesOf([]byte(key), l.Value) > len(m.s.members())/2 {
-			e.mayReturn(l.Value, excuseAbandoned)
+			e.mayStay(l.Value, excuseAbandoned)
 		}
 	}
 }

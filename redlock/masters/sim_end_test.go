@@ -16,7 +16,7 @@ type simEnd struct {
 	spread  map[string]bool   // dead tokens that a resync gave to a master that had lost no data
 
 	attempts map[string]*simProxy // by token, the proxy that must roll back an acquire
-	failed   map[string]bool      // tokens whose acquire had an unknown outcome
+	failed   map[string]bool      // tokens whose acquire got an error or no reply
 	released map[string]bool      // tokens whose release was sent
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 	tipped   map[string]*simProxy // the same, if that copy completed the majority
@@ -166,7 +166,7 @@ func (e *simEnd) revive(token string) {
 // attempted notes the proxy of an acquire.
 func (e *simEnd) attempted(c *simClient, p *simProxy) {
 	if e.dead[string(c.token)] {
-		e.attempts[string(c.token)] = p
+		e.attempts[string(c.token)], e.failed[string(c.token)] = p, true
 	}
 }
 

@@ -55,7 +55,7 @@ type Bus struct {
 	mu      sync.Mutex
 	closed  bool
 	topics  map[Topic]*Subscription
-	waiting map[*readiness]struct{}
+	waiting map[Topic]*readiness
 	copies  copies
 
 	received, duplicates uint64 // guarded by mu, see Stats
@@ -72,7 +72,7 @@ type Subscription struct {
 
 // Local returns a bus within this process, for masters in memory.
 func Local() *Bus {
-	b := &Bus{topics: map[Topic]*Subscription{}, waiting: map[*readiness]struct{}{}}
+	b := &Bus{topics: map[Topic]*Subscription{}, waiting: map[Topic]*readiness{}}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
@@ -130,6 +130,9 @@ func (s *Subscription) Close() {
 	if b.topics[s.topic] == s {
 		delete(b.topics, s.topic)
 		b.changed(s.topic)
+		if ready := b.stopWaiting(s.topic); ready != nil {
+			go callAll(ready) // the caller may hold a lock
+		}
 	}
 }
 
@@ -195,11 +198,10 @@ func (b *Bus) deliver(channel, payload string) {
 // it is told to go ahead: the topic is subscribed to as masters come back.
 const readyTimeout = 2 * time.Second
 
-// readiness is somebody who waits for a topic.
+// readiness is the subscribers that wait for one topic.
 type readiness struct {
-	topic Topic
 	timer *time.Timer
-	ready func()
+	ready []func()
 }
 
 // WhenReady calls ready once: at once if a quorum of masters has the
@@ -210,9 +212,13 @@ func (s *Subscription) WhenReady(ready func()) {
 	b.mu.Lock()
 	wait := !b.settled(s.topic)
 	if wait {
-		r := &readiness{topic: s.topic, ready: ready}
-		b.waiting[r] = struct{}{}
-		r.timer = time.AfterFunc(readyTimeout, func() { b.giveUp(r) })
+		r := b.waiting[s.topic]
+		if r == nil {
+			r = &readiness{}
+			r.timer = time.AfterFunc(readyTimeout, func() { b.giveUp(s.topic, r) })
+			b.waiting[s.topic] = r
+		}
+		r.ready = append(r.ready, ready)
 	}
 	b.mu.Unlock()
 	if !wait {
@@ -239,36 +245,49 @@ func (b *Bus) settled(topic Topic) bool {
 
 // giveUp ends a wait for a quorum. The links that lack the topic count as interrupted, so that
 // the subscriber learns of the gap when they have it.
-func (b *Bus) giveUp(r *readiness) {
+func (b *Bus) giveUp(topic Topic, r *readiness) {
+	var ready []func()
 	b.mu.Lock()
-	_, waits := b.waiting[r]
-	delete(b.waiting, r)
-	for _, l := range b.links {
-		if since, asked := l.acked[r.topic]; waits && (!asked || since == notYet) {
-			l.resumedAt = never
-			l.probe()
+	if b.waiting[topic] == r {
+		ready = b.stopWaiting(topic)
+		for _, l := range b.links {
+			if since, asked := l.acked[topic]; !asked || since == notYet {
+				l.resumedAt = never
+				l.probe()
+			}
 		}
 	}
 	b.mu.Unlock()
-	if waits {
-		r.ready()
-	}
+	callAll(ready)
 }
 
-// release tells those who wait for what is settled now. It must be called
-// without the lock after anything that may settle a topic.
+// release ends the waits that a change of a link's state has settled. It examines every waiting
+// topic, so it must not run for each subscription. The lock is not held.
 func (b *Bus) release() {
 	var ready []func()
 	b.mu.Lock()
-	for r := range b.waiting {
-		if b.settled(r.topic) {
-			delete(b.waiting, r)
-			r.timer.Stop()
-			ready = append(ready, r.ready)
+	for topic := range b.waiting {
+		if b.settled(topic) {
+			ready = append(ready, b.stopWaiting(topic)...)
 		}
 	}
 	b.mu.Unlock()
-	for _, f := range ready {
+	callAll(ready)
+}
+
+// stopWaiting returns the callbacks that waited for a topic. The lock is held.
+func (b *Bus) stopWaiting(topic Topic) []func() {
+	r := b.waiting[topic]
+	if r == nil {
+		return nil
+	}
+	delete(b.waiting, topic)
+	r.timer.Stop()
+	return r.ready
+}
+
+func callAll(callbacks []func()) {
+	for _, f := range callbacks {
 		f()
 	}
 }

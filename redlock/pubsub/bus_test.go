@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redlock-proxy/internal/testenv"
@@ -61,7 +62,7 @@ func subscribe(t *testing.T, c *Bus, topic Topic) *ear {
 	ready := make(chan struct{})
 	e.sub.WhenReady(func() { close(ready) })
 	c.mu.Lock()
-	for r := range c.waiting {
+	for _, r := range c.waiting {
 		r.timer.Stop()
 	}
 	c.mu.Unlock()
@@ -551,4 +552,27 @@ func TestShardChannelsAreForTheProxies(t *testing.T) {
 	if taken, refused := a.Published(); taken != 1 || refused != 0 {
 		t.Errorf("%d messages of clients were taken and %d not", taken, refused)
 	}
+}
+
+func TestAcknowledgementExaminesOnlyItsOwnTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := Open(make([]dial.Addr, 1), time.Second, now, slog.Default())
+		b.first.Do(func() {}) // no connections
+		defer b.Close()
+		var ready []string
+		subs := map[string]*Subscription{}
+		for _, name := range []string{"a", "b", "c"} {
+			subs[name] = b.Subscribe(Topic{Name: name}, func(*Message) {})
+			for range 2 {
+				subs[name].WhenReady(func() { ready = append(ready, name) })
+			}
+			b.links[0].acked[Topic{Name: name}] = 0 // whatever examines the topic finds it ready
+		}
+		b.links[0].settle(Topic{Name: "a"}, 0)
+		subs["b"].Close()
+		synctest.Wait()
+		if got, want := strings.Join(ready, ""), "aabb"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
 }

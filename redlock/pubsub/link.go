@@ -234,7 +234,6 @@ func (l *link) ask(c *conns) {
 			c.lose(dial.WhyLost(err))
 			return
 		}
-		l.bus.release()
 	}
 }
 
@@ -365,14 +364,14 @@ func (l *link) confirmed(q question) {
 func (l *link) settle(topic Topic, acked time.Duration) {
 	b := l.bus
 	b.mu.Lock()
-	_, asked := l.acked[topic]
-	if asked {
-		l.acked[topic] = acked
+	var ready []func()
+	if _, asked := l.acked[topic]; asked {
+		if l.acked[topic] = acked; b.settled(topic) {
+			ready = b.stopWaiting(topic)
+		}
 	}
 	b.mu.Unlock()
-	if asked {
-		b.release()
-	}
+	callAll(ready)
 }
 
 // deny says, once, that the master does not let us have a topic.

@@ -44,13 +44,14 @@ type fixedDeadline struct{ net.Conn }
 func (fixedDeadline) SetReadDeadline(time.Time) error  { return nil }
 func (fixedDeadline) SetWriteDeadline(time.Time) error { return nil }
 
-// progress counts the replies to a burst.
+// progress counts the completed pipelines of a burst. Single replies would mislead, because the
+// proxy answers SELECT and MULTI without the masters.
 type progress struct {
-	replies atomic.Int64
-	total   int
+	completed atomic.Int64
+	total     int
 }
 
-func (p *progress) percent() int { return int(p.replies.Load()) * 100 / p.total }
+func (p *progress) percent() int { return int(p.completed.Load()) * 100 / p.total }
 
 func (p *progress) await(percent int) {
 	for p.percent() < percent {
@@ -82,7 +83,7 @@ func burstOf(t *testing.T, p *harness.Proxy, prefix, pipeline string, n, connect
 		return (&kindClient{key: fmt.Sprint(prefix, i), ttl: time.Minute}).parse(pipeline)
 	}
 	var sending, reading sync.WaitGroup
-	done := &progress{total: n * len(steps(0))}
+	done := &progress{total: n}
 	var report sync.Once
 	fail := func(reply string, err error) { report.Do(func() { t.Errorf("got %s, %v", reply, err) }) }
 	if connections > 1 {
@@ -106,8 +107,8 @@ func burstOf(t *testing.T, p *harness.Proxy, prefix, pipeline string, n, connect
 					if reply, err := c.Read(); err != nil || !matchesReply(s.want, reply) {
 						fail(reply, err)
 					}
-					done.replies.Add(1)
 				}
+				done.completed.Add(1)
 			}
 		})
 	}
@@ -145,7 +146,7 @@ func TestLargeBurstsOnlyDelayCommands(t *testing.T) {
 		burst(t, p, kind, n, connections, func(done *progress) {
 			done.await(5)
 			m.whileFrozen(func() { time.Sleep(pause) })
-			done.await(25)
+			done.await(min(done.percent()+20, 100)) // back to back, the two pauses would outlast a round
 			p.Signal(syscall.SIGSTOP)
 			time.Sleep(pause)
 			p.Thaw()

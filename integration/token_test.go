@@ -198,3 +198,31 @@ func TestClaimedTokenStaysClaimedAfterALongOutage(t *testing.T) {
 	}
 	eventually(t, 3*time.Minute, everywhere(":0"))
 }
+
+func TestFullMastersLetTokensBeDeleted(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	own, other := dial(t, startReady(t, binary, m).Addr), dial(t, startReady(t, binary, m).Addr)
+	claims := map[string]string{}
+	for i, claim := range tokenClaims {
+		for _, format := range []string{"token%d", "{tag%d}token"} {
+			key := fmt.Sprintf(format, i)
+			if key[0] != '{' && strings.Contains(claim, "@:") && !strings.HasPrefix(claim, "DEL") {
+				continue // a transaction needs a new record for its absent group
+			}
+			claims[key] = claim
+			onToken(t, own, "SET @ v EX 600", key)
+		}
+	}
+	for _, r := range m {
+		do(t, r.Addr(), "CONFIG", "SET", "maxmemory", "1")
+	}
+	for key, claim := range claims {
+		if reply := onToken(t, other, claim, key); !slices.Contains(winningReplies, reply) {
+			t.Errorf("%s on %s: got %s, want a win", claim, key, reply)
+		}
+	}
+	if reply := on(t, other, "HSET", "{new}hash", "field", "1"); !strings.Contains(reply, "OOM") {
+		t.Errorf("a new key: got %s, want OOM", reply)
+	}
+}

@@ -114,6 +114,8 @@ elseif step ~= 'r' then
     done = 0
   else
     if moment == 0 or not again then moment = now + hold end
+    -- A full server must let an existing key be deleted. After this DEL, it allows the record.
+    if held == 0 and KEYS[2] and call('EXISTS', unpack(KEYS, 2, math.min(#KEYS, 64))) > 0 then call('DEL', key) end
     write(key, held, ends, life, false, 'promised', ballot, 'held', moment)
     held = 1
   end

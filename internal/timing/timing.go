@@ -126,7 +126,7 @@ const registerRounds = 5
 func (i Intervals) Outbid() time.Duration { return i.RegisterOp() + 20*(i.timeout-i.pace) }
 
 // RegisterOutage ends a write that may have taken effect, if a majority is known to be down. It
-// also ends one that a pause of the proxy's machine has kept from starting.
+// also ends one that full masters or a pause of the proxy's machine have kept from starting.
 func (i Intervals) RegisterOutage() time.Duration { return registerRounds * i.pace }
 
 // Step is the time for one step on nearby masters.

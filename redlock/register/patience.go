@@ -1,6 +1,7 @@
 package register
 
 import (
+	"strings"
 	"time"
 
 	"redlock-proxy/internal/stage"
@@ -14,7 +15,7 @@ import (
 func (t *turn) patience() time.Duration {
 	times := t.r.times
 	switch down, unknown := !t.r.quorum.ExpectsQuorum(), len(t.tried) > 0; {
-	case down && unknown:
+	case down && unknown, !unknown && t.round.metFullMasters():
 		return times.RegisterOutage()
 	case down:
 		return times.KnownOutage()
@@ -22,6 +23,17 @@ func (t *turn) patience() time.Duration {
 		return redlock.MaxLife // until its operations are due
 	}
 	return times.Command()
+}
+
+// metFullMasters reports whether masters that are out of memory have left the round without a quorum.
+func (rd *round) metFullMasters() bool {
+	left := len(rd.replies)
+	for i := range rd.replies {
+		if a := &rd.replies[i]; a.Status == redlock.Failed && strings.HasPrefix(a.Reason, "OOM") {
+			left--
+		}
+	}
+	return left < rd.need
 }
 
 // overdueAfterPause reports whether a write has become too old in a pause of the proxy's

@@ -69,7 +69,7 @@ func (e *simEnd) release(token string) {
 	e.released[token] = true
 }
 
-// arrivedLate notes a copy that an acquire created after a stall. If it gives a released
+// arrivedLate notes a copy that an acquire created after its deadline or 200 ms. If it gives a released
 // token a majority again, no read can tell that from a held lock.
 func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 	if e.released[token] && s.copiesOf(key, token) > len(s.members())/2 {

@@ -78,8 +78,29 @@ func (q *Quorum) number(ask Numbering, done func(int64, error)) {
 	f.send(q.wall())
 }
 
+// maxDrawLead is how many microseconds distinctDraw may add. It keeps a key whose tokens are
+// ahead of the clock from raising those of other keys.
+const maxDrawLead = 1000
+
+// distinctDraw raises a proposed token above the previous proposal. Masters issue a token only
+// once, so concurrent draws of the same token would succeed one per round.
+func (q *Quorum) distinctDraw(least int64) int64 {
+	for {
+		last, number := q.lastDraw.Load(), least
+		if least <= last && last-least < maxDrawLead {
+			number = last + 1
+		}
+		if q.lastDraw.CompareAndSwap(last, number) {
+			return number
+		}
+	}
+}
+
 // send asks all masters. f.mu is locked.
 func (f *fencing) send(number int64) {
+	if f.ask.Draw {
+		number = f.q.distinctDraw(number)
+	}
 	f.ask.Number = number
 	f.try++
 	f.answers, f.silent = make([]Numbered, len(f.voters.Masters)), len(f.voters.Masters)

@@ -9,4 +9,5 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
+	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359},
 }

@@ -13,7 +13,10 @@ import (
 
 // instantQuorum grants everything: at once, or by a worker that ends what has
 // come in meanwhile, as a master's does.
-type instantQuorum struct{ work chan *redlock.Op }
+type instantQuorum struct {
+	ungated
+	work chan *redlock.Op
+}
 
 func (q *instantQuorum) Fence(_, _ []byte, _ bool, done func(int64, error)) { done(1, nil) }
 func (*instantQuorum) Grace(int64) int64                                    { return 0 }

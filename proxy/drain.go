@@ -131,7 +131,7 @@ func (s *session) linger() {
 	defer s.srv.lingering.Done()
 	defer s.conn.Close()
 	conn := wire.Unguarded(s.conn)
-	half, ok := conn.(interface{ CloseWrite() error })
+	half, ok := conn.(wire.HalfCloser)
 	if !ok || half.CloseWrite() != nil {
 		return
 	}

@@ -6,12 +6,21 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/admission"
 	"redlock-proxy/redlock"
 )
+
+// ungated completes a fake quorum that has no gate and no connections.
+type ungated struct{}
+
+func (ungated) Admission() *admission.Gate { return nil }
+func (ungated) Starting() bool             { return false }
+func (ungated) ExpectsQuorum() bool        { return false }
 
 // fakeQuorum stands for the engine. It decides what start says, and keeps
 // account of each operation.
 type fakeQuorum struct {
+	ungated
 	// start gets each operation that is started; nil: it is kept, for take.
 	start func(op *redlock.Op)
 	// claim answers Claim, again if it was claimed before; nil: true.

@@ -137,6 +137,7 @@ func TestWhatWaitedIsDroppedWithTheConnection(t *testing.T) {
 // model is a quorum that applies each operation when it is started, and says so
 // a little later, in any order.
 type model struct {
+	ungated
 	mu     sync.Mutex
 	values map[string]string
 	late   sync.WaitGroup

@@ -22,6 +22,7 @@ import (
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/scriptcast"
@@ -87,6 +88,12 @@ func NewServer(cfg Config) (*Server, error) {
 	}
 	return s, nil
 }
+
+var (
+	_ extension.Sharded = (*hub)(nil)
+	_ extension.Trial   = (*moving.Moves)(nil)
+	_ guarded           = (*resp.Guard)(nil)
+)
 
 func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	s := &Server{

@@ -114,12 +114,16 @@ func (t *Clients) census() (blocked, tracking int) {
 
 // Find returns an open connection, or nil.
 func (t *Clients) Find(id int64) status.Client {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if c := t.open[id]; c != nil {
+	if c := t.find(id); c != nil {
 		return c
 	}
 	return nil
+}
+
+func (t *Clients) find(id int64) *Client {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.open[id]
 }
 
 // all returns the open connections, the oldest first.

@@ -3,6 +3,7 @@ package admin
 import (
 	"slices"
 
+	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
@@ -71,20 +72,15 @@ func (s *Commands) topicsFor(subcommand []byte) Topics {
 // shardTopics shows the shard channels of a [Topics], which need not have any.
 type shardTopics struct{ Topics }
 
-type sharded interface {
-	ShardChannels(fits func(name string) bool) []string
-	ShardSubscribers(channel string) int
-}
-
 func (t shardTopics) Channels(fits func(name string) bool) []string {
-	if s, ok := t.Topics.(sharded); ok {
+	if s, ok := t.Topics.(extension.Sharded); ok {
 		return s.ShardChannels(fits)
 	}
 	return nil
 }
 
 func (t shardTopics) Subscribers(channel string) int {
-	if s, ok := t.Topics.(sharded); ok {
+	if s, ok := t.Topics.(extension.Sharded); ok {
 		return s.ShardSubscribers(channel)
 	}
 	return 0

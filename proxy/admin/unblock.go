@@ -28,7 +28,7 @@ func clientUnblock(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	case !ok:
 		return resp.AppendError(dst, keyspace.NotInteger)
 	}
-	if target, found := s.cfg.Clients.Find(id).(*Client); found {
+	if target := s.cfg.Clients.find(id); target != nil {
 		if unblock := target.unblock.Load(); unblock != nil && (*unblock)(withError) {
 			return resp.AppendInt(dst, 1)
 		}

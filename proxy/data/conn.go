@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/resp"
 )
@@ -272,7 +273,7 @@ func (c *Conn) Close() { c.conn.Close() }
 // CloseWrite tells the server that nothing more comes. As for a client that has left, it
 // answers what it has, but does not wait for elements of lists.
 func (c *Conn) CloseWrite() {
-	if half, ok := c.conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := c.conn.(wire.HalfCloser); ok {
 		half.CloseWrite()
 	}
 }

@@ -71,9 +71,8 @@ func (l leases) Refresh() membership.Phase {
 // UseCarrier enables [Moves.Carry]. The server calls it before any other method. The argument's
 // type is internal to this module.
 func (m *Moves) UseCarrier(carrier any) {
-	if c, ok := carrier.(*carry.Carrier); ok {
-		m.coordinator = &coordinator{Carrier: c, ctx: c.Attach(leases{m})}
-	}
+	c := carrier.(*carry.Carrier)
+	m.coordinator = &coordinator{Carrier: c, ctx: c.Attach(leases{m})}
 }
 
 // Carry is [Moves.Move], but moves the keys instead of waiting for their end. The caller vouches

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
 )
@@ -123,7 +124,7 @@ func (j *Journal) dataLines() (lines []string) {
 	if _, strays := j.cfg.Data.Strays(); strays != "" {
 		lines = append(lines, OneLine(strays))
 	}
-	if trial, ok := j.cfg.Data.(interface{ TrialLines() []string }); ok {
+	if trial, ok := j.cfg.Data.(extension.Trial); ok {
 		for _, line := range trial.TrialLines() {
 			lines = append(lines, OneLine(line))
 		}

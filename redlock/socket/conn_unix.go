@@ -32,6 +32,8 @@ type conn struct {
 	in, out transfer
 }
 
+var _ interface{ CloseWrite() error } = (*conn)(nil) // package data half-closes it
+
 // transfer is one call of Read or Write.
 type transfer struct {
 	sync.Mutex

@@ -12,6 +12,8 @@ type multiExpr interface {
 	evalAll(m *Machine) error
 }
 
+var _, _ multiExpr = (*callExpr)(nil), varargExpr{}
+
 // exprList is a list of expressions, whose last one may have many values.
 type exprList struct {
 	exprs []expr

@@ -27,9 +27,8 @@ type reservation struct {
 
 // gateOf returns nil if the database cannot be used, or its quorum has no gate.
 func (c *Conn) gateOf(db int) *admission.Gate {
-	q, _ := c.quorumOf(db)
-	if gated, ok := q.(interface{ Admission() *admission.Gate }); ok {
-		return gated.Admission()
+	if q, _ := c.quorumOf(db); q != nil {
+		return q.Admission()
 	}
 	return nil
 }

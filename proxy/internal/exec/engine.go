@@ -35,6 +35,9 @@ type Quorum interface {
 	Now() time.Duration
 	Grace(ttl int64) int64
 	Fence(key, token []byte, taken bool, done func(number int64, err error))
+	Admission() *admission.Gate
+	Starting() bool
+	ExpectsQuorum() bool
 }
 
 // Config is what an [Engine] needs. Moves and Carrier may be nil, and Register if there are only string locks.

@@ -2,17 +2,10 @@ package exec
 
 import "time"
 
-// connecting is a [Quorum] whose masters need a connection.
-type connecting interface {
-	Starting() bool
-	ExpectsQuorum() bool
-}
-
 // awaitStart delays a connection's first command on a database that is still being opened.
 func awaitStart(q Quorum) {
 	const longestPause = 20 * time.Millisecond
-	c, ok := q.(connecting)
-	for pause := time.Millisecond; ok && c.Starting(); pause = min(pause*3/2, longestPause) {
+	for pause := time.Millisecond; q.Starting(); pause = min(pause*3/2, longestPause) {
 		time.Sleep(pause)
 	}
 }
@@ -22,7 +15,7 @@ func awaitStart(q Quorum) {
 func (e *Engine) AwaitMasters() time.Duration {
 	if q, err := e.Quorum(0); err == nil {
 		awaitStart(q)
-		if c, ok := q.(connecting); ok && c.ExpectsQuorum() {
+		if q.ExpectsQuorum() {
 			return e.Times.Timeout()
 		}
 	}

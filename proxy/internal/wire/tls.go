@@ -72,6 +72,8 @@ func (c *tlsConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+var _ resp.Waiter = (*tlsConn)(nil)
+
 // AwaitRead implements [resp.Waiter].
 func (c *tlsConn) AwaitRead() (can bool, err error) {
 	if !c.established.Load() {

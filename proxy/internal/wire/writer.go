@@ -9,6 +9,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"redlock-proxy/resp"
 )
 
 // ErrLate is returned by [Writer.Wait] if a grant expired while the socket was full. The
@@ -40,9 +42,19 @@ func (w *Writer) Init(conn net.Conn) {
 	w.step = w.writeStep
 }
 
+type wrapper interface{ NetConn() net.Conn }
+
+// HalfCloser is a connection that can end its output and still read.
+type HalfCloser interface{ CloseWrite() error }
+
+var (
+	_       wrapper    = (*resp.Guard)(nil)
+	_, _, _ HalfCloser = (*tlsConn)(nil), (*net.TCPConn)(nil), (*net.UnixConn)(nil)
+)
+
 // Unguarded returns the connection that a resp.Guard wraps.
 func Unguarded(conn net.Conn) net.Conn {
-	if g, ok := conn.(interface{ NetConn() net.Conn }); ok {
+	if g, ok := conn.(wrapper); ok {
 		return g.NetConn()
 	}
 	return conn

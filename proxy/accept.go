@@ -5,13 +5,14 @@ import (
 	"net"
 	"os"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/resp"
 )
 
 const (
-	errMaxClients = "ERR max number of clients reached"
+	errMaxClients = "ERR " + fault.MaxClients + " reached"
 
 	errProtected = "DENIED redlock-proxy is running in protected mode because no password is set. " +
 		"In this mode connections are only accepted from the loopback interface. " +

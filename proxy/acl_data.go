@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/resp/catalog"
 )
@@ -39,4 +40,6 @@ func shardChannelsOf(name string, args [][]byte) [][]byte {
 }
 
 // RevokedOnData implements [forward.Owner].
-func (s *session) RevokedOnData(queue [][][]byte) string { return s.revoked(queue, s.denialOnData) }
+func (s *session) RevokedOnData(queue [][][]byte) *fault.Error {
+	return s.revoked(queue, s.denialOnData)
+}

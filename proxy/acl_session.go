@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/status"
@@ -47,17 +48,17 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 func (s *session) deny(slot *pipeline.Slot, d acl.Denial, name string, args [][]byte) {
 	s.srv.journal.Denied(s, s.Account.Name, d, name, args)
 	slot.Listed = true
-	s.rejectCommand(slot, name, d.Text(name))
+	s.rejectCommand(slot, name, fault.Invalid(d.Text(name)))
 }
 
 // rejectCommand replies with an error and fails any open transaction.
-func (s *session) rejectCommand(slot *pipeline.Slot, name, text string) {
-	if s.tx.Fail(); name == "exec" {
+func (s *session) rejectCommand(slot *pipeline.Slot, name string, err *fault.Error) {
+	if s.tx.Fail(err.Cause); name == "exec" {
 		s.data.Discard()
 		s.resetTransaction()
-		text = "EXECABORT Transaction discarded because of: " + text
+		err = fault.Aborted(err)
 	}
-	slot.Reject(text)
+	slot.Reject(err)
 }
 
 // DeniedOnData is forbidden for a command that is for the data Redis, which knows all of
@@ -68,7 +69,7 @@ func (s *session) DeniedOnData(slot *pipeline.Slot, args [][]byte) bool {
 		return false
 	}
 	if err := s.srv.data.AwaitCommands(); err != nil {
-		s.rejectCommand(slot, shortName(args[0]), err.Error())
+		s.rejectCommand(slot, shortName(args[0]), fault.New(fault.Backend, err.Error()))
 		return true
 	}
 	d, name := s.denialOnData(r, args)
@@ -85,7 +86,7 @@ func shortName(command []byte) string {
 
 // queuedFault is why the transaction may not be run: the user's rights have
 // changed since.
-func (s *session) queuedFault(queue [][][]byte) string {
+func (s *session) queuedFault(queue [][][]byte) *fault.Error {
 	return s.revoked(queue, func(r *acl.Rights, args [][]byte) (acl.Denial, string) {
 		name, _ := s.srv.admin.FullName(args)
 		return r.Denies(name, args), name
@@ -93,7 +94,7 @@ func (s *session) queuedFault(queue [][][]byte) string {
 }
 
 // revoked returns the reply to EXEC if check denies a queued command.
-func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (acl.Denial, string)) string {
+func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (acl.Denial, string)) *fault.Error {
 	r := s.Account.Rights()
 	for _, args := range queue {
 		d, name := check(r, args)
@@ -102,10 +103,10 @@ func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (a
 		}
 		if d != acl.Allowed {
 			s.srv.journal.Denied(s, s.Account.Name, d, name, args)
-			return "EXECABORT Transaction discarded because of: " + d.Text(name) + "; the permission was revoked after the command was queued"
+			return fault.Aborted(fault.Invalid(d.Text(name) + "; the permission was revoked after the command was queued"))
 		}
 	}
-	return ""
+	return nil
 }
 
 // silence makes connections hear nothing more in channels that they may not

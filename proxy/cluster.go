@@ -3,6 +3,7 @@ package proxy
 import (
 	"net"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
@@ -51,8 +52,8 @@ func (s *session) redirect(slot *pipeline.Slot, args [][]byte) bool {
 	}
 	moved := s.redirector.Moved(s.Cluster, key, s.position())
 	if moved != "" {
-		s.tx.Fail()
-		slot.Reject(moved)
+		s.tx.Fail(fault.None)
+		slot.Reject(fault.New(fault.None, moved))
 	}
 	return moved != ""
 }

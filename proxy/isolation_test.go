@@ -74,10 +74,10 @@ func TestNoCommandReachesAReservedKey(t *testing.T) {
 		t.Fatalf("the calls lack the blocking commands: %q", calls)
 	}
 	for _, call := range calls {
-		c.exchange(call, "-"+errReservedKey, "MULTI", "+OK", call, "-"+errReservedKey, "EXEC", "-EXECABORT")
+		c.exchange(call, "-"+errReservedKey.Text, "MULTI", "+OK", call, "-"+errReservedKey.Text, "EXEC", "-EXECABORT")
 	}
 	c.exchange(
-		evalOf(`return redis.call('lpop',ARGV[1]..'record')`, "0 redlock-proxy:{redlock}:"), "-"+errReservedKey,
+		evalOf(`return redis.call('lpop',ARGV[1]..'record')`, "0 redlock-proxy:{redlock}:"), "-"+errReservedKey.Text,
 		"SET value "+key+" NX EX 60", "+OK")
 }
 

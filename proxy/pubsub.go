@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/pubsub"
@@ -36,7 +37,7 @@ func (s *session) send(slot *pipeline.Slot, channel, payload string) {
 	here := s.srv.hub.receivers(channel)
 	s.srv.engine.Publish(channel, payload, func(receivers int64, err error) {
 		if err != nil {
-			slot.Reply = resp.AppendError(slot.Reply, "NOQUORUM PUBLISH: "+err.Error())
+			slot.SetError(fault.Undecided(fmt.Errorf("PUBLISH: %w", err)))
 		} else {
 			slot.Reply = resp.AppendInt(slot.Reply, max(receivers, here))
 		}
@@ -47,8 +48,8 @@ func (s *session) send(slot *pipeline.Slot, channel, payload string) {
 // subscribe adds topics. It is acknowledged when a quorum of masters has them,
 // so that no message which is published later is missed.
 func (s *session) subscribe(slot *pipeline.Slot, command string, names [][]byte) {
-	if fault := s.mayListen(names); fault != "" {
-		slot.Reject(fault)
+	if errText := s.mayListen(names); errText != "" {
+		slot.Reject(fault.New(fault.Limit, errText))
 		return
 	}
 	var listeners []*listener
@@ -103,7 +104,7 @@ func (s *Server) dropSubscribers() {
 }
 
 // mayListen says why no more topics of these names may be added.
-func (s *session) mayListen(names [][]byte) (fault string) {
+func (s *session) mayListen(names [][]byte) (errText string) {
 	bytes := 0
 	for _, name := range names {
 		bytes += len(name)
@@ -230,7 +231,7 @@ func (s *session) whileListening(slot *pipeline.Slot, args [][]byte) bool {
 	if name == "exec" {
 		code = "EXECABORT Transaction discarded because of:"
 	}
-	slot.Reject(code + " " + notWhileListening(name))
+	slot.Reject(fault.Invalid(code + " " + notWhileListening(name)))
 	return true
 }
 

@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"slices"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
-const errReservedKey = "ERR keys that begin with '" + exec.ReservedPrefix + "' belong to this proxy and are reserved; use another prefix"
+var errReservedKey = fault.Invalid("ERR keys that begin with '" + exec.ReservedPrefix + "' belong to this proxy and are reserved; use another prefix")
 
 // namesReservedKey reports whether any key of a command is one of the proxy's own. Every command
 // for the masters passes here; only the keys that a script computes are checked later.

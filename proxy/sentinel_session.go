@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
@@ -24,15 +25,15 @@ func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
 		s.conn.Authenticated() // a peer's link outlasts the time allowed for a login
 		slot.Answer(resp.AppendBulkString(slot.Reply, s.srv.discovery.ProbeReply()))
 	case !s.Authed:
-		slot.Reject(admin.ErrNoAuth)
+		slot.Reject(fault.Invalid(admin.ErrNoAuth))
 	case len(s.listening) > 0 && s.Proto == 2:
-		slot.Reject("ERR " + notWhileListening(name))
+		slot.Reject(fault.Invalid("ERR " + notWhileListening(name)))
 	case name == "sentinel":
 		slot.Answer(port.AppendSentinel(slot.Reply, s.Proto, args))
 	case name != "role":
-		slot.Reject("ERR unknown command '" + name + "' on the Sentinel port; SENTINEL MASTERS shows the address for other commands")
+		slot.Reject(fault.Invalid("ERR unknown command '" + name + "' on the Sentinel port; SENTINEL MASTERS shows the address for other commands"))
 	case len(args) > 1:
-		slot.Reject(catalog.WrongArity(name))
+		slot.Reject(fault.Invalid(catalog.WrongArity(name)))
 	default:
 		slot.Answer(port.AppendRole(slot.Reply))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/exec"
@@ -37,13 +38,14 @@ type session struct {
 	parting  atomic.Bool // the reader has to end when its client waits for nothing
 
 	// The reader's own.
-	tx      multi.Transaction
-	now     time.Time     // when the present batch was read
-	mayPart bool          // parting was set before the present batch
-	parked  bool          // it only goes on waiting, see [Server.park]
-	env     *commands.Env // what the present command depends on, by the user's rights
-	data    forward.Conn
-	isInner bool // it is another session's, see DialLocks
+	tx         multi.Transaction
+	now        time.Time     // when the present batch was read
+	mayPart    bool          // parting was set before the present batch
+	parked     bool          // it only goes on waiting, see [Server.park]
+	env        *commands.Env // what the present command depends on, by the user's rights
+	data       forward.Conn
+	isInner    bool          // it is another session's, see DialLocks
+	innerCause atomic.Uint32 // see InnerCause
 
 	// On the Cluster port.
 	redirector cluster.Redirector
@@ -179,7 +181,7 @@ func (s *session) serve(cmd redcon.Command, following int) bool {
 	case route != descriptor.Keys && route != descriptor.Blocking:
 		return s.serveUtility(slot, cmd.Args)
 	case !s.Authed:
-		slot.Reject(admin.ErrNoAuth)
+		slot.Reject(fault.Invalid(admin.ErrNoAuth))
 	case route == descriptor.Blocking:
 		s.locks.Pop(s.command(slot, cmd.Args))
 	default:
@@ -214,7 +216,7 @@ func (s *session) command(slot *pipeline.Slot, args [][]byte) *exec.Command {
 // serveUtility answers a command that is no lock command.
 func (s *session) serveUtility(slot *pipeline.Slot, args [][]byte) bool {
 	authed, account := s.Authed, s.Account
-	reply, next, later := s.srv.admin.Run(&s.Client, args, slot.Reply)
+	reply, next, later := s.srv.admin.Serve(&s.Client, args, slot.Reply, &slot.Cause)
 	if s.Authed != authed {
 		s.tellGuard()
 	}
@@ -305,7 +307,7 @@ func (s *session) readFailed(err error) {
 	var protocol *resp.ProtocolError
 	switch {
 	case errors.As(err, &protocol):
-		s.pipeline.Append(0, s.Proto).Reject("ERR " + protocol.Error())
+		s.pipeline.Append(0, s.Proto).Reject(fault.Invalid("ERR " + protocol.Error()))
 		s.pipeline.Commit()
 	case errors.Is(err, resp.ErrNotRedis):
 		s.pipeline.Kill()
@@ -369,15 +371,20 @@ func (s *session) Finished() {
 func (s *session) RunLocks(slot *pipeline.Slot, args [][]byte) { s.locks.Run(s.command(slot, args)) }
 
 // DialLocks implements [forward.Owner].
-func (s *session) DialLocks() net.Conn { return s.srv.dialLocks(&s.Client, false) }
+func (s *session) DialLocks() net.Conn {
+	return s.srv.dialLocks(&s.Client, false, func(cause fault.Cause) { s.innerCause.Store(uint32(cause)) })
+}
+
+// InnerCause implements [forward.Owner].
+func (s *session) InnerCause() fault.Cause { return fault.Cause(s.innerCause.Load()) }
 
 // dialLocks opens an in-process session that forwards nothing, with the login of a client.
-func (s *Server) dialLocks(as *admin.Client, carries bool) net.Conn {
+func (s *Server) dialLocks(as *admin.Client, carries bool, onError func(fault.Cause)) net.Conn {
 	here, there := net.Pipe()
 	in := newSession(s, resp.NewGuard(there, s.cfg.Limits))
 	in.LogInAs(as)
 	in.tellGuard()
-	in.isInner, in.locks.Carries = true, carries
+	in.isInner, in.locks.Carries, in.pipeline.OnError = true, carries, onError
 	if !s.enter(in) {
 		there.Close()
 		return here

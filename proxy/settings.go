@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
@@ -105,9 +106,9 @@ type Config struct {
 func (c *Config) unavailableCode(clusterPort bool) string {
 	switch {
 	case clusterPort && c.Cluster.ReplyDown:
-		return "CLUSTERDOWN"
+		return fault.CodeClusterDown
 	case c.ReplyUnavailable:
-		return "UNAVAILABLE"
+		return fault.CodeUnavailable
 	}
 	return ""
 }

@@ -3,8 +3,8 @@ package proxy
 import (
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
-	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -41,24 +41,24 @@ func (s *session) transact(slot *pipeline.Slot, args [][]byte) {
 	tx := &s.tx
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "watch" && tx.Local():
-		slot.Reject(errWatchInMulti)
+		slot.Reject(fault.Invalid(errWatchInMulti))
 	case name == "watch":
 		s.locks.Watch(s.command(slot, args))
 	case name == "exec" && !tx.Local():
-		slot.Reject(errExecAlone)
+		slot.Reject(fault.Invalid(errExecAlone))
 	case name == "exec" && tx.Failed():
-		slot.Reject(multi.ErrAborted)
+		slot.Reject(tx.Aborted())
 		s.resetTransaction()
 	case name == "exec":
 		s.locks.Exec(s.command(slot, args), tx.Queue(), s.queuedFault)
 		s.resetTransaction()
 	case name == "multi" && tx.Local():
-		slot.Reject(errNestedMulti)
+		slot.Reject(fault.Invalid(errNestedMulti))
 	case name == "multi":
 		tx.Begin(slot.Seq())
 		slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 	case name == "discard" && !tx.Local():
-		slot.Reject(errDiscardAlone)
+		slot.Reject(fault.Invalid(errDiscardAlone))
 	default: // DISCARD and UNWATCH
 		s.resetTransaction()
 		slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
@@ -76,21 +76,21 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 		case cmd.Name == "exec":
 			s.resetTransaction()
 		default:
-			tx.Fail()
+			tx.Fail(fault.Client)
 		}
 		return false
 	}
-	fault := s.queueFault(cmd, args)
-	if fault == "" && (len(tx.Queue()) == s.srv.cfg.MaxInFlight || tx.Size()+size > s.srv.cfg.MaxInFlightSize) {
-		fault = errQueueFull
+	err := s.queueFault(cmd, args)
+	if err == nil && (len(tx.Queue()) == s.srv.cfg.MaxInFlight || tx.Size()+size > s.srv.cfg.MaxInFlightSize) {
+		err = fault.New(fault.Limit, errQueueFull)
 	}
-	if fault != "" {
-		tx.Fail()
-		if cmd != nil || commands.IsLock(args[0]) {
-			s.srv.journal.NotQueued(s, args, fault)
+	if err != nil {
+		tx.Fail(err.Cause)
+		if slot.Listed = s.Listed; !slot.Listed && err.Cause == fault.Client {
+			s.srv.journal.NotQueued(s, args, err.Text)
+			slot.Listed = true
 		}
-		slot.Listed = true
-		slot.Reject(fault)
+		slot.Reject(err)
 		return true
 	}
 	tx.Add(args, size)
@@ -101,19 +101,23 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 // whyInMulti refuses what is served, but not in a transaction.
 const whyInMulti = "transactions support only commands on lock keys, scripts, PUBLISH, PING, ECHO and TIME; send it before MULTI"
 
-// queueFault is the error text for a command that cannot be queued. cmd is the
+// queueFault is the error for a command that cannot be queued. cmd is the
 // utility command of that name, if there is one.
-func (s *session) queueFault(cmd *admin.Command, args [][]byte) string {
-	fault, known := s.srv.env.QueueFault(args)
+func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
+	errText, known := s.srv.env.QueueFault(args)
 	switch {
 	case known:
-		return fault
+		return fault.Invalid(errText)
 	case cmd == nil && !commands.IsLock(args[0]):
-		return s.srv.admin.NotServed(&s.Client, args)
+		cause := fault.Client
+		if _, inRedis := s.srv.admin.FullName(args); inRedis {
+			cause = fault.Unsupported
+		}
+		return fault.New(cause, s.srv.admin.NotServed(&s.Client, args))
 	case cmd != nil && !cmd.Fits(len(args)):
-		return cmd.ArityError()
+		return fault.Invalid(cmd.ArityError())
 	}
-	return admin.Refusal(strings.ToUpper(string(args[0]))+" inside MULTI", whyInMulti)
+	return fault.New(fault.Unsupported, admin.Refusal(strings.ToUpper(string(args[0]))+" inside MULTI", whyInMulti))
 }
 
 // awaitWatched holds EXEC back until the commands before MULTI are answered, because

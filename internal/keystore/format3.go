@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/keyspace"
 )
@@ -30,7 +31,7 @@ func (g *group) excludeLock(grant *register.Grant) {
 // needsUpgrade refuses a transaction on some keys.
 func needsUpgrade(keys keyMap) error {
 	groups := keys.groups()
-	return Refusal(keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0])))
+	return fault.New(fault.Unsupported, keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0])))
 }
 
 // Convert freezes the keys of a group that was written under record format 3. Where a string

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/keyspace"
@@ -40,7 +41,7 @@ func (s *Store) spread(t *Task) {
 }
 
 func tooManyGroups(limit int) error {
-	return Refusal(fmt.Sprintf("ERR redlock-proxy: this command uses more than %d keys without a common hash tag; nothing was changed", limit))
+	return fault.New(fault.Limit, fmt.Sprintf("ERR redlock-proxy: this command uses more than %d keys without a common hash tag; nothing was changed", limit))
 }
 
 func (p *spread) readMissing() {

@@ -19,9 +19,9 @@ func aclCommand() *Command {
 		&Command{Name: "getuser", run: aclGetUser},
 		&Command{Name: "load", run: aclLoad},
 		&Command{Name: "cat", run: aclCat},
-		&Command{Name: "setuser", run: text(Refusal("ACL SETUSER", file))},
-		&Command{Name: "deluser", run: text(Refusal("ACL DELUSER", file))},
-		&Command{Name: "save", run: text(Refusal("ACL SAVE", file))},
+		&Command{Name: "setuser", run: refuse("ACL SETUSER", file)},
+		&Command{Name: "deluser", run: refuse("ACL DELUSER", file)},
+		&Command{Name: "save", run: refuse("ACL SAVE", file)},
 		&Command{Name: "help", run: help(
 			"ACL WHOAMI | CAT [category]",
 			"ACL LIST | USERS | GETUSER name | LOAD",

@@ -33,8 +33,8 @@ func clientCommand() *Command {
 		&Command{Name: "getredir", run: number(-1)},
 		&Command{Name: "unblock", run: clientUnblock},
 		&Command{Name: "maint_notifications", run: text(errMaint)},
-		&Command{Name: "kill", run: text(Refusal("CLIENT KILL", "closing a connection does not release its locks; delete the keys or wait for their TTL"))},
-		&Command{Name: "pause", run: text(Refusal("CLIENT PAUSE", "paused clients could not extend their locks before they expire"))},
+		&Command{Name: "kill", run: refuse("CLIENT KILL", "closing a connection does not release its locks; delete the keys or wait for their TTL")},
+		&Command{Name: "pause", run: refuse("CLIENT PAUSE", "paused clients could not extend their locks before they expire")},
 		&Command{Name: "unpause", run: ok},
 		&Command{Name: "help", run: help(
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
@@ -118,12 +118,12 @@ func clientSwitch(set func(c *Client, on bool)) handler {
 
 // clientReply refuses to fall silent: a lock whose reply is never read is a
 // lock nobody knows to hold.
-func clientReply(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
+func clientReply(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	switch {
 	case is(args[2], "on"):
 		return resp.AppendStatus(dst, "OK")
 	case is(args[2], "off"), is(args[2], "skip"):
-		return resp.AppendError(dst, Refusal("CLIENT REPLY "+strings.ToUpper(string(args[2])), "clients need the reply to know whether they hold the lock"))
+		return c.appendRefusal(dst, "CLIENT REPLY "+strings.ToUpper(string(args[2])), "clients need the reply to know whether they hold the lock")
 	}
 	return resp.AppendError(dst, errSyntax)
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/status"
@@ -30,6 +31,7 @@ type Client struct {
 
 	Wait     time.Duration // before the last command is answered
 	Listed   bool          // the journal has the details of the last command's error
+	cause    *fault.Cause  // of the running command, see [Commands.Serve]
 	Locked   bool          // it has sent a lock command
 	unserved int           // how often it asked for what is no lock
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/masters"
@@ -151,12 +152,23 @@ func randomID() string {
 // Run answers a command that is no lock command. It neither blocks nor asks a
 // master. It may change c.
 func (s *Commands) Run(c *Client, args [][]byte, dst []byte) ([]byte, Next, Later) {
+	return s.Serve(c, args, dst, nil)
+}
+
+// Serve is Run. If the reply, or that of the [Later], is an error other than the client's
+// own mistake, it also sets cause, unless that is nil.
+func (s *Commands) Serve(c *Client, args [][]byte, dst []byte, cause *fault.Cause) ([]byte, Next, Later) {
+	c.cause = cause
+	defer func() { c.cause = nil }()
 	cmd := s.Find(args[0])
 	if cmd == nil {
 		if !c.Authed {
 			return resp.AppendError(dst, ErrNoAuth), Reply, nil
 		}
 		text := s.NotServed(c, args)
+		if _, known := s.FullName(args); known && cause != nil {
+			*cause = fault.Unsupported
+		}
 		c.Wait = c.patience()
 		return resp.AppendError(dst, text), Reply, nil
 	}
@@ -176,6 +188,14 @@ func (s *Commands) Run(c *Client, args [][]byte, dst []byte) ([]byte, Next, Late
 		return dst, cmd.next, nil
 	}
 	return cmd.run(s, c, args, dst), cmd.next, nil
+}
+
+// appendFault appends an error reply and sets its cause.
+func appendFault(dst []byte, cause *fault.Cause, err *fault.Error) []byte {
+	if cause != nil {
+		*cause = err.Cause
+	}
+	return resp.AppendError(dst, err.Text)
 }
 
 // Find returns the command of this name, nil if there is none here.
@@ -226,7 +246,7 @@ func (cmd *Command) Fits(n int) bool {
 func (cmd *Command) ArityError() string {
 	text := catalog.WrongArity(cmd.Name)
 	if cmd.Name == "exec" {
-		text = "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")
+		text = fault.Aborted(fault.Invalid(text)).Text
 	}
 	return text
 }

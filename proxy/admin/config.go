@@ -16,8 +16,8 @@ func configCommand() *Command {
 	const flags = "settings are flags and environment variables, see redlock-proxy --help"
 	return withSubs("config",
 		&Command{Name: "get", run: configGet},
-		&Command{Name: "set", run: text(Refusal("CONFIG SET", flags))},
-		&Command{Name: "rewrite", run: text(Refusal("CONFIG REWRITE", flags))},
+		&Command{Name: "set", run: refuse("CONFIG SET", flags)},
+		&Command{Name: "rewrite", run: refuse("CONFIG REWRITE", flags)},
 		&Command{Name: "resetstat", run: ok}, // without effect: counters only grow
 		&Command{Name: "help", run: help("CONFIG GET pattern [pattern ...]", "Changes: "+flags+".")},
 	)

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 )
 
@@ -13,6 +14,7 @@ func flush(s *Commands, c *Client, args [][]byte) Later {
 		return failed(errSyntax)
 	}
 	databases, may, all := []int{c.DB}, c.Account.Rights().MayDelete, is(args[0], "flushall")
+	cause := c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		var err error
 		if all {
@@ -24,7 +26,7 @@ func flush(s *Commands, c *Client, args [][]byte) Later {
 			}
 		}
 		if err != nil {
-			return resp.AppendError(dst, "NOQUORUM "+err.Error())
+			return appendFault(dst, cause, fault.Undecided(err))
 		}
 		return resp.AppendStatus(dst, "OK")
 	}

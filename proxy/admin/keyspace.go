@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/listing"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp"
@@ -17,11 +18,11 @@ import (
 // chooses its own page size; COUNT is only a hint in Redis too.
 
 func listKeys(s *Commands, c *Client, args [][]byte) Later {
-	hidden, db := hiddenFrom(c), c.DB
+	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		keys, err := s.cfg.Masters.Keys(ctx, db, masters.KeyFilter{Pattern: args[1]})
 		if err != nil {
-			return appendListError(dst, err)
+			return appendListError(dst, cause, err)
 		}
 		return appendNames(dst, slices.DeleteFunc(keys, hidden))
 	}
@@ -32,11 +33,11 @@ func scanKeys(s *Commands, c *Client, args [][]byte) Later {
 	if fault != "" {
 		return failed(fault)
 	}
-	hidden, db := hiddenFrom(c), c.DB
+	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		keys, next, err := listing.Of(s.cfg.Masters).Scan(ctx, db, cursor, filter)
 		if err != nil {
-			return appendListError(dst, err)
+			return appendListError(dst, cause, err)
 		}
 		dst = resp.AppendBulkString(resp.AppendArray(dst, 2), strconv.FormatUint(next, 10))
 		return appendNames(dst, slices.DeleteFunc(keys, hidden))
@@ -44,11 +45,11 @@ func scanKeys(s *Commands, c *Client, args [][]byte) Later {
 }
 
 func countKeys(s *Commands, c *Client, _ [][]byte) Later {
-	hidden, db := hiddenFrom(c), c.DB
+	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool { return !hidden(key) })
 		if err != nil {
-			return appendListError(dst, err)
+			return appendListError(dst, cause, err)
 		}
 		return resp.AppendInt(dst, n)
 	}
@@ -56,7 +57,7 @@ func countKeys(s *Commands, c *Client, _ [][]byte) Later {
 
 // randomKey picks a key by reservoir sampling.
 func randomKey(s *Commands, c *Client, _ [][]byte) Later {
-	hidden, db, proto := hiddenFrom(c), c.DB, c.Proto
+	hidden, db, proto, cause := hiddenFrom(c), c.DB, c.Proto, c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		picked, seen := "", 0
 		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool {
@@ -70,7 +71,7 @@ func randomKey(s *Commands, c *Client, _ [][]byte) Later {
 		})
 		switch {
 		case err != nil:
-			return appendListError(dst, err)
+			return appendListError(dst, cause, err)
 		case n == 0:
 			return resp.AppendNull(dst, proto)
 		}
@@ -89,11 +90,11 @@ func hiddenFrom(c *Client) func(key string) bool {
 	return func(key string) bool { return denied(key) || !own.Has([]byte(key)) }
 }
 
-func appendListError(dst []byte, err error) []byte {
+func appendListError(dst []byte, cause *fault.Cause, err error) []byte {
 	if errors.Is(err, masters.ErrTooManyKeys) {
-		return resp.AppendError(dst, "ERR "+err.Error())
+		return appendFault(dst, cause, fault.New(fault.Limit, "ERR "+err.Error()))
 	}
-	return resp.AppendError(dst, "NOQUORUM "+err.Error())
+	return appendFault(dst, cause, fault.Undecided(err))
 }
 
 // failed is the reply that something is wrong with the command.

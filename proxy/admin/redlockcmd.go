@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -205,15 +206,15 @@ func redlockLocks(s *Commands, c *Client, args [][]byte) Later {
 	if len(rest)%2 == 1 {
 		filter.Pattern, rest = rest[0], rest[1:]
 	}
-	n, fault := countOption(rest, locksShown, masters.SurveyLimit)
-	if fault != "" {
-		return failed(fault)
+	n, errText := countOption(rest, locksShown, masters.SurveyLimit)
+	if errText != "" {
+		return failed(errText)
 	}
-	db, proto := c.DB, c.Proto
+	db, proto, cause := c.DB, c.Proto, c.cause
 	return func(ctx context.Context, dst []byte) []byte {
 		lines, err := s.cfg.Journal.LocksTable(ctx, db, filter, n)
 		if err != nil {
-			return resp.AppendError(dst, "NOQUORUM "+err.Error())
+			return appendFault(dst, cause, fault.Undecided(err))
 		}
 		return appendShown(dst, proto, lines)
 	}

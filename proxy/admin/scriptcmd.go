@@ -46,12 +46,12 @@ func scriptFlush(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	return resp.AppendStatus(dst, "OK")
 }
 
-func scriptDebug(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
+func scriptDebug(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	switch {
 	case is(args[2], "no"):
 		return resp.AppendStatus(dst, "OK")
 	case is(args[2], "yes"), is(args[2], "sync"):
-		return resp.AppendError(dst, Refusal("SCRIPT DEBUG", "the proxy has no Lua debugger; debug the script on a Redis server"))
+		return c.appendRefusal(dst, "SCRIPT DEBUG", "the proxy has no Lua debugger; debug the script on a Redis server")
 	}
 	return resp.AppendError(dst, "ERR Use SCRIPT DEBUG YES/SYNC/NO")
 }

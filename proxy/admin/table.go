@@ -41,7 +41,7 @@ func handlers() []*Command {
 			&Command{Name: "encoding", next: Inspect},
 			&Command{Name: "refcount", next: Inspect},
 			&Command{Name: "freq", run: text("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")},
-			&Command{Name: "idletime", run: text(Refusal("OBJECT IDLETIME", "access times are not tracked"))},
+			&Command{Name: "idletime", run: refuse("OBJECT IDLETIME", "access times are not tracked")},
 			&Command{Name: "help", run: help("OBJECT ENCODING | REFCOUNT key")}),
 
 		// The session runs these.

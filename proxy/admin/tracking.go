@@ -41,7 +41,7 @@ func clientTracking(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 			optOut = true
 		case is(option, "noloop"):
 		case is(option, "bcast"), is(option, "prefix"), is(option, "redirect"):
-			return resp.AppendError(dst, Refusal("CLIENT TRACKING with "+upper(option), whyNoBroadcast))
+			return c.appendRefusal(dst, "CLIENT TRACKING with "+upper(option), whyNoBroadcast)
 		default:
 			return resp.AppendError(dst, errSyntax)
 		}
@@ -50,7 +50,7 @@ func clientTracking(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	case t.optIn && optOut:
 		return resp.AppendError(dst, errOptInAndOut)
 	case t.on && c.Proto != 3:
-		return resp.AppendError(dst, Refusal("CLIENT TRACKING in RESP2", whyNoPush))
+		return c.appendRefusal(dst, "CLIENT TRACKING in RESP2", whyNoPush)
 	}
 	c.set(func(c *Client) { c.tracking = t })
 	return resp.AppendStatus(dst, "OK")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 )
 
@@ -97,6 +98,15 @@ func (s *Commands) NotServed(c *Client, args [][]byte) string {
 // Refusal is the error text for what Redis knows and this proxy does not do.
 func Refusal(name, why string) string {
 	return "ERR redlock-proxy keeps locks only, " + name + " is not served: " + why
+}
+
+func (c *Client) appendRefusal(dst []byte, name, why string) []byte {
+	return appendFault(dst, c.cause, fault.New(fault.Unsupported, Refusal(name, why)))
+}
+
+// refuse is a handler that always answers a [Refusal].
+func refuse(name, why string) handler {
+	return func(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte { return c.appendRefusal(dst, name, why) }
 }
 
 // unknownCommand is Redis's text, which several clients look for: with the

@@ -35,6 +35,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/redlock/masters"
@@ -149,7 +150,7 @@ func (m *Moves) AreElsewhere() bool {
 }
 
 // ErrNoData is for who wants a lock while locks are elsewhere.
-var ErrNoData = errors.New("redlock-proxy: the locks of this quorum are on another Redis, or migrating; start this proxy with the same --data and --lock-keys as the others")
+var ErrNoData = errors.New("redlock-proxy: the locks of this quorum are on another Redis, or " + fault.Migrating + "; start this proxy with the same --data and --lock-keys as the others")
 
 // ErrNoPhase is what [Moves.Await] returns in the end.
 var ErrNoPhase = errors.New("NOQUORUM no majority of the masters says which migration phase is active; see REDLOCK STATUS")

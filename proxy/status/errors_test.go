@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock/health"
 )
@@ -63,7 +64,7 @@ func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
 		if listed := j.failures.latest(2); len(listed) != 1 || listed[0].key != key || j.errors[why].Load() != 1 {
 			t.Errorf("%s: listed as %+v, counted %d times", text, listed, j.errors[why].Load())
 		}
-		if (why != causeClient) != ours.MatchString(text) {
+		if (why != fault.Client) != ours.MatchString(text) {
 			t.Errorf("%s has the cause %s", text, causeTexts[why].label)
 		}
 	}
@@ -72,7 +73,7 @@ func TestEveryDocumentedErrorIsListedAndCounted(t *testing.T) {
 // go-redis and redis-py send it on every connection, and expect most servers to reject it.
 func TestHandshakeProbeIsNoFailure(t *testing.T) {
 	const reply = "ERR redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS is not served: there is no maintenance to announce"
-	if why := causeOf(reply); why != causeClient {
+	if why := causeOf(reply); why != fault.Client {
 		t.Errorf("got the cause %s", causeTexts[why].label)
 	}
 }
@@ -91,16 +92,16 @@ func TestMistypedAuthShowsNoPassword(t *testing.T) {
 
 func TestHeadlineReportsLastingFailures(t *testing.T) {
 	for name, tt := range map[string]struct {
-		why      cause
+		why      fault.Cause
 		count    int
 		gap, ago time.Duration
 		want     string
 	}{
-		"steady":          {causeMixed, 40, 100 * time.Millisecond, 0, "10% of commands (40) have failed in the last 4s, mostly because they use lock keys"},
-		"slow but steady": {causeQuorum, 10, 5 * time.Second, 6 * time.Second, "mostly because the masters did not decide"},
-		"one burst":       {causeQuorum, 1000, time.Millisecond, 0, ""},
-		"too few":         {causeQuorum, 9, time.Second, 0, ""},
-		"ended":           {causeQuorum, 40, 100 * time.Millisecond, 5 * time.Second, ""},
+		"steady":          {fault.MixedKeys, 40, 100 * time.Millisecond, 0, "10% of commands (40) have failed in the last 4s, mostly because they use lock keys"},
+		"slow but steady": {fault.NoQuorum, 10, 5 * time.Second, 6 * time.Second, "mostly because the masters did not decide"},
+		"one burst":       {fault.NoQuorum, 1000, time.Millisecond, 0, ""},
+		"too few":         {fault.NoQuorum, 9, time.Second, 0, ""},
+		"ended":           {fault.NoQuorum, 40, 100 * time.Millisecond, 5 * time.Second, ""},
 	} {
 		var f failing
 		at := time.Unix(1e9, 0)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"redlock-proxy/internal/fault"
 )
 
 // Commands keep failing if, within failingWindow, at least failingCount have failed in at least
@@ -25,11 +27,11 @@ type failing struct {
 type failingSecond struct {
 	begun    time.Time
 	received uint64 // commands of all clients until then
-	byCause  [causes]uint64
+	byCause  [fault.Counted]uint64
 }
 
 // add notes a failure, given the number of commands so far. It reports whether commands keep failing.
-func (f *failing) add(why cause, now time.Time, received uint64) bool {
+func (f *failing) add(why fault.Cause, now time.Time, received uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n := len(f.seconds); n == 0 || now.Sub(f.seconds[n-1].begun) >= time.Second {
@@ -52,7 +54,7 @@ func (f *failing) forget(now time.Time) {
 	f.seconds = slices.DeleteFunc(f.seconds, func(s failingSecond) bool { return now.Sub(s.begun) > failingWindow })
 }
 
-func (f *failing) sum() (byCause [causes]uint64, total uint64) {
+func (f *failing) sum() (byCause [fault.Counted]uint64, total uint64) {
 	for i := range f.seconds {
 		for why, n := range f.seconds[i].byCause {
 			byCause[why], total = byCause[why]+n, total+n
@@ -61,17 +63,17 @@ func (f *failing) sum() (byCause [causes]uint64, total uint64) {
 	return byCause, total
 }
 
-// notice describes the failures and returns their main cause, which is causeClient unless commands
+// notice describes the failures and returns their main cause, which is fault.Client unless commands
 // keep failing.
-func (f *failing) notice(now time.Time, received uint64) (Notice, cause) {
+func (f *failing) notice(now time.Time, received uint64) (Notice, fault.Cause) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.forget(now)
 	byCause, total := f.sum()
 	if len(f.seconds) < failingSeconds || total < failingCount {
-		return Notice{}, causeClient
+		return Notice{}, fault.Client
 	}
-	main, first := cause(slices.Index(byCause[:], slices.Max(byCause[:]))), &f.seconds[0]
+	main, first := fault.Cause(slices.Index(byCause[:], slices.Max(byCause[:]))), &f.seconds[0]
 	share := 100 * float64(total) / float64(max(received-first.received, total))
 	return Notice{
 		Problem: fmt.Sprintf("%s of commands (%d) have failed in the last %v, mostly because %s.",

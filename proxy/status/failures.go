@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -54,9 +53,7 @@ const maxFailureText = 600
 
 // note takes up a failure.
 func (f *failures) note(n failure) {
-	if len(n.text) > maxFailureText {
-		n.text = n.text[:maxFailureText] + "…"
-	}
+	n.kind, n.text = escaped(n.kind), escaped(n.text)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.late == nil {
@@ -173,19 +170,4 @@ func keyOf(args [][]byte) []byte {
 		return nil
 	}
 	return args[at]
-}
-
-// shortest is how long an argument is that may be a secret.
-const shortest = 4
-
-// withoutValues is an error text without what the command's arguments, or a
-// script, have brought in: there may be tokens among them.
-func withoutValues(text string, args [][]byte) string {
-	for _, arg := range args[min(2, len(args)):] {
-		if len(arg) >= shortest {
-			text = strings.ReplaceAll(text, string(arg), "…")
-		}
-	}
-	text, _, _ = strings.Cut(text, " near '")
-	return text
 }

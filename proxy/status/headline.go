@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/health"
 )
 
@@ -38,7 +39,7 @@ func (j *Journal) hazards() []Notice {
 // failingNotice says that commands keep failing, unless the tone already explains that.
 func (j *Journal) failingNotice(tone health.Tone) []Notice {
 	n, main := j.failing.notice(time.Now(), j.received.Load())
-	if main == causeClient || main == causeQuorum && tone == health.NoLocks {
+	if main == fault.Client || main == fault.NoQuorum && tone == health.NoLocks {
 		return nil
 	}
 	return []Notice{n}

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/commands"
@@ -74,8 +75,8 @@ func (c Cut) String() string {
 	return [...]string{"idle", "slow", "unread", "other_protocol", "memory", "panic", "data_backend", "migration", "missed_messages", "user"}[c]
 }
 
-func (c Cut) cause() cause {
-	return [cuts]cause{CutMemory: causeLimit, CutPanic: causeUnsupported, CutBackend: causeBackend, CutMigration: causeMigration}[c]
+func (c Cut) cause() fault.Cause {
+	return [cuts]fault.Cause{CutMemory: fault.Limit, CutPanic: fault.Unsupported, CutBackend: fault.Backend, CutMigration: fault.Migration}[c]
 }
 
 // metrics counts what the proxy does, in a registry of its own. Counting takes
@@ -87,7 +88,7 @@ type metrics struct {
 	durations      [commands.Kinds]prometheus.Observer
 	commands       []counter // by the index of their name
 	notServed      counter
-	errors         [causes]counter
+	errors         [fault.Counted]counter
 	received       atomic.Uint64 // commands
 	defaultTTLs    counter
 	overruns       [overruns]counter
@@ -155,7 +156,7 @@ func (m *metrics) countCommands(names []string) {
 	}
 	m.notServed = m.counters("commands_refused_total", "Unknown or unsupported commands.")()
 	failed := m.counters("errors_total", "Error replies of the proxy, by cause.", "cause")
-	for why := range causes {
+	for why := range fault.Counted {
 		m.errors[why] = failed(causeTexts[why].label)
 	}
 	m.defaultTTLs = m.counters("default_ttl_total", "Commands that stored a lock without a TTL.")()

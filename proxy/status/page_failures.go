@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"redlock-proxy/internal/fault"
 )
 
 // failureView is what failed or was refused for one reason, with what to do.
@@ -32,6 +34,12 @@ var adviceOnFailures = map[string]struct{ what, remedy string }{
 	MaxClients.String():      {"Too many connections", "Raise --maxclients, or find the source with CLIENT LIST."},
 	ProtectedMode.String():   {"Remote client rejected by protected mode", "Set --requirepass-file, or --protected-mode=false on a trusted network."},
 	ShuttingDown.String():    {"Connection rejected during shutdown", "No action is needed; clients reconnect."},
+
+	reasonFor(fault.Backend):     {"Data backend not usable", causeTexts[fault.Backend].action},
+	reasonFor(fault.MixedKeys):   {"Lock keys used together with other keys", "Expand this row for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
+	reasonFor(fault.Migration):   {"Rejected during a migration", causeTexts[fault.Migration].action},
+	reasonFor(fault.Limit):       {"Limit exceeded", "Expand this row for the clients and the limit."},
+	reasonFor(fault.Unsupported): {"Unsupported option, script or transaction", "Expand this row for the commands. Forward non-lock keys with --data."},
 }
 
 // showFailures shows those of the last minutes by what has to be done about them,
@@ -39,7 +47,10 @@ var adviceOnFailures = map[string]struct{ what, remedy string }{
 func (p *view) showFailures(all *failures, now time.Time) {
 	remembered := all.latest(failuresKept)
 	for reason, times := range all.lately(now) {
-		advice := adviceOnFailures[reason]
+		advice, known := adviceOnFailures[reason]
+		if !known { // a [Cut]
+			advice.what, advice.remedy = "Connection closed by the proxy ("+reason+")", "Expand this row for the clients."
+		}
 		v := failureView{ID: "why-" + reason, What: advice.what, Remedy: advice.remedy, Times: times}
 		for _, f := range remembered {
 			if f.reason == reason && len(v.Examples) < pageExamples && now.Sub(f.at) < latelyMinutes*time.Minute {

@@ -73,7 +73,7 @@ func (c *Command) append(dst []byte, proto int, a answer, i int, out *redlock.Ou
 	case answerWrongType:
 		return resp.AppendError(dst, keyspace.WrongType)
 	case answerFault:
-		return resp.AppendError(dst, c.fault)
+		return resp.AppendError(dst, c.plan.fail(c.fault))
 	}
 	return resp.AppendInt(dst, c.number(a, i, out))
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
@@ -32,7 +33,7 @@ type Command struct {
 	first   [1]redlock.Swap // storage of Swaps for one key
 	answers answers         // what to answer in each case of every swap
 	shape   shape
-	fault   string // the error text of answerFault
+	fault   *fault.Error // of answerFault
 
 	isScript bool
 	plan     plan
@@ -58,7 +59,8 @@ const (
 func (c *Command) reset(e *Env, db int) {
 	c.Kind, c.DB, c.env = KindRead, db, e
 	c.Swaps, c.DefaultTTL, c.MayLearn, c.isScript = nil, false, false, false
-	c.shape, c.fault, c.holder, c.Wait = shapeOne, "", nil, 0
+	c.shape, c.fault, c.holder, c.Wait = shapeOne, nil, nil, 0
+	c.plan.cause = fault.Client
 	c.plan.published, c.plan.typed, c.plan.listed, c.plan.seed = nil, nil, nil, 0
 	c.args, c.queue, c.watched, c.typed = nil, nil, nil, false
 }
@@ -76,10 +78,10 @@ func (c *Command) Forget() {
 // with the outcome of that one. It may be called again with another outcome of
 // the same swaps, where a grant came too late and was tried again.
 func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
-	c.plan.published = nil
+	c.plan.published, c.plan.cause = nil, fault.Client
 	for i := range outs {
 		if err := outs[i].Err; err != nil {
-			return appendNoQuorum(dst, err), false
+			return resp.AppendError(dst, c.plan.fail(fault.Undecided(err))), false
 		}
 	}
 	if c.isScript {
@@ -112,7 +114,7 @@ func (c *Command) appendValues(dst []byte, proto int, outs []redlock.Outcome) []
 		size += len(outs[swapOf[string(key)]].State.Value)
 	}
 	if !c.env.fits(size) {
-		return resp.AppendError(dst, errReplyTooLarge)
+		return resp.AppendError(dst, c.plan.fail(errReplyTooLarge))
 	}
 	dst = resp.AppendArray(dst, len(keys))
 	for _, key := range keys {
@@ -120,8 +122,4 @@ func (c *Command) appendValues(dst []byte, proto int, outs []redlock.Outcome) []
 		dst = c.append(dst, proto, c.answers[outs[i].Case], i, &outs[i])
 	}
 	return dst
-}
-
-func appendNoQuorum(dst []byte, err error) []byte {
-	return resp.AppendError(dst, "NOQUORUM "+err.Error())
 }

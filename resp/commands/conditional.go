@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -31,7 +32,7 @@ func (e *Env) delex(c *Command, args [][]byte) (errText string) {
 	default: // a digest, or an invalid condition, which is an error only if the key exists
 		return e.onModel(c, args)
 	}
-	c.fault = keyspace.DelexWrongType
+	c.fault = errDelexType
 	return ""
 }
 
@@ -48,3 +49,5 @@ func (c *Command) compareAndDelete(key, value []byte, r answers) *redlock.Swap {
 	s.Token, s.HasToken = value, true
 	return s
 }
+
+var errDelexType = fault.Invalid(keyspace.DelexWrongType)

@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 )
 
@@ -35,7 +36,7 @@ func TooMany(keys [][]byte) (errText string) {
 // many makes c one swap per key, with the leaf for keys that exist.
 func (c *Command) many(keys [][]byte, r answers, sh shape, existing redlock.Leaf) (errText string) {
 	if errText = TooMany(keys); errText != "" {
-		return errText
+		return c.plan.fail(fault.New(fault.Limit, errText))
 	}
 	c.one(keys[0], r)
 	c.shape = sh

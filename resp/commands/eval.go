@@ -1,14 +1,12 @@
 package commands
 
 import (
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
 
 const (
-	// Clients look for its beginning, one for the whole text.
-	noScript = "NOSCRIPT No matching script. Please use EVAL."
-
 	tooManyKeys  = "ERR Number of keys can't be greater than number of args"
 	negativeKeys = "ERR Number of keys can't be negative"
 )
@@ -33,7 +31,7 @@ func (e *Env) eval(c *Command, args [][]byte) (errText string) {
 // evalSHA is EVALSHA and EVALSHA_RO sha1 numkeys [key …] [arg …].
 func (e *Env) evalSHA(c *Command, args [][]byte) (errText string) {
 	if len(args[1]) != shaLength {
-		return noScript
+		return fault.NoScript
 	}
 	keys, rest, errText := scriptKeys(args)
 	if errText != "" {
@@ -41,7 +39,7 @@ func (e *Env) evalSHA(c *Command, args [][]byte) (errText string) {
 	}
 	s := e.Scripts.get(args[1])
 	if s == nil {
-		return noScript
+		return fault.NoScript
 	}
 	return c.script(s, keys, rest, readOnly(args[0]))
 }

@@ -16,9 +16,9 @@ func expireBy(u keyspace.Unit, command string) fill {
 		if !ok {
 			return keyspace.NotInteger
 		}
-		ttl, errText := e.remaining(n, u, command)
-		if errText != "" {
-			return errText
+		ttl, err := e.remaining(n, u, command)
+		if err != nil {
+			return c.plan.fail(err)
 		}
 		if flags != 0 {
 			return e.onModel(c, args)
@@ -51,9 +51,9 @@ func (e *Env) getEx(c *Command, args [][]byte) (errText string) {
 	}
 	s := c.one(args[1], perCase(answerNull, answerValue, answerValue, answerWrongType))
 	if x.Unit != keyspace.NoUnit {
-		ttl, fault := e.lifetime(&x, "getex")
-		if fault != "" { // Redis looks at the key first
-			c.fault, c.answers = fault, perCase(answerNull, answerFault, answerFault, answerWrongType)
+		ttl, err := e.lifetime(&x, "getex")
+		if err != nil { // Redis looks at the key first
+			c.fault, c.answers = err, perCase(answerNull, answerFault, answerFault, answerWrongType)
 			return ""
 		}
 		c.Kind, s.Other = KindExtend, expireIn(ttl)

@@ -17,6 +17,7 @@ const maxWait = 24 * time.Hour
 // PX does, or REDLOCK FENCE key token, which looks who has it. Both answer the lock's
 // fencing number, see [Command.Fenced]. See [Env.Parse], too.
 func (e *Env) Fence(c *Command, args [][]byte, db int) (errText string) {
+	c.reset(e, db)
 	var buf [len("fence")]byte
 	var wait time.Duration
 	command := [][]byte{[]byte("GET"), args[2]}

@@ -20,6 +20,7 @@ const (
 // Keep fills c from REDLOCK KEEP key token lease-ms [WAIT ms]: with the extend that renews
 // the lock. wait is 0 if none is given. See [Env.Parse], too.
 func (e *Env) Keep(c *Command, args [][]byte, db int) (lease, wait time.Duration, errText string) {
+	c.reset(e, db)
 	ms, ok := keyspace.ParseInt(args[4])
 	if !ok || ms < shortestLease || ms > longestLease {
 		return 0, 0, errLease

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
@@ -63,7 +64,7 @@ func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
 	}
 	for _, key := range names {
 		if !keys.Has(key) { // not an error of the command, which would leave the script half applied
-			m.otherGroup = keyspace.OtherGroup(key, keys.Group())
+			m.otherGroup, m.Cause = keyspace.OtherGroup(key, keys.Group()), fault.Unsupported
 			return lua.Value{}, lua.ErrRefused
 		}
 	}
@@ -114,7 +115,7 @@ func (m *machine) valueOf(r *keyspace.Reply) (lua.Value, error) {
 	case keyspace.Status:
 		return m.status(r.Text)
 	case keyspace.Error:
-		return m.failWith(r.Text)
+		return m.failWith(r.Cause, r.Text)
 	case keyspace.Double:
 		if m.resp3 {
 			return m.wrapped("double", lua.Num(r.Float))

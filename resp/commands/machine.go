@@ -18,10 +18,9 @@ var errList = errors.New("script: a key is a list")
 // until the next run.
 type machine struct {
 	*lua.Machine
-	model  lockModel
-	env    *Env
-	frozen Env      // env without its MaxTTL, at the time the script began
-	words  [][]byte // the command that is running
+	model lockModel
+	env   *Env
+	words [][]byte // the command that is running
 
 	raising  bool      // an error of the command that is running ends the script
 	now      time.Time // zero until the script asks
@@ -33,7 +32,8 @@ type machine struct {
 	others map[string]*keyspace.Keys // of further groups, see [Command.RunOnAll]
 	typed  [][]byte                  // the keys of a command that only such keys serve, if a run met one
 
-	otherGroup string // the error reply, if the run was refused for a key outside these groups
+	failed     commandError // the latest of this run
+	otherGroup string       // the error reply, if the run was refused for a key outside these groups
 
 	published []Publication    // by this run
 	said      []Publication    // by the run that was answered last
@@ -46,7 +46,6 @@ type machine struct {
 func newMachine() *machine {
 	m := &machine{}
 	m.Machine = lua.NewMachine(m)
-	m.frozen.Wall = m.wall
 	return m
 }
 
@@ -67,6 +66,7 @@ func (m *machine) wall() time.Time {
 func (m *machine) run(s *script, keys, args [][]byte, assume redlock.State, known bool) (lua.Value, error) {
 	m.Start()
 	m.model.start(assume, known)
+	m.failed = commandError{}
 	m.raising, m.resp3, m.published, m.typed = false, false, nil, nil
 	if s.tx != nil {
 		return s.tx.run(m)
@@ -80,5 +80,5 @@ func (m *machine) release() {
 	m.model.clear()
 	clear(m.words[:cap(m.words)])
 	m.env, m.published, m.said, m.heard, m.listed = nil, nil, nil, nil, nil
-	m.keys, m.others, m.typed = nil, nil, nil
+	m.keys, m.others, m.typed, m.failed = nil, nil, nil, commandError{}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/lua"
 )
@@ -159,7 +160,7 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 	case k != nil:
 		return k, nil
 	case n == maxScriptKeys:
-		return nil, m.Refuse("uses more than %d keys", maxScriptKeys)
+		return nil, m.refuseFor(fault.Limit, "uses more than %d keys", maxScriptKeys)
 	case m.env.reserves(key):
 		return nil, m.reserved()
 	}
@@ -182,7 +183,7 @@ func (l *lockModel) find(key []byte) *modelKey {
 
 // reserved refuses to touch a key of the proxy's own.
 func (m *machine) reserved() error {
-	return m.Refuse("uses a key with the reserved prefix '%s'", m.env.Reserved)
+	return m.refuseFor(fault.Client, "uses a key with the reserved prefix '%s'", m.env.Reserved)
 }
 
 // add puts a key into the model.
@@ -285,7 +286,7 @@ func (k *modelKey) effect(m *machine) (leaf redlock.Leaf, usedDefault bool, err 
 	case !k.timed:
 		leaf.TTL = redlock.KeepTTL
 	case m.env.MaxTTL > 0 && k.ttl > m.env.MaxTTL:
-		return leaf, false, m.Refuse("sets a TTL of %d ms, longer than the %d ms of --max-ttl", k.ttl, m.env.MaxTTL)
+		return leaf, false, m.refuseFor(fault.Limit, "sets a TTL of %d ms, longer than the %d ms of --max-ttl", k.ttl, m.env.MaxTTL)
 	default:
 		leaf.TTL = k.ttl
 	}

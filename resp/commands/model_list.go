@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
 )
@@ -89,7 +90,7 @@ func modelPush(m *machine, args [][]byte) (lua.Value, error) {
 	case list != nil:
 		return list.push(args[0], int64(len(args)-2)), nil
 	case len(l.lists) == maxScriptLists && m.listed != nil && !m.storesLists(): // nor do the keys of one group serve it
-		return lua.Value{}, m.Refuse("pushes to more than %d lists; release fewer locks per call (python-redis-lock: use reset() instead of reset_all())", maxScriptLists)
+		return lua.Value{}, m.refuseFor(fault.Limit, "pushes to more than %d lists; release fewer locks per call (python-redis-lock: use reset() instead of reset_all())", maxScriptLists)
 	case len(l.lists) == maxScriptLists:
 		return lua.Value{}, m.needsList(key, "pushes to more than %d lists", maxScriptLists)
 	case m.env.reserves(key):

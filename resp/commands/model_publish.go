@@ -1,6 +1,9 @@
 package commands
 
-import "redlock-proxy/resp/lua"
+import (
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/resp/lua"
+)
 
 // Publication is a message that a script or a transaction publishes.
 type Publication struct {
@@ -25,7 +28,7 @@ func (c *Command) Publications() []Publication { return c.plan.published }
 func modelPublish(m *machine, args [][]byte) (lua.Value, error) {
 	channel, payload := args[1], args[2]
 	if len(m.published) == maxPublications {
-		return lua.Value{}, m.Refuse("publishes more than %d messages", maxPublications)
+		return lua.Value{}, m.refuseFor(fault.Limit, "publishes more than %d messages", maxPublications)
 	}
 	const perMessage = 96
 	if err := m.Charge(perMessage + len(channel) + len(payload)); err != nil {

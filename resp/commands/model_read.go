@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -84,7 +85,7 @@ func (m *machine) read(k *modelKey) (lua.Value, error) {
 	case redlock.Absent:
 		return m.null(), nil
 	case redlock.WrongType:
-		return m.failWith(wrongTypeText)
+		return m.failWith(fault.Client, wrongTypeText)
 	}
 	return k.value, nil
 }
@@ -230,7 +231,7 @@ func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
 		}
 		var err error
 		if m.listed, err = m.env.list(m.model.db, args[1]); err != nil {
-			return m.fail("NOQUORUM " + err.Error())
+			return m.failWith(fault.NoQuorum, []byte(fault.Undecided(err).Text))
 		}
 	}
 	if m.listed[0] != string(args[1]) {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -42,7 +43,7 @@ func (m *machine) store(key []byte, o *keyspace.SetOptions, command string) (lua
 	ttl := redlock.NoTTL
 	if o.Unit != keyspace.NoUnit {
 		var errText string
-		if ttl, errText = m.frozen.lifetime(&o.Expiry, command); errText != "" {
+		if ttl, errText = o.Expiry.Lifetime(command, m.wall); errText != "" {
 			return m.fail(errText)
 		}
 		ttl = max(ttl, 0)
@@ -174,7 +175,7 @@ func modelGetEx(m *machine, args [][]byte) (lua.Value, error) {
 		return v, err
 	}
 	if x.Unit != keyspace.NoUnit {
-		ttl, errText := m.frozen.lifetime(&x, "getex")
+		ttl, errText := x.Lifetime("getex", m.wall)
 		if errText != "" {
 			return m.fail(errText)
 		}
@@ -200,7 +201,7 @@ func modelDelex(m *machine, args [][]byte) (lua.Value, error) {
 func modelDelIfEq(m *machine, args [][]byte) (lua.Value, error) {
 	k, err := m.touch(args[1])
 	if err == nil && k.kind == redlock.WrongType {
-		return m.failWith(wrongTypeText)
+		return m.failWith(fault.Client, wrongTypeText)
 	}
 	return m.deleteIf(args[1], keyspace.IfEqual, args[2])
 }
@@ -235,7 +236,7 @@ func modelExpireBy(u keyspace.Unit, command string) modelRun {
 		if !ok {
 			return m.fail(keyspace.NotInteger)
 		}
-		ttl, errText := m.frozen.remaining(n, u, command)
+		ttl, errText := u.Remaining(n, command, m.wall)
 		if errText != "" {
 			return m.fail(errText)
 		}

@@ -1,10 +1,10 @@
 package commands
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
@@ -45,7 +45,8 @@ type plan struct {
 	seed       uint64 // see randomSeed
 
 	replies [redlock.CaseWrong + 1]plainReply
-	tells   bool // it publishes when it finds nothing at its keys
+	cause   fault.Cause // see [Command.Cause]
+	tells   bool        // it publishes when it finds nothing at its keys
 
 	learned redlock.State // what the present swap expects, if it is not the first
 	rounds  int
@@ -103,17 +104,14 @@ const tooManyRounds = "NOQUORUM the key keeps changing under concurrent writes; 
 // last operation started from p is done with.
 func (s *script) plan(p *plan, keys, args [][]byte, db int, readOnly bool, env *Env) (errText string) {
 	*p = plan{DB: db, script: s, keys: keys, args: args, env: env, db: db, readOnly: readOnly || s.readOnly}
-	if s.refused != "" {
-		return refusedText(s.refused)
-	}
-	if len(keys)+len(args) > maxInputs {
-		return refusedText(tooManyInputs())
+	if err := s.callError(len(keys) + len(args)); err != nil {
+		return p.fail(err)
 	}
 	if s.template != nil && s.template.fill(p) {
 		return ""
 	}
 	if s.typed != nil && s.typed.fill(p) {
-		return s.typed.errText
+		return p.fail(s.typed.err)
 	}
 	m := p.machine()
 	defer p.done(m)
@@ -125,10 +123,6 @@ func (s *script) plan(p *plan, keys, args [][]byte, db int, readOnly bool, env *
 
 // maxInputs is how many keys and arguments a script may be called with.
 const maxInputs = 8 << 10
-
-func tooManyInputs() string {
-	return fmt.Sprintf("is called with more than %d keys and arguments", maxInputs)
-}
 
 // MayLearn says that a second round may follow.
 func (p *plan) MayLearn() bool {
@@ -142,7 +136,6 @@ func (p *plan) machine() *machine {
 	m := p.script.machines.Get().(*machine)
 	m.env, m.now, m.heard, m.listed = p.env, p.now, p.heard, p.listed
 	m.model.lists, m.Seed = p.lists, p.randomSeed()
-	m.frozen.DefaultTTL = p.env.DefaultTTL
 	return m
 }
 
@@ -158,7 +151,7 @@ func (p *plan) randomSeed() uint64 {
 // done gives the machine back.
 func (p *plan) done(m *machine) {
 	p.now, p.heard, p.listed, p.published, p.typed = m.now, m.heard, m.listed, m.said, m.typed
-	p.lists = m.model.lists
+	p.lists, p.cause = m.model.lists, m.Cause
 	m.release()
 	p.script.machines.Put(m)
 }
@@ -302,11 +295,11 @@ func (p *plan) Resolve(dst []byte, proto int, out *redlock.Outcome, again *redlo
 	case p.NoKey:
 		return p.answer(m, dst, proto, redlock.State{}, true), false
 	case out.Err != nil:
-		return resp.AppendError(dst, "NOQUORUM "+out.Err.Error()), false
+		return m.appendUndecided(dst, fault.Undecided(out.Err).Text), false
 	case p.script.watches():
 		return p.resolveWatched(m, dst, proto, out, again)
 	case p.spent && out.Case != redlock.CaseMine:
-		return resp.AppendError(dst, doneTooLate), false
+		return m.appendUndecided(dst, doneTooLate), false
 	case len(p.names) > 0:
 		return p.resolveSeveral(m, dst, proto, out, again)
 	case p.Swap.Leaf(out.Case).Effect == redlock.Learn:
@@ -382,7 +375,7 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	}
 	if p.rounds++; p.rounds > maxRounds {
-		return resp.AppendError(dst, tooManyRounds), false
+		return m.appendUndecided(dst, tooManyRounds), false
 	}
 	p.expect(state, leaf, m.model.key.asked)
 	p.Swap.Shows = mayShowValue(&v)

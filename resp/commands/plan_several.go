@@ -3,6 +3,7 @@ package commands
 import (
 	"bytes"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
@@ -68,7 +69,7 @@ func (p *plan) collect(m *machine) error {
 		}
 	}
 	if len(p.names) > maxScriptKeys {
-		return m.Refuse("uses more than %d keys", maxScriptKeys)
+		return m.refuseFor(fault.Limit, "uses more than %d keys", maxScriptKeys)
 	}
 	return nil
 }
@@ -271,7 +272,7 @@ func (p *plan) isNew(m *machine) bool {
 // lookAtAll asks for the state of all keys, those of the last run too.
 func (p *plan) lookAtAll(m *machine, dst []byte, again *redlock.Swap) ([]byte, bool) {
 	if p.rounds++; p.rounds > maxRounds {
-		return resp.AppendError(dst, tooManyRounds), false
+		return m.appendUndecided(dst, tooManyRounds), false
 	}
 	if bad := p.collect(m); bad != nil {
 		return resp.AppendError(dst, p.script.refusal(m.Refusal)), false
@@ -284,7 +285,7 @@ func (p *plan) lookAtAll(m *machine, dst []byte, again *redlock.Swap) ([]byte, b
 // commit asks for a swap that applies the leaves to exactly these states.
 func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []redlock.Leaf, again *redlock.Swap) ([]byte, bool) {
 	if p.rounds++; p.rounds > maxRounds {
-		return resp.AppendError(dst, tooManyRounds), false
+		return m.appendUndecided(dst, tooManyRounds), false
 	}
 	absent := true
 	for i := range states {

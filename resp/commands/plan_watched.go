@@ -163,7 +163,7 @@ func (p *plan) resolveWatched(m *machine, dst []byte, proto int, out *redlock.Ou
 		v, err := p.runOn(m, p.given(p.vector))
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	case p.spent:
-		return resp.AppendError(dst, doneTooLate), false
+		return m.appendUndecided(dst, doneTooLate), false
 	case len(p.names) == len(p.script.tx.watched):
 		return resp.AppendNullArray(dst, proto), false
 	}

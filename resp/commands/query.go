@@ -1,6 +1,9 @@
 package commands
 
-import "redlock-proxy/redlock"
+import (
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/redlock"
+)
 
 // get is GET key.
 func (e *Env) get(c *Command, args [][]byte) (errText string) {
@@ -24,7 +27,7 @@ func (e *Env) exists(c *Command, args [][]byte) (errText string) {
 // from each other.
 func (e *Env) typeOf(c *Command, args [][]byte) (errText string) {
 	c.one(args[1], perCase(answerNone, answerString, answerString, answerFault))
-	c.fault = "ERR the key holds something that is not a string; run TYPE on a master"
+	c.fault = errNotString
 	return ""
 }
 
@@ -35,3 +38,5 @@ func timeAs(a answer) fill {
 		return ""
 	}
 }
+
+var errNotString = fault.Invalid("ERR the key holds something that is not a string; run TYPE on a master")

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
@@ -14,7 +15,7 @@ import (
 type typedCall struct {
 	keys, args int // how many of each the script has read by then
 	key        int // of the command, in KEYS
-	errText    string
+	err        *fault.Error
 }
 
 // typedCallOf returns the typedCall of a script, or nil. It takes the steps of the first run in
@@ -32,7 +33,7 @@ func typedCallOf(script *lua.Func) (found *typedCall) {
 		case name == "exists" && len(args) == 2:
 			return oneIf(false), nil
 		case isTypedOnOneKey(args):
-			found = &typedCall{r.Keys, r.Args, args[1].Input.N - 1, refusedText(notInScripts(strings.ToUpper(name)))}
+			found = &typedCall{r.Keys, r.Args, args[1].Input.N - 1, fault.New(fault.Unsupported, refusedText(notInScripts(strings.ToUpper(name))))}
 		}
 		return lua.Symbol{}, lua.ErrNotSymbolic
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp/lua"
 )
 
@@ -19,12 +20,11 @@ func parseScript(text []byte) (*script, error) {
 		return nil, err
 	}
 	s.main, err = lua.Compile(body, scriptGlobals)
-	var bad *lua.SyntaxError
-	switch {
-	case errors.As(err, &bad):
-		return nil, fmt.Errorf("ERR Error compiling script (new function): %w", err)
+	switch outside, refused := errors.AsType[*fault.Error](err); {
+	case refused:
+		s.refused = fault.New(outside.Cause, refusedText(outside.Text))
 	case err != nil:
-		s.refused = err.Error()
+		return nil, fmt.Errorf("ERR Error compiling script (new function): %w", err)
 	default:
 		s.template, s.typed = templateOf(s.main), typedCallOf(s.main)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/lua"
 )
@@ -132,9 +133,10 @@ func (m *machine) forbids() (errText string) {
 }
 
 // fail raises the error of a command, which is a table.
-func (m *machine) fail(text string) (lua.Value, error) { return m.failWith([]byte(text)) }
+func (m *machine) fail(text string) (lua.Value, error) { return m.failWith(fault.Client, []byte(text)) }
 
-func (m *machine) failWith(text []byte) (lua.Value, error) {
+func (m *machine) failWith(cause fault.Cause, text []byte) (lua.Value, error) {
+	m.failed = commandError{cause, text}
 	if err := m.Make(len(text)); err != nil {
 		return lua.Value{}, err
 	}
@@ -266,6 +268,5 @@ func redisFalse(*machine, []lua.Value) (lua.Value, error) { return lua.Bool(fals
 // refusedText is the reply for a script that is outside what is modelled; the
 // reason completes "this script …".
 func refusedText(reason string) string {
-	return "ERR redlock-proxy: this script " + reason +
-		"; nothing was changed"
+	return fault.ScriptRefused + reason + "; nothing was changed"
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
 )
@@ -33,12 +34,12 @@ func (m *machine) measureIn(v *lua.Value) error {
 	case v.Unknown():
 		return m.Needs(v)
 	case left.elements < 0 || left.bytes < 0:
-		return m.Refuse("returns more than %d MiB or %d elements", maxReplyBytes>>20, maxReplyElements)
+		return m.refuseFor(fault.Limit, "returns more than %d MiB or %d elements", maxReplyBytes>>20, maxReplyElements)
 	case v.Kind != lua.KindTable:
 		return nil
 	}
 	if left.depth--; left.depth < 0 {
-		return m.Refuse("returns a reply nested more than %d deep", maxReplyDepth)
+		return m.refuseFor(fault.Limit, "returns a reply nested more than %d deep", maxReplyDepth)
 	}
 	defer func() { left.depth++ }()
 	if field, content, err := m.typedReply(v.Table); err != nil {
@@ -59,6 +60,7 @@ func (m *machine) measureIn(v *lua.Value) error {
 func (m *machine) appendResult(dst []byte, proto int, s *script, v *lua.Value, err error) []byte {
 	if m.said = nil; err == nil || err == lua.ErrThrown {
 		m.said = m.published // what a script did before its error is done
+		m.Cause = m.causeOf(v)
 	}
 	switch err {
 	case nil:

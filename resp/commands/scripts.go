@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
 )
@@ -39,7 +40,7 @@ type script struct {
 	main     *lua.Func
 	template *template    // its table for any arguments; nil if there is none
 	typed    *typedCall   // nil if only a run tells whether it needs the register
-	refused  string       // why it cannot be run; empty if it can
+	refused  *fault.Error // why it cannot be run; empty if it can
 	readOnly bool         // it declares that it writes nothing
 	tx       *transaction // it is one, and no text
 
@@ -99,7 +100,7 @@ func (s *Scripts) parse(text []byte) (*script, error) {
 	// A parsed script takes up to 45 bytes for each of its text.
 	const perScript, perByte = 1 << 10, 48
 	script.sha, script.machines, script.bytes = sha, &s.machines, perScript
-	if script.refused == "" {
+	if script.refused == nil {
 		script.text = string(text)
 		script.bytes += perByte * len(text)
 	}

@@ -3,6 +3,7 @@ package commands
 import (
 	"bytes"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -50,8 +51,9 @@ func (e *Env) getSet(c *Command, args [][]byte) (errText string) {
 func (e *Env) store(c *Command, key []byte, o *keyspace.SetOptions, command string) (errText string) {
 	ttl := e.DefaultTTL
 	if o.Unit != keyspace.NoUnit {
-		if ttl, errText = e.lifetime(&o.Expiry, command); errText != "" {
-			return errText
+		var err *fault.Error
+		if ttl, err = e.lifetime(&o.Expiry, command); err != nil {
+			return c.plan.fail(err)
 		}
 	}
 	s := c.one(key, answersOfSet(o))

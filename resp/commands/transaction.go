@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -66,6 +67,7 @@ func (e *Env) Transaction(c *Command, commands [][][]byte, watched []Watched, db
 	for i := range watched {
 		w := &watched[i]
 		if w.DB != db {
+			c.plan.cause = fault.Unsupported
 			return aborted(refusedTransaction(fmt.Sprintf("watches a key in database %d and runs in %d", w.DB, db)))
 		}
 		c.typed = c.typed || w.Print != 0 // then only those keys show whether it has changed
@@ -81,8 +83,8 @@ func (e *Env) Transaction(c *Command, commands [][][]byte, watched []Watched, db
 				return cmp.Or(c.listAhead(), refusal)
 			}
 		}
-		if reason := tx.commands[i].fill(e, args); reason != "" {
-			return aborted(reason)
+		if err := tx.commands[i].fill(e, args); err != nil {
+			return aborted(c.plan.fail(err))
 		}
 	}
 	c.plan = plan{DB: db, script: e.Scripts.transaction(tx), env: e, db: db}
@@ -106,7 +108,7 @@ func (c *Command) listAhead() (errText string) {
 		var err error
 		if c.plan.listed, err = c.env.list(c.DB, args[1]); err != nil {
 			c.typed = false
-			return aborted("NOQUORUM " + err.Error())
+			return aborted(c.plan.fail(fault.Undecided(err)))
 		}
 	}
 	return ""
@@ -115,7 +117,7 @@ func (c *Command) listAhead() (errText string) {
 // aborted is the reply to EXEC for a transaction that cannot be run here. Its
 // first word tells clients that nothing was done.
 func aborted(reason string) string {
-	return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(reason, "ERR ")
+	return fault.Discarded + strings.TrimPrefix(reason, "ERR ")
 }
 
 // refusedTransaction is refusedText for transactions.

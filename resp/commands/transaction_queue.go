@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/keyspace"
@@ -78,17 +79,17 @@ func isScriptCall(name []byte) (is, bySHA bool) {
 	return false, false
 }
 
-// fill prepares a command. The reason is not empty if the whole transaction
+// fill prepares a command. It returns an error if the whole transaction
 // cannot be run.
-func (c *queued) fill(e *Env, args [][]byte) (reason string) {
+func (c *queued) fill(e *Env, args [][]byte) *fault.Error {
 	c.args = args
 	isScript, bySHA := isScriptCall(args[0])
 	if !isScript {
 		c.run = transactionCommandOf(args[0]).run
-		return ""
+		return nil
 	}
 	if c.keys, c.argv, c.fault = scriptKeys(args); c.fault != "" {
-		return ""
+		return nil
 	}
 	c.readOnly = readOnly(args[0])
 	if bySHA {
@@ -97,17 +98,13 @@ func (c *queued) fill(e *Env, args [][]byte) (reason string) {
 		c.script = script
 	} else {
 		c.fault = err.Error()
-		return ""
+		return nil
 	}
-	switch {
-	case c.script == nil:
-		c.fault = noScript
-	case c.script.refused != "":
-		return refusedText(c.script.refused)
-	case len(c.keys)+len(c.argv) > maxInputs:
-		return refusedText(tooManyInputs())
+	if c.script == nil {
+		c.fault = fault.NoScript
+		return nil
 	}
-	return ""
+	return c.script.callError(len(c.keys) + len(c.argv))
 }
 
 // transaction makes a script of a transaction. It is not in the cache.

@@ -72,8 +72,8 @@ func zcombine(intersect bool) func(*Keys, [][]byte) Reply {
 			return fault(SyntaxError)
 		}
 		c := combination{aggregate: aggregates["sum"]}
-		if errText := c.findSources(k, args[3:3+n]); errText != "" {
-			return fault(errText)
+		if r := c.findSources(k, args[3:3+n]); r.Kind == Error {
+			return r
 		}
 		if errText := c.parseOptions(args[3+n:]); errText != "" {
 			return fault(errText)
@@ -82,22 +82,22 @@ func zcombine(intersect bool) func(*Keys, [][]byte) Reply {
 	}
 }
 
-func (c *combination) findSources(k *Keys, names [][]byte) (errText string) {
+func (c *combination) findSources(k *Keys, names [][]byte) (failure Reply) {
 	size := 0
 	for _, name := range names {
 		s := source{weight: 1}
 		if e, _ := k.find(name, anyKind); e != nil {
 			if e.kind != kindSorted && e.kind != kindSet {
-				return WrongType
+				return fault(WrongType)
 			}
 			s.members, s.scored = e.members.list, e.kind == kindSorted
 		}
 		if size += sizeOfMembers(s.members); size > maxCombined {
-			return "ERR redlock-proxy: the input keys add up to more than 2 MiB; name each key once"
+			return overLimit("ERR redlock-proxy: the input keys add up to more than 2 MiB; name each key once")
 		}
 		c.sources = append(c.sources, s)
 	}
-	return ""
+	return Reply{}
 }
 
 func (c *combination) parseOptions(options [][]byte) (errText string) {
@@ -160,7 +160,7 @@ func (k *Keys) storeSorted(name []byte, all []member) Reply {
 		e = &entry{kind: kindSorted, members: newMembers(all)}
 	}
 	if errText := k.exceeds(k.replacing(name, e)); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	if old, _ := k.find(name, anyKind); old != nil {
 		k.remove(name)

@@ -109,7 +109,7 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	keys := c.keysOf(args)
 	for _, key := range keys {
 		if k.use(key); !k.Has(key) {
-			return fault(OtherGroup(key, k.group))
+			return unsupported(OtherGroup(key, k.group))
 		}
 	}
 	var r Reply

@@ -40,7 +40,7 @@ func rename(k *Keys, args [][]byte) Reply {
 		return status("OK")
 	}
 	if errText := k.exceeds(k.replacing(args[2], e), k.replacing(args[1], nil)); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	k.remove(args[1])
 	k.byName[string(args[2])] = e

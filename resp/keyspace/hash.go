@@ -20,7 +20,7 @@ func hset(k *Keys, args [][]byte) Reply {
 	}
 	fields := membersOf(args[2:], 2)
 	if errText := k.exceeds(k.putting(args[1], kindHash, fields)); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	e = k.create(args[1], e, kindHash)
 	added := 0
@@ -77,7 +77,7 @@ func hstrlen(k *Keys, args [][]byte) Reply {
 // setField sets a field that may be new. It returns done, or an error if the group is full.
 func (k *Keys) setField(key, name, value []byte, done Reply) Reply {
 	if errText := k.exceeds(k.putting(key, kindHash, []member{{name: name, value: value}})); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	e, _ := k.find(key, kindHash)
 	k.create(key, e, kindHash).members.put(name, value)

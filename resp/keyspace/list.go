@@ -20,7 +20,7 @@ func push(left, there bool) func(*Keys, [][]byte) Reply {
 			return integer(0)
 		}
 		if errText := k.exceeds(k.adding(args[1], kindList, len(args)-2, lengthOfAll(args[2:]))); errText != "" {
-			return fault(errText)
+			return overLimit(errText)
 		}
 		return integer(k.push(args[1], left, args[2:]...))
 	}
@@ -158,7 +158,7 @@ func lset(k *Keys, e *entry, args [][]byte) Reply {
 	}
 	more := len(args[3]) - len(e.list[i])
 	if errText := k.exceeds(growth{args[1], more}); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	e.list[i] = args[3]
 	e.listBytes += more
@@ -221,7 +221,7 @@ func linsert(k *Keys, args [][]byte) Reply {
 		i++
 	}
 	if errText := k.exceeds(k.adding(args[1], kindList, 1, len(args[4]))); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	e.list = slices.Insert(e.list, i, args[4])
 	e.listBytes += len(args[4])
@@ -333,7 +333,7 @@ func (k *Keys) move(args [][]byte, fromLeft, toLeft bool) Reply {
 	}
 	if !rotates {
 		if errText := k.exceeds(k.adding(args[2], kindList, 1, len(element)), e.taking(args[1], element)); errText != "" {
-			return fault(errText)
+			return overLimit(errText)
 		}
 	}
 	if k.take(args[1], e, fromLeft, 1); rotates {

@@ -1,10 +1,14 @@
 package keyspace
 
-import "redlock-proxy/resp"
+import (
+	cause "redlock-proxy/internal/fault"
+	"redlock-proxy/resp"
+)
 
 // Reply is what a command answers.
 type Reply struct {
 	Kind  ReplyKind
+	Cause cause.Cause // of an Error
 	Int   int64
 	Float float64
 	Text  []byte  // of a Bulk, a Status or an Error
@@ -104,6 +108,14 @@ func status(text string) Reply           { return Reply{Kind: Status, Text: []by
 func bulk(b []byte) Reply                { return Reply{Kind: Bulk, Text: b} }
 func integer[N ~int | ~int64](n N) Reply { return Reply{Kind: Int, Int: int64(n)} }
 func double(f float64) Reply             { return Reply{Kind: Double, Float: f} }
+
+func overLimit(text string) Reply {
+	return Reply{Kind: Error, Cause: cause.Limit, Text: []byte(text)}
+}
+
+func unsupported(text string) Reply {
+	return Reply{Kind: Error, Cause: cause.Unsupported, Text: []byte(text)}
+}
 
 // flag is 1 or 0.
 func flag(b bool) Reply {

@@ -10,7 +10,7 @@ func sadd(k *Keys, args [][]byte) Reply {
 		return fault(WrongType)
 	}
 	if errText := k.exceeds(k.putting(args[1], kindSet, membersOf(args[2:], 1))); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	added := 0
 	for _, name := range args[2:] {
@@ -39,7 +39,7 @@ func smove(k *Keys, args [][]byte) Reply {
 		return integer(0)
 	}
 	if errText := k.exceeds(k.putting(args[2], kindSet, membersOf(args[3:], 1)), from.taking(args[1], args[3])); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	from.members.take(args[3:])
 	if k.shrunk(args[1], from); to.member(args[3]) == nil { // otherwise WATCH must not see a write

@@ -97,7 +97,7 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 		return fault(WrongType)
 	}
 	if errText := k.exceeds(o.growth(k, key)); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	added, changed, last := 0, 0, Reply{}
 	for i, given := range o.scores {
@@ -248,7 +248,7 @@ func (m *members) between(low, high bound) []member {
 }
 
 // options reads what follows the range: of ZRANGE all, of older commands some.
-func (s *slice) options(args [][]byte, all bool) (errText string) {
+func (s *slice) options(args [][]byte, all bool) (failure Reply) {
 	for i := 0; i < len(args); i++ {
 		switch name := strings.ToLower(string(args[i])); {
 		case name == "withscores":
@@ -258,7 +258,7 @@ func (s *slice) options(args [][]byte, all bool) (errText string) {
 			s.offset, ok = ParseInt(args[i+1])
 			s.limit, ok2 = ParseInt(args[i+2])
 			if !ok || !ok2 {
-				return NotInteger
+				return fault(NotInteger)
 			}
 			s.limited = true
 			i += 2
@@ -267,15 +267,15 @@ func (s *slice) options(args [][]byte, all bool) (errText string) {
 		case all && name == "byscore" && !s.byScore:
 			s.byScore = true
 		case all && name == "bylex":
-			return "ERR redlock-proxy: ZRANGE BYLEX is not supported"
+			return unsupported("ERR redlock-proxy: ZRANGE BYLEX is not supported")
 		default:
-			return SyntaxError
+			return fault(SyntaxError)
 		}
 	}
 	if s.limited && s.limit != -1 && !s.byScore {
-		return "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
+		return fault("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
 	}
-	return ""
+	return Reply{}
 }
 
 // of returns the members that are meant, in a slice of its own.
@@ -350,8 +350,8 @@ func zrangeAs(s slice) func(*Keys, [][]byte) Reply {
 }
 
 func (s *slice) reply(k *Keys, args [][]byte, allOptions bool) Reply {
-	if errText := s.options(args[4:], allOptions); errText != "" {
-		return fault(errText)
+	if r := s.options(args[4:], allOptions); r.Kind == Error {
+		return r
 	}
 	all, errText := s.of(k, args)
 	if errText != "" {

@@ -24,7 +24,7 @@ func (k *Keys) storing(name, text []byte) growth {
 // store is setText within the size limit. It returns done, or an error if the group is full.
 func (k *Keys) store(name, text []byte, ttl int64, done Reply) Reply {
 	if errText := k.exceeds(k.storing(name, text)); errText != "" && ttl >= 0 {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	k.setText(name, text, ttl)
 	return done
@@ -43,7 +43,7 @@ func (k *Keys) setText(name, text []byte, ttl int64) {
 // replace is like store, but the string keeps its TTL.
 func (k *Keys) replace(name, text []byte, done Reply) Reply {
 	if errText := k.exceeds(k.storing(name, text)); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	e, _ := k.find(name, kindString)
 	k.create(name, e, kindString).text = text
@@ -186,7 +186,7 @@ func mset(k *Keys, args [][]byte) Reply {
 		sizes[i] = k.storing(p.name, p.value)
 	}
 	if errText := k.exceeds(sizes...); errText != "" {
-		return fault(errText)
+		return overLimit(errText)
 	}
 	for _, p := range pairs {
 		k.setText(p.name, p.value, 0)

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
+
+	"redlock-proxy/internal/fault"
 )
 
 // The syntax tree of the parser is turned once, when a script is loaded, into
@@ -52,11 +54,6 @@ type SyntaxError struct {
 
 func (e *SyntaxError) Error() string { return fmt.Sprintf("user_script:%d: %s", e.line, e.text) }
 
-// errOutside says that a script cannot be run here, though Lua accepts it.
-type errOutside string
-
-func (e errOutside) Error() string { return string(e) }
-
 // compiler compiles one function.
 type compiler struct {
 	parent  *compiler
@@ -79,7 +76,7 @@ func compileChunk(chunk []ast.Stmt, globals *Table) (*proto, error) {
 // deeper is called for each part inside a part; undo with shallower.
 func (c *compiler) deeper() error {
 	if *c.depth++; *c.depth > maxDepth {
-		return errOutside(fmt.Sprintf("is nested more than %d deep", maxDepth))
+		return fault.New(fault.Limit, fmt.Sprintf("is nested more than %d deep", maxDepth))
 	}
 	return nil
 }
@@ -122,7 +119,7 @@ func (c *compiler) local(name string) *variable {
 
 func (c *compiler) locals(names []string) ([]*variable, error) {
 	if len(c.scope)+len(names) > maxLocals {
-		return nil, errOutside(fmt.Sprintf("has more than %d local variables in one function", maxLocals))
+		return nil, fault.New(fault.Limit, fmt.Sprintf("has more than %d local variables in one function", maxLocals))
 	}
 	all := make([]*variable, len(names))
 	for i, name := range names {

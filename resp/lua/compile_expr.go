@@ -1,6 +1,10 @@
 package lua
 
-import "github.com/yuin/gopher-lua/ast"
+import (
+	"github.com/yuin/gopher-lua/ast"
+
+	"redlock-proxy/internal/fault"
+)
 
 func (c *compiler) expr(e ast.Expr) (expr, error) {
 	if err := c.deeper(); err != nil {
@@ -67,7 +71,7 @@ func (c *compiler) operator(e ast.Expr) (expr, error) {
 		of, err := c.expr(e.Expr)
 		return &lengthExpr{of, e.Line()}, err
 	}
-	return nil, errOutside("has an unsupported expression")
+	return nil, fault.New(fault.Unsupported, "has an unsupported expression")
 }
 
 // logic leaves out a constant that decides nothing, as Lua does.

@@ -1,6 +1,10 @@
 package lua
 
-import "github.com/yuin/gopher-lua/ast"
+import (
+	"github.com/yuin/gopher-lua/ast"
+
+	"redlock-proxy/internal/fault"
+)
 
 func (c *compiler) stmt(s ast.Stmt) (stmt, error) {
 	switch s := s.(type) {
@@ -81,7 +85,7 @@ func (c *compiler) localFunction(name string, f *ast.FunctionExpr) (stmt, error)
 		return nil, err
 	}
 	if outer && locals[0].box >= 0 {
-		return nil, errOutside("has a local function '" + name + "' that shadows and references an outer variable of the same name")
+		return nil, fault.New(fault.Unsupported, "has a local function '"+name+"' that shadows and references an outer variable of the same name")
 	}
 	return &recursiveStmt{locals[0], fn}, nil
 }

@@ -173,7 +173,7 @@ func (m *Machine) unpackMessages(args []Value, fn string, limit, offset int) err
 	r := msgpackReader{m: m, left: data[offset:]}
 	for n := 0; len(r.left) > 0 && (all || n < limit); n++ {
 		if n == maxUnpacked {
-			return m.Refuse("unpacks more than %d values at once", maxUnpacked)
+			return m.exceed("unpacks more than %d values at once", maxUnpacked)
 		}
 		v, err := r.value(0)
 		if err != nil {
@@ -228,7 +228,7 @@ func (r *msgpackReader) value(depth int) (Value, error) {
 		return Value{}, err
 	}
 	if depth > maxUnpackDepth {
-		return Value{}, r.m.Refuse("unpacks data nested more than %d deep", maxUnpackDepth)
+		return Value{}, r.m.exceed("unpacks data nested more than %d deep", maxUnpackDepth)
 	}
 	first, err := r.bits(1)
 	if err != nil {

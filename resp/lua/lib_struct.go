@@ -210,7 +210,7 @@ func structUnpack(m *Machine, args []Value) error {
 	m.ret = m.ret[:0]
 	for len(l.left) > 0 {
 		if len(m.ret) > maxUnpacked {
-			return m.Refuse("unpacks more than %d values at once", maxUnpacked)
+			return m.exceed("unpacks more than %d values at once", maxUnpacked)
 		}
 		if at, err = l.unpack(m, data, at); err != nil {
 			return err

@@ -3,6 +3,8 @@ package lua
 import (
 	"errors"
 	"fmt"
+
+	"redlock-proxy/internal/fault"
 )
 
 // Bounds of one run of a script. A lock script needs some dozens of steps; a
@@ -86,11 +88,12 @@ type Machine struct {
 	tables     []*Table // used again by the next run
 	ntables    int
 
-	Thrown     Value  // what the script threw last
-	ThrownLine int    // and where
-	Refusal    string // completes "this script …"
-	native     bool   // a builtin runs that no Lua code called
-	method     bool   // it was called as value:name(…)
+	Thrown     Value       // what the script threw last
+	ThrownLine int         // and where
+	Refusal    string      // completes "this script …"
+	Cause      fault.Cause // of the error that ended the run
+	native     bool        // a builtin runs that no Lua code called
+	method     bool        // it was called as value:name(…)
 }
 
 // NewMachine returns a machine for the scripts of host.
@@ -109,7 +112,7 @@ func (m *Machine) Start() {
 	m.keys.reset()
 	m.argv.reset()
 	m.frame, m.catchers = &m.frames[0], 0
-	m.Thrown, m.Refusal = Value{}, ""
+	m.Thrown, m.Refusal, m.Cause = Value{}, "", fault.Client
 	m.random = rand48(m.Seed)
 }
 
@@ -168,7 +171,7 @@ func (m *Machine) Needs(values ...*Value) error {
 // Step counts work. Everything whose cost the script can multiply counts.
 func (m *Machine) Step(n int) error {
 	if m.steps -= n; m.steps < 0 {
-		return m.Refuse("takes more than %d steps", m.allowed)
+		return m.exceed("takes more than %d steps", m.allowed)
 	}
 	return nil
 }
@@ -188,14 +191,20 @@ func (m *Machine) AllowMemory(more int) {
 // Charge counts memory.
 func (m *Machine) Charge(bytes int) error {
 	if m.memory -= bytes; m.memory < 0 {
-		return m.Refuse("needs more than %d KiB of memory", m.allowedMemory>>10)
+		return m.exceed("needs more than %d KiB of memory", m.allowedMemory>>10)
 	}
 	return nil
 }
 
 // Refuse ends the run: the script is outside what is modelled here.
 func (m *Machine) Refuse(format string, args ...any) error {
-	m.Refusal = fmt.Sprintf(format, args...)
+	m.Refusal, m.Cause = fmt.Sprintf(format, args...), fault.Unsupported
+	return ErrRefused
+}
+
+// exceed is Refuse for a script that exceeds a limit.
+func (m *Machine) exceed(format string, args ...any) error {
+	m.Refusal, m.Cause = fmt.Sprintf(format, args...), fault.Limit
 	return ErrRefused
 }
 
@@ -250,7 +259,7 @@ func (m *Machine) push(v Value) error {
 func (m *Machine) reserve(n int) error {
 	end := m.top + n
 	if end > maxStack {
-		return m.Refuse("needs more than %d locals and arguments at once", maxStack)
+		return m.exceed("needs more than %d locals and arguments at once", maxStack)
 	}
 	if end > len(m.stack) {
 		bigger := make([]Value, max(2*len(m.stack), end, 64))
@@ -303,7 +312,7 @@ func (m *Machine) invoke(fn *Func, fromBuiltin bool, args []Value) (Value, error
 
 func (m *Machine) callLua(fn *Func, base int) error {
 	if m.depth == maxCalls {
-		return m.Refuse("nests function calls more than %d deep", maxCalls)
+		return m.exceed("nests function calls more than %d deep", maxCalls)
 	}
 	p, args, caller := fn.proto, m.top-base, m.frame
 	f := &m.frames[m.depth]

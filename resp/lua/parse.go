@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/yuin/gopher-lua/parse"
+
+	"redlock-proxy/internal/fault"
 )
 
 // maxScript is the longest text that is parsed. The parser has no bounds of its
@@ -17,7 +19,7 @@ const maxScript = 16 << 10
 // run here, completing "this script …".
 func Compile(text []byte, globals *Table) (*Func, error) {
 	if len(text) > maxScript {
-		return nil, errOutside(fmt.Sprintf("is longer than %d KiB", maxScript>>10))
+		return nil, fault.New(fault.Limit, fmt.Sprintf("is longer than %d KiB", maxScript>>10))
 	}
 	chunk, err := parse.Parse(bytes.NewReader(text), "user_script")
 	if err != nil {

@@ -73,7 +73,7 @@ func (x *matcher) fail(message string) int {
 // match returns where a match of p that starts at an offset ends.
 func (x *matcher) match(at int, p []byte) int {
 	if x.depth++; x.depth > maxPatternDepth && x.err == nil {
-		x.err = x.m.Refuse("uses a pattern with more than %d repetitions and captures", maxPatternDepth)
+		x.err = x.m.exceed("uses a pattern with more than %d repetitions and captures", maxPatternDepth)
 	}
 	for at != noMatch && len(p) > 0 && x.spend(1) {
 		at, p = x.item(at, p)

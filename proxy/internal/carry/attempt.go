@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/dial"
 )
@@ -70,7 +71,7 @@ func (o *outcome) sift(db int, parcels []*parcel) []*parcel {
 			return false
 		case code == "STUCK":
 			o.stuck = append(o.stuck, &StuckError{db, p.key, reason})
-		case code == "OOM", code == "WRONGTYPE", code == "CROSSSLOT", code == "ERR" && strings.HasPrefix(reason, "redlock-proxy: this script"):
+		case code == "OOM", code == "WRONGTYPE", code == "CROSSSLOT", strings.HasPrefix(p.reply.Text, fault.ScriptRefused):
 			o.stuck = append(o.stuck, &StuckError{db, p.key, fmt.Sprintf("is refused (%.160s)", p.reply.Text)})
 		case o.err == nil:
 			o.err = fmt.Errorf("%.64q: %s", p.key, p.reply.Text)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp/commands"
 )
 
@@ -30,7 +31,7 @@ const bytesPerBlockedKey = 1 << 10
 const pollInterval = time.Second
 
 // blockingOf parses a blocking command.
-func blockingOf(args [][]byte) (b blocking, errText string) {
+func blockingOf(args [][]byte) (b blocking, _ *fault.Error) {
 	name, last := strings.ToLower(string(args[0])), len(args)-1
 	switch name {
 	case "blpop", "brpop", "bzpopmin", "bzpopmax":
@@ -48,29 +49,29 @@ func blockingOf(args [][]byte) (b blocking, errText string) {
 		}
 	}
 	if b.keys == nil {
-		return b, "ERR wrong number of arguments for '" + name + "' command"
+		return b, fault.Invalid("ERR wrong number of arguments for '" + name + "' command")
 	}
-	if errText = commands.TooMany(b.keys); errText != "" {
-		return b, errText
+	if errText := commands.TooMany(b.keys); errText != "" {
+		return b, fault.New(fault.Limit, errText)
 	}
 	seconds, err := strconv.ParseFloat(string(args[last]), 64)
 	switch {
 	case err != nil || math.IsNaN(seconds) || seconds > 1e9:
-		return b, badTimeout
+		return b, fault.Invalid(badTimeout)
 	case seconds < 0:
-		return b, negativeTimeout
+		return b, fault.Invalid(negativeTimeout)
 	case seconds > 0:
 		b.until = time.Now().Add(time.Duration(seconds * float64(time.Second)))
 	}
-	return b, ""
+	return b, nil
 }
 
 // Pop executes a blocking command once the commands before it are answered.
 func (c *Conn) Pop(cmd *Command) {
 	slot := cmd.Slot
-	b, errText := blockingOf(cmd.Args)
-	if errText != "" {
-		slot.Reject(errText)
+	b, err := blockingOf(cmd.Args)
+	if err != nil {
+		slot.Reject(err)
 		return
 	}
 	if slot.Charge(bytesPerBlockedKey * len(b.keys)); !slot.AwaitFirst() {

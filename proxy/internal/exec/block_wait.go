@@ -137,7 +137,9 @@ func (p *popper) pop(key []byte) (reply []byte, yielded bool) {
 	case isLock:
 		return resp.AppendError(nil, keyspace.WrongType), false
 	case r.err != nil:
-		return resp.AppendError(nil, errorText(r.err)), false
+		err := taskError(r.err)
+		p.slot.Cause = err.Cause
+		return resp.AppendError(nil, err.Text), false
 	}
 	p.engine.blocked.pushed(p.db, r.pushed)
 	return p.format(key, r.reply), r.yielded
@@ -172,6 +174,7 @@ func (p *popper) format(key []byte, reply keyspace.Reply) []byte {
 	case reply.Kind == keyspace.Null, reply.Kind >= keyspace.Array && len(reply.Items) == 0:
 		return nil
 	case !p.named, reply.Kind == keyspace.Error:
+		p.slot.Cause = reply.Cause
 		return reply.Append(nil, p.slot.Proto)
 	}
 	items := reply.Items

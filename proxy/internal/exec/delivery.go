@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/internal/locktrace"
 	"redlock-proxy/proxy/status"
@@ -19,7 +20,7 @@ func (j *job) Claim() bool {
 	if j.restartTTLs() {
 		return false
 	}
-	j.slot.Listed = len(j.slot.Reply) > 0 && j.slot.Reply[0] == '-' && j.failed() // then Settle lists it
+	j.slot.Listed = j.slot.Failed() && j.slot.Cause == fault.NoQuorum && j.failed() // then Settle lists it
 	if n == 0 {
 		return true
 	}
@@ -79,16 +80,28 @@ func (j *job) Settle(at time.Time) {
 		j.q.Settle(&j.ops[i])
 	}
 	if c, g := j.record(), j.group; g != nil {
-		j.engine.Journal.Ran(&c, g.name(), g.ran.Changed, g.err, at)
+		j.engine.Journal.Ran(&c, g.name(), g.ran.Changed, j.proposalError(), at)
 		j.engine.Journal.Used(&c, j.uses(), at)
 	} else if len(j.ops) > 0 {
 		j.engine.Journal.Replied(&c, at)
 	}
 }
 
+// proposalError returns the error of a proposal, as a [*fault.Error] unless it lacked a quorum.
+func (j *job) proposalError() error {
+	switch err := j.group.err; {
+	case err == nil, !j.slot.Failed(): // see metLock
+		return nil
+	case j.slot.Cause != fault.NoQuorum:
+		return fault.New(j.slot.Cause, err.Error())
+	default:
+		return err
+	}
+}
+
 // uses returns what a proposal did with locks, unless its client gets an error instead.
 func (j *job) uses() []locktrace.Use {
-	if j.group.err != nil || len(j.slot.Reply) > 0 && j.slot.Reply[0] == '-' {
+	if j.group.err != nil || j.slot.Failed() {
 		return nil
 	}
 	return j.group.uses

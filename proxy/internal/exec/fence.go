@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
@@ -8,7 +9,7 @@ import (
 // Fence executes REDLOCK LOCK or REDLOCK FENCE: it acquires or reads a lock, and then gets
 // its fencing token.
 func (c *Conn) Fence(cmd *Command) {
-	if j := c.newJob(cmd); !j.rejected(cmd.Env.Fence(&j.cmd, cmd.Args, c.client.DB)) {
+	if j := c.newJob(cmd); !j.rejected(j.parseError(cmd.Env.Fence(&j.cmd, cmd.Args, c.client.DB))) {
 		j.startLock()
 	}
 }
@@ -18,7 +19,7 @@ func (j *job) fence() bool {
 	switch token, wanted, held := j.cmd.Fenced(j.outs); {
 	case !wanted:
 	case j.state == revoking:
-		j.slot.Reply = resp.AppendError(j.slot.Reply[:0], noQuorum(j.fenceErr))
+		j.slot.SetError(fault.Undecided(j.fenceErr))
 	case !held:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
 	case j.token != 0 && j.outs[0].Renewed:
@@ -59,7 +60,7 @@ func (j *job) fenced(n int64, err error) {
 			}
 		})
 	case err != nil:
-		j.slot.Fail(noQuorum(err))
+		j.slot.Fail(fault.Undecided(err))
 	case n == 0:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
 		j.slot.Complete()

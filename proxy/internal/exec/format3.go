@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
@@ -15,9 +16,9 @@ import (
 // register cannot adopt a string lock, and a tagged key in the register leaves no trace under
 // its own name.
 
-const (
-	errLockAndMore = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; run REDLOCK UPGRADE, or create counters with INCR, then EXPIRE"
-	errInRegister  = "WRONGTYPE the key holds a counter or collection, or did within the last minute; use another key for REDLOCK LOCK, FENCE and KEEP"
+var (
+	errLockAndMore = fault.New(fault.Unsupported, "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; run REDLOCK UPGRADE, or create counters with INCR, then EXPIRE")
+	errInRegister  = fault.Invalid("WRONGTYPE the key holds a counter or collection, or did within the last minute; use another key for REDLOCK LOCK, FENCE and KEEP")
 )
 
 // missedRegister reports whether operation i found a group's record, or found nothing at a key
@@ -65,7 +66,7 @@ func (j *job) metLock() {
 func (j *job) inspected() {
 	seen, name := &j.outs[0], j.ops[0].Swap.Key
 	if seen.Err != nil {
-		j.slot.Fail(noQuorum(seen.Err))
+		j.slot.Fail(fault.Undecided(seen.Err))
 		return
 	}
 	keys := keyspace.New(name, nil)
@@ -77,6 +78,6 @@ func (j *job) inspected() {
 		j.slot.Fail(errLockAndMore)
 		return
 	}
-	j.slot.Reply = append(j.slot.Reply[:0], ran.Reply...)
+	j.slot.Reply, j.slot.Cause = append(j.slot.Reply[:0], ran.Reply...), ran.Cause
 	j.slot.Complete()
 }

@@ -6,13 +6,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )
 
-const errNotHeld = "ERR the token does not hold this lock: acquire it first with REDLOCK LOCK key token ttl-ms"
+var errNotHeld = fault.Invalid("ERR the token does not hold this lock: acquire it first with REDLOCK LOCK key token ttl-ms")
 
 // Replies of REDLOCK KEEP.
 const (
@@ -42,7 +43,7 @@ type lease struct {
 func (c *Conn) Keep(cmd *Command) {
 	j := c.newJob(cmd)
 	ttl, timeout, errText := cmd.Env.Keep(&j.cmd, cmd.Args, c.client.DB)
-	if j.rejected(errText) || !j.open() {
+	if j.rejected(j.parseError(errText)) || !j.open() {
 		return
 	}
 	j.state, j.slot.Renews = renewing, true
@@ -91,7 +92,7 @@ func (j *job) continueLease(out *redlock.Outcome) {
 		}
 		j.renewAt((l.sent + l.ttl/3).Truncate(renewalTick))
 	case first && out.Err != nil:
-		j.slot.Fail(noQuorum(out.Err))
+		j.slot.Fail(fault.Undecided(out.Err))
 	case first && out.Case == redlock.CaseWrong && j.stage == stage.Split:
 		j.slot.Fail(errInRegister)
 	case first && out.Case == redlock.CaseWrong:

@@ -3,6 +3,8 @@ package exec
 import (
 	"bytes"
 	"fmt"
+
+	"redlock-proxy/internal/fault"
 )
 
 // largeValue is the size from which an argument can take a noticeable part of the op timeout.
@@ -27,7 +29,7 @@ func (j *job) explainLarge(commands ...[][]byte) {
 		if earlier != nil {
 			earlier()
 		}
-		if bytes.HasPrefix(slot.Reply, []byte("-NOQUORUM ")) && !bytes.HasSuffix(slot.Reply, hint) {
+		if slot.Failed() && slot.Cause == fault.NoQuorum && !bytes.HasSuffix(slot.Reply, hint) {
 			slot.Reply = append(bytes.TrimSuffix(slot.Reply, []byte("\r\n")), hint...)
 		}
 	}

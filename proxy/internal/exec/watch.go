@@ -6,16 +6,17 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
-const (
-	errWatchUnknown = "NOQUORUM the transaction was not run: its WATCH had no quorum; retry from WATCH"
-	errWatchLarge   = "EXECABORT Transaction discarded because of: a watched key holds more than 16 KiB; nothing was changed"
-	errWatchMany    = "ERR redlock-proxy: a connection may watch at most 64 keys of up to 16 KiB; no key was added"
+var (
+	errWatchUnknown = fault.New(fault.NoQuorum, "NOQUORUM the transaction was not run: its WATCH had no quorum; retry from WATCH")
+	errWatchLarge   = fault.New(fault.Limit, "EXECABORT Transaction discarded because of: a watched key holds more than 16 KiB; nothing was changed")
+	errWatchMany    = fault.New(fault.Limit, "ERR redlock-proxy: a connection may watch at most 64 keys of up to 16 KiB; no key was added")
 )
 
 const (
@@ -31,9 +32,9 @@ type watch struct {
 	db    int
 	keys  [][]byte
 
-	seen    []commands.Watched // by key
-	at      time.Duration      // time of the read, on the quorum's clock
-	errText string             // why seen is unusable, if it is
+	seen []commands.Watched // by key
+	at   time.Duration      // time of the read, on the quorum's clock
+	err  *fault.Error       // why seen is unusable, if it is
 
 	known atomic.Bool // seen is complete, and any goroutine may read it
 	dirty atomic.Bool // a key has changed since, see watch_changes.go
@@ -47,10 +48,10 @@ func (c *Conn) Watch(cmd *Command) {
 		return
 	}
 	j := c.newJob(cmd)
-	if j.rejected(cmd.Env.Watch(&j.cmd, cmd.Args, c.client.DB)) {
+	if j.rejected(j.parseError(cmd.Env.Watch(&j.cmd, cmd.Args, c.client.DB))) {
 		return
 	}
-	j.watch = &watch{owner: c, seq: cmd.Slot.Seq(), db: c.client.DB, keys: keys, seen: make([]commands.Watched, len(keys)), errText: errWatchUnknown}
+	j.watch = &watch{owner: c, seq: cmd.Slot.Seq(), db: c.client.DB, keys: keys, seen: make([]commands.Watched, len(keys)), err: errWatchUnknown}
 	c.engine.watches.add(j.watch)
 	c.watches = append(c.watches, j.watch)
 	j.startLock()
@@ -92,18 +93,18 @@ func (c *Conn) WatchedBytes(head uint64) (n int) {
 
 // record stores what the quorum read.
 func (w *watch) record(q Quorum, outs []redlock.Outcome) {
-	w.at, w.errText = q.Now(), ""
+	w.at, w.err = q.Now(), nil
 	for i := range outs {
 		switch out := &outs[i]; {
 		case out.Err != nil:
-			w.errText = errWatchUnknown
+			w.err = errWatchUnknown
 		case len(out.State.Value) > maxWatchedSize:
-			w.errText = errWatchLarge
+			w.err = errWatchLarge
 		default:
 			w.seen[i].DB, w.seen[i].Key, w.seen[i].State = w.db, w.keys[i], out.State
 		}
 	}
-	w.known.Store(w.errText == "")
+	w.known.Store(w.err == nil)
 }
 
 // watchedIn returns what WATCH records for a key in a group.
@@ -113,48 +114,48 @@ func watchedIn(q Quorum, keys *keyspace.Keys, key []byte) commands.Watched {
 }
 
 // Exec runs queued commands as one operation, unless a watched key has changed or authorize
-// returns an error text. The replies to all WATCH commands must have been delivered.
-func (c *Conn) Exec(cmd *Command, queued [][][]byte, authorize func([][][]byte) string) {
-	watched, errText := c.watched()
-	if errText == "" {
-		errText = authorize(queued)
+// returns an error. The replies to all WATCH commands must have been delivered.
+func (c *Conn) Exec(cmd *Command, queued [][][]byte, authorize func([][][]byte) *fault.Error) {
+	watched, err := c.watched()
+	if err == nil {
+		err = authorize(queued)
 	}
 	switch slot := cmd.Slot; {
-	case errText != "":
-		slot.Reject(errText)
+	case err != nil:
+		slot.Reject(err)
 	case slices.ContainsFunc(c.watches, func(w *watch) bool { return w.dirty.Load() }):
 		slot.Answer(resp.AppendNullArray(slot.Reply, slot.Proto))
 	default:
 		j := c.newJob(cmd)
 		j.explainLarge(queued...)
-		errText = cmd.Env.Transaction(&j.cmd, queued, watched, c.client.DB)
+		errText := cmd.Env.Transaction(&j.cmd, queued, watched, c.client.DB)
 		c.classify(&j.cmd, errText)
 		j.submit(nil, errText)
 	}
 }
 
 // watched returns the first successful read of each watched key.
-func (c *Conn) watched() (list []commands.Watched, errText string) {
-	errs := map[dbKey]string{}
+func (c *Conn) watched() (list []commands.Watched, err *fault.Error) {
+	errs := map[dbKey]*fault.Error{}
 	for _, w := range c.watches {
-		q, errText := c.quorumOf(w.db)
-		if errText != "" {
-			return nil, errText
+		q, err := c.quorumOf(w.db)
+		if err != nil {
+			return nil, err
 		}
 		for i, key := range w.keys {
 			k := dbKey{w.db, string(key)}
-			if before, again := errs[k]; again && before == "" {
+			if before, again := errs[k]; again && before == nil {
 				continue
 			}
-			if errs[k] = w.errText; w.errText == "" {
+			if errs[k] = w.err; w.err == nil {
 				watched := w.seen[i]
 				watched.Age = q.Now() - w.at
 				list = append(list, watched)
 			}
 		}
 	}
-	for _, text := range errs {
-		errText = cmp.Or(errText, text)
+	for _, other := range errs {
+		err = cmp.Or(err, other)
 	}
-	return list, errText
+	return list, err
 }

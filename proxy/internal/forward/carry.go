@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
@@ -18,16 +19,13 @@ import (
 
 // Package carry describes the rules of a carrying phase.
 
-const (
-	errNotCarried = "ERR redlock-proxy: locks are moving, and a key could not be carried: "
-	errReceipt    = "ERR keys that begin with '" + receipt.Prefix + "' belong to this proxy and are reserved; use another prefix"
-)
+var errReceipt = fault.Invalid("ERR keys that begin with '" + receipt.Prefix + "' belong to this proxy and are reserved; use another prefix")
 
 // fetch brings the routed command's keys to the target, and routes it there.
 func (c *Conn) fetch(args [][]byte) {
 	c.side = homeOf(c.term)
 	if isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !is(args, "eval") && !is(args, "eval_ro") {
-		c.errText = errNoScript // only its text tells which keys it uses
+		c.err = errNoScript // only its text tells which keys it uses
 		return
 	}
 	keys, prefixes := c.reach(args)
@@ -42,9 +40,9 @@ func (c *Conn) fetch(args [][]byte) {
 	case stuck && len(args) == 2 && (is(args, "del") || is(args, "unlink")) && !c.queueing():
 		c.mode = deleteStuck
 	case err != nil && prefixes != nil && !c.client.Account.Rights().Unlimited(): // it may name another user's key
-		c.errText = errNotCarried + "REDLOCK MOVE shows which"
+		c.err = notCarried("REDLOCK MOVE shows which")
 	case err != nil:
-		c.errText = errNotCarried + err.Error()
+		c.err = notCarried(err.Error())
 	}
 }
 
@@ -99,7 +97,7 @@ func (c *Conn) noteRisks(args [][]byte) {
 func (c *Conn) serveStuck(slot *pipeline.Slot, args [][]byte) {
 	switch deleted, err := c.cfg.Carrier.During(c.term.Phase).Delete(c.client.DB, string(args[1])); {
 	case err != nil:
-		slot.Fail(errNotCarried + err.Error())
+		slot.Fail(notCarried(err.Error()))
 	case deleted:
 		slot.Answer(resp.AppendInt(slot.Reply, 1))
 	default:
@@ -134,11 +132,11 @@ func namesReceipt(args [][]byte) bool {
 }
 
 // hideReceipts filters the backend's reply to KEYS or SCAN while it may have receipts.
-func (c *Conn) hideReceipts(args [][]byte, to data.Receiver) data.Receiver {
+func (c *Conn) hideReceipts(slot *pipeline.Slot, args [][]byte, to data.Receiver) data.Receiver {
 	if is(args, "dbsize") || c.cfg.Moves.Present() == nil || !c.cfg.Carrier.MayHaveReceipts() {
 		return to
 	}
-	filter := &keyFilter{Receiver: to, keep: func(key []byte) bool { return !receipt.Is(key) }}
+	filter := &keyFilter{Receiver: to, cause: &slot.Cause, keep: func(key []byte) bool { return !receipt.Is(key) }}
 	if is(args, "scan") {
 		filter.preamble = 3
 	}

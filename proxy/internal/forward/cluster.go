@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/pipeline"
@@ -24,12 +25,12 @@ func (c *Conn) sendListing(slot *pipeline.Slot, command []byte, args [][]byte, t
 		case is(args, "dbsize"):
 			to = &merger{Receiver: to, merge: func(reply []byte) []byte { return shareOf(reply, own) }}
 		case is(args, "scan"):
-			to = &keyFilter{Receiver: to, keep: own.Has, preamble: 3}
+			to = &keyFilter{Receiver: to, cause: &slot.Cause, keep: own.Has, preamble: 3}
 		default:
-			to = &keyFilter{Receiver: to, keep: own.Has}
+			to = &keyFilter{Receiver: to, cause: &slot.Cause, keep: own.Has}
 		}
 	}
-	c.send(slot, command, c.hideReceipts(args, to))
+	c.send(slot, command, c.hideReceipts(slot, args, to))
 }
 
 func isListing(args [][]byte) bool { return is(args, "keys") || is(args, "scan") || is(args, "dbsize") }
@@ -44,6 +45,7 @@ func shareOf(reply []byte, own cluster.Range) []byte {
 // keyFilter removes elements from an array of strings. An error reply passes unchanged.
 type keyFilter struct {
 	data.Receiver
+	cause    *fault.Cause // of the slot
 	keep     func(key []byte) bool
 	preamble int // lines before the array's header
 
@@ -91,6 +93,7 @@ func (f *keyFilter) reply() []byte {
 	case !f.inArray:
 		return f.head
 	case len(f.kept) > maxFiltered:
+		*f.cause = fault.Limit
 		return resp.AppendError(nil, errListingTooLarge)
 	}
 	return append(resp.AppendArray(f.head, f.count), f.kept...)

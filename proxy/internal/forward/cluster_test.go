@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 )
 
@@ -15,7 +16,7 @@ func (r *wholeReply) Cut()                               {}
 
 func filtered(reply string, preamble, fragment int) string {
 	var out wholeReply
-	f := keyFilter{Receiver: &out, preamble: preamble, keep: func(key []byte) bool { return string(key) != "drop" }}
+	f := keyFilter{Receiver: &out, cause: new(fault.Cause), preamble: preamble, keep: func(key []byte) bool { return string(key) != "drop" }}
 	for ; len(reply) > fragment; reply = reply[fragment:] {
 		f.Receive([]byte(reply[:fragment]), false, false)
 	}

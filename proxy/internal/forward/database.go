@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/membership"
@@ -13,7 +14,7 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-const errLockDatabase = "ERR DB index is out of range for lock keys, which need a database from 0 to 15"
+var errLockDatabase = fault.New(fault.Limit, "ERR DB index is out of range for lock keys, which need a database from 0 to 15")
 
 // selected returns the database of a well-formed SELECT, and otherwise -1.
 func selected(args [][]byte) int {
@@ -34,14 +35,20 @@ func (c *Conn) selectsOnBackend(args [][]byte) bool {
 }
 
 // checkDatabase returns the data backend's error for a database that it does not have.
-func (c *Conn) checkDatabase(db int) error {
+func (c *Conn) checkDatabase(db int) *fault.Error {
 	_, err := c.cfg.Redis.Shared(c.cfg.Context, c.client.ID(), db, c.client.Proto)
-	return err
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(err.Error(), "out of range"): // the text is Redis's
+		return fault.Invalid(err.Error())
+	}
+	return backendError(err)
 }
 
 func (c *Conn) serveSelect(slot *pipeline.Slot, db int) {
 	if err := c.checkDatabase(db); err != nil {
-		slot.Reject(err.Error())
+		slot.Reject(err)
 		return
 	}
 	c.client.Select(db)
@@ -54,8 +61,8 @@ func (c *Conn) queueSelect(slot *pipeline.Slot, cmd redcon.Command) {
 		switch err := c.checkDatabase(db); {
 		case err == nil:
 			c.txDB = &db
-		case !strings.Contains(err.Error(), "out of range"): // which EXEC will report
-			c.fail(slot, err.Error())
+		case err.Cause != fault.Client: // which EXEC will report
+			c.fail(slot, err)
 			return
 		}
 	}

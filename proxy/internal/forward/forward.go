@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
@@ -53,13 +54,15 @@ type Owner interface {
 	// reports whether it did.
 	DeniedOnData(slot *pipeline.Slot, args [][]byte) bool
 	// RevokedOnData returns the reply to EXEC if the user may no longer run a queued command.
-	RevokedOnData(queue [][][]byte) (errText string)
+	RevokedOnData(queue [][][]byte) *fault.Error
 	// RunLocks runs a command on the masters.
 	RunLocks(slot *pipeline.Slot, args [][]byte)
 	// Converse serves a command that changes the client's subscriptions.
 	Converse(slot *pipeline.Slot, args [][]byte)
 	// DialLocks opens an in-process connection, as the same user, that forwards nothing.
 	DialLocks() net.Conn
+	// InnerCause returns the cause of the latest error reply on a connection of DialLocks.
+	InnerCause() fault.Cause
 }
 
 // Conn forwards the commands of one client. Only the reader may call its methods, except
@@ -109,7 +112,7 @@ func (c *Conn) ToData() bool {
 
 // Local reports whether the proxy executes the whole routed command, without a lookup.
 func (c *Conn) Local() bool {
-	return (c.side == data.Locks || c.side == data.Own) && c.errText == "" && c.mode == oneSide && !c.migrating && !c.tx.Remote()
+	return (c.side == data.Locks || c.side == data.Own) && c.err == nil && c.mode == oneSide && !c.migrating && !c.tx.Remote()
 }
 
 // Term returns the migration term of the routed command, or nil.
@@ -117,7 +120,7 @@ func (c *Conn) Term() *moving.Term { return c.term }
 
 // Serve handles the routed command. It reports false if the proxy must execute it.
 func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
-	if c.script != nil && c.errText == "" {
+	if c.script != nil && c.err == nil {
 		c.noteScriptCall(cmd.Args)
 	}
 	c.noteTerm(cmd.Args)
@@ -126,7 +129,7 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.serveMoved(slot)
 	case c.mode == deleteStuck:
 		c.serveStuck(slot, cmd.Args)
-	case c.mode == splitKeys && c.errText == "":
+	case c.mode == splitKeys && c.err == nil:
 		c.serveSplit(slot, cmd)
 	case c.migrating && c.serveUnmigrated(slot, cmd.Args):
 	case c.tx.Remote():
@@ -136,8 +139,8 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case is(cmd.Args, "unwatch"):
 		c.unwatch()
 		return false
-	case c.errText != "":
-		slot.Reject(c.errText)
+	case c.err != nil:
+		slot.Reject(c.err)
 	case c.mode == listBoth:
 		c.serveListing(slot, cmd.Args)
 	case c.mode == flushBoth:

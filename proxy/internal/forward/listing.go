@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/dial"
@@ -75,9 +76,9 @@ func (c *Conn) planListing(args [][]byte) listing {
 }
 
 func (c *Conn) serveListing(slot *pipeline.Slot, args [][]byte) {
-	keys, next, errText := c.listMasters(args)
-	if errText != "" && !c.listing.optional {
-		slot.Reject(errText)
+	keys, next, err := c.listMasters(args)
+	if err != nil && !c.listing.optional {
+		slot.Reject(err)
 		return
 	}
 	s := &splicer{Receiver: slot}
@@ -99,27 +100,28 @@ func (c *Conn) serveListing(slot *pipeline.Slot, args [][]byte) {
 }
 
 // listMasters runs KEYS or one SCAN on the masters. next is 0 after the last page.
-func (c *Conn) listMasters(args [][]byte) (keys []dial.Reply, next uint64, errText string) {
+func (c *Conn) listMasters(args [][]byte) (keys []dial.Reply, next uint64, err *fault.Error) {
 	if !c.listing.masters {
-		return nil, 0, ""
+		return nil, 0, nil
 	}
 	scan := is(args, "scan")
 	if scan {
 		cursor, _ := strconv.ParseUint(string(args[1]), 10, 64)
 		args = withCursor(args, cursor&^lockCursor)
 	}
-	_, _, list := c.cfg.Admin.Run(c.client, args, nil)
+	var cause fault.Cause
+	_, _, list := c.cfg.Admin.Serve(c.client, args, nil, &cause)
 	reply, _ := dial.Cut(string(list(c.cfg.Context, nil)))
 	elements := reply.Elements()
 	switch {
 	case reply.IsError():
-		return nil, 0, reply.Text
+		return nil, 0, fault.New(cause, reply.Text)
 	case !scan:
-		return elements, 0, ""
+		return elements, 0, nil
 	case elements[0].Text != "0":
 		next = uint64(elements[0].Int()) | lockCursor
 	}
-	return elements[1].Elements(), next, ""
+	return elements[1].Elements(), next, nil
 }
 
 func withCursor(args [][]byte, cursor uint64) [][]byte {

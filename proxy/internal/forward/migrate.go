@@ -1,11 +1,11 @@
 package forward
 
 import (
-	"errors"
 	"strconv"
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/pipeline"
@@ -17,12 +17,12 @@ import (
 
 // Package moving describes the phases and rules of a migration.
 
-const (
-	errMovingApart       = "ERR redlock-proxy: locks are moving, and only some of these keys have migrated; retry when REDLOCK MOVE reports completion"
-	errMovingTransaction = "ERR redlock-proxy: locks are moving, and a transaction cannot use a key that has not migrated yet; retry after its release"
-	errMovingUnknown     = "ERR redlock-proxy: locks are moving, and the name of this script's lock cannot be determined; pass it in KEYS"
-	errMovingChanges     = "NOQUORUM the key keeps changing during the migration; nothing was changed, try again"
-	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or migrating; complete REDLOCK MOVE MASTERS before using this command"
+var (
+	errMovingApart       = fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and only some of these keys have migrated; retry when REDLOCK MOVE reports completion")
+	errMovingTransaction = fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and a transaction cannot use a key that has not migrated yet; retry after its release")
+	errMovingUnknown     = fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and the name of this script's lock cannot be determined; pass it in KEYS")
+	errMovingChanges     = fault.New(fault.Migration, "NOQUORUM the key keeps changing during the migration; nothing was changed, try again")
+	errElsewhere         = fault.New(fault.Migration, "ERR redlock-proxy: locks are on the Redis of --data, or "+fault.Migrating+"; complete REDLOCK MOVE MASTERS before using this command")
 )
 
 // applyPhase adjusts the route of a lock command to the migration phase.
@@ -34,10 +34,10 @@ func (c *Conn) applyPhase(args [][]byte) {
 	case c.queueing() && is(args, "exec"):
 		c.routeExec()
 	}
-	if c.side != data.Locks || c.errText != "" {
+	if c.side != data.Locks || c.err != nil {
 		return
 	}
-	if c.term, c.errText = c.awaitTerm(); c.term == nil {
+	if c.term, c.err = c.awaitTerm(); c.term == nil {
 		return
 	}
 	c.noteRisks(args)
@@ -46,7 +46,7 @@ func (c *Conn) applyPhase(args [][]byte) {
 		c.side = homeOf(c.txTerm)
 	case c.term.Place() == membership.OnMasters:
 	case is(args, "redlock"):
-		c.errText = errElsewhere
+		c.err = errElsewhere
 	case c.term.Place() == membership.OnData:
 		c.side = data.Data
 	case carry.In(c.term.Phase):
@@ -70,27 +70,27 @@ func (c *Conn) noteTerm(args [][]byte) {
 }
 
 // awaitTerm returns a term in which locks are served.
-func (c *Conn) awaitTerm() (term *moving.Term, errText string) {
+func (c *Conn) awaitTerm() (*moving.Term, *fault.Error) {
 	last, timeout := c.cfg.Moves.Present(), moving.Patience
 	switch {
 	case last == nil:
 		timeout = c.cfg.PhaseWait()
 	case last.Place() == membership.OnMasters:
 		if c.confirm(last) {
-			return last, ""
+			return last, nil
 		}
 	case c.cfg.Moves.Serves(last):
-		return last, ""
+		return last, nil
 	}
 	c.pipe.AwaitEmpty()
 	term, err := c.cfg.Moves.Await(c.cfg.Context, timeout)
 	switch {
 	case err == nil:
-		return term, ""
+		return term, nil
 	case last == nil:
-		return &moving.Term{}, "" // already over, so the client gets the masters' error but no grant
+		return &moving.Term{}, nil // already over, so the client gets the masters' error but no grant
 	}
-	return nil, err.Error()
+	return nil, fault.New(fault.NoQuorum, err.Error())
 }
 
 // confirm reports whether locks are still on the masters. After a pause of this proxy, a command
@@ -122,7 +122,7 @@ func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
 	}
 	locks, derived, known := c.locksOf(args)
 	if !known {
-		c.errText = errMovingUnknown
+		c.err = errMovingUnknown
 		return false
 	}
 	if len(locks) == 0 || commands.Blocks(args[0]) { // a blocking pop acquires no lock
@@ -133,19 +133,19 @@ func (c *Conn) serveUnmigrated(slot *pipeline.Slot, args [][]byte) bool {
 	for range 10 {
 		switch side, err := c.locate(locks, derived, target, source); {
 		case err != nil:
-			c.errText = err.Error()
+			c.err = err
 			return false
 		case side == data.Own:
 			return c.routeTo(target, slot, args)
 		case c.transactional(args):
-			c.errText = errMovingTransaction
+			c.err = errMovingTransaction
 			return false
 		case side == data.Data && c.owner.DeniedOnData(slot, args), c.runWatched(side, slot, args):
 			return true
 		}
 		time.Sleep(10 * time.Millisecond) // an expired lock stays on the masters for its padding
 	}
-	c.errText = errMovingChanges
+	c.err = errMovingChanges
 	return false
 }
 
@@ -156,7 +156,7 @@ func (c *Conn) routeTo(side data.Side, slot *pipeline.Slot, args [][]byte) (reje
 }
 
 // locate watches locks and returns their side, or data.Own if none is on the source.
-func (c *Conn) locate(locks, derived []string, target, source data.Side) (data.Side, error) {
+func (c *Conn) locate(locks, derived []string, target, source data.Side) (data.Side, *fault.Error) {
 	onSource, err := c.watchAndCount(source, locks)
 	if onSource == 0 && err == nil && len(derived) > 0 {
 		return c.locateDerived(locks, derived, target, source)
@@ -179,33 +179,37 @@ func (c *Conn) locate(locks, derived []string, target, source data.Side) (data.S
 	case onMasters == 0 && onData == len(locks):
 		return data.Data, nil
 	}
-	return data.Own, errors.New(errMovingApart)
+	return data.Own, errMovingApart
 }
 
 // locateDerived is locate for a script whose declared locks are not on the source.
-func (c *Conn) locateDerived(declared, derived []string, target, source data.Side) (data.Side, error) {
+func (c *Conn) locateDerived(declared, derived []string, target, source data.Side) (data.Side, *fault.Error) {
 	taken, err := c.watchAndCount(target, declared)
 	if err != nil {
 		return data.Own, err
 	}
 	side, err := c.locate(derived, nil, target, source)
 	if side == source && taken > 0 {
-		return data.Own, errors.New(errMovingApart)
+		return data.Own, errMovingApart
 	}
 	return side, err
 }
 
 // watchAndCount watches locks on one side and returns how many exist there.
-func (c *Conn) watchAndCount(side data.Side, locks []string) (int, error) {
+func (c *Conn) watchAndCount(side data.Side, locks []string) (int, *fault.Error) {
 	conn, err := c.lookupConn(side)
 	if err != nil {
-		return 0, err
+		return 0, c.lookupError(side, err)
 	}
 	replies, err := conn.Ask([]string{"UNWATCH"}, append([]string{"WATCH"}, locks...), append([]string{"EXISTS"}, locks...))
 	if err != nil {
-		return 0, err
+		return 0, c.lookupError(side, err)
 	}
-	return strconv.Atoi(strings.Trim(replies[2], ":\r\n"))
+	n, err := strconv.Atoi(strings.Trim(replies[2], ":\r\n"))
+	if err != nil {
+		return 0, c.lookupError(side, err)
+	}
+	return n, nil
 }
 
 // runWatched runs a command on one side. It reports false if a watched lock has changed.
@@ -216,7 +220,9 @@ func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bo
 		words[i] = string(arg)
 	}
 	replies, _ := conn.Ask([]string{"MULTI"}, words, []string{"EXEC"})
-	switch reply, ran := strings.CutPrefix(replies[2], "*1\r\n"); {
+	reply, ran := strings.CutPrefix(replies[2], "*1\r\n")
+	slot.Cause = c.watchedCause(side, args, ran)
+	switch {
 	case conn.Lost(): // the outcome is unknown
 		c.pipe.CutOff(status.CutBackend)
 	case !ran && replies[1][0] == '-':
@@ -224,6 +230,7 @@ func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bo
 	case ran || reply[0] == '-':
 		slot.Answer(append(slot.Reply, reply...))
 	default:
+		slot.Cause = fault.Client
 		return false
 	}
 	return true

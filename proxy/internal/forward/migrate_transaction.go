@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
@@ -11,10 +12,7 @@ import (
 // A transaction stays on the side where it began. If its keys may have moved since, it is
 // queued there as usual, and discarded at EXEC.
 
-const (
-	errDiscarded        = "EXECABORT Transaction discarded because of: "
-	errMovedTransaction = errDiscarded + "redlock-proxy: locks are moving, and the phase changed after MULTI; nothing was changed, try again"
-)
+var errMovedTransaction = fault.Aborted(fault.New(fault.Migration, "redlock-proxy: locks are moving, and the phase changed after MULTI; nothing was changed, try again"))
 
 // homeOf returns the side on which a term creates locks.
 func homeOf(t *moving.Term) data.Side {
@@ -35,7 +33,7 @@ func (c *Conn) routeExec() {
 	if c.tx.Failed() {
 		return
 	}
-	if c.term, c.errText = c.awaitTerm(); c.term == nil || c.txMoved() {
+	if c.term, c.err = c.awaitTerm(); c.term == nil || c.txMoved() {
 		c.term, c.mode = nil, abortMoved
 	}
 }
@@ -47,8 +45,8 @@ func (c *Conn) serveMoved(slot *pipeline.Slot) {
 	c.locks.Unwatch()
 	c.tx.Reset()
 	switch {
-	case c.errText != "":
-		slot.Reject(errDiscarded + c.errText)
+	case c.err != nil:
+		slot.Reject(fault.Aborted(c.err))
 	case watching:
 		slot.Answer(resp.AppendNullArray(slot.Reply, slot.Proto))
 	default:

@@ -3,6 +3,7 @@ package forward
 import (
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
@@ -13,7 +14,7 @@ import (
 type route struct {
 	side        data.Side
 	mode        mode
-	errText     string       // why it can go nowhere
+	err         *fault.Error // why it can go nowhere
 	light       bool         // it is short and cannot block
 	term        *moving.Term // nil unless it uses a lock
 	migrating   bool         // its locks may be on either side
@@ -42,18 +43,18 @@ const (
 func (c *Conn) Route(cmd redcon.Command) bool {
 	args := cmd.Args
 	c.route = route{}
-	c.side, c.errText = c.cfg.Redis.SideOf(args)
+	c.side, c.err = c.sideOf(args)
 	switch {
 	case c.side == data.Data && namesReceipt(args):
-		c.errText = errReceipt
+		c.err = errReceipt
 	case isScriptCall(args) && len(c.cfg.Redis.LockKeys()) > 0:
 		c.refineScript(args)
 	case c.side == data.Locks:
 	case c.side == data.Own && c.selectsOnBackend(args):
 		c.side, c.mode = data.Data, selectData
 	case c.queueing(): // a transaction runs on one side
-	case c.errText != "" && isSplittable(args):
-		c.side, c.mode, c.errText = data.Locks, splitKeys, ""
+	case c.err != nil && isSplittable(args):
+		c.side, c.mode, c.err = data.Locks, splitKeys, nil
 	case c.side == data.Own && (is(args, "ssubscribe") || is(args, "sunsubscribe")):
 		c.mode = shardTopics
 	case c.cfg.AllowFlush && (is(args, "flushall") || is(args, "flushdb") && c.client.DB < membership.MaxDatabases):
@@ -65,7 +66,7 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 		c.tryRoute(counts, args)
 	}
 	if c.side == data.Locks && c.client.DB >= membership.MaxDatabases && !is(args, "publish") {
-		c.errText = errLockDatabase
+		c.err = errLockDatabase
 	}
 	if c.applyPhase(args); c.mode == splitKeys && c.side == data.Data {
 		c.mode = oneSide // the data backend has the locks too
@@ -85,7 +86,7 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 // awaitOtherRoutes waits for earlier commands that use another side or backend connection.
 func (c *Conn) awaitOtherRoutes(cmd redcon.Command) bool {
 	before := c.lastSide
-	if (c.errText == "" || c.errText == errNoScript) && (c.side == data.Locks || c.side == data.Data) {
+	if (c.err == nil || c.err == errNoScript) && (c.side == data.Locks || c.side == data.Data) {
 		c.lastSide = c.side
 	}
 	forwarded := c.side != data.Own && c.side != data.Locks || c.mode == splitKeys

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/glob"
@@ -13,7 +14,7 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
+var errNoScript = fault.Invalid(fault.NoScript)
 
 // maxCompared bounds the comparisons between declared and derived keys, which are quadratic.
 const maxCompared = 64
@@ -50,23 +51,23 @@ func (c *Conn) refineScript(args [][]byte) {
 	}
 	s := c.scriptOf(args)
 	switch c.script = s; {
-	case s != nil && s.trustedKeys && c.errText == "":
+	case s != nil && s.trustedKeys && c.err == nil:
 		return
-	case s == nil, s.onlyMarked && (c.errText != "" || slices.ContainsFunc(args[3:], c.cfg.resemblesLock)):
+	case s == nil, s.onlyMarked && (c.err != nil || slices.ContainsFunc(args[3:], c.cfg.resemblesLock)):
 		if c.side == data.Data {
-			c.errText = errNoScript
+			c.err = errNoScript
 		}
 		return
 	}
 	switch used := c.usedKeys(s, args, int(n)); {
 	case used.locks != nil && used.other != nil:
-		c.side, c.errText = data.Data, data.Mixed(bytes.ReplaceAll(used.locks[0], []byte(scriptkeys.Unknown), []byte("*")), used.other)
+		c.side, c.err = data.Data, mixedKeys(bytes.ReplaceAll(used.locks[0], []byte(scriptkeys.Unknown), []byte("*")), used.other)
 	case used.locks != nil && c.side == data.Locks && slices.ContainsFunc(args[3:3+min(n, maxCompared)], used.hasLock):
 		c.accessed = used.locks[:used.found]
 	case used.locks != nil:
-		c.side, c.errText, c.scriptLocks = data.Locks, "", used.locks
+		c.side, c.err, c.scriptLocks = data.Locks, nil, used.locks
 	case used.other != nil:
-		c.side, c.errText = data.Data, ""
+		c.side, c.err = data.Data, nil
 	}
 }
 
@@ -80,7 +81,7 @@ func (c *Conn) scriptOf(args [][]byte) *script {
 	}
 	s := c.cfg.scripts.bySHA(args[1])
 	c.lastScript = s
-	if s == nil && c.side == data.Data && c.errText == "" && len(args[1]) == shaLength {
+	if s == nil && c.side == data.Data && c.err == nil && len(args[1]) == shaLength {
 		return c.findMarked(args[1])
 	}
 	return s
@@ -108,7 +109,7 @@ func (c *Conn) usedKeys(s *script, args [][]byte, n int) keySet {
 	}
 	// In 'lock:'..KEYS[1], the declared key is only a part of the lock's name.
 	var derived [][]byte
-	if c.side == data.Data && c.errText == "" {
+	if c.side == data.Data && c.err == nil {
 		derived = used.locks[:min(len(used.locks), maxCompared)]
 	}
 	for _, key := range declared {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
@@ -29,7 +30,7 @@ func (c *Conn) sendTracked(slot *pipeline.Slot, command []byte, to data.Receiver
 	for {
 		switch conn, err := c.backend(); {
 		case err != nil:
-			slot.Fail(err.Error())
+			slot.Fail(backendError(err))
 			return false
 		case conn != c.used && !slot.AwaitFirst(): // commands on another connection finish first
 			return false
@@ -58,11 +59,11 @@ func (c *Conn) serveShardTopics(slot *pipeline.Slot, args [][]byte) {
 	err := c.cfg.Redis.AwaitCommands()
 	switch _, known := c.cfg.Redis.Describe(args); {
 	case err != nil:
-		slot.Reject(err.Error())
+		slot.Reject(backendError(err))
 	case !known:
-		slot.Reject("ERR unknown command '" + string(args[0]) + "': the data backend has no shard channels")
+		slot.Reject(fault.Invalid("ERR unknown command '" + string(args[0]) + "': the data backend has no shard channels"))
 	case len(args) == 1 && is(args, "ssubscribe"):
-		slot.Reject(catalog.WrongArity("ssubscribe"))
+		slot.Reject(fault.Invalid(catalog.WrongArity("ssubscribe")))
 	default:
 		c.owner.Converse(slot, args)
 	}

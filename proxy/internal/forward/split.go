@@ -65,7 +65,7 @@ func (c *Conn) serveFlush(slot *pipeline.Slot, args [][]byte) {
 	if _, slot = c.firstPart(slot, '+', func() { c.sendWhole(slot, args) }); slot == nil {
 		return
 	}
-	reply, _, later := c.cfg.Admin.Run(c.client, args, slot.Reply)
+	reply, _, later := c.cfg.Admin.Serve(c.client, args, slot.Reply, &slot.Cause)
 	if later != nil {
 		reply = later(c.cfg.Context, reply)
 	}
@@ -95,8 +95,8 @@ func (c *Conn) serveLockPart(slot *pipeline.Slot, args [][]byte) {
 	slot.Term = c.term
 	switch {
 	case c.migrating && c.serveUnmigrated(slot, args):
-	case c.errText != "":
-		slot.Reject(c.errText)
+	case c.err != nil:
+		slot.Reject(c.err)
 	case c.side == data.Data:
 		c.sendWhole(slot, args)
 	default:

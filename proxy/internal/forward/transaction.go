@@ -6,9 +6,9 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/multi"
 	"redlock-proxy/proxy/internal/pipeline"
 )
 
@@ -18,7 +18,7 @@ import (
 // maxRetained is how many bytes of a remote transaction are kept to recheck permissions.
 const maxRetained = 1 << 20
 
-const errRightsChanged = "EXECABORT Transaction discarded because of: NOPERM the user's permissions changed after MULTI, and the transaction is too large to check again"
+var errRightsChanged = fault.Invalid("EXECABORT Transaction discarded because of: NOPERM the user's permissions changed after MULTI, and the transaction is too large to check again")
 
 // queueing reports whether the client is between MULTI and EXEC.
 func (c *Conn) queueing() bool { return c.tx.Local() || c.tx.Remote() }
@@ -51,11 +51,11 @@ func (c *Conn) unwatch() {
 func (c *Conn) watch(slot *pipeline.Slot, cmd redcon.Command) bool {
 	switch key := c.cfg.Redis.KeyOf(cmd.Args); {
 	case c.side == data.Locks && c.watched != nil:
-		slot.Reject(data.Mixed(key, c.watched))
+		slot.Reject(mixedKeys(key, c.watched))
 	case c.side == data.Locks:
 		return false
 	case c.locks.Watching():
-		slot.Reject(data.Mixed(c.locks.WatchedKey(), key))
+		slot.Reject(mixedKeys(c.locks.WatchedKey(), key))
 	case c.send(slot, cmd.Raw, slot):
 		c.watched = key
 	}
@@ -72,20 +72,20 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case name == "discard" && len(cmd.Args) == 1:
 		c.send(slot, cmd.Raw, slot)
 		c.endRemote()
-	case c.errText == errNoScript: // Redis reports this at EXEC, so queue a digest that no script has
+	case c.err == errNoScript: // Redis reports this at EXEC, so queue a digest that no script has
 		cmd.Raw = encode(slices.Concat(cmd.Args[:1], [][]byte{make([]byte, shaLength)}, cmd.Args[2:]))
 		c.sendQueued(slot, cmd)
-	case c.errText != "":
-		c.fail(slot, c.errText)
+	case c.err != nil:
+		c.fail(slot, c.err)
 	case c.mode == selectData:
 		c.queueSelect(slot, cmd)
 	case c.side == data.Both:
 		c.sendLoaded(cmd.Args)
 		c.sendQueued(slot, cmd)
 	case c.side == data.Locks:
-		c.fail(slot, data.Mixed(c.cfg.Redis.KeyOf(cmd.Args), c.tx.Key()))
+		c.fail(slot, mixedKeys(c.cfg.Redis.KeyOf(cmd.Args), c.tx.Key()))
 	case c.side == data.Own && !isNeutral(name) && name != "multi" && name != "discard" && name != "watch" && name != "unwatch":
-		c.fail(slot, admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI"))
+		c.fail(slot, fault.New(fault.Unsupported, admin.Refusal(strings.ToUpper(name)+" inside MULTI", "send connection commands before MULTI")))
 	default:
 		c.noteUnprotected(cmd.Args)
 		c.sendQueued(slot, cmd)
@@ -101,10 +101,10 @@ func (c *Conn) sendQueued(slot *pipeline.Slot, cmd redcon.Command) {
 }
 
 func (c *Conn) execRemote(slot *pipeline.Slot, cmd redcon.Command) {
-	switch errText := c.execError(); {
-	case errText != "":
+	switch err := c.execError(); {
+	case err != nil:
 		c.Discard()
-		slot.Reject(errText)
+		slot.Reject(err)
 	case c.txDB != nil:
 		c.execAndSelect(slot, cmd, *c.txDB)
 	default:
@@ -113,13 +113,13 @@ func (c *Conn) execRemote(slot *pipeline.Slot, cmd redcon.Command) {
 	c.endRemote()
 }
 
-// execError says why the remote transaction must not run, or is empty.
-func (c *Conn) execError() string {
+// execError says why the remote transaction must not run, or is nil.
+func (c *Conn) execError() *fault.Error {
 	switch rights := c.client.Account.Rights(); {
 	case c.tx.Failed():
-		return multi.ErrAborted
+		return c.tx.Aborted()
 	case rights == c.txRights || rights.Unlimited():
-		return ""
+		return nil
 	case c.tx.Size() > maxRetained && rights.String() != c.txRights.String():
 		return errRightsChanged
 	}
@@ -134,19 +134,19 @@ func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 	case name == "exec", name == "discard", name == "reset":
 		c.unwatch()
 		return false
-	case c.errText == errNoScript && (c.side == data.Locks || c.tx.Key() != nil || c.locks.Watching()), c.errText != errNoScript && c.errText != "":
-		c.fail(slot, c.errText)
+	case c.err == errNoScript && (c.side == data.Locks || c.tx.Key() != nil || c.locks.Watching()), c.err != errNoScript && c.err != nil:
+		c.fail(slot, c.err)
 	case isNeutral(name) || c.side == data.Own || c.side == data.Both:
 		return false
 	case c.side == data.Locks && c.watched != nil:
-		c.fail(slot, data.Mixed(key, c.watched))
+		c.fail(slot, mixedKeys(key, c.watched))
 	case c.side == data.Locks:
 		c.tx.Pin(key)
 		return false
 	case c.tx.Key() != nil:
-		c.fail(slot, data.Mixed(c.tx.Key(), key))
+		c.fail(slot, mixedKeys(c.tx.Key(), key))
 	case c.locks.Watching():
-		c.fail(slot, data.Mixed(c.locks.WatchedKey(), key))
+		c.fail(slot, mixedKeys(c.locks.WatchedKey(), key))
 	default:
 		return !c.tx.Failed() && c.makeRemote(slot, cmd, key)
 	}
@@ -157,7 +157,7 @@ func (c *Conn) queueUndecided(slot *pipeline.Slot, cmd redcon.Command) bool {
 func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) bool {
 	conn, err := c.backend()
 	if err != nil {
-		if c.fail(slot, err.Error()); is(cmd.Args, "exec") {
+		if c.fail(slot, backendError(err)); is(cmd.Args, "exec") {
 			c.endRemote()
 		}
 		return true
@@ -170,9 +170,9 @@ func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) b
 	return c.queueRemote(slot, cmd)
 }
 
-func (c *Conn) fail(slot *pipeline.Slot, errText string) {
-	c.tx.Fail()
-	slot.Reject(errText)
+func (c *Conn) fail(slot *pipeline.Slot, err *fault.Error) {
+	c.tx.Fail(err.Cause)
+	slot.Reject(err)
 }
 
 func (c *Conn) isData(args [][]byte) bool {

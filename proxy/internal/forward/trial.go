@@ -31,7 +31,7 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 	if c.trial == nil {
 		c.trial = &trial{shadow: Conn{cfg: c.cfg.forTrial(counts), client: c.client}}
 	}
-	if !c.client.Authed || c.errText == errNoScript || is(args, "publish") {
+	if !c.client.Authed || c.err == errNoScript || is(args, "publish") {
 		return
 	}
 	if !c.queueing() && c.watched == nil && !c.locks.Watching() {
@@ -39,15 +39,19 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 	}
 	shadow := &c.trial.shadow
 	args = shadow.routeByKeys(counts, args, c.queueing())
-	if shadow.errText == "" && (c.queueing() || is(args, "watch")) {
-		shadow.errText = c.trial.join(args)
+	var refusal string
+	if shadow.err != nil {
+		refusal = shadow.err.Text
 	}
-	if shadow.errText == "" && shadow.side == data.Locks && c.side == data.Data {
-		shadow.errText = shadow.rejectedByMasters(args)
+	if refusal == "" && (c.queueing() || is(args, "watch")) {
+		refusal = c.trial.join(args)
+	}
+	if refusal == "" && shadow.side == data.Locks && c.side == data.Data {
+		refusal = shadow.rejectedByMasters(args)
 	}
 	switch {
-	case shadow.errText != "":
-		counts.Refused(withoutIDs(shadow.errText))
+	case refusal != "":
+		counts.Refused(withoutIDs(refusal))
 	case shadow.side == data.Locks && c.side == data.Data:
 		counts.Moved(data.Locks, shadow.firstLock(args))
 	case shadow.side == data.Data && c.side == data.Locks:
@@ -59,12 +63,12 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 // with the text of its script, if that is known.
 func (c *Conn) routeByKeys(counts *data.Trial, args [][]byte, queued bool) [][]byte {
 	c.route = route{}
-	c.side, c.errText = c.cfg.Redis.SideOf(args)
+	c.side, c.err = c.sideOf(args)
 	switch {
 	case c.side == data.Both:
 		c.learnLoaded(args)
-	case c.errText != "" && !queued && isSplittable(args):
-		c.side, c.errText = data.Locks, ""
+	case c.err != nil && !queued && isSplittable(args):
+		c.side, c.err = data.Locks, nil
 	case !isScriptCall(args):
 	case is(args, "eval"), is(args, "eval_ro"):
 		c.refineScript(args)
@@ -103,13 +107,13 @@ func (c *Conn) rejectedByMasters(args [][]byte) string {
 	var cmd commands.Command
 	switch route := descriptor.RouteOf(args[0]); {
 	case c.client.DB >= membership.MaxDatabases:
-		return errLockDatabase
+		return errLockDatabase.Text
 	case route == descriptor.Unknown:
 		return prefix + " is not supported on lock keys"
 	case route != descriptor.Keys, is(args, "watch"):
 		return ""
 	}
-	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); strings.HasPrefix(errText, "ERR") && !cmd.NeedsKeys() {
+	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); errText != "" && errText != errNoScript.Text && !cmd.NeedsKeys() {
 		return prefix + " is rejected on lock keys" // errText may contain a value
 	}
 	return ""

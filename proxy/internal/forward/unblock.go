@@ -46,7 +46,7 @@ func (c *Conn) mayBlock(args [][]byte) bool {
 func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command) {
 	conn, err := c.backend()
 	if err != nil {
-		slot.Reject(err.Error())
+		slot.Reject(backendError(err))
 		return
 	}
 	if isWait(cmd.Args) && !c.coverEarlierWrites(slot, conn) {

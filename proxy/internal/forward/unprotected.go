@@ -1,8 +1,6 @@
 package forward
 
 import (
-	"strings"
-
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/resp/commands"
@@ -31,5 +29,5 @@ func (c *Conn) stepOfScript(args [][]byte) (step lockuse.Step, known bool) {
 	if s := c.cfg.scripts.bySHA(args[1]); s != nil && !s.onlyMarked {
 		return lockuse.StepOfScript(s.text, data.KeysOf), true
 	}
-	return lockuse.NoStep, !strings.HasPrefix(errText, "NOSCRIPT")
+	return lockuse.NoStep, errText != errNoScript.Text
 }

@@ -25,7 +25,7 @@ func (c *Conn) coverEarlierWrites(slot *pipeline.Slot, conn *data.Conn) bool {
 	}
 	_, err := conn.Ask([]string{"SET", waitKey, "", "PX", "1000"}, []string{"DEL", waitKey})
 	if err != nil && c.cfg.Redis.AtLeast(7, 2, 0) {
-		slot.Fail(fmt.Sprintf("%v (the proxy writes the key %s before it waits)", err, waitKey))
+		slot.Fail(backendError(fmt.Errorf("%w (the proxy writes the key %s before it waits)", err, waitKey)))
 		return false
 	}
 	c.used, c.switched = conn, false

@@ -3,12 +3,12 @@
 // the data backend, which then does the queueing.
 package multi
 
-// ErrAborted is the reply to the EXEC of a failed transaction.
-const ErrAborted = "EXECABORT Transaction discarded because of previous errors."
+import "redlock-proxy/internal/fault"
 
 // Transaction belongs to the connection's reader. The zero value is no transaction.
 type Transaction struct {
 	local, remote, failed bool
+	cause                 fault.Cause // of the first failure
 
 	seq   uint64
 	key   []byte
@@ -33,7 +33,16 @@ func (t *Transaction) Pin(key []byte) { t.key = key }
 func (t *Transaction) Forward(key []byte) { t.local, t.remote, t.key = false, true, key }
 
 // Fail makes EXEC abort. Outside a transaction it does nothing.
-func (t *Transaction) Fail() { t.failed, t.queue = t.local || t.remote, nil }
+func (t *Transaction) Fail(cause fault.Cause) {
+	if !t.failed {
+		t.failed, t.cause, t.queue = t.local || t.remote, cause, nil
+	}
+}
+
+// Aborted returns the reply to the EXEC of a failed transaction.
+func (t *Transaction) Aborted() *fault.Error {
+	return fault.New(t.cause, "EXECABORT Transaction discarded because of previous errors.")
+}
 
 // Reset ends the transaction.
 func (t *Transaction) Reset() { *t = Transaction{} }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/moving"
@@ -61,6 +62,8 @@ type Pipeline struct {
 	// UnavailableCode, if set, replaces the code of errors about a missing quorum or a migration.
 	// It must not change after the first command.
 	UnavailableCode string
+	// OnError, if set, gets the cause of each error reply in place of the journal.
+	OnError func(fault.Cause)
 
 	cfg           *Config
 	conn          Conn

@@ -1,9 +1,11 @@
 package pipeline
 
 import (
+	"time"
+
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/resp"
-	"time"
 )
 
 // Job executes a command on the masters, as one or more operations.
@@ -64,8 +66,9 @@ type Ordering interface {
 // Slot is a command's position in the pipeline. Its exported fields belong to whoever
 // executes the command, until that completes the slot. Slots are recycled.
 type Slot struct {
-	Args    [][]byte // the command; nil if it could not be read
-	Listed  bool     // the journal has the details of its error reply, see [status.Journal.Failed]
+	Args    [][]byte    // the command; nil if it could not be read
+	Listed  bool        // the journal has the details of its error reply, see [status.Journal.Fault]
+	Cause   fault.Cause // of an error in Reply
 	Reply   []byte
 	Proto   int          // RESP version of the reply
 	Term    *moving.Term // migration term in which the reply is valid; nil for any
@@ -79,7 +82,7 @@ type Slot struct {
 	size    int  // bytes of the command
 	end     int  // end offset of the reply in the output buffer
 	partial bool // Reply is a fragment, see [Slot.Receive]
-	foreign bool // the reply is the data backend's
+	foreign bool // the reply is the data backend's, unless it has a Cause
 	tracked tracked
 
 	job      Job
@@ -120,7 +123,18 @@ func (s *Slot) Answer(reply []byte) {
 }
 
 // Reject is Answer with an error reply.
-func (s *Slot) Reject(text string) { s.Answer(resp.AppendError(s.Reply, text)) }
+func (s *Slot) Reject(err *fault.Error) {
+	s.SetError(err)
+	s.Answer(s.Reply)
+}
+
+// SetError replaces the reply with an error.
+func (s *Slot) SetError(err *fault.Error) {
+	s.Reply, s.Cause = resp.AppendError(s.Reply[:0], err.Text), err.Cause
+}
+
+// Failed reports whether the reply is an error.
+func (s *Slot) Failed() bool { return len(s.Reply) > 0 && s.Reply[0] == '-' }
 
 // Complete delivers s.Reply. Any goroutine may call it, and must not use the slot or its
 // job afterwards.
@@ -149,8 +163,8 @@ func (s *Slot) Complete() {
 }
 
 // Fail is Complete with an error reply.
-func (s *Slot) Fail(text string) {
-	s.Reply = resp.AppendError(s.Reply[:0], text)
+func (s *Slot) Fail(err *fault.Error) {
+	s.SetError(err)
 	s.Complete()
 }
 

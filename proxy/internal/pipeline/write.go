@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/prefetch"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/moving"
@@ -164,7 +165,7 @@ func (p *Pipeline) claim() *moving.Term {
 		if s.OnClaim != nil {
 			s.OnClaim()
 		}
-		if len(s.Reply) > 0 && s.Reply[0] == '-' && !s.foreign {
+		if s.Failed() && (!s.foreign || s.Cause != fault.Client) {
 			p.noteError(s)
 		}
 		p.pushProto = s.Proto
@@ -179,9 +180,13 @@ func (p *Pipeline) claim() *moving.Term {
 // noteError records an error reply of the proxy, and gives it the configured code.
 // EXECABORT stays, because it tells clients that the transaction is over.
 func (p *Pipeline) noteError(s *Slot) {
+	if p.OnError != nil {
+		p.OnError(s.Cause)
+		return
+	}
 	text := string(bytes.TrimSpace(s.Reply[1:]))
-	unavailable := p.cfg.Journal.Failed(p.owner, s.Args, text, s.Listed)
-	if code, message, _ := strings.Cut(text, " "); unavailable && p.UnavailableCode != "" && code != "EXECABORT" {
+	unavailable := p.cfg.Journal.Fault(p.owner, s.Args, &fault.Error{Cause: s.Cause, Text: text}, s.Listed)
+	if code, message, _ := strings.Cut(text, " "); unavailable && p.UnavailableCode != "" && code != fault.CodeAborted {
 		s.Reply = resp.AppendError(nil, p.UnavailableCode+" "+message)
 	}
 }
@@ -190,7 +195,7 @@ func (p *Pipeline) noteError(s *Slot) {
 // returns the term whose confirmation would release it. Errors are always safe to deliver.
 func (s *Slot) outlivedTerm() (*moving.Term, bool) {
 	m := s.p.cfg.Moves
-	if m == nil || bytes.HasPrefix(s.Reply, []byte("-")) || s.Term != nil && !m.IsOver(s.Term) {
+	if m == nil || s.Failed() || s.Term != nil && !m.IsOver(s.Term) {
 		return nil, false
 	}
 	if s.Term == nil {

@@ -1,0 +1,48 @@
+package forward
+
+import (
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/data"
+)
+
+// backendError is the reply for an error of package data, whose text begins with a code.
+func backendError(err error) *fault.Error { return fault.New(fault.Backend, err.Error()) }
+
+func mixedKeys(lock, other []byte) *fault.Error {
+	return fault.New(fault.MixedKeys, data.Mixed(lock, other))
+}
+
+func notCarried(reason string) *fault.Error {
+	return fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and a key could not be carried: "+reason)
+}
+
+// sideOf is [data.Redis.SideOf] with the error's cause.
+func (c *Conn) sideOf(args [][]byte) (data.Side, *fault.Error) {
+	side, errText := c.cfg.Redis.SideOf(args)
+	if side == data.Own { // a REDLOCK command on a non-lock key
+		return side, fault.New(fault.Unsupported, errText)
+	}
+	return side, fault.New(fault.MixedKeys, errText)
+}
+
+// lookupError is the reply for the latest error of a side's lookup connection.
+func (c *Conn) lookupError(side data.Side, err error) *fault.Error {
+	if side == data.Data {
+		return backendError(err)
+	}
+	return fault.New(c.owner.InnerCause(), err.Error())
+}
+
+// watchedCause is the cause of an error that runWatched passes on. ran says that it was an
+// element of the reply to EXEC.
+func (c *Conn) watchedCause(side data.Side, args [][]byte, ran bool) fault.Cause {
+	switch {
+	case side == data.Data:
+		return fault.None
+	case !ran:
+		return c.owner.InnerCause()
+	case isScriptCall(args):
+		return fault.Script
+	}
+	return fault.Client
+}

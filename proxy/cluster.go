@@ -3,12 +3,12 @@ package proxy
 import (
 	"net"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
 )
 
 // ClusterConfig configures the port on which [Run] presents the live proxies as a Redis Cluster.
@@ -62,10 +62,7 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 	if s.srv.data != nil {
 		return s.srv.data.FirstKey(args)
 	}
-	if a := commands.AccessOf(args); 0 < a.First && a.First <= min(a.Last, len(args)-1) {
-		return args[a.First], true
-	}
-	return nil, false
+	return descriptor.FirstKey(args)
 }
 
 func (s *session) position() cluster.Position {

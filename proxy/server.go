@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
@@ -137,7 +138,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		Wall:        time.Now,
 		DefaultTTL:  cmp.Or(s.cfg.DefaultTTL.Milliseconds(), redlock.Forever),
 		MaxTTL:      s.cfg.MaxTTL.Milliseconds(),
-		Reserved:    exec.ReservedPrefix,
+		Reserved:    reserved.Prefix,
 		Groups:      true,
 		Unified:     s.engine.Unified,
 		Scripts:     scripts,

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"redlock-proxy/internal/descriptor"
 )
 
 // setDatabases applies Valkey's rule db=1,2.
@@ -42,13 +44,11 @@ func (r *Rights) MayRunIn(db int, command []byte) bool {
 		return true
 	}
 	switch strings.ToLower(string(command)) {
-	case "copy", "flushall", "move", "swapdb":
-		return false
 	case "acl", "asking", "auth", "client", "cluster", "command", "discard", "echo", "exec", "hello", "info", "multi", "ping", "psubscribe",
 		"publish", "pubsub", "punsubscribe", "quit", "readonly", "readwrite", "reset", "script", "select", "subscribe", "time", "unsubscribe", "unwatch":
 		return true
 	}
-	return slices.Contains(r.databases, db)
+	return slices.Contains(r.databases, db) && !descriptor.Named(command).Does(descriptor.OtherDatabase)
 }
 
 // selectsDeniedDatabase reports whether a command is a SELECT that the user's

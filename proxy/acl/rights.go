@@ -5,10 +5,10 @@ import (
 	"crypto/subtle"
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/keyspace"
 )
 
 // Rights is what one user may do.
@@ -134,14 +134,8 @@ func (r *Rights) Denies(name string, args [][]byte) Denial {
 		return DeniedCommand
 	}
 	if !r.allKeys {
-		a := commands.AccessOf(args)
-		for i := a.First; i > 0 && i <= min(a.Last, len(args)-1); i += a.Step {
-			if !r.mayTouch(args[i], a.Read, a.Write) {
-				return DeniedKey
-			}
-		}
-		for _, key := range keyspace.SourcesOf(args) {
-			if !r.mayTouch(key, true, false) {
+		for key, access := range descriptor.For(args).KeysIn(args) {
+			if !r.mayTouch(key, access.Any(descriptor.Reads), access.Any(descriptor.Writes)) {
 				return DeniedKey
 			}
 		}

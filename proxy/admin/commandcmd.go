@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
-	"redlock-proxy/resp/keyspace"
 )
 
 // commandCommand is COMMAND, which describes what is served.
@@ -174,42 +174,22 @@ func listFilter(kind []byte, value string) func(catalog.Command) bool {
 // commandGetKeys answers COMMAND GETKEYS command [arg ...].
 func commandGetKeys(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	inner := args[2:]
-	one, known := catalog.Lookup(string(inner[0]))
-	if !known {
+	if _, known := catalog.Lookup(string(inner[0])); !known {
 		return resp.AppendError(dst, "ERR Invalid command specified")
 	}
 	if catalog.ArityError(inner) != "" {
 		return resp.AppendError(dst, "ERR Invalid number of arguments specified for command")
 	}
-	if keyspace.SourcesOf(inner) != nil {
-		return appendNames(dst, keyspace.KeysOf(inner))
-	}
-	if strings.Contains(one.Flags, "movablekeys") {
-		return appendScriptKeys(dst, inner)
-	}
-	if one.First == 0 {
+	d := descriptor.For(inner)
+	switch {
+	case !d.HasKeys():
 		return resp.AppendError(dst, "ERR The command has no key arguments")
-	}
-	last := one.Last
-	if last < 0 {
-		last += len(inner)
+	case d.Keys.Counted && d.Keys.CountedIn(inner) == nil && !d.Does(descriptor.Script):
+		return resp.AppendError(dst, "ERR Invalid arguments specified for command")
 	}
 	var keys [][]byte
-	for i := one.First; i <= last; i += one.Step {
-		keys = append(keys, inner[i])
+	for key := range d.KeysIn(inner) {
+		keys = append(keys, key)
 	}
 	return appendNames(dst, keys)
-}
-
-// appendScriptKeys appends the keys of EVAL and its like: args[2] says how
-// many there are.
-func appendScriptKeys(dst []byte, args [][]byte) []byte {
-	n, ok := keyspace.ParseInt(args[2])
-	switch {
-	case !ok || n < 0 || n > int64(len(args)-3):
-		return resp.AppendError(dst, "ERR Invalid arguments specified for command")
-	case n == 0:
-		return resp.AppendError(dst, "ERR The command has no key arguments")
-	}
-	return appendNames(dst, args[3:3+n])
 }

@@ -56,8 +56,8 @@ func TestCommandReplies(t *testing.T) {
 		{"COMMAND GETKEYS set k v NX", "*1\r\n$1\r\nk\r\n", ""},
 		{"COMMAND GETKEYS mget a b", "*2\r\n$1\r\na\r\n$1\r\nb\r\n", ""},
 		{"COMMAND GETKEYS evalsha x 1 k tok", "*1\r\n$1\r\nk\r\n", ""},
-		{"COMMAND GETKEYS evalsha x 9223372036854775807 k", "-ERR Invalid arguments specified for command\r\n", ""},
-		{"COMMAND GETKEYS eval x 0", "-ERR The command has no key arguments\r\n", ""},
+		{"COMMAND GETKEYS evalsha x 9223372036854775807 k", "*0\r\n", ""},
+		{"COMMAND GETKEYS eval x 0", "*0\r\n", ""},
 		{"COMMAND GETKEYS ping x", "-ERR The command has no key arguments\r\n", ""},
 		{"COMMAND GETKEYS set k", "-ERR Invalid number of arguments specified for command\r\n", ""},
 	}

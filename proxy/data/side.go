@@ -10,7 +10,6 @@ import (
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -33,13 +32,13 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 	case "ssubscribe", "sunsubscribe":
 		return Own, ""
 	case "redlock":
-		switch key := commands.AccessOf(args).First; {
-		case key == 0:
+		switch key, ok := descriptor.FirstKey(args); {
+		case !ok || len(args) == 3: // no key, or too few arguments
 			return Own, ""
-		case matchesAny(r.cfg.DataKeys, args[key]):
-			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys: --data-keys excludes it", args[key])
-		case !r.IsLock(args[key]): // SET would take it once more, and DEL not release it
-			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys", args[key])
+		case matchesAny(r.cfg.DataKeys, key):
+			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys: --data-keys excludes it", key)
+		case !r.IsLock(key): // SET would take it once more, and DEL not release it
+			return Own, fmt.Sprintf("ERR redlock-proxy: %.64q does not match --lock-keys", key)
 		}
 		return Locks, ""
 	case "info":
@@ -59,33 +58,28 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 			return Locks, ""
 		}
 		return Data, ""
-	case "eval", "evalsha", "eval_ro", "evalsha_ro":
-		return r.sideOfScript(args)
 	}
-	switch descriptor.RouteOf(args[0]) {
-	case descriptor.Proxy:
+	switch d := descriptor.Named(args[0]); {
+	case d.Does(descriptor.Script):
+		return r.sideOfScript(args, d.Keys.CountedIn(args))
+	case d.Route == descriptor.Proxy:
 		return Own, ""
-	case descriptor.Server:
+	case d.Route == descriptor.Server:
 		return Server, ""
 	}
 	return r.sideOfKeys(args)
 }
 
 // sideOfScript goes by a script's declared keys or, if it has none, by its arguments.
-func (r *Redis) sideOfScript(args [][]byte) (side Side, mixed string) {
-	if len(args) <= 3 {
-		return Data, ""
-	}
-	names := args[3:]
-	n, ok := keyspace.ParseInt(args[2])
-	declares := ok && n > 0 && n <= int64(len(names))
-	if declares {
-		names = names[:n]
+func (r *Redis) sideOfScript(args, declared [][]byte) (side Side, mixed string) {
+	names := declared
+	if names == nil {
+		names = args[min(descriptor.FirstCounted, len(args)):]
 	}
 	switch {
 	case !slices.ContainsFunc(names, r.IsLock):
 		return Data, ""
-	case declares && n > 1:
+	case len(declared) > 1:
 		return r.sideOfKeys(args)
 	}
 	return Locks, ""
@@ -151,17 +145,8 @@ func Mixed(lock, other []byte) string {
 
 // eachKey calls visit with the keys of a command, until that returns false.
 func (r *Redis) eachKey(args [][]byte, visit func(key []byte) bool) {
-	if a := commands.AccessOf(args); a.First > 0 {
-		for i := a.First; i <= min(a.Last, len(args)-1); i += a.Step {
-			if !visit(args[i]) {
-				return
-			}
-		}
-		for _, key := range keyspace.SourcesOf(args) {
-			if !visit(key) {
-				return
-			}
-		}
+	if d := descriptor.For(args); d.HasKeys() {
+		d.KeysIn(args)(func(key []byte, _ descriptor.Effect) bool { return visit(key) })
 		return
 	}
 	if c := r.find(args); c != nil {

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/internal/keyshape"
 	"redlock-proxy/proxy/internal/lockuse"
-	"redlock-proxy/resp"
 )
 
 const (
@@ -56,16 +56,16 @@ func (r *Redis) NoteForwarded(args [][]byte, watched []byte, judge ScriptJudge) 
 	if len(args) < 2 {
 		return
 	}
-	var buf [16]byte
-	switch name := resp.Fold(buf[:], args[0]); string(name) {
-	case "eval", "evalsha":
-		if len(args) > 3 && string(args[2]) != "0" {
-			r.noteScript(args, len(name) == len("eval"), judge)
+	switch d := descriptor.Named(args[0]); {
+	case !d.Does(descriptor.Writes):
+	case d.Does(descriptor.Script):
+		if d.Keys.CountedIn(args) != nil {
+			r.noteScript(args, d.Does(descriptor.ScriptText), judge)
 		}
-	case "hsetnx", "hdel":
-		r.noteStep(lockuse.StepOf(name, args, false), args[1], args[min(2, len(args)-1)])
+	case d.Does(descriptor.Updates | descriptor.Removes):
+		r.noteStep(lockuse.StepOf(d, args, false), args[1], args[min(2, len(args)-1)])
 	default:
-		r.noteStep(lockuse.StepOf(name, args, watched != nil && string(watched) == string(args[1])), args[1], nil)
+		r.noteStep(lockuse.StepOf(d, args, watched != nil && string(watched) == string(args[1])), args[1], nil)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/resp/commands"
 )
 
 // causeTexts has the metric label of each cause, and what the headline says about it.
@@ -56,12 +55,8 @@ func reasonFor(why fault.Cause) string {
 
 // describe adds a command's first key, and removes its values from the text.
 func (f *failure) describe(why fault.Cause, args [][]byte) {
-	first := 0
-	if len(args) > 0 && !strings.HasPrefix(f.text, "NOAUTH") { // before login, any word may be a password
-		first = commands.AccessOf(args).First
-	}
-	if 0 < first && first < len(args) {
-		f.key = string(shown(args[first]))
+	if key, ok := descriptor.FirstKey(args); ok && !strings.HasPrefix(f.text, "NOAUTH") { // before login, any word may be a password
+		f.key = string(shown(key))
 	} else if why == fault.Client { // it may be a misspelled AUTH, which Redis's errors quote
 		f.text, _, _ = strings.Cut(f.text, "'")
 	}

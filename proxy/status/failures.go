@@ -1,12 +1,12 @@
 package status
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
 )
 
@@ -159,15 +159,6 @@ func shown(key []byte) []byte {
 
 // keyOf is the first key of a lock command, or nothing.
 func keyOf(args [][]byte) []byte {
-	at := 1
-	if len(args) > 0 && bytes.HasPrefix(bytes.ToLower(args[0]), []byte("eval")) {
-		at = 3 // behind the script and the number of keys
-		if len(args) > 2 && string(args[2]) == "0" {
-			return nil
-		}
-	}
-	if at >= len(args) {
-		return nil
-	}
-	return args[at]
+	key, _ := descriptor.FirstKey(args)
+	return key
 }

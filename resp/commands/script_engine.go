@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
 )
 
@@ -45,7 +45,7 @@ func typedCallOf(script *lua.Func) (found *typedCall) {
 // first argument.
 func isTypedOnOneKey(args []lua.Symbol) bool {
 	name := args[0].Value.Str
-	if served, _ := keyspace.Serves(name); !served || modelCommandOf(name).run != nil || name[0]|0x20 != 'h' {
+	if !descriptor.Named(name).In("hash") || modelCommandOf(name).run != nil {
 		return false // every command on hashes has one key
 	}
 	return !slices.ContainsFunc(args, func(v lua.Symbol) bool {

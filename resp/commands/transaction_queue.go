@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
@@ -69,14 +70,8 @@ func unwatchQueued(m *machine, _ [][]byte) (lua.Value, error) { return m.status(
 // isScriptCall reports whether name is EVAL, EVALSHA or their _RO form, and
 // whether it names the script by its SHA1.
 func isScriptCall(name []byte) (is, bySHA bool) {
-	var buf [len("evalsha_ro")]byte
-	switch string(resp.Fold(buf[:], name)) {
-	case "eval", "eval_ro":
-		return true, false
-	case "evalsha", "evalsha_ro":
-		return true, true
-	}
-	return false, false
+	d := descriptor.Named(name)
+	return d.Does(descriptor.Script), d.Does(descriptor.ScriptSHA)
 }
 
 // fill prepares a command. It returns an error if the whole transaction

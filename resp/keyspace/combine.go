@@ -16,18 +16,7 @@ func SourcesOf(args [][]byte) [][]byte {
 	if len(args) == 0 {
 		return nil
 	}
-	return commandOf(args[0]).sources(args)
-}
-
-func (c command) sources(args [][]byte) [][]byte {
-	if len(args) < 4 || c.does&onSources == 0 {
-		return nil
-	}
-	n, ok := ParseInt(args[2])
-	if !ok || n < 1 || n > int64(len(args)-3) {
-		return nil
-	}
-	return args[3 : 3+n]
+	return commandOf(args[0]).Keys.CountedIn(args)
 }
 
 // combination is a parsed ZINTERSTORE or ZUNIONSTORE.

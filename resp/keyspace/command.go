@@ -11,46 +11,33 @@ import (
 
 // command is how a command runs. Its arguments begin with its name.
 type command struct {
-	arity int // with the name; -n means n or more
-	keys  descriptor.KeySpec
-	handler
+	*descriptor.Descriptor
+	run handler
 }
 
-type handler struct {
-	does effect
-	run  func(k *Keys, args [][]byte) Reply
-}
-
-// effect is what a command does to its keys.
-type effect byte
-
-const (
-	looks   effect = 1 << iota // at what they hold, not only whether or how much that is
-	changes                    // it
-
-	onSources // a counted list of keys to read follows the first, see [SourcesOf]
-	matches   // it compares every member with a pattern
-
-	asks  effect = 0
-	takes        = looks | changes
-)
+type handler = func(k *Keys, args [][]byte) Reply
 
 // commandOf finds a command by its name in any case; run is nil if there is none.
 func commandOf(name []byte) command {
 	var buf [descriptor.MaxName]byte
-	return commands[string(resp.Fold(buf[:], name))]
+	if c, ok := commands[string(resp.Fold(buf[:], name))]; ok {
+		return c
+	}
+	return noCommand
 }
+
+var noCommand = command{Descriptor: new(descriptor.Descriptor)}
 
 // Serves reports whether there is such a command, named in any case, and whether it may
 // change keys.
 func Serves(name []byte) (ok, write bool) {
 	c := commandOf(name)
-	return c.run != nil, c.does&changes != 0
+	return c.run != nil, c.Does(descriptor.Writes)
 }
 
 // Arity is the number of arguments that a command takes, as in [catalog.Command]; 0 if
 // there is no such command.
-func Arity(name []byte) int { return commandOf(name).arity }
+func Arity(name []byte) int { return commandOf(name).Arity }
 
 // Access is what a command does to the keys that it names, as the key
 // specifications of Redis's COMMAND INFO tell it.
@@ -64,35 +51,32 @@ type Access struct {
 }
 
 // AccessOf tells it of a command; there is none if it is not served here.
-func AccessOf(args [][]byte) Access { return commandOf(args[0]).access(args) }
-
-func (c command) access(args [][]byte) Access {
-	last := len(args) - 1
-	if c.run == nil || last == 0 {
+func AccessOf(args [][]byte) Access {
+	c := commandOf(args[0])
+	if c.run == nil || len(args) == 1 {
 		return Access{}
 	}
-	a := Access{1, 1, 1, c.does&looks != 0, c.does&changes != 0}
-	switch {
-	case c.keys.Last == 2:
-		a.Last = min(2, last)
-	case c.keys.Last < 0 && c.keys.Step == 1:
-		a.Last = last
-	case c.keys.Step == 2:
-		a.Last, a.Step = max(last-1, 1), 2 // a name without a value is not a key
+	return Access{c.Keys.First, c.Keys.LastIn(c.withoutLastValue(args)), c.Keys.Step, c.Does(descriptor.Reads), c.Does(descriptor.Writes)}
+}
+
+// withoutLastValue shortens MSET and MSETNX, so that a final name without a value is not a key.
+func (c command) withoutLastValue(args [][]byte) [][]byte {
+	if c.Keys.Step == 2 && len(args) > 2 {
+		return args[:len(args)-1]
 	}
-	return a
+	return args
 }
 
 // KeysOf are the arguments of a command that are keys.
 func KeysOf(args [][]byte) (keys [][]byte) { return commandOf(args[0]).keysOf(args) }
 
 func (c command) keysOf(args [][]byte) (keys [][]byte) {
-	a := c.access(args)
-	if a.Last == 1 {
-		return append(args[1:2:2], c.sources(args)...)
-	}
-	for i := a.First; 0 < i && i <= a.Last; i += a.Step {
-		keys = append(keys, args[i])
+	for key := range c.KeysIn(c.withoutLastValue(args)) {
+		if keys == nil {
+			keys = args[1:2:2] // a single key needs no allocation
+		} else {
+			keys = append(keys, key)
+		}
 	}
 	return keys
 }
@@ -103,7 +87,7 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 	switch {
 	case c.run == nil:
 		return fault("ERR unknown command '" + string(args[0]) + "'")
-	case !catalog.Fits(c.arity, len(args)):
+	case !catalog.Fits(c.Arity, len(args)):
 		return fault(catalog.WrongArity(strings.ToLower(string(args[0]))))
 	}
 	keys := c.keysOf(args)
@@ -113,13 +97,13 @@ func (k *Keys) Do(args [][]byte, now time.Time) Reply {
 		}
 	}
 	var r Reply
-	if k.now = now; c.does&changes != 0 {
+	if k.now = now; c.Does(descriptor.Writes) {
 		r = k.write(c, args, keys)
 	} else {
 		r = c.run(k, args)
 	}
 	if k.observer != nil {
-		k.observer.Observe(args, keys, c.does&changes != 0, r)
+		k.observer.Observe(args, keys, c.Does(descriptor.Writes), r)
 	}
 	return r
 }
@@ -132,10 +116,10 @@ func (k *Keys) Cost(args [][]byte) int {
 		size += k.byName[string(key)].size(key)
 	}
 	cost := len(args) + size/copied
-	switch does := c.does; {
-	case does&onSources != 0:
+	switch {
+	case c.Keys.Counted:
 		cost += min(size, maxCombined) / perElement
-	case does&matches != 0 && len(args) > 3:
+	case c.Does(descriptor.Matches) && len(args) > 3:
 		cost += min(size*lengthOfAll(args[3:]), maxMatchWork) / matched
 	}
 	return cost
@@ -150,111 +134,111 @@ func OtherGroup(key, group []byte) string {
 
 // commands is only read.
 var commands = descriptor.Bind(newCommand, map[string]handler{
-	"append":      {changes, appendText},
-	"decr":        {takes, add(-1)},
-	"decrby":      {takes, addGiven(-1)},
-	"delex":       {changes, delex},
-	"delifeq":     {changes, delIfEq},
-	"digest":      {looks, digest},
-	"get":         {looks, get},
-	"getdel":      {takes, getDel},
-	"getex":       {takes, getEx},
-	"getrange":    {looks, getRange},
-	"getset":      {takes, getSet},
-	"incr":        {takes, add(1)},
-	"incrby":      {takes, addGiven(1)},
-	"incrbyfloat": {takes, addFloat},
-	"mget":        {looks, mget},
-	"mset":        {changes, mset},
-	"msetnx":      {changes, msetNX},
-	"psetex":      {changes, setWithin(Millis, "psetex")},
-	"set":         {changes, set},
-	"setex":       {changes, setWithin(Seconds, "setex")},
-	"setnx":       {changes, setNX},
-	"strlen":      {asks, strlen},
-	"substr":      {looks, getRange},
+	"append":      appendText,
+	"decr":        add(-1),
+	"decrby":      addGiven(-1),
+	"delex":       delex,
+	"delifeq":     delIfEq,
+	"digest":      digest,
+	"get":         get,
+	"getdel":      getDel,
+	"getex":       getEx,
+	"getrange":    getRange,
+	"getset":      getSet,
+	"incr":        add(1),
+	"incrby":      addGiven(1),
+	"incrbyfloat": addFloat,
+	"mget":        mget,
+	"mset":        mset,
+	"msetnx":      msetNX,
+	"psetex":      setWithin(Millis, "psetex"),
+	"set":         set,
+	"setex":       setWithin(Seconds, "setex"),
+	"setnx":       setNX,
+	"strlen":      strlen,
+	"substr":      getRange,
 
-	"del":         {changes, del},
-	"exists":      {asks, exists},
-	"expire":      {changes, expireBy(Seconds, "expire")},
-	"expireat":    {changes, expireBy(SecondsAt, "expireat")},
-	"expiretime":  {looks, ttlIn(SecondsAt)},
-	"persist":     {changes, persist},
-	"pexpire":     {changes, expireBy(Millis, "pexpire")},
-	"pexpireat":   {changes, expireBy(MillisAt, "pexpireat")},
-	"pexpiretime": {looks, ttlIn(MillisAt)},
-	"pttl":        {looks, ttlIn(Millis)},
-	"rename":      {takes, rename},
-	"renamenx":    {takes, renameNX},
-	"touch":       {asks, exists},
-	"ttl":         {looks, ttlIn(Seconds)},
-	"type":        {asks, typeOf},
-	"unlink":      {changes, del},
+	"del":         del,
+	"exists":      exists,
+	"expire":      expireBy(Seconds, "expire"),
+	"expireat":    expireBy(SecondsAt, "expireat"),
+	"expiretime":  ttlIn(SecondsAt),
+	"persist":     persist,
+	"pexpire":     expireBy(Millis, "pexpire"),
+	"pexpireat":   expireBy(MillisAt, "pexpireat"),
+	"pexpiretime": ttlIn(MillisAt),
+	"pttl":        ttlIn(Millis),
+	"rename":      rename,
+	"renamenx":    renameNX,
+	"touch":       exists,
+	"ttl":         ttlIn(Seconds),
+	"type":        typeOf,
+	"unlink":      del,
 
-	"hdel":         {changes, takeFrom(kindHash)},
-	"hexists":      {asks, has(kindHash)},
-	"hget":         {looks, hget},
-	"hgetall":      {looks, all(kindHash, Map, true, true)},
-	"hincrby":      {takes, hincrBy},
-	"hincrbyfloat": {takes, hincrByFloat},
-	"hkeys":        {looks, all(kindHash, Array, true, false)},
-	"hlen":         {asks, lengthOf(kindHash)},
-	"hmget":        {looks, each(hget)},
-	"hmset":        {changes, hset},
-	"hscan":        {looks | matches, scanMembers(kindHash)},
-	"hset":         {changes, hset},
-	"hsetnx":       {changes, hsetNX},
-	"hstrlen":      {asks, hstrlen},
-	"hvals":        {looks, all(kindHash, Array, false, true)},
+	"hdel":         takeFrom(kindHash),
+	"hexists":      has(kindHash),
+	"hget":         hget,
+	"hgetall":      all(kindHash, Map, true, true),
+	"hincrby":      hincrBy,
+	"hincrbyfloat": hincrByFloat,
+	"hkeys":        all(kindHash, Array, true, false),
+	"hlen":         lengthOf(kindHash),
+	"hmget":        each(hget),
+	"hmset":        hset,
+	"hscan":        scanMembers(kindHash),
+	"hset":         hset,
+	"hsetnx":       hsetNX,
+	"hstrlen":      hstrlen,
+	"hvals":        all(kindHash, Array, false, true),
 
-	"linsert":   {changes, linsert},
-	"lindex":    {looks, on(kindList, Reply{}, lindex)},
-	"llen":      {asks, lengthOf(kindList)},
-	"lmove":     {takes, lmove},
-	"lpop":      {takes, pop(true)},
-	"lpos":      {looks, lpos},
-	"lpush":     {changes, push(true, false)},
-	"lpushx":    {changes, push(true, true)},
-	"lrange":    {looks, lrange},
-	"lrem":      {changes, lrem},
-	"lset":      {changes, on(kindList, fault(noSuchKey), lset)},
-	"ltrim":     {changes, ltrim},
-	"rpop":      {takes, pop(false)},
-	"rpoplpush": {takes, rpoplpush},
-	"rpush":     {changes, push(false, false)},
-	"rpushx":    {changes, push(false, true)},
+	"linsert":   linsert,
+	"lindex":    on(kindList, Reply{}, lindex),
+	"llen":      lengthOf(kindList),
+	"lmove":     lmove,
+	"lpop":      pop(true),
+	"lpos":      lpos,
+	"lpush":     push(true, false),
+	"lpushx":    push(true, true),
+	"lrange":    lrange,
+	"lrem":      lrem,
+	"lset":      on(kindList, fault(noSuchKey), lset),
+	"ltrim":     ltrim,
+	"rpop":      pop(false),
+	"rpoplpush": rpoplpush,
+	"rpush":     push(false, false),
+	"rpushx":    push(false, true),
 
-	"sadd":        {changes, sadd},
-	"scard":       {asks, lengthOf(kindSet)},
-	"sismember":   {asks, has(kindSet)},
-	"smembers":    {looks, all(kindSet, Set, true, false)},
-	"smismember":  {looks, each(has(kindSet))},
-	"smove":       {takes, smove},
-	"spop":        {takes, spop},
-	"srandmember": {looks, srandmember},
-	"srem":        {changes, takeFrom(kindSet)},
-	"sscan":       {looks | matches, scanMembers(kindSet)},
+	"sadd":        sadd,
+	"scard":       lengthOf(kindSet),
+	"sismember":   has(kindSet),
+	"smembers":    all(kindSet, Set, true, false),
+	"smismember":  each(has(kindSet)),
+	"smove":       smove,
+	"spop":        spop,
+	"srandmember": srandmember,
+	"srem":        takeFrom(kindSet),
+	"sscan":       scanMembers(kindSet),
 
-	"zadd":             {changes, zadd},
-	"zcard":            {asks, lengthOf(kindSorted)},
-	"zcount":           {looks, zcount},
-	"zincrby":          {takes, zincrBy},
-	"zinterstore":      {changes | onSources, zcombine(true)},
-	"zmscore":          {looks, each(zscore)},
-	"zpopmax":          {takes, zpop(true)},
-	"zpopmin":          {takes, zpop(false)},
-	"zrange":           {looks, zrange},
-	"zrangebyscore":    {looks, zrangeAs(slice{byScore: true})},
-	"zrank":            {looks, zrank(false)},
-	"zrem":             {changes, takeFrom(kindSorted)},
-	"zremrangebyrank":  {changes, zremRange(slice{})},
-	"zremrangebyscore": {changes, zremRange(slice{byScore: true})},
-	"zrevrange":        {looks, zrangeAs(slice{reverse: true})},
-	"zrevrangebyscore": {looks, zrangeAs(slice{byScore: true, reverse: true})},
-	"zrevrank":         {looks, zrank(true)},
-	"zscan":            {looks | matches, scanMembers(kindSorted)},
-	"zscore":           {looks, zscore},
-	"zunionstore":      {changes | onSources, zcombine(false)},
+	"zadd":             zadd,
+	"zcard":            lengthOf(kindSorted),
+	"zcount":           zcount,
+	"zincrby":          zincrBy,
+	"zinterstore":      zcombine(true),
+	"zmscore":          each(zscore),
+	"zpopmax":          zpop(true),
+	"zpopmin":          zpop(false),
+	"zrange":           zrange,
+	"zrangebyscore":    zrangeAs(slice{byScore: true}),
+	"zrank":            zrank(false),
+	"zrem":             takeFrom(kindSorted),
+	"zremrangebyrank":  zremRange(slice{}),
+	"zremrangebyscore": zremRange(slice{byScore: true}),
+	"zrevrange":        zrangeAs(slice{reverse: true}),
+	"zrevrangebyscore": zrangeAs(slice{byScore: true, reverse: true}),
+	"zrevrank":         zrank(true),
+	"zscan":            scanMembers(kindSorted),
+	"zscore":           zscore,
+	"zunionstore":      zcombine(false),
 })
 
-func newCommand(d *descriptor.Descriptor, h handler) command { return command{d.Arity, d.Keys, h} }
+func newCommand(d *descriptor.Descriptor, h handler) command { return command{d, h} }

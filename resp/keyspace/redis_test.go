@@ -111,7 +111,7 @@ func (r *chooser) key() string { return r.pick("{g}a", "{g}b", "g", "x{g}") }
 func (r *chooser) command(names []string) []string {
 	name := names[r.IntN(len(names))]
 	c := commands[name]
-	n := c.arity
+	n := c.Arity
 	if n < 0 {
 		n = -n + r.pick2(0, 0, 0, 1, 1, 2, 3, 4)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/descriptor"
 )
 
 func decoded(t *testing.T, value []byte) *Keys {
@@ -26,7 +28,7 @@ func isOOM(r *Reply) bool { return bytes.HasPrefix(r.Text, []byte("OOM ")) }
 // with exactly that much room, and with one byte less.
 func TestCommandIsRefusedOnlyIfItsGrowthExceedsTheLimit(t *testing.T) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(commands)), func(name string) bool {
-		return commands[name].does&changes == 0 || name == "spop"
+		return !commands[name].Does(descriptor.Writes) || name == "spop"
 	})
 	r, now, refused := &chooser{rand.New(rand.NewPCG(1, 2))}, time.Unix(1, 0), map[string]bool{}
 	var value []byte

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/proxy/data"
 )
 
@@ -75,7 +76,7 @@ func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string
 	t.state.Lock()
 	defer t.state.Unlock()
 	for _, name := range names {
-		if !t.fetched[item{db, name, prefix}] && !isReserved(name) {
+		if !t.fetched[item{db, name, prefix}] && !reserved.Is(name) {
 			rest = append(rest, name)
 		}
 	}

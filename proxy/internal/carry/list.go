@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters"
@@ -14,9 +15,6 @@ import (
 // filter selects keys.
 type filter func(key string) bool
 
-// isReserved reports whether a key belongs to the proxies. It stays even if a pattern matches it.
-func isReserved(key string) bool { return strings.HasPrefix(key, "redlock-proxy:") }
-
 // routed selects the lock keys of any of these routings.
 func routed(routings []data.Routing) filter {
 	var matchers []func([]byte) bool
@@ -24,7 +22,7 @@ func routed(routings []data.Routing) filter {
 		matchers = append(matchers, r.Matcher())
 	}
 	return func(key string) bool {
-		return !isReserved(key) && slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
+		return !reserved.Is(key) && slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
 	}
 }
 

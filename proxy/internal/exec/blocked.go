@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/redlock/pubsub"
 )
 
@@ -22,7 +23,7 @@ type popQueue struct{ key, keyType string }
 func (p *popper) queue(key []byte) popQueue { return popQueue{waitingKey(p.db, key), p.keyType()} }
 
 // pushedTopic carries the names of keys that received elements.
-var pushedTopic = pubsub.Topic{Name: ReservedPrefix + "pushed", Shard: true}
+var pushedTopic = pubsub.Topic{Name: reserved.Prefix + "pushed", Shard: true}
 
 func waitingKey(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
 

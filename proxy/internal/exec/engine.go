@@ -22,9 +22,6 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// ReservedPrefix begins the keys and channels that proxies use for themselves.
-const ReservedPrefix = "redlock-proxy:"
-
 // Quorum is the part of [redlock.Quorum] that jobs use.
 type Quorum interface {
 	Start(op *redlock.Op, deadline time.Duration)

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
@@ -31,21 +31,17 @@ func (c *Conn) isHolders(args [][]byte) bool {
 	if len(args) < 2 {
 		return true
 	}
-	var buf [len("zremrangebyscore")]byte
-	switch string(resp.Fold(buf[:], args[0])) {
-	case "del", "unlink", "delex", "delifeq", "getdel", "getex", "hdel", "srem", "zrem", "lrem", "zremrangebyscore",
-		"expire", "pexpire", "expireat", "pexpireat", "persist":
+	d := descriptor.For(args)
+	switch {
+	case !d.Does(descriptor.Writes):
 		return true
-	case "set", "setex", "psetex", "getset":
-		rest := args[2:]
-		return !hasWord(rest, "nx") && (hasWord(rest, "xx") || hasWord(rest, "ifeq") || c.holds(args))
-	case "redlock":
-		return !hasWord(args[1:2], "lock")
-	case "eval", "evalsha":
+	case d.Does(descriptor.Script):
 		return c.isHoldersScript(args)
+	case d.Does(descriptor.Stores):
+		rest := args[2:]
+		return d.Keys.Last == 1 && !d.Does(descriptor.IfAbsent) && !hasWord(rest, "nx") && (hasWord(rest, "xx") || hasWord(rest, "ifeq") || c.holds(args))
 	}
-	_, writes := keyspace.Serves(args[0])
-	return !writes
+	return d.Does(descriptor.Deletes | descriptor.Removes | descriptor.Trims | descriptor.Expires | descriptor.Persists | descriptor.Compares)
 }
 
 func hasWord(args [][]byte, word string) bool {

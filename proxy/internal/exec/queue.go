@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/redlock/queue"
 )
@@ -32,7 +33,7 @@ type Queue struct {
 	inbox serialQueue
 }
 
-var queueTopic = pubsub.Topic{Name: ReservedPrefix + "turns", Shard: true}
+var queueTopic = pubsub.Topic{Name: reserved.Prefix + "turns", Shard: true}
 
 // NewQueue returns an empty queue.
 func NewQueue(bus *pubsub.Bus) *Queue {

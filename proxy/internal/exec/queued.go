@@ -2,9 +2,9 @@ package exec
 
 import (
 	"math/bits"
-	"strconv"
 	"sync"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/grants"
 )
 
@@ -31,13 +31,10 @@ type queuedTokens struct {
 
 // keyAndTokens returns the first key of a command, and the arguments that may be its token.
 func keyAndTokens(args [][]byte) (key []byte, tokens [][]byte) {
-	first, keys := 1, 1
-	switch name := args[:1]; {
-	case hasWord(name, "redlock"):
-		first = 2
-	case len(args) > 2 && (hasWord(name, "evalsha") || hasWord(name, "eval")):
-		first = 3
-		keys, _ = strconv.Atoi(string(args[2]))
+	spec := descriptor.For(args).Keys
+	first, keys := spec.First, 1
+	if first == 0 {
+		first, keys = descriptor.FirstCounted, len(spec.CountedIn(args))
 	}
 	if keys < 1 || keys > len(args)-first {
 		return nil, nil

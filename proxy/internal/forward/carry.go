@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
@@ -24,7 +25,7 @@ var errReceipt = fault.Invalid("ERR keys that begin with '" + receipt.Prefix + "
 // fetch brings the routed command's keys to the target, and routes it there.
 func (c *Conn) fetch(args [][]byte) {
 	c.side = homeOf(c.term)
-	if isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !is(args, "eval") && !is(args, "eval_ro") {
+	if isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !does(args, descriptor.ScriptText) {
 		c.err = errNoScript // only its text tells which keys it uses
 		return
 	}
@@ -49,7 +50,7 @@ func (c *Conn) fetch(args [][]byte) {
 // leavesDatabase reports whether a command may use another database than the connection's.
 func (c *Conn) leavesDatabase(args [][]byte) bool {
 	return c.queueing() && c.txDB != nil || c.script != nil && c.script.Selects() ||
-		is(args, "move") || is(args, "copy") || is(args, "fcall") || is(args, "fcall_ro")
+		does(args, descriptor.OtherDatabase|descriptor.Function)
 }
 
 // reach returns the lock keys that a command may use, and the prefixes of those whose names a
@@ -74,7 +75,7 @@ func (c *Conn) reach(args [][]byte) (keys, prefixes []string) {
 		if !c.script.Reach(args[3:3+n], args[3+n:], add) {
 			prefixes = []string{""}
 		}
-	} else if is(args, "fcall") || is(args, "fcall_ro") {
+	} else if does(args, descriptor.Function) {
 		prefixes = []string{""}
 	}
 	return keys, prefixes

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/scriptkeys"
@@ -73,7 +74,7 @@ func (c *Conn) refineScript(args [][]byte) {
 
 // scriptOf returns the script that a command calls, or nil.
 func (c *Conn) scriptOf(args [][]byte) *script {
-	if is(args, "eval") || is(args, "eval_ro") {
+	if does(args, descriptor.ScriptText) {
 		return c.cfg.learnScript(args[1], &c.cfg.scripts.evaluated)
 	}
 	if s := c.lastScript; s != nil && !s.onlyMarked && s.sha == string(args[1]) {
@@ -204,7 +205,8 @@ func (c *Conn) namesOf(args, keys [][]byte) (locks []string, known bool) {
 	return c.cfg.Redis.LocksOf(append([][]byte{[]byte("exists")}, whole...)), len(whole) > 0
 }
 
-func isScriptCall(args [][]byte) bool {
-	return len(args) > 2 && len(args[0]) > 3 && args[0][1]|0x20 == 'v' &&
-		(is(args, "evalsha") || is(args, "eval") || is(args, "evalsha_ro") || is(args, "eval_ro"))
+func isScriptCall(args [][]byte) bool { return len(args) > 2 && does(args, descriptor.Script) }
+
+func does(args [][]byte, effects descriptor.Effect) bool {
+	return descriptor.Named(args[0]).Does(effects)
 }

@@ -1,6 +1,9 @@
 package forward
 
-import "redlock-proxy/proxy/data"
+import (
+	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/proxy/data"
+)
 
 // EVAL leaves its script in the cache of one side. The other side gets it when a client first
 // needs it there, because Redis never evicts a script that SCRIPT LOAD has given it.
@@ -11,7 +14,7 @@ const bothSides uint32 = 1<<data.Locks | 1<<data.Data
 func (c *Conn) noteScriptCall(args [][]byte) {
 	s, side := c.script, uint32(1)<<c.side
 	cached := s.cachedOn.Load()&side != 0
-	if !cached && (is(args, "eval") || is(args, "eval_ro")) {
+	if !cached && does(args, descriptor.ScriptText) {
 		s.cachedOn.Or(side)
 		cached = true
 	}

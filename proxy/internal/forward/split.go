@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
@@ -14,9 +15,7 @@ import (
 // A command that treats its keys independently may name both sides. It runs as two commands
 // in consecutive slots. The first slot's reply is withheld and merged into the second's.
 
-func isSplittable(args [][]byte) bool {
-	return is(args, "del") || is(args, "unlink") || is(args, "exists") || is(args, "touch") || is(args, "mget")
-}
+func isSplittable(args [][]byte) bool { return does(args, descriptor.PerKey) }
 
 func (c *Conn) serveSplit(slot *pipeline.Slot, cmd redcon.Command) {
 	locks, others := cmd.Args[:1:1], cmd.Args[:1:1]

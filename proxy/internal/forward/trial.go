@@ -70,7 +70,7 @@ func (c *Conn) routeByKeys(counts *data.Trial, args [][]byte, queued bool) [][]b
 	case c.err != nil && !queued && isSplittable(args):
 		c.side, c.err = data.Locks, nil
 	case !isScriptCall(args):
-	case is(args, "eval"), is(args, "eval_ro"):
+	case does(args, descriptor.ScriptText):
 		c.refineScript(args)
 	default:
 		if s := c.cfg.scripts.bySHA(args[1]); s == nil {

@@ -8,7 +8,6 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -56,16 +55,15 @@ func (t *tracer) Observe(args, keys [][]byte, writes bool, r keyspace.Reply) {
 	if r.Kind == keyspace.Error {
 		return
 	}
-	var buf [descriptor.MaxName]byte
-	name := resp.Fold(buf[:], args[0])
+	d := descriptor.Named(args[0])
 	for _, key := range keys {
 		switch k := t.traceOf(key); {
 		case k == nil:
 			return
 		case writes:
-			t.wrote(k, name, args, &r)
+			t.wrote(k, d, args, &r)
 		default:
-			t.read(k, name, args, &r)
+			t.read(k, d, args, &r)
 		}
 	}
 }
@@ -75,18 +73,21 @@ func isPositive(r *keyspace.Reply) bool {
 	return r.Kind != keyspace.Null && (r.Kind != keyspace.Int || r.Int > 0)
 }
 
-func (t *tracer) read(k *trace, name []byte, args [][]byte, r *keyspace.Reply) {
+// hasOwners reports whether locks keep their owners in the command's type of collection.
+func hasOwners(d *descriptor.Descriptor) bool { return d.In("hash") || d.In("sortedset") }
+
+func (t *tracer) read(k *trace, d *descriptor.Descriptor, args [][]byte, r *keyspace.Reply) {
 	isCount := r.Kind == keyspace.Bulk && isNumber(r.Text)
-	switch string(name) {
-	case "exists":
+	switch {
+	case d.Name == "exists":
 		k.checked = true
-	case "get":
+	case d.Name == "get":
 		k.owner = t.asOwner(r.Text)
 		k.checked = k.checked || !isCount && k.owner == nil
-	case "hget", "hexists", "zscore":
+	case d.Does(descriptor.Finds) && hasOwners(d):
 		switch owner := t.asOwner(args[2]); {
 		case owner == nil:
-			k.checked = k.checked || string(name) == "hget" && !isCount
+			k.checked = k.checked || d.Does(descriptor.Fetches) && !isCount
 		case !isPositive(r):
 			k.missing = owner
 		default:
@@ -97,29 +98,29 @@ func (t *tracer) read(k *trace, name []byte, args [][]byte, r *keyspace.Reply) {
 	}
 }
 
-func (t *tracer) wrote(k *trace, name []byte, args [][]byte, r *keyspace.Reply) {
+func (t *tracer) wrote(k *trace, d *descriptor.Descriptor, args [][]byte, r *keyspace.Reply) {
 	done := isPositive(r)
-	switch string(name) {
-	case "set", "setnx", "setex", "psetex", "mset", "msetnx", "getset":
-		done = done || string(name) == "getset"
+	switch {
+	case d.Does(descriptor.Stores):
+		done = done || d.Does(descriptor.Reads) // the reply is the old value
 		k.stored, k.checked = k.stored || done, k.checked || !done
-	case "expire", "pexpire", "expireat", "pexpireat":
+	case d.Does(descriptor.Expires):
 		k.expires = k.expires || done
-	case "del", "unlink", "getdel":
+	case d.Does(descriptor.Deletes) && !d.Does(descriptor.Compares):
 		k.deleted, k.existed, done = true, done, true
-	case "delex", "delifeq":
+	case d.Does(descriptor.Deletes):
 		t.comparedAndDeleted(k, args, done)
-	case "hset", "hincrby":
+	case d.Name == "hset", d.Name == "hincrby":
 		t.counted(k, args, r)
 		done = true
-	case "zadd":
+	case d.Name == "zadd":
 		t.scored(k, args)
 		done = true
-	case "hdel", "zrem":
+	case d.Does(descriptor.Removes) && hasOwners(d):
 		if owner := t.asOwner(args[2]); done && owner != nil {
 			k.removed = owner
 		}
-	case "zremrangebyscore":
+	case d.Name == "zremrangebyscore":
 		done = false
 	}
 	k.written = k.written || done

@@ -3,6 +3,8 @@ package lockuse
 import (
 	"bytes"
 	"slices"
+
+	"redlock-proxy/internal/descriptor"
 )
 
 // effect is what a command does to a key, as far as it matters for locks.
@@ -22,32 +24,36 @@ const (
 	fetches // the client gets the value
 )
 
-// effectOf takes the name in lower case.
-func effectOf(name string, args [][]byte) effect {
-	switch name {
-	case "get":
+// effectOf ignores what is read or removed from a list, which is a queue. It also ignores GETSET
+// and GETDEL, which locks and data use alike.
+func effectOf(d *descriptor.Descriptor, args [][]byte) effect {
+	switch {
+	case d.Name == "get":
 		return reads | readsOwner | readsToken
-	case "hexists", "zscore":
-		return reads | readsOwner
-	case "mget", "getrange", "exists", "type", "ttl", "pttl", "hget", "hmget", "hgetall", "hlen", "zcard", "zcount", "zrange", "zrank", "scard", "sismember":
-		return reads
-	case "set":
+	case d.Name == "set":
 		return effectOfSet(args[min(3, len(args)):])
-	case "setnx", "msetnx":
-		return creates
-	case "hsetnx":
+	case d.Does(descriptor.Updates) && d.Does(descriptor.IfAbsent):
 		return createsField
-	case "setex", "psetex":
-		return writes | expires
-	case "mset", "append", "incr", "incrby", "incrbyfloat", "decr", "decrby", "hset", "hmset", "hincrby", "hincrbyfloat",
-		"zadd", "zincrby", "sadd", "lpush", "rpush", "xadd":
+	case d.Does(descriptor.IfAbsent):
+		return creates
+	case d.Does(descriptor.Updates):
 		return writes
-	case "expire", "pexpire", "expireat", "pexpireat":
-		return expires
-	case "del", "unlink", "hdel", "zrem", "srem":
-		return deletes
-	case "delex", "delifeq":
-		return deletes | compares
+	case d.Route != descriptor.Keys, d.Does(descriptor.Script), d.In("list"):
+		return 0
+	case d.Does(descriptor.Finds) && !d.Does(descriptor.Fetches) && !d.In("set"):
+		return reads | readsOwner
+	case !d.Does(descriptor.Writes):
+		return reads
+	case d.Does(descriptor.Reads):
+		return 0
+	}
+	return writes.when(d.Does(descriptor.Stores)) | expires.when(d.Does(descriptor.Expires)) |
+		deletes.when(d.Does(descriptor.Deletes|descriptor.Removes)) | compares.when(d.Does(descriptor.Compares))
+}
+
+func (e effect) when(holds bool) effect {
+	if holds {
+		return e
 	}
 	return 0
 }

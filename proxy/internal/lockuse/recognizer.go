@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/proxy/internal/keyshape"
 	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/membership"
@@ -59,9 +60,6 @@ func (k *key) noteFields(command string, args [][]byte) {
 // isPartial reports whether only a part of the name is known, from a script's text.
 func (k *key) isPartial() bool { return bytes.Contains(k.name, []byte(scriptkeys.Unknown)) }
 
-// isInternal reports whether a proxy keeps the key for itself. Its name sounds like a lock's.
-func isInternal(name string) bool { return strings.HasPrefix(name, "redlock-proxy:") }
-
 // unit is a command, a script call or a transaction.
 type unit struct {
 	db          int
@@ -72,7 +70,7 @@ type unit struct {
 }
 
 func (u *unit) use(name string, e effect) {
-	if isInternal(name) {
+	if reserved.Is(name) {
 		return
 	}
 	if u.used[name] == nil {
@@ -91,7 +89,7 @@ func NewRecognizer(keysOf scriptkeys.KeysOf, matcher Matcher) *Recognizer {
 
 // Stored adds a key that exists on the server.
 func (r *Recognizer) Stored(name string, withoutTTL bool) {
-	if isInternal(name) {
+	if reserved.Is(name) {
 		return
 	}
 	if k := r.key(name); withoutTTL {
@@ -114,12 +112,11 @@ func (r *Recognizer) Line(line []byte) bool {
 	if !ok {
 		return false
 	}
-	name := strings.ToLower(string(e.args[0]))
 	if e.client != "lua" {
 		r.Flush()
-		r.clientCommand(name, e)
+		r.clientCommand(strings.ToLower(string(e.args[0])), e)
 	} else if r.current != nil {
-		r.apply(r.current, name, e.args, effectOf(name, e.args)|scripted)
+		r.apply(r.current, e.args, effectOf(descriptor.Named(e.args[0]), e.args)|scripted)
 	}
 	return true
 }
@@ -152,14 +149,16 @@ func (r *Recognizer) clientCommand(name string, e entry) {
 		delete(r.watched, e.client)
 	case "watch":
 		r.watch(u, e)
-	case "eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro":
-		r.callScript(u, name, e.args)
 	case "script":
 		if len(e.args) == 3 && bytes.EqualFold(e.args[1], []byte("load")) {
 			r.learn(e.args[2])
 		}
 	default:
-		r.keyCommand(u, name, e)
+		if d := descriptor.Named(e.args[0]); d.Does(descriptor.Script | descriptor.Function) {
+			r.callScript(u, d, e.args)
+		} else {
+			r.keyCommand(u, d, e)
+		}
 	}
 }
 
@@ -174,33 +173,34 @@ func (r *Recognizer) watch(u *unit, e entry) {
 }
 
 // keyCommand adds a command outside a script. Its read decides nothing, unless the key is watched.
-func (r *Recognizer) keyCommand(u *unit, name string, e entry) {
-	u.splittable = !u.transaction && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, name)
-	does := effectOf(name, e.args)
-	if watched := r.watched[e.client]; name == "get" && len(e.args) == 2 && watched[string(e.args[1])] != 0 {
+func (r *Recognizer) keyCommand(u *unit, d *descriptor.Descriptor, e entry) {
+	u.splittable = !u.transaction && d.Does(descriptor.PerKey)
+	does := effectOf(d, e.args)
+	if watched := r.watched[e.client]; d.Name == "get" && len(e.args) == 2 && watched[string(e.args[1])] != 0 {
 		watched[string(e.args[1])] |= does
 	}
-	if slices.Contains([]string{"get", "mget", "hgetall", "hmget", "hvals", "smembers", "lrange", "zrange"}, name) {
+	if d.Does(descriptor.Fetches) && !d.Does(descriptor.Finds) { // one field may be a lock
 		does = fetches
 	}
-	r.apply(u, name, e.args, does&^(reads|readsOwner))
+	r.apply(u, e.args, does&^(reads|readsOwner))
 }
 
-func (r *Recognizer) apply(u *unit, name string, args [][]byte, e effect) {
+func (r *Recognizer) apply(u *unit, args [][]byte, e effect) {
+	d := descriptor.Named(args[0])
 	keys, _ := r.keysOf(args)
 	for _, key := range keys {
-		if isInternal(string(key)) {
+		if reserved.Is(key) {
 			continue
 		}
-		r.key(string(key)).noteFields(name, args)
-		if u.use(string(key), e); descriptor.RouteOf(args[0]) == descriptor.Unknown {
-			r.key(string(key)).unserved = "the masters do not support " + strings.ToUpper(name)
+		r.key(string(key)).noteFields(d.Name, args)
+		if u.use(string(key), e); d.Route == descriptor.Unknown {
+			r.key(string(key)).unserved = "the masters do not support " + strings.ToUpper(string(args[0]))
 		}
 	}
 }
 
 // callScript adds the keys by which the proxy routes a script, whichever branch runs.
-func (r *Recognizer) callScript(u *unit, name string, args [][]byte) {
+func (r *Recognizer) callScript(u *unit, d *descriptor.Descriptor, args [][]byte) {
 	if len(args) < 3 {
 		return
 	}
@@ -210,11 +210,11 @@ func (r *Recognizer) callScript(u *unit, name string, args [][]byte) {
 	}
 	declared, argv := args[3:3+n], args[3+n:]
 	script := r.scripts[strings.ToLower(string(args[1]))]
-	switch name {
-	case "eval", "eval_ro":
+	switch {
+	case d.Does(descriptor.ScriptText):
 		script = r.learn(args[1])
-	case "fcall", "fcall_ro":
-		r.apply(u, name, args, 0)
+	case d.Does(descriptor.Function):
+		r.apply(u, args, 0)
 	}
 	if script != nil && script.EachKey(nil, declared, argv, func(key []byte) { u.use(string(key), 0) }) {
 		return

@@ -1,8 +1,7 @@
 package lockuse
 
 import (
-	"strings"
-
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/internal/scriptkeys"
 )
 
@@ -18,24 +17,15 @@ const (
 	Follows      // releases or extends a lock, or does the same to data
 )
 
-// StepOf judges a command other than a script. name is in lower case, and watched says that the
-// command is in a transaction that watches its key.
-func StepOf(name []byte, args [][]byte, watched bool) Step {
-	switch string(name) {
-	case "set":
-		switch e := effectOfSet(args[min(3, len(args)):]); {
-		case e == creates|expires:
-			return Locks
-		case e == creates, watched && e&expires != 0:
-			return Claims
-		}
-	case "setex", "psetex":
-		if watched {
-			return Claims
-		}
-	case "setnx", "hsetnx":
+// StepOf judges a command other than a script. watched says that the command is in a transaction
+// that watches its key. Of the collections, only a hash holds locks without a script.
+func StepOf(d *descriptor.Descriptor, args [][]byte, watched bool) Step {
+	switch e := effectOf(d, args); {
+	case e == creates|expires:
+		return Locks
+	case e&(creates|createsField) != 0, watched && e == writes|expires:
 		return Claims
-	case "del", "unlink", "hdel", "delex", "delifeq", "expire", "pexpire", "expireat", "pexpireat":
+	case e == expires, e&deletes != 0 && (d.Does(descriptor.Deletes) || d.In("hash")):
 		return Follows
 	}
 	return NoStep
@@ -45,7 +35,7 @@ func StepOf(name []byte, args [][]byte, watched bool) Step {
 func StepOfScript(text []byte, keysOf scriptkeys.KeysOf) Step {
 	var all effect
 	for _, literal := range scriptkeys.Analyze(text, keysOf).Literals {
-		all |= effectOf(strings.ToLower(literal), nil) | effectOfSet([][]byte{[]byte(literal)})&^writes
+		all |= effectOf(descriptor.Named([]byte(literal)), nil) | effectOfSet([][]byte{[]byte(literal)})&^writes
 	}
 	switch {
 	case all&readsOwner != 0 && (all&deletes != 0 || all&(expires|writes) == expires), all&(deletes|writes|creates) == deletes:

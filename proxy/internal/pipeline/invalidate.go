@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
 )
 
 // The proxy does not learn when a key expires or changes through another proxy, so it
@@ -32,13 +32,9 @@ type tracked struct {
 
 // Track records how to invalidate the reply to a command. Reader only.
 func (s *Slot) Track(args [][]byte) {
-	t := &s.tracked
-	t.script = bytes.EqualFold(args[0], []byte("evalsha")) || bytes.EqualFold(args[0], []byte("eval"))
-	if !t.script {
-		return
-	}
-	if first := commands.AccessOf(args).First; first != 0 {
-		t.key = args[first]
+	t, d := &s.tracked, descriptor.Named(args[0])
+	if t.script = d.Does(descriptor.Script) && d.Does(descriptor.Writes); t.script {
+		t.key, _ = descriptor.FirstKey(args)
 	}
 }
 

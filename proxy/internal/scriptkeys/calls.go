@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
+
+	"redlock-proxy/internal/descriptor"
 )
 
 // arguments evaluates the arguments of a call. If the last may expand to several values,
@@ -107,12 +109,9 @@ func (a *analyzer) command(args []value) {
 		}
 		words[i], templates[word] = []byte(word), t
 	}
-	switch strings.ToLower(string(words[0])) {
-	case "keys", "scan", "randomkey", "dbsize":
-		a.lists = true
-	case "select", "move", "copy":
-		a.selects = true
-	}
+	d := descriptor.Named(words[0])
+	a.lists = a.lists || d.Does(descriptor.Lists)
+	a.selects = a.selects || d.Does(descriptor.OtherDatabase)
 	keys, fixed := a.keysOf(words)
 	a.complete = a.complete && fixed
 	for _, key := range keys {

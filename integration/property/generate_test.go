@@ -110,7 +110,7 @@ func (g generator) commands(t *rapid.T) []command {
 	forms := pick(t, g.main, g.main, g.main, g.main, g.main[:1], g.generic, g.generic, g.others)
 	all := drawForm(t, pick(t, forms...))
 	if len(all) == 1 && !standsAlone(all[0].name()) && !isOneOf(all[0].name(), "SPOP SRANDMEMBER HSCAN SSCAN ZSCAN") && rarely(t, 12) {
-		all[0] = corrupt(t, all[0])
+		all[0] = withOneReply(corrupt(t, all[0]))
 	}
 	return all
 }

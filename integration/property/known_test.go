@@ -11,6 +11,7 @@ var knownDifferences = []string{
 	"A write that changes nothing",        // see watches
 	"Blocking and database-wide commands", // see standsAlone
 	"Unsupported options",                 // see unsupportedOptions
+	"A malformed digest",                  // see withOneReply
 }
 
 func TestManualListsTheKnownDifferences(t *testing.T) {

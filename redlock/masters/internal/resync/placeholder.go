@@ -5,7 +5,6 @@ import (
 	"context"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"slices"
 	"strings"
 	"sync"
 )
@@ -84,13 +83,16 @@ type nameList struct {
 }
 
 func (l *nameList) hasAll(names []string) bool {
+	missing := make(map[string]bool, len(names))
+	for _, name := range names {
+		missing[name] = true
+	}
 	l.mu.Lock()
-	sorted := slices.Sorted(slices.Values(l.names))
-	l.mu.Unlock()
-	return !slices.ContainsFunc(names, func(name string) bool {
-		_, found := slices.BinarySearch(sorted, name)
-		return !found
-	})
+	defer l.mu.Unlock()
+	for _, name := range l.names {
+		delete(missing, name)
+	}
+	return len(missing) == 0
 }
 
 func (l *nameList) add(name string) {

@@ -109,8 +109,8 @@ func (a Admission) newer(b Admission) Admission {
 			return a
 		}
 		return b
-	case a.isLife() != b.isLife():
-		if b.isLife() {
+	case a.Admits() != b.Admits():
+		if b.Admits() {
 			return a
 		}
 		return b
@@ -131,13 +131,10 @@ const claims = "restoring "
 
 func claimFor(id Identity) string { return claims + id.String() }
 
-// isLife reports whether the admission is of a master that votes.
-func (a Admission) isLife() bool {
+// Admits reports whether the admission lets an incarnation vote.
+func (a Admission) Admits() bool {
 	return a.Identity != "" && a.Identity != leaving && !a.isClaim()
 }
-
-// Admits reports whether the admission lets an incarnation vote.
-func (a Admission) Admits() bool { return a.isLife() }
 
 // Leaves reports whether the master is about to leave the quorum.
 func (a Admission) Leaves() bool { return a.Identity == leaving }
@@ -150,7 +147,7 @@ func (a Admission) isClaim() bool { return strings.HasPrefix(a.Identity, claims)
 // to learn it from the others.
 func (r *Record) Deposes(known []Admission, place int) bool {
 	was, is := known[place], r.Admitted[place]
-	return was.isLife() && is.Identity != was.Identity && was.newer(is) == is
+	return was.Admits() && is.Identity != was.Identity && was.newer(is) == is
 }
 
 // merge takes over what b has newer. Of a record from before the last change

@@ -185,7 +185,7 @@ func (m *evaluation) judge(i int) {
 	case own && v.SetBack && v.LastSeen >= a.Serial:
 		m.admit(i, "keeps its vote: its clock stepped backward, which expires no locks")
 	case own:
-	case a.isLife() && v.Comparing:
+	case a.Admits() && v.Comparing:
 		m.statuses[i].Reason, m.statuses[i].ReasonKind = ReasonClocks, abstain.Clock
 	default:
 		m.claim(i, m.gap(i))
@@ -222,7 +222,7 @@ func (m *evaluation) survived(i int) bool {
 	case a.Identity == claimFor(v.ID):
 		return m.gap(i) == hasRestarted
 	}
-	return a.isLife() && a.Identity != v.ID.String() && !m.behind(i)
+	return a.Admits() && a.Identity != v.ID.String() && !m.behind(i)
 }
 
 // refillable reports whether enough others vote to give master i their locks.
@@ -257,11 +257,11 @@ func (m *evaluation) gap(i int) string {
 		return "it restarted without its data"
 	case v.Stepped != "":
 		return v.Stepped
-	case m.merged.Admitted[i].isLife() && !v.Durable:
+	case m.merged.Admitted[i].Admits() && !v.Durable:
 		return "it restarted and does not persist every write (appendonly yes, appendfsync always, no-appendfsync-on-rewrite no), or was a replica"
-	case m.merged.Admitted[i].isLife() && m.behind(i):
+	case m.merged.Admitted[i].Admits() && m.behind(i):
 		return "it restarted from outdated data"
-	case m.merged.Admitted[i].isLife():
+	case m.merged.Admitted[i].Admits():
 		return hasRestarted
 	}
 	return "its vote was revoked after a restart, a clock step or a membership change"
@@ -283,7 +283,7 @@ func (m *evaluation) deposed(i int) bool {
 	r := m.found[m.masters[i]]
 	wasAdmitted := r != nil && r.ID == m.merged.ID && r.Own().Identity == v.ID.String()
 	if !a.isClaim() {
-		return a.isLife() && wasAdmitted && a.Serial > r.Own().Serial
+		return a.Admits() && wasAdmitted && a.Serial > r.Own().Serial
 	}
 	patience := takeoverAfter
 	if wasAdmitted || v.Claimed == claimFor(v.ID) { // this server was displaced while it was running

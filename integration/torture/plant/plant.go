@@ -34,7 +34,7 @@ var Bugs = []Bug{{
 	Name: "a master that restarted empty votes at once",
 	File: "redlock/membership/rules.go",
 	Old:  `case m.survived(i) && !m.refillable(i):`,
-	New:  `case a.isLife() && !own && !stepped:`,
+	New:  `case a.Admits() && !own && !stepped:`,
 }, {
 	Name: "no answer counts as not there",
 	File: "redlock/count.go",

@@ -21,6 +21,18 @@ var passwords = map[string]string{"reader": "ro"}
 
 // sayings are what each user says, a line each; a word in {braces} is a script.
 var sayings = []struct{ user, lines string }{
+	{"mover", `
+		RPUSH from:list a b c d
+		LMOVE from:list to:list LEFT LEFT
+		BRPOPLPUSH from:list to:list 1
+		LMOVE to:list from:list LEFT LEFT
+		RENAME from:list to:list
+		RENAME to:list from:list
+		SMOVE from:set to:set a
+		SMOVE from:set other a
+		ZUNIONSTORE to:zset 1 from:zset
+		ZUNIONSTORE from:zset 1 to:zset
+		DEL to:list`},
 	{"app", `
 		ACL WHOAMI
 		SET app:1 t NX PX 60000
@@ -160,7 +172,7 @@ var sayings = []struct{ user, lines string }{
 
 // TestUsersAreToldWhatRedisTellsThem loads the same file into a Redis.
 func TestUsersAreToldWhatRedisTellsThem(t *testing.T) {
-	p, file := startUsersProxy(t, tenants)
+	p, file := startUsersProxy(t, tenants+"user mover on >mover ~from:* %W~to:* +@all\n")
 	redis := startRedis(t, "--aclfile", file)
 	for _, s := range sayings {
 		ours, theirs := login(t, p.Addr, s.user), login(t, redis.Addr(), s.user)

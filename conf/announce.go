@@ -62,7 +62,11 @@ func (c *Config) block(version, plain, secure, status string) string {
 			line("", "except: %s", strings.Join(c.DataKeys, ", "))
 		}
 	}
-	line("quorum", "%d of %d, operation timeout %v", c.quorum(), c.size(), c.OpTimeout)
+	if len(c.Masters) > 0 { // the masters' records, not --masters, say who is a member
+		line("quorum", "a majority of the members, operation timeout %v", c.OpTimeout)
+	} else {
+		line("quorum", "%d of %d, operation timeout %v", c.quorum(), c.size(), c.OpTimeout)
+	}
 	switch {
 	case status == "":
 		line("status", "%s redlock status; for a page in the browser: --metrics-addr host:port", c.redisCLI(plain, secure))

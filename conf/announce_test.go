@@ -36,7 +36,7 @@ func TestAnnounceMasters(t *testing.T) {
 	want := `redlock-proxy v1
   listening 0.0.0.0:6379, with a password
   masters   a:6379, b:6379 (TLS), c:7
-  quorum    2 of 3, operation timeout 1s
+  quorum    a majority of the members, operation timeout 1s
   status    http://127.0.0.1:9000/ in a browser, /metrics, /healthz, /readyz
   try       redis-cli -p 6379 --user alice --askpass set my-lock token NX PX 30000
 `

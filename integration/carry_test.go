@@ -184,9 +184,7 @@ func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
 
 	s.killCoordinator("MASTERS")
 	old = s.start(program)
-	eventually(t, soon, func() error {
-		return errorUnless(strings.Contains(s.a.Log(), "stopped carrying"), "the old proxy is not noticed")
-	})
+	awaitFinding(t, s.a, wantedFinding{"carry_stopped", "unsafe", "stopped carrying", "Upgrade or stop"})
 	refused("release 0.4.0", "GET", "lock:idle:999")
 	refused("release 0.4.0", "REDLOCK", "MOVE", "MASTERS")
 	old.Kill()

@@ -55,6 +55,7 @@ func TestAdmittedSessionsStayAndHoldBackARestart(t *testing.T) {
 		awaitTextInReply(t, addr, "Another program has written to the masters (keys: 3)", "REDLOCK", "STATUS")
 		awaitTextInReply(t, addr, `has written (keys: 1, such as "session" on `+m[0].Addr(), "REDLOCK", "STATUS")
 	}
+	awaitFinding(t, p, wantedFinding{"foreign_keys", "warning", "Another program has written", "belongs in --data"})
 	expect(t, app, ":1", "DEL", "session")
 	awaitTextInReply(t, p.Addr, "OK to stop one master", "REDLOCK", "STATUS")
 	expect(t, dial(t, m[2].Addr()), ":1", "EXISTS", "library", "monitor:beat")

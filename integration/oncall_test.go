@@ -79,7 +79,7 @@ func TestMastersWithoutMemoryAreNotWell(t *testing.T) {
 	}
 	const words = "OOM command not allowed when used memory > 'maxmemory'"
 	sentence := fmt.Sprintf("No new locks available: %s and %s reject new locks (%s). Held locks can be extended and released.", m[0].Addr(), m[1].Addr(), words)
-	says(t, p, "level=ERROR", sentence, "raise maxmemory")
+	awaitFinding(t, p, wantedFinding{"quorum", "no_new_locks", sentence, "raise maxmemory"})
 	code, ready, err := p.Get("/readyz")
 	if err != nil || code != 200 {
 		t.Errorf("/readyz: %d, %v, want 200", code, err)

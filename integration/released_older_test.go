@@ -1,8 +1,6 @@
 package integration
 
 import (
-	"fmt"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -96,12 +94,7 @@ func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
 	mover.Kill()
 	p := startReady(t, binary, m, flags...) // knows the phase only from the records
 	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
-	eventually(t, soon, func() error {
-		if status := do(t, p.Addr, "REDLOCK", "STATUS"); !strings.Contains(status, "release 0.1.0") {
-			return fmt.Errorf("status does not report the old proxy: %s", status)
-		}
-		return nil
-	})
+	awaitFinding(t, p, wantedFinding{"phase_removed", "unsafe", "release 0.1.0", "Stop that proxy"})
 	p.Signal(syscall.SIGSTOP)
 	waitRecords(t, m, `{"quorum":`) // no master has the phase now
 	old.Kill()

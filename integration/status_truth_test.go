@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -29,13 +30,19 @@ func TestRefusedCommandsReachListLogMetricAndHeadline(t *testing.T) {
 	t.Parallel()
 	p := startWithPatterns(t, startMasters(t, 3), startRedis(t), "*:lock")
 	c := dial(t, p.Addr)
-	status := driveUntilStatus(t, p, func() {
+	fail := func() {
 		on(t, c, "MSET", "a:lock", "secret", "a", "secret")
 		on(t, c, "EVAL", "redis.call('GET',KEYS[1]) return redis.call('GET',KEYS[2])", "2", "b:lock", "b")
 		for _, step := range [][]string{{"MULTI"}, {"SET", "c", "1"}, {"SET", "c:lock", "secret"}, {"EXEC"}} {
 			on(t, c, step...)
 		}
-	}, "% of commands", "they use lock keys together with other keys", "correct --lock-keys")
+	}
+	status := driveUntilStatus(t, p, fail, "% of commands", "they use lock keys together with other keys", "correct --lock-keys")
+	want := wantedFinding{"failing_commands", "warning", "% of commands", "correct --lock-keys"}
+	eventually(t, soon, func() error {
+		fail() // the finding ends soon after the last failure
+		return errors.Join(want.shownBy(t, p), errorUnless(strings.Contains(p.Log(), "finding="+want.name), "the log lacks it"))
+	})
 	failures := do(t, p.Addr, "REDLOCK", "FAILURES")
 	for _, key := range []string{"a:lock", "b:lock", "c:lock"} {
 		if !strings.Contains(failures, key) || strings.Contains(failures, "secret") {

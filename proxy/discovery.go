@@ -86,7 +86,7 @@ func (s *Server) ownHost(plaintext bool) string {
 }
 
 func (s *Server) serves() (service discovery.Service) {
-	if s.cfg.Locks.Health().Ready {
+	if s.journal.Headline().Ready {
 		service |= discovery.Locks
 	}
 	if s.data != nil {

@@ -31,6 +31,7 @@ import (
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
@@ -68,7 +69,7 @@ type Server struct {
 
 	lingering sync.WaitGroup // connections that are being closed
 
-	idleOnce, defaultTTLOnce sync.Once
+	idleOnce, defaultTTLOnce, healthLogOnce sync.Once
 
 	monitors     monitors
 	acceptErrors acceptErrors
@@ -113,9 +114,12 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	scripts := commands.NewScripts() // one cache for all connections
 	var behind status.Data
+	var migration status.Migration
 	var version func() string
 	if cfg.Locks != nil {
 		s.moves = moving.New(cfg.Locks, s.data)
+		migration = s.moves
+		extension.StopHealthLog(cfg.Locks)
 	}
 	carrier := s.newCarrier()
 	if s.data != nil {
@@ -123,7 +127,7 @@ func newServer(cfg Config, open func(db int) (exec.Quorum, error)) *Server {
 		s.hub.data.OnGap(s.dropDataSubscribers)
 	}
 	s.journal = status.New(status.Config{
-		Data: behind, Hazards: s.hazards(),
+		Data: behind, Migration: migration, Hazards: s.hazards(),
 		Version: s.cfg.Version, Name: s.cfg.name(), Locks: s.cfg.Locks, Queue: waiters, Clients: &s.clients, Commands: admin.Names(), Certificates: s.cfg.certificates(),
 		Logger: s.cfg.Logger, LogLocks: s.cfg.LogLocks, LogLockPatterns: s.cfg.LogLockPatterns, MetricsKeys: s.cfg.MetricsKeys,
 		EmbeddedMasters: s.cfg.EmbeddedMasters, Notices: s.cfg.Notices,
@@ -195,6 +199,7 @@ func (s *Server) serve(ln net.Listener, node *cluster.Node) error {
 	if s.isClosing() {
 		return guarded.Close()
 	}
+	s.healthLogOnce.Do(s.startHealthLog)
 	accept := func(conn redcon.Conn) bool { return s.accept(conn, node) }
 	server := redcon.NewServer(ln.Addr().String(), s.handle, accept, s.closed)
 	server.AcceptError = func(err error) {
@@ -205,6 +210,13 @@ func (s *Server) serve(ln net.Listener, node *cluster.Node) error {
 		return fmt.Errorf("serving clients on %s: %w", ln.Addr(), err)
 	}
 	return nil
+}
+
+// startHealthLog replaces the masters' own log, which lacks the server's findings.
+func (s *Server) startHealthLog() {
+	if s.cfg.Locks != nil {
+		go health.LogVerdict(s.ctx, s.cfg.Logger, s.cfg.Locks.Now, s.journal.Verdict)
+	}
 }
 
 // lastListener tells redcon of the end of a shutdown only: when it cannot accept any

@@ -191,6 +191,6 @@ func TestChartMonitoring(t *testing.T) {
 	if got, want := strings.Count(rules, "redlock/prod/shop"), strings.Count(readFile(t, "../observe/alerts.yml"), "- alert:"); got != want {
 		t.Errorf("%d alerts are scoped to the release, want %d", got, want)
 	}
-	checkContains(t, rules, "{{ $labels.instance }}")
+	checkContains(t, rules, "{{ $labels.instance }}", `"absent(up{job=\"redlock/prod/shop\"})"`)
 	runIn(t, ".", "promtool", "check", "rules", writeFile(t, t.TempDir(), "rules.yml", rules))
 }

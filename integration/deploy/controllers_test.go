@@ -38,6 +38,7 @@ func TestControllers(t *testing.T) {
 		"upgrade":        func(r *installation) { r.upgrades(released, "new") },
 		"chart-first":    func(r *installation) { r.upgrades(released, "old", "new") },
 		"lost-majority":  (*installation).losesMajority,
+		"rejects-writes": (*installation).replacesMasterThatRejectsWrites,
 		"no-member":      (*installation).drainsBesideNonMember,
 		"no-proxy":       (*installation).waitsForProxy,
 	} {
@@ -89,6 +90,25 @@ func (r *installation) losesMajority() {
 	if took := time.Since(began); took < ttl {
 		r.t.Errorf("the last master was evicted after %v, during the delayed restart", took)
 	}
+	r.awaitReady(3)
+	r.awaitOKToStop()
+}
+
+func (r *installation) replacesMasterThatRejectsWrites() {
+	r.deploy("helm", "new")
+	defer r.useLocks()()
+	secret, err := r.secret("redlock")
+	must(r.t, err)
+	master, err := harness.Dial(r.address("redlock-redis-0"))
+	must(r.t, err)
+	defer func() { _ = master.Close() }()
+	for _, command := range [][]string{{"AUTH", string(secret["masters"])}, {"CONFIG", "SET", "min-replicas-to-write", "1"}} {
+		if reply, err := master.Do(command...); reply != "+OK" {
+			r.t.Fatalf("%s: got %s, %v", command[0], reply, err)
+		}
+	}
+	r.awaitReady(2)
+	r.evict("redlock-redis-0", 15*time.Second)
 	r.awaitReady(3)
 	r.awaitOKToStop()
 }

@@ -2,7 +2,9 @@ package deploy
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,4 +104,34 @@ func TestProbeFollowsTheProxies(t *testing.T) {
 	must(t, masters[0].Restart())
 	awaitProbe(t, masters[0], "^ready") // it was removed, and has kept its keys
 	awaitProbe(t, masters[3], "^ready")
+}
+
+func TestMasterThatRejectsWritesIsUnready(t *testing.T) {
+	t.Parallel()
+	masters, addresses := startMasters(t, 3)
+	startProxy(t, addresses)
+	run := func(command ...string) string {
+		reply, err := harness.Do(addresses[0], command...)
+		must(t, err)
+		return reply
+	}
+	for _, m := range masters {
+		awaitProbe(t, m, "^ready")
+	}
+	dir := regexp.MustCompile(`/[^"]+`).FindString(run("CONFIG", "GET", "dir"))
+	must(t, os.Mkdir(filepath.Join(dir, "dump.rdb"), 0o700))
+	run("BGSAVE") // fails, which matters once snapshots are enabled
+	for code, setting := range map[string][3]string{
+		"MISCONF":    {"save", "3600 1", ""},
+		"NOREPLICAS": {"min-replicas-to-write", "1", "0"},
+		"OOM":        {"maxmemory", "1", "0"},
+	} {
+		run("CONFIG", "SET", setting[0], setting[1])
+		awaitProbe(t, masters[0], "^UNREADY "+code)
+		if ready, reply := probed(t, masters[1], false); !ready {
+			t.Errorf("%s: a healthy master is unready: %s", code, reply)
+		}
+		run("CONFIG", "SET", setting[0], setting[2])
+		awaitProbe(t, masters[0], "^ready")
+	}
 }

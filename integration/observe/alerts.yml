@@ -12,6 +12,17 @@ groups:
           summary: "{{ $labels.instance }} cannot be scraped. Check the process and --metrics-addr."
           runbook: "docs/monitoring.md#alerts RedlockProxyDown"
 
+      - alert: RedlockProxiesAbsent
+        expr: |
+          (group by (job) (last_over_time(redlock_proxy_build_info[1d])) unless on (job) up)
+            or (absent_over_time(redlock_proxy_build_info[1d]) and absent(up{job=~".*redlock.*"}))
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus discovers no redlock-proxy. Check the deployment and the scrape configuration."
+          runbook: "docs/monitoring.md#alerts RedlockProxiesAbsent"
+
       - alert: RedlockEmbeddedMasters
         expr: redlock_proxy_embedded_masters > 0
         for: 1m
@@ -176,6 +187,15 @@ groups:
           summary: "{{ $labels.instance }} cannot use its data backend. Run REDLOCK STATUS for the cause."
           runbook: "docs/monitoring.md#alerts RedlockDataBackendDown"
 
+      - alert: RedlockMigrationUnfinished
+        expr: group by (job, instance) (redlock_proxy_migration_phase{phase=~"to_data|data|to_masters"})
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: locks have depended on the data backend for an hour. Finish the migration with REDLOCK MOVE MASTERS."
+          runbook: "docs/monitoring.md#alerts RedlockMigrationUnfinished"
+
       - alert: RedlockLockKeysDiffer
         expr: redlock_proxy_lock_keys_differ == 1
         labels:
@@ -199,6 +219,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them; run redlock-proxy advise to protect them."
           runbook: "docs/monitoring.md#alerts RedlockUnprotectedLocks"
+
+      - alert: RedlockNeedsAction
+        expr: |
+          group by (job, instance, name) (redlock_proxy_finding{
+            name=~"database|non_members|permissions|eviction|foreign_keys|disputed_keys|phase_removed|carry_stopped|failing_commands"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: an action is needed for the finding {{ $labels.name }}. Run REDLOCK STATUS."
+          runbook: "docs/monitoring.md#alerts RedlockNeedsAction"
 
       - alert: RedlockCertificateExpiresSoon
         expr: redlock_proxy_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -23,6 +23,82 @@ tests:
             exp_annotations:
               summary: 'a cannot be scraped. Check the process and --metrics-addr.'
               runbook: 'docs/monitoring.md#alerts RedlockProxyDown'
+  - name: 'RedlockProxiesAbsent: one of two jobs loses its targets'
+    interval: 1m
+    input_series:
+      - series: 'up{job="shop"}'
+        values: '1x5 stale'
+      - series: 'redlock_proxy_build_info{job="shop"}'
+        values: '1x5 stale'
+      - series: 'up{job="redlock",instance="a"}'
+        values: '1x20'
+      - series: 'redlock_proxy_build_info{job="redlock",instance="a"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: RedlockProxiesAbsent
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: RedlockProxiesAbsent
+        exp_alerts:
+          - exp_labels: {job: shop, severity: critical}
+            exp_annotations:
+              summary: 'Prometheus discovers no redlock-proxy. Check the deployment and the scrape configuration.'
+              runbook: 'docs/monitoring.md#alerts RedlockProxiesAbsent'
+  - name: 'RedlockProxiesAbsent: no proxy was ever discovered'
+    interval: 1m
+    input_series:
+      - series: 'up{job="other"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RedlockProxiesAbsent
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: RedlockProxiesAbsent
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: 'Prometheus discovers no redlock-proxy. Check the deployment and the scrape configuration.'
+              runbook: 'docs/monitoring.md#alerts RedlockProxiesAbsent'
+  - name: 'RedlockMigrationUnfinished: a change of phase does not restart the hour'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_migration_phase{job="redlock",instance="a",phase="masters"}'
+        values: '1x9 stale'
+      - series: 'redlock_proxy_migration_phase{job="redlock",instance="a",phase="data"}'
+        values: '_x10 1x29 stale'
+      - series: 'redlock_proxy_migration_phase{job="redlock",instance="a",phase="to_masters"}'
+        values: '_x40 1x40'
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: RedlockMigrationUnfinished
+        exp_alerts: []
+      - eval_time: 75m
+        alertname: RedlockMigrationUnfinished
+        exp_alerts:
+          - exp_labels: {job: redlock, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a: locks have depended on the data backend for an hour. Finish the migration with REDLOCK MOVE MASTERS.'
+              runbook: 'docs/monitoring.md#alerts RedlockMigrationUnfinished'
+  - name: 'RedlockNeedsAction: three masters are listed, and one is a member'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="quorum",severity="ok"}'
+        values: '1x20'
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="non_members",severity="warning"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RedlockNeedsAction
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RedlockNeedsAction
+        exp_alerts:
+          - exp_labels: {job: redlock, instance: a, name: non_members, severity: warning}
+            exp_annotations:
+              summary: 'a: an action is needed for the finding non_members. Run REDLOCK STATUS.'
+              runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
   - name: 'RedlockEmbeddedMasters: a restart with an empty REDLOCK_MASTERS'
     interval: 1m
     input_series:
@@ -739,6 +815,15 @@ tests:
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockLocksOverrun
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockProxiesAbsent
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockMigrationUnfinished
+        exp_alerts: []
+      - eval_time: 55m
+        alertname: RedlockNeedsAction
         exp_alerts: []
       - eval_time: 55m
         alertname: RedlockMasterSlow

@@ -58,9 +58,7 @@ func (r *Redis) rejection() error {
 
 // reject closes all connections to the backend and prevents new ones. It returns err.
 func (m *monitor) reject(err error) error {
-	if old := m.rejected.Swap(&err); old == nil {
-		m.cfg.Logger.Error("data backend is rejected", "address", m.Address(), "reason", err)
-	}
+	m.rejected.Store(&err)
 	m.acceptAt = time.Time{}
 	m.conns.retireBefore(time.Now())
 	return err

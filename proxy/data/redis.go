@@ -188,16 +188,8 @@ func (r *Redis) dialed(err error) {
 // setProblem records why the server is unusable although it responds.
 func (r *Redis) setProblem(problem string) {
 	r.mu.Lock()
-	old := r.problem
+	defer r.mu.Unlock()
 	r.problem = problem
-	r.mu.Unlock()
-	switch problem {
-	case old:
-	case "":
-		r.cfg.Logger.Info("data backend is usable again", "address", r.Address())
-	default:
-		r.cfg.Logger.Warn("data backend is not usable", "address", r.Address(), "reason", problem)
-	}
 }
 
 // isReplica reports whether the monitor is waiting for the address to lead to a primary.
@@ -219,13 +211,6 @@ func (r *Redis) tried(err error) {
 		r.since = time.Now()
 	}
 	r.mu.Unlock()
-	switch {
-	case !news:
-	case err != nil:
-		r.cfg.Logger.Warn("data backend is unreachable; commands on non-lock keys will fail", "address", r.Address(), "reason", why)
-	default:
-		r.cfg.Logger.Info("data backend is reachable again", "address", r.Address())
-	}
 }
 
 // unreachable has the code by which clients know that they may try again.

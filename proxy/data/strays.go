@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/internal/keyshape"
@@ -31,6 +32,7 @@ type strays struct {
 
 	mu      sync.Mutex
 	count   int
+	last    time.Time // of the latest use
 	shapes  map[string]bool
 	scripts map[uint64]lockuse.Step // by the hash of the text or digest
 }
@@ -144,6 +146,7 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 func (s *strays) note(shape string) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.last = time.Now()
 	if s.count++; s.shapes[shape] || len(s.shapes) == mostShapes {
 		return false
 	}

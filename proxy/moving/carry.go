@@ -21,7 +21,8 @@ const replyAfter = 10 * time.Second
 // coordinator runs this proxy's carrying migration in the background.
 type coordinator struct {
 	*carry.Carrier
-	ctx context.Context
+	stopped atomic.Bool // by an old proxy; see [Moves.watchOldProxy]
+	ctx     context.Context
 
 	mu  sync.Mutex
 	job *job // the latest, until its result is reported

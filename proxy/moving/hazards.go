@@ -65,27 +65,13 @@ func (m *Moves) Hazards() (patterns, backend Hazard) {
 	return patterns, backend
 }
 
-// Watch looks for hazards, and logs them, until ctx ends.
+// Watch looks for hazards until ctx ends.
 func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { m.watchPeers(ctx, log) })
 	tasks.Go(func() { m.watchBackend(ctx, log) })
-	tasks.Go(func() { m.watchOldProxy(ctx, log) })
-	var last [2]Hazard
-	for ; ctx.Err() == nil; dial.Pause(ctx, lease) {
-		patterns, backend := m.Hazards()
-		for i, h := range [...]Hazard{patterns, backend} {
-			switch {
-			case h.Action == last[i].Action:
-			case h.Action != "":
-				log.Error(h.Problem, "what_to_do", h.Action)
-			default:
-				log.Info("no longer the case", "problem", last[i].Problem)
-			}
-			last[i] = h
-		}
-	}
+	m.watchOldProxy(ctx)
 }
 
 func (m *Moves) watchPeers(ctx context.Context, log *slog.Logger) {

@@ -294,18 +294,5 @@ func (m *Moves) names(place membership.Phase) string {
 // State implements [status.Data].
 func (m *Moves) State() (line string, up bool) {
 	line, up = m.Redis.State()
-	t := m.Present()
-	switch {
-	case t == nil || t.Place() == membership.OnMasters:
-		if !up {
-			line += " Locks are not affected."
-		}
-	case t.Place() == membership.OnData:
-		line += " It also stores the locks until you run REDLOCK MOVE MASTERS."
-	case t.Place() == membership.ToMasters:
-		line += " Locks are migrating to the masters; REDLOCK MOVE MASTERS shows what remains."
-	case t.Place() == membership.ToData:
-		line += " Locks are migrating to the data backend; REDLOCK MOVE DATA shows what remains."
-	}
-	return line + m.coordinator.progress(t), up
+	return line + m.coordinator.progress(m.Present()), up
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -115,19 +114,14 @@ func (p *peers) known() []data.Routing {
 }
 
 // watchOldProxy notices when a proxy that has stopped a carry is gone.
-func (m *Moves) watchOldProxy(ctx context.Context, log *slog.Logger) {
-	for stopped := false; ctx.Err() == nil && m.coordinator != nil; dial.Pause(ctx, lease/4) {
-		before := stopped
-		if stopped = false; !m.coordinator.OldProxy.Load() {
-			continue
-		}
-		if t := m.Present(); t != nil && carry.In(t.Phase) {
+func (m *Moves) watchOldProxy(ctx context.Context) {
+	for c := m.coordinator; ctx.Err() == nil && c != nil; dial.Pause(ctx, lease/4) {
+		t := m.recent()
+		suspected := c.OldProxy.Load() && t != nil && carry.In(t.Phase)
+		if suspected {
 			_, _, _ = m.peers.Load().ask() // without an answer, the proxy still counts
-			stopped = m.coordinator.OldProxy.Load()
 		}
-		if stopped && !before {
-			log.Error("stopped carrying keys; a lock can have two holders", "error", carry.ErrOldProxy)
-		}
+		c.stopped.Store(suspected && c.OldProxy.Load())
 	}
 }
 

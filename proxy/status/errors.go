@@ -6,13 +6,14 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/finding"
 )
 
 // causeTexts has the metric label of each cause, and what the headline says about it.
 var causeTexts = [fault.Counted]struct{ label, problem, action string }{
 	fault.Client:      {label: "client"},
 	fault.NoQuorum:    {"no_quorum", "the masters did not decide in time", "Run REDLOCK FAILURES to see which masters; check their latency and load, or raise --op-timeout."},
-	fault.Backend:     {"data_backend", "the data backend is not usable", "Restore the data backend."},
+	fault.Backend:     {"data_backend", "the data backend is not usable", finding.RestoreBackend},
 	fault.MixedKeys:   {"mixed_keys", "they use lock keys together with other keys", "Run REDLOCK FAILURES for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
 	fault.Migration:   {"migration", "locks are migrating", "Complete the migration with REDLOCK MOVE, and give every proxy the same --data."},
 	fault.Limit:       {"limit", "they exceed a limit", "Run REDLOCK FAILURES for the clients and the limit."},
@@ -70,9 +71,9 @@ func (j *Journal) noteFailure(why fault.Cause, f *failure) {
 	if why == fault.Client {
 		return
 	}
-	lasting := j.failing.add(why, f.at, j.received.Load())
+	j.failing.add(why, f.at, j.received.Load())
 	// The masters' and the backend's state, and unsupported commands, have log lines of their own.
-	if !lasting && why != fault.MixedKeys && why != fault.Limit && why != fault.Migration {
+	if why != fault.MixedKeys && why != fault.Limit && why != fault.Migration {
 		return
 	}
 	if more, due := j.notices.due(causeTexts[why].label, "", f.at, noticePause); due {

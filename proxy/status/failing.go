@@ -30,8 +30,8 @@ type failingSecond struct {
 	byCause  [fault.Counted]uint64
 }
 
-// add notes a failure, given the number of commands so far. It reports whether commands keep failing.
-func (f *failing) add(why fault.Cause, now time.Time, received uint64) bool {
+// add notes a failure, given the number of commands so far.
+func (f *failing) add(why fault.Cause, now time.Time, received uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n := len(f.seconds); n == 0 || now.Sub(f.seconds[n-1].begun) >= time.Second {
@@ -39,8 +39,6 @@ func (f *failing) add(why fault.Cause, now time.Time, received uint64) bool {
 		f.seconds = append(f.seconds, failingSecond{begun: now, received: received})
 	}
 	f.seconds[len(f.seconds)-1].byCause[why]++
-	_, total := f.sum()
-	return len(f.seconds) >= failingSeconds && total >= failingCount
 }
 
 // forget drops the seconds before the window, or all if the failures have ended.

@@ -122,15 +122,14 @@ func (c counter) Load() uint64 {
 // default op timeout, in seconds.
 var durationBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 
-// newMetrics returns the metrics of one proxy. The state of the locks is read
-// whenever the metrics are.
+// newMetrics returns the metrics of one proxy.
 func newMetrics(c *Config) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
 	m.countCommands(c.Commands)
 	m.countClients()
 	build := m.gauge("build_info", "Always 1; the labels identify the build.", prometheus.Labels{"version": c.Version, "goversion": runtime.Version()})
 	build.Set(1)
-	m.registry.MustRegister(present{c},
+	m.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock/health"
@@ -131,16 +132,14 @@ func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 // Green is not shown over commands that fail.
 func TestThePageTellsThatCommandsFail(t *testing.T) {
 	s := statusServer(locktest.New(health.Master{Name: "a:1", State: "votes", Votes: true}))
-	h := s.page.history
-	if v := s.page.look(); v.Title() != "✓ redlock-proxy" || v.Failing != "" {
-		t.Errorf("all is well: %s, %q", v.Title(), v.Failing)
+	if v := s.page.look(); v.Title() != "✓ redlock-proxy" || len(v.Findings) != 1 || v.Findings[0].Action != "Nothing to do." {
+		t.Errorf("all is well: %s, %q", v.Title(), v.Findings)
 	}
-	for _, r := range []result{resultApplied, resultApplied, resultApplied, resultNoQuorum} {
-		h.metrics.operation(commands.KindAcquire, r, time.Millisecond)
+	for i := range 20 {
+		s.journal.failing.add(fault.NoQuorum, time.Now().Add(time.Duration(i-19)*2*time.Second), 0)
 	}
-	h.take(h.read(), h.at.Add(time.Second))
-	if v := s.page.look(); v.Title() != "⚠ redlock-proxy" || v.Failing != "25 % of lock commands failed in the last 10 seconds." {
-		t.Errorf("a quarter fails: %s, %q", v.Title(), v.Failing)
+	if v := s.page.look(); v.Title() != "⚠ redlock-proxy" || len(v.Findings) != 2 || !strings.Contains(v.Findings[1].Problem, "have failed") {
+		t.Errorf("commands keep failing: %s, %q", v.Title(), v.Findings)
 	}
 }
 

@@ -15,9 +15,9 @@ type view struct {
 	QuorumName   string
 	QuorumSize   string
 	Health       health.Summary
-	Stop         []string
+	Findings     []findingView // the first says whether locks work
+	Stop         string
 	Outlook      string
-	Failing      string // how many commands fail though locks can be had; empty: next to none
 	Data         string // about the Redis for what is no lock; empty: there is none
 	Facts        []fact
 	Masters      []masterView
@@ -39,12 +39,14 @@ const pageRecent = 10
 // look takes everything in.
 func (p *statusPage) look() view {
 	now, j, samples := time.Now(), p.journal, p.history.recent()
-	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: j.Headline(), Outlook: j.outlook(), Plots: plots(samples, p.limit)}
-	page.Proxy, page.Stop = j.cfg.Name, j.stopLines()
+	verdict := j.Verdict()
+	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: verdict.Summary(), Outlook: j.outlook(verdict), Plots: plots(samples, p.limit)}
+	page.Proxy, page.Stop = j.cfg.Name, j.stopLine(verdict)
+	page.showFindings(verdict)
 	page.Several = len(j.cfg.Locks.Databases()) > 1
-	page.Data = strings.TrimSpace(strings.Join(j.dataLines(), " "))
+	page.Data = strings.Join(j.dataLines(verdict), " ")
 	page.showCommands(samples)
-	page.showMasters(j.cfg.Locks, samples)
+	page.showMasters(j.cfg.Locks, verdict, samples)
 	page.showLocks(j, p.locks.get(p.ctx), now)
 	page.Facts = append(page.Facts, fact{fmt.Sprint(j.cfg.Clients.Count()), "clients"})
 	page.showFailures(&j.failures, now)
@@ -65,9 +67,6 @@ func (p *view) showCommands(samples []sample) {
 		{percent(share), "failed"},
 		{milliseconds(sum.p99), "p99 latency"},
 	}
-	if share > .01 && p.Health.Tone != health.NoLocks {
-		p.Failing = fmt.Sprintf("%s of lock commands failed in the last %d seconds.", percent(share), pageRecent)
-	}
 }
 
 func percent(share float64) string {
@@ -86,9 +85,28 @@ func (p view) Title() string {
 }
 
 // Tone is the class of the sentence.
-func (p view) Tone() string {
-	if p.Failing != "" {
-		return "act"
+func (p view) Tone() string { return toneClass(p.Health.Tone) }
+
+func toneClass(t health.Tone) string {
+	return [...]string{health.Works: "works", health.Heals: "heals", health.Act: "act", health.NoLocks: "fault"}[t]
+}
+
+// findingView is a finding on the status page.
+type findingView struct{ Tone, Problem, Action string }
+
+// showFindings puts each action beside the first problem that needs it.
+func (p *view) showFindings(v health.Verdict) {
+	shown := map[string]bool{}
+	for i := range v {
+		f := findingView{toneClass(v[i].Severity.Tone()), v[i].Problem, strings.TrimSpace(v[i].Detail + " " + v[i].Action)}
+		if shown[f.Action] {
+			f.Action = ""
+		}
+		if f.Problem != "" {
+			p.Findings, shown[f.Action] = append(p.Findings, f), true
+		}
 	}
-	return [...]string{health.Works: "works", health.Heals: "heals", health.Act: "act", health.NoLocks: "fault"}[p.Health.Tone]
+	if len(p.Findings) == 1 {
+		p.Findings[0].Action = p.Health.Step // it may be "Nothing to do."
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status/locktest"
 )
 
@@ -96,7 +97,7 @@ func TestTheOtherRedisIsToldOf(t *testing.T) {
 // TestTheReadmeHasEveryMetric, with its labels, and no other.
 func TestTheReadmeHasEveryMetric(t *testing.T) {
 	j := New(Config{Locks: locktest.InAllStates(), Certificates: []Certificate{testCertificates{}}, Data: testData{}, Queue: inLine{}, Commands: []string{"ping"}, MetricsKeys: []string{"job:*"},
-		Hazards: func() (patterns, backend Notice) { return }})
+		Migration: moving.New(locktest.Three(), nil), Hazards: func() (patterns, backend Notice) { return }})
 	families, err := j.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

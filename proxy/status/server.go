@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"redlock-proxy/internal/finding"
 )
 
 // Server serves what operators and their tools look at: the status page,
@@ -134,15 +136,16 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		plain(w, http.StatusServiceUnavailable, "shutting down")
 		return
 	}
-	health, status := s.journal.Headline(), http.StatusOK
+	verdict := s.journal.Verdict()
+	health, status := verdict.Summary(), http.StatusOK
 	if !health.Ready && (!r.URL.Query().Has("any") || !s.journal.dataIsUp()) {
 		status = http.StatusServiceUnavailable
 	}
 	body := health.Tone.String()
 	if s.admits(r) {
 		body = OneLine(health.Sentence) + "\n" + OneLine(health.Step)
-		if lines := s.journal.dataLines(); lines != nil {
-			body += "\n" + lines[1]
+		if s.journal.cfg.Data != nil && !verdict.Has(finding.DataBackend) {
+			body += "\n" + s.journal.dataLines(verdict)[0]
 		}
 	}
 	plain(w, status, body)

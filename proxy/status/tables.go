@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/redlock/health"
@@ -82,10 +83,14 @@ func (j *Journal) ContendedTable(n int) []string {
 // MastersTable is how locks are, what to do, how each master is, and which clients do
 // not belong here.
 func (j *Journal) MastersTable() []string {
-	health, reports := j.Headline(), j.cfg.Locks.Report()
+	verdict, reports := j.Verdict(), j.cfg.Locks.Report()
+	health := verdict.Summary()
 	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWRITES\tWHY", func(row func(cells ...any)) {
 		for _, r := range reports {
 			state, latency, writes, why := r.State, "-", "-", r.Reason
+			if sharedReason(&r, reports, verdict) {
+				why = "see above"
+			}
 			if !r.Votes && r.For >= time.Second {
 				state += " for " + r.For.Round(time.Second).String()
 			}
@@ -102,25 +107,29 @@ func (j *Journal) MastersTable() []string {
 		}
 	})...)
 	lines = append(lines, memoryLines(reports)...)
-	if stop := j.stopLines(); stop != nil {
-		lines = append(append(lines, ""), stop...)
+	if stop := j.stopLine(verdict); stop != "" {
+		lines = append(lines, "", stop)
 	}
 	_, upgrade := upgradeState(j.cfg.Locks)
 	lines = append(lines, upgrade...)
-	lines = append(append(lines, j.dataLines()...), j.misuseLine()...)
-	if outlook := j.outlook(); outlook != "" {
+	if data := j.dataLines(verdict); data != nil {
+		lines = append(append(lines, ""), data...)
+	}
+	lines = append(lines, j.misuseLine()...)
+	if outlook := j.outlook(verdict); outlook != "" {
 		lines = append(lines, "", outlook)
 	}
 	return append(lines, j.lockEventsLines()...)
 }
 
 // dataLines are about what is no lock.
-func (j *Journal) dataLines() (lines []string) {
+func (j *Journal) dataLines(v health.Verdict) (lines []string) {
 	if j.cfg.Data == nil {
 		return nil
 	}
-	state, _ := j.cfg.Data.State()
-	lines = []string{"", state}
+	if state, _ := j.cfg.Data.State(); !v.Has(finding.DataBackend) {
+		lines = []string{OneLine(state)}
+	}
 	if _, strays := j.cfg.Data.Strays(); strays != "" {
 		lines = append(lines, OneLine(strays))
 	}

@@ -1,11 +1,11 @@
-// Package health says how locks are, in words for people: whether they can be had,
-// what is the matter with which master, and what to do about it.
+// Package health tells operators whether locks work, what is wrong, and what to do.
 //
-//	h := health.Of(masters, 3, 2)
-//	h.Sentence // Locks work, but no other master may fail: c is down (nothing listens there).
-//	h.Step     // c: start the server, or correct --masters. Restart no other master meanwhile.
+// Each component reports a [Finding]; [Judge] returns that of the quorum. All findings form one
+// [Verdict], from which the status, INFO, readiness, the metrics and the log derive.
 //
-// It is said in the same words wherever somebody looks, and [Log] writes each change of
-// it to the log. Why a master does not vote is a [membership.Cause]; each has its remedy
-// here.
+//	h := health.NewVerdict(health.Judge(masters, 3, 2)).Summary()
+//	h.Sentence // Locks work, but no other master may fail: c is down (connection refused).
+//	h.Step     // c: start the server, or correct --masters. Do not restart any other master.
+//
+// The reason why a master does not vote is a [membership.Cause]. Each has its remedy here.
 package health

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 )
@@ -43,20 +44,28 @@ func (t Tone) String() string {
 // Of judges the masters of a quorum of this size, of which an operation
 // needs so many.
 func Of(masters []Master, size, need int) Summary {
+	return NewVerdict(Judge(masters, size, need)).Summary()
+}
+
+// Judge returns the finding of a quorum with size members, of which an operation needs need.
+func Judge(masters []Master, size, need int) Finding {
 	a := assembly{size: size, need: need}
 	for i := range masters {
 		a.take(&masters[i])
 	}
-	h := Summary{Ready: a.extends+a.uncounted >= need, Sentence: a.sentence(), Step: a.step()}
+	f := Finding{Name: finding.Quorum, Headline: a.sentence(), Problem: a.problem(), Action: a.step(), troubles: troublesOf(masters)}
+	f.State = fmt.Sprint(size, f.troubles)
 	switch {
+	case a.extends+a.uncounted < need:
+		f.Severity = Outage
 	case a.locks < need:
-		h.Tone = NoLocks
+		f.Severity = NoNewLocks
 	case len(a.guilty)+a.unlisted() > 0:
-		h.Tone = Act
+		f.Severity = Warning
 	case len(a.healing) > 0:
-		h.Tone = Heals
+		f.Severity = Recovering
 	}
-	return h
+	return f
 }
 
 // assembly is the masters of a quorum by how they are.
@@ -72,7 +81,7 @@ type assembly struct {
 }
 
 func (a *assembly) take(r *Master) {
-	if r.Cause == membership.NoMember {
+	if r.Cause == membership.NoMember && !r.Votes { // one that votes is a member in database 0
 		return
 	}
 	a.members++
@@ -123,6 +132,17 @@ func (a *assembly) sentence() string {
 		return fmt.Sprintf("No locks available, as %d of %d masters are up and %d are needed: %s.", a.up, a.size, a.need, missing)
 	}
 	return "No locks available: " + missing + "."
+}
+
+// problem is the sentence without its claim about locks. It is empty if no master is at fault.
+func (a *assembly) problem() string {
+	if a.start != nil && a.start.Cause == membership.HoldsKeys {
+		return a.start.Reason + "."
+	}
+	if missing := a.missing(); missing != "" {
+		return missing + "."
+	}
+	return ""
 }
 
 // wait is the longest that it takes until enough masters vote again by themselves;
@@ -189,13 +209,18 @@ func (g group) matter() string {
 	if len(g) > 1 {
 		state = plural
 	}
-	return fmt.Sprintf("%s %s (%s)", g.names(), state, g[0].detail())
+	last := slices.MaxFunc(g, func(a, b *Master) int { return cmp.Compare(a.VotesIn, b.VotesIn) })
+	return fmt.Sprintf("%s %s (%s)", g.names(), state, last.detail())
 }
 
 // said is the same for masters that are spoken of together.
 func (r *Master) said() string {
 	if r.Cause == membership.SameServer {
 		return ""
+	}
+	if r.Cause == membership.Outwaits { // the ends may differ, and the latest is shown
+		loss, _, _ := strings.Cut(r.Reason, ";")
+		return loss
 	}
 	state, _ := r.matter()
 	return state + r.detail()
@@ -238,11 +263,8 @@ func (a *assembly) step() string {
 	if a.start != nil && a.start.Cause == membership.HoldsKeys {
 		steps = append(steps, admitAdvice)
 	}
-	switch {
-	case len(steps) == 0 && a.locks < a.need:
+	if len(steps) == 0 && a.locks < a.need {
 		steps = append(steps, "Wait; recovery is automatic.")
-	case len(steps) == 0:
-		steps = append(steps, "Nothing to do.")
 	}
 	if a.locks < a.need && slices.ContainsFunc(slices.Concat(a.guilty, a.healing), (*Master).delayed) {
 		steps = append(steps, "REDLOCK ADMIT ALL FORCE ends the wait now, but can give a lock a second holder and reset counters.")
@@ -291,6 +313,9 @@ var remediesOfWrites = map[string]string{
 // Remedy is what somebody has to do about the master; empty if it is well, or comes
 // back by itself.
 func (r *Master) Remedy() string {
+	if r.Cause == membership.NoMember && r.Votes {
+		return "repeat the last REDLOCK MASTERS command, unless it is still running"
+	}
 	if r.Refuses != "" {
 		return cmp.Or(remediesOfWrites[dial.ErrorCode(r.Refuses)], "check the master's log")
 	}

@@ -119,7 +119,7 @@ func newLogged() *logged {
 func (l *logged) lasts(d time.Duration, masters ...Master) string {
 	l.b.Reset()
 	for end := l.now + d; l.now < end; l.now += lookEvery {
-		l.h.look(l.now, masters, 3, 2)
+		l.h.check(l.now, NewVerdict(Judge(masters, 3, 2)))
 	}
 	return l.b.String()
 }

@@ -1,37 +1,52 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 )
 
-// changes writes how locks are to the log: one line for each change, for worse
-// and for better, and again now and then while somebody has to do something.
+// changes logs each change of a finding once, and repeats those that need an action.
 type changes struct {
-	log    *slog.Logger
-	seen   troubles      // as it was at the last look, …
-	seenAt time.Duration // … since this Clock time
-	told   troubles      // nil: nothing was told yet
-	toldAt time.Duration
-	again  int // how often that was
+	log      *slog.Logger
+	findings map[string]*history // by name
+}
+
+// history is what the log knows of one finding. Times are Clock times.
+type history struct {
+	seen, logged     logState
+	seenAt, loggedAt time.Duration
+	last             Finding // as it was logged; zero before that
+	reminders        int
+	since            map[string]time.Duration // when each master's trouble began
+}
+
+// logState is what makes a finding news. It is zero while the finding is absent.
+type logState struct {
+	severity Severity
+	state    string
+	headline bool // the finding opens the verdict with its headline
 }
 
 // troubles are the masters that do not vote, or not on everything.
-type troubles map[string]trouble
+type troubles map[string]membership.Cause
 
-type trouble struct {
-	cause membership.Cause
-	since time.Duration // Clock time
-}
-
-func (t troubles) equal(o troubles) bool {
-	return maps.EqualFunc(t, o, func(a, b trouble) bool { return a.cause == b.cause })
+func troublesOf(masters []Master) troubles {
+	t := troubles{}
+	for i := range masters {
+		if r := &masters[i]; r.Cause != membership.NoCause && r.Cause != membership.NoMember {
+			t[r.Name] = r.Cause
+		}
+	}
+	return t
 }
 
 const (
@@ -52,7 +67,19 @@ var remindAfter = [...]time.Duration{time.Minute, 10 * time.Minute, time.Hour}
 // Log logs how masters are until ctx ends. masters returns them, the size of the
 // quorum, and how many of them an operation needs.
 func Log(ctx context.Context, log *slog.Logger, now func() time.Duration, masters func() (all []Master, size, need int, err error)) {
-	h := changes{log: log}
+	LogVerdict(ctx, log, now, func() Verdict {
+		all, size, need, err := masters()
+		if err != nil {
+			return nil
+		}
+		return NewVerdict(Judge(all, size, need))
+	})
+}
+
+// LogVerdict logs each finding when it appears, changes or ends, until ctx ends.
+// It ignores an empty verdict.
+func LogVerdict(ctx context.Context, log *slog.Logger, now func() time.Duration, verdict func() Verdict) {
+	c := changes{log: log}
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for {
@@ -61,81 +88,112 @@ func Log(ctx context.Context, log *slog.Logger, now func() time.Duration, master
 			return
 		case <-ticker.C:
 		}
-		if all, size, need, err := masters(); err == nil && ctx.Err() == nil {
-			h.look(now(), all, size, need)
+		if v := verdict(); len(v) > 0 && ctx.Err() == nil {
+			c.check(now(), v)
 		}
 	}
 }
 
-// look writes a line if there is something to tell.
-func (h *changes) look(now time.Duration, masters []Master, size, need int) {
-	present, patience := make(troubles), time.Duration(0)
-	for i := range masters {
-		r := &masters[i]
-		if r.Cause == membership.Pending {
-			patience = connectPatience
+// check logs what has changed since the last verdict.
+func (c *changes) check(now time.Duration, v Verdict) {
+	if c.findings == nil {
+		c.findings = map[string]*history{}
+	}
+	c.checkResolved(now, v)
+	for i, f := range v {
+		if f.Quiet {
+			continue
 		}
-		if r.Cause != membership.NoCause && r.Cause != membership.NoMember {
-			present[r.Name] = trouble{r.Cause, h.since(r.Name, now)}
+		h := c.findings[f.Name]
+		if h == nil {
+			h = &history{since: map[string]time.Duration{}}
+			c.findings[f.Name] = h
+		}
+		f.Action = sentences(v.noAction(), f.Action)
+		h.track(now, f.troubles)
+		switch state := (logState{f.Severity, cmp.Or(f.State, f.Problem), i == 0 && f.Headline != ""}); {
+		case !h.settled(now, state, h.patience(&f)):
+		case state != h.logged:
+			c.change(now, h, f)
+		case f.Severity >= Warning && now >= h.loggedAt+h.pause():
+			c.write(&f, "for", (now - h.loggedAt).Round(time.Minute))
+			h.reminders++
 		}
 	}
-	if h.seen == nil || !present.equal(h.seen) {
-		h.seen, h.seenAt = present, now
-		return
+}
+
+// checkResolved logs and forgets the findings that have left the verdict.
+func (c *changes) checkResolved(now time.Duration, v Verdict) {
+	for name, h := range c.findings {
+		if slices.ContainsFunc(v, func(f Finding) bool { return f.Name == name }) || !h.settled(now, logState{}, 0) {
+			continue
+		}
+		if h.last.Name != "" {
+			c.log.Info("resolved", "finding", name)
+		}
+		delete(c.findings, name)
 	}
-	health := Of(masters, size, need)
-	if h.told == nil && health.Tone == NoLocks {
-		patience = max(patience, startPatience)
+}
+
+// settled notes a state, and reports whether it has lasted since the last check and for patience.
+func (h *history) settled(now time.Duration, state logState, patience time.Duration) bool {
+	if state != h.seen {
+		h.seen, h.seenAt = state, now
+		return false
 	}
-	if now < h.seenAt+patience {
-		return
-	}
+	return now >= h.seenAt+patience
+}
+
+// patience is how long a finding must last before it is logged.
+func (h *history) patience(f *Finding) time.Duration {
 	switch {
-	case h.told == nil || !present.equal(h.told):
-		h.change(now, present, health)
-	case health.Tone >= Act && now >= h.toldAt+h.pause():
-		h.write(health, "", "for", (now - h.toldAt).Round(time.Minute))
-		h.again++
+	case slices.Contains(slices.Collect(maps.Values(f.troubles)), membership.Pending):
+		return connectPatience
+	case f.troubles != nil && h.last.Name == "" && f.Severity >= NoNewLocks:
+		return startPatience
 	}
+	return 0
 }
 
-// since is when the trouble with a master began.
-func (h *changes) since(name string, now time.Duration) time.Duration {
-	for _, before := range []troubles{h.told, h.seen} {
-		if t, known := before[name]; known {
-			return t.since
+// track keeps the start of each trouble that is present, or whose end is not logged yet.
+func (h *history) track(now time.Duration, present troubles) {
+	maps.DeleteFunc(h.since, func(name string, _ time.Duration) bool {
+		return present[name] == membership.NoCause && h.last.troubles[name] == membership.NoCause
+	})
+	for name := range present {
+		if _, known := h.since[name]; !known {
+			h.since[name] = now
 		}
 	}
-	return now
 }
 
 // pause is how long after the change it is told again.
-func (h *changes) pause() time.Duration {
+func (h *history) pause() time.Duration {
 	last := len(remindAfter) - 1
-	return remindAfter[min(h.again, last)] * time.Duration(1+max(0, h.again-last))
+	return remindAfter[min(h.reminders, last)] * time.Duration(1+max(0, h.reminders-last))
 }
 
-// change tells how locks are now, and which masters are better.
-func (h *changes) change(now time.Duration, present troubles, health Summary) {
-	if better, after := h.better(now, present); better != "" {
-		h.write(health, better, "after", after.Round(100*time.Millisecond))
-	} else {
-		h.write(health, "")
+// change logs a finding, after the masters that have recovered.
+func (c *changes) change(now time.Duration, h *history, f Finding) {
+	if better, after := h.better(now, f.troubles); better != "" {
+		f.Problem = strings.TrimSpace(better + f.Problem)
+		c.write(&f, "after", after.Round(100*time.Millisecond))
+	} else if f.Problem != "" {
+		c.write(&f)
 	}
-	h.told, h.toldAt, h.again = present, now, 0
+	h.logged, h.loggedAt, h.last, h.reminders = h.seen, now, f, 0
 }
 
 // better says of which masters the trouble is over, and how long the longest was. At a
 // first start nobody has voted before.
-func (h *changes) better(now time.Duration, present troubles) (text string, after time.Duration) {
+func (h *history) better(now time.Duration, present troubles) (text string, after time.Duration) {
 	var vote, take []string
-	for _, name := range slices.Sorted(maps.Keys(h.told)) {
-		was := h.told[name]
+	for _, name := range slices.Sorted(maps.Keys(h.last.troubles)) {
 		if _, still := present[name]; still {
 			continue
 		}
-		after = max(after, now-was.since)
-		switch was.cause {
+		after = max(after, now-h.since[name])
+		switch h.last.troubles[name] {
 		case membership.FirstStart, membership.HoldsKeys:
 			return "", 0
 		case membership.RefusesLocks, membership.RefusesWrites:
@@ -158,10 +216,18 @@ func again(names []string, one, several string) string {
 	return listed(names) + " " + several + " again. "
 }
 
-func (h *changes) write(health Summary, news string, args ...any) {
-	level := [...]slog.Level{Works: slog.LevelInfo, Heals: slog.LevelInfo, Act: slog.LevelWarn, NoLocks: slog.LevelError}[health.Tone]
-	if health.Tone != Works {
-		args = append(args, "what_to_do", health.Step)
+func (c *changes) write(f *Finding, args ...any) {
+	level := slog.LevelInfo
+	if f.Severity == Warning {
+		level = slog.LevelWarn
+	} else if f.Severity > Warning {
+		level = slog.LevelError
 	}
-	h.log.Log(context.Background(), level, news+health.Sentence, args...)
+	if f.Name != finding.Quorum { // which is never resolved
+		args = append(args, "finding", f.Name)
+	}
+	if f.Severity > OK && f.Action != "" {
+		args = append(args, "what_to_do", f.Action)
+	}
+	c.log.Log(context.Background(), level, f.Problem, args...)
 }

@@ -23,13 +23,17 @@ func (s Stop) Seconds() int64 { return int64((s.Wait + time.Second - 1) / time.S
 
 // Sentence is the answer for an operator.
 func (s Stop) Sentence() string {
+	reason := ""
+	if s.Reason != "" {
+		reason = ": " + s.Reason
+	}
 	switch {
 	case s.OK:
 		return "OK to stop one master."
 	case s.Wait > 0:
-		return fmt.Sprintf("Not OK to stop a master for about %v: %s.", time.Duration(s.Seconds())*time.Second, s.Reason)
+		return fmt.Sprintf("Not OK to stop a master for about %v%s.", time.Duration(s.Seconds())*time.Second, reason)
 	}
-	return "Not OK to stop a master: " + s.Reason + "."
+	return "Not OK to stop a master" + reason + "."
 }
 
 // Disputes describes the disputed keys. It is empty if there are none.

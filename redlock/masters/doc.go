@@ -40,7 +40,7 @@
 //	watchForeign         reads the scrub's count of foreign keys
 //	verifier.run         reports missing members; starts verifier.compare if no other proxy has
 //
-// For each cluster, health.Log reports changes of health, and signal.markReadiness marks the
+// For each cluster, health.LogVerdict reports changes of health, and signal.markReadiness marks the
 // masters for their readiness probes. Background work waits only in a
 // task.Scheduler and reaches masters only through replica.IO, so the simulation runs it unchanged.
 //

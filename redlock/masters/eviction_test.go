@@ -44,7 +44,7 @@ func TestEvictionIsWarnedOf(t *testing.T) {
 		{"volatile-ttl", "100", true},
 		{"", "", false},
 	} {
-		got := evictionWarning(map[string]string{"maxmemory_policy": tt.policy, "maxmemory": tt.memory})
+		got := evictingPolicy(map[string]string{"maxmemory_policy": tt.policy, "maxmemory": tt.memory})
 		if (got != "") != tt.warned || tt.warned && !strings.Contains(got, tt.policy) {
 			t.Errorf("%s at %s: %q", tt.policy, tt.memory, got)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
@@ -32,10 +33,7 @@ type foreignNote struct {
 // watchForeign keeps d.foreignKeys up to date until ctx ends.
 func (d *database) watchForeign(ctx context.Context) {
 	for s := d.reconciler; s.tasks.Sleep(ctx, foreignPeriod) == nil; {
-		n := d.readForeign(ctx)
-		if old := d.foreignKeys.Swap(n); old == nil && n != nil {
-			s.log.Warn("another program has written keys to the masters", "db", s.db, "what_to_do", foreignRemedy)
-		}
+		d.foreignKeys.Store(d.readForeign(ctx))
 	}
 }
 
@@ -52,7 +50,7 @@ func (d *database) readForeign(ctx context.Context) (n *foreignNote) {
 	return n
 }
 
-func (c *Cluster) withForeignWarning(h health.Summary) health.Summary {
+func (c *Cluster) foreignFinding() health.Finding {
 	keys, first := 0, ""
 	for db, d := range c.inUse() {
 		if d == nil {
@@ -65,8 +63,12 @@ func (c *Cluster) withForeignWarning(h health.Summary) health.Summary {
 		}
 	}
 	if keys == 0 {
-		return h
+		return health.Finding{}
 	}
-	// The name may be a session ID, so it stays out of the sentence, which INFO shows.
-	return withWarning(h, fmt.Sprintf("Another program has written to the masters (keys: %d).", keys), "Find the program that wrote "+first+". "+foreignRemedy)
+	return health.Finding{
+		Name: finding.ForeignKeys, Severity: health.Warning, State: "found",
+		Problem: fmt.Sprintf("Another program has written to the masters (keys: %d).", keys),
+		Detail:  "Find the program that wrote " + first + ".", // the key may be a session ID
+		Action:  foreignRemedy,
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
@@ -50,11 +51,7 @@ func (u *upstream) noteRewrite(before, after []byte) {
 	}
 	u.mu.Lock()
 	u.rewrites.add(u.clock.Now())
-	detected := u.rewrites.count == legacyRewrites
 	u.mu.Unlock()
-	if detected {
-		u.log.Warn("a proxy of release 0.1.0 keeps removing the migration phase; stop it", "master", u.addr.Address)
-	}
 }
 
 func (u *upstream) hasLegacyProxy() bool {
@@ -63,15 +60,10 @@ func (u *upstream) hasLegacyProxy() bool {
 	return u.rewrites.ongoing(u.clock.Now())
 }
 
-// withLegacyWarning adds the old proxy to a summary while it interferes with a migration.
-func withLegacyWarning(h health.Summary, masters []*upstream) health.Summary {
+// legacyFinding reports the old proxy while it interferes with a migration.
+func legacyFinding(masters []*upstream) health.Finding {
 	if !slices.ContainsFunc(masters, (*upstream).hasLegacyProxy) {
-		return h
+		return health.Finding{}
 	}
-	step := legacyRemedy
-	if h.Tone >= health.Act {
-		step += " " + h.Step
-	}
-	h.Tone, h.Sentence, h.Step = max(h.Tone, health.Act), h.Sentence+" "+legacyProblem, step
-	return h
+	return health.Finding{Name: finding.PhaseRemoved, Severity: health.Unsafe, Problem: legacyProblem, Action: legacyRemedy}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
@@ -18,20 +19,9 @@ func memoryOf(info map[string]string) health.Memory {
 	return health.Memory{Used: max(field("used_memory")-field("mem_not_counted_for_evict"), 0), Limit: field("maxmemory")}
 }
 
-// noteMemory records the master's memory, and logs when it becomes nearly full.
-func (u *upstream) noteMemory(m health.Memory) {
-	u.mu.Lock()
-	before := u.usage
-	u.usage = m
-	u.mu.Unlock()
-	if u.db == 0 && m.NearlyFull() && !before.NearlyFull() {
-		u.log.Warn("master is nearly full; run REDLOCK STATUS for the remedy", "master", u.addr.Address, "memory", m.String())
-	}
-}
-
-// withMemoryWarning adds the members that are nearly full to a summary. A member without a vote
+// memoryFinding names the members that are nearly full. A member without a vote
 // is a likely cause: it may hold older values, so the others must keep their expired records.
-func withMemoryWarning(h health.Summary, masters []health.Master, size int) health.Summary {
+func memoryFinding(masters []health.Master, size int) health.Finding {
 	var full, absent []string
 	voting := 0
 	for i := range masters {
@@ -49,12 +39,13 @@ func withMemoryWarning(h health.Summary, masters []health.Master, size int) heal
 		}
 	}
 	if len(full) == 0 {
-		return h
+		return health.Finding{}
 	}
 	remedy := "Raise maxmemory, or delete keys."
 	if voting < size && len(absent) > 0 { // a master that has left may still be listed
 		remedy = "Expired counters and collections stay in memory until every master votes: raise maxmemory, then restore " +
 			strings.Join(absent, ", ") + " or run REDLOCK MASTERS REPLACE."
 	}
-	return withWarning(h, fmt.Sprintf("Memory is over %d%% of maxmemory on %s.", health.MemoryWarning, strings.Join(full, ", ")), remedy)
+	problem := fmt.Sprintf("Memory is over %d%% of maxmemory on %s.", health.MemoryWarning, strings.Join(full, ", "))
+	return health.Finding{Name: finding.Memory, Severity: health.Warning, Problem: problem, Action: remedy}
 }

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"strings"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
@@ -25,18 +26,13 @@ func (u *upstream) checkRights(conn *masterConn) {
 	case err != nil:
 		return // the next inspection retries
 	}
-	denied := strings.Join(missing, ", ")
 	u.mu.Lock()
-	changed := conn.facts.denied != denied
-	conn.facts.denied = denied
-	u.mu.Unlock()
-	if changed && denied != "" {
-		u.log.Warn("the master denies required permissions; see the ACL in docs/deployment.md", "master", u.Name(), "denied", denied)
-	}
+	defer u.mu.Unlock()
+	conn.facts.denied = strings.Join(missing, ", ")
 }
 
-// withRightsWarning adds the permissions that masters deny to a summary.
-func withRightsWarning(h health.Summary, masters []*upstream) health.Summary {
+// rightsFinding lists the permissions that masters deny.
+func rightsFinding(masters []*upstream) health.Finding {
 	var denials []string
 	for _, u := range masters {
 		if state := u.snapshot(); state.conn != nil && state.denied != "" {
@@ -44,7 +40,11 @@ func withRightsWarning(h health.Summary, masters []*upstream) health.Summary {
 		}
 	}
 	if len(denials) == 0 {
-		return h
+		return health.Finding{}
 	}
-	return withWarning(h, "Required permissions are missing: "+strings.Join(denials, "; ")+".", "Grant the permissions in docs/deployment.md.")
+	return health.Finding{
+		Name: finding.Permissions, Severity: health.Warning,
+		Problem: "Required permissions are missing: " + strings.Join(denials, "; ") + ".",
+		Action:  "Grant the permissions in docs/deployment.md.",
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
@@ -58,24 +59,27 @@ func (s slowness) tooSlow() (names []string, clause string) {
 	return names, fmt.Sprintf("%s, too long for --op-timeout %v", clause, s.times.Timeout())
 }
 
-// warn adds the slow members to a summary. roundTrip is the least that a quorum takes to answer.
-func (s slowness) warn(h health.Summary, roundTrip time.Duration) health.Summary {
+// finding names the slow members. roundTrip is the least that a quorum takes to answer.
+func (s slowness) finding(roundTrip time.Duration) health.Finding {
 	slow, clause := s.atLeast(s.times.SlowWrite())
 	if len(slow) == 0 {
-		return h
+		return health.Finding{}
 	}
 	remedy := "Check the disk, load and network of " + strings.Join(slow, ", ")
 	if dropped, _ := s.atLeast(dial.AnswerTimeout); len(s.members)-len(slow) < s.need && len(s.members)-len(dropped) >= s.need {
 		remedy += fmt.Sprintf(", or set --op-timeout to %v on every proxy", s.advisedTimeout())
 	}
-	problem := fmt.Sprintf("Latency is high for --op-timeout %v: %s.", s.times.Timeout(), clause)
+	f := health.Finding{Name: finding.Latency, Severity: health.Warning, State: "high", Action: remedy + "."}
+	f.Problem = fmt.Sprintf("Latency is high for --op-timeout %v: %s.", s.times.Timeout(), clause)
 	if failing, clause := s.tooSlow(); len(failing) > 0 && len(s.members)-len(failing) < s.need {
-		if h.Tone != health.NoLocks && roundTrip >= s.times.FailingWrite() {
-			h.Tone, h.Sentence, h.Ready = health.NoLocks, "No locks available.", roundTrip < s.times.Timeout()
+		f.Problem = "Commands can fail: " + clause + "."
+		if roundTrip >= s.times.Timeout() {
+			f.Severity = health.Outage
+		} else if roundTrip >= s.times.FailingWrite() {
+			f.Severity = health.NoNewLocks
 		}
-		problem = "Commands can fail: " + clause + "."
 	}
-	return withWarning(h, problem, remedy+".")
+	return f
 }
 
 func (s slowness) advisedTimeout() (timeout time.Duration) {

@@ -35,7 +35,7 @@ func TestHealthWarnsOfLatency(t *testing.T) {
 		"too far for two rounds":    {slownessOf(200, 110), 110, health.Act, "Latency is high", "500ms on every proxy."},
 		"too far for one":           {slownessOf(200, 250), 250, health.NoLocks, "too long for --op-timeout 200ms", "1s on every proxy."},
 	} {
-		h := tt.warn(health.Summary{Ready: true}, tt.roundTrip*time.Millisecond)
+		h := health.NewVerdict(tt.finding(tt.roundTrip * time.Millisecond)).Summary()
 		if h.Tone != tt.tone || h.Ready != (tt.tone != health.NoLocks) || !strings.Contains(h.Sentence, tt.sentence) || !strings.HasSuffix(h.Step, tt.step) {
 			t.Errorf("%s: got %+v, want tone %d, %q and %q", name, h, tt.tone, tt.sentence, tt.step)
 		}

@@ -39,6 +39,7 @@ func (v *verifier) missing(r roster) note {
 	n := note{State: noteMissing, Proxy: v.host}
 	var (
 		reasons []string
+		sameAs  = map[string]int{} // index in reasons
 		waits   []time.Duration
 		missed  membership.Bitset
 		backlog = v.lastingBacklogs(r)
@@ -54,7 +55,12 @@ func (v *verifier) missing(r roster) note {
 			continue
 		}
 		n.Members.Set(member)
-		reasons, waits = append(reasons, r.voters.Names[member]+" "+reason), append(waits, wait)
+		waits = append(waits, wait)
+		if i, known := sameAs[reason]; known {
+			reasons[i] += ", likewise " + r.voters.Names[member]
+		} else {
+			sameAs[reason], reasons = len(reasons), append(reasons, r.voters.Names[member]+" "+reason)
+		}
 	}
 	v.admitted, v.missed = r.admitted, missed
 	if n.Reason = strings.Join(reasons, ", "); len(waits) > 0 && slices.Min(waits) > 0 {

@@ -50,20 +50,10 @@ func (o objection) apply(stop health.Stop, suspects []string) health.Stop {
 	return health.Stop{Reason: o.Reason}
 }
 
-// reportSlowness logs slow members and shares this proxy's objection until ctx ends.
+// reportSlowness shares this proxy's objection until ctx ends.
 func (c *Cluster) reportSlowness(ctx context.Context, root *verifier) {
-	logged := -latencyLife
-	for r := root.reconciler; r.tasks.Sleep(ctx, latencyPeriod) == nil; {
-		s := c.slowness()
-		slow, clause := s.atLeast(s.times.SlowWrite())
-		if len(slow) == 0 {
-			continue
-		}
-		if r.clock.Now()-logged >= latencyLife { // once per episode
-			r.log.Warn("master latency is high; run REDLOCK STATUS for the remedy", "reason", clause)
-		}
-		logged = r.clock.Now()
-		root.shareObjection(ctx, s.objection())
+	for root.reconciler.tasks.Sleep(ctx, latencyPeriod) == nil {
+		root.shareObjection(ctx, c.slowness().objection())
 	}
 }
 

@@ -23,7 +23,7 @@ type verifier struct {
 	*database
 	host string // of this proxy
 
-	finding   atomic.Pointer[finding] // of the last check
+	finding   atomic.Pointer[stopFinding] // of the last check
 	comparing atomic.Bool
 	failed    atomic.Pointer[string] // the [note.Attempt] of the last comparison that ended early
 
@@ -33,8 +33,8 @@ type verifier struct {
 	steadySince time.Duration          // Clock time since which none was
 }
 
-// finding is the answer for one database.
-type finding struct {
+// stopFinding is the answer for one database.
+type stopFinding struct {
 	health.Stop
 	blamed membership.Bitset // the masters that are missing, by their index in this proxy
 	steady membership.Bitset // those that were not since the last OK
@@ -43,7 +43,7 @@ type finding struct {
 
 func newVerifier(d *database, host string) *verifier {
 	v := &verifier{database: d, host: host, steadySince: d.reconciler.clock.Now()}
-	v.finding.Store(&finding{Stop: health.Stop{Reason: "the proxy has not checked the masters yet", Wait: verifyPeriod}})
+	v.finding.Store(&stopFinding{Stop: health.Stop{Reason: "the proxy has not checked the masters yet", Wait: verifyPeriod}})
 	return v
 }
 
@@ -86,12 +86,12 @@ func (v *verifier) run(ctx context.Context) {
 
 // check reports missing members. If there are none, it reads the notes, and starts a
 // comparison if no other proxy has.
-func (v *verifier) check(ctx context.Context) finding {
+func (v *verifier) check(ctx context.Context) stopFinding {
 	s := v.reconciler
 	r := s.roster()
 	if r.voters == nil {
 		v.steadySince = s.clock.Now()
-		return finding{Stop: health.Stop{Reason: "the masters have no quorum yet"}}
+		return stopFinding{Stop: health.Stop{Reason: "the masters have no quorum yet"}}
 	}
 	if n := v.missing(r); n.Members != 0 {
 		v.steadySince = s.clock.Now()
@@ -164,8 +164,8 @@ func (v *verifier) read(ctx context.Context, r roster) (texts []string, decisive
 	return texts, notes[0]
 }
 
-func (r roster) findingOf(n note) finding {
-	v := finding{used: true, Stop: health.Stop{OK: n.State == noteVerified, Reason: n.Reason, Wait: time.Duration(n.Wait) * time.Millisecond}}
+func (r roster) findingOf(n note) stopFinding {
+	v := stopFinding{used: true, Stop: health.Stop{OK: n.State == noteVerified, Reason: n.Reason, Wait: time.Duration(n.Wait) * time.Millisecond}}
 	v.Disputed, v.Examples = n.Disputed, n.Examples
 	for member, master := range r.voters.Masters {
 		if master != membership.Nobody && n.Members.Has(member) {

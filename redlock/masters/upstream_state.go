@@ -28,7 +28,7 @@ type upstreamState struct {
 func (u *upstream) snapshot() upstreamState {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	s := upstreamState{conn: u.conn, member: u.member, taken: u.taken, record: u.raw, keys: u.keys, evicts: u.warned != ""}
+	s := upstreamState{conn: u.conn, member: u.member, taken: u.taken, record: u.raw, keys: u.keys, evicts: u.evicting != ""}
 	s.votes, _ = u.check.votes()
 	s.barred, s.refuses = u.barred, u.refuses != writes{}
 	s.latency = u.latency.perTrip(u.clock.Now())

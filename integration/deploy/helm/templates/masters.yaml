@@ -91,6 +91,9 @@ spec:
                 - -e
                 - eval
                 - |
+                  -- Proxies cannot update the mark of a master that rejects writes. This write stores nothing.
+                  local write = redis.pcall('SET', KEYS[1] .. ':probe', '', 'XX')
+                  if write and write.err then return redis.error_reply('UNREADY ' .. write.err) end
                   local info = redis.call('INFO', 'server', 'commandstats')
                   local mark = redis.call('GET', KEYS[1])
                   if mark == info:match('run_id:(%x+)') then return 'ready' end

@@ -27,7 +27,11 @@ spec:
 {{- if $v.podMonitor.enabled }}
 {{- range $alerts.groups }}
 {{- range .rules }}
+{{- if eq .alert "RedlockProxiesAbsent" }}
+{{- $_ := set . "expr" (printf "absent(up{job=%q})" $job) }}
+{{- else }}
 {{- $_ := set . "expr" (printf "(%s) and on (job) up{job=%q}" (trim .expr) $job) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,267 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"html"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// wantedFinding is the worst finding of a proxy. problem and action are parts of its texts.
+type wantedFinding struct{ name, severity, problem, action string }
+
+// severityEffects says how the worst finding's severity shows.
+var severityEffects = map[string]struct {
+	opening, class, level string
+	available, ready      int
+}{
+	"warning":      {"Locks work", "act", "WARN", 1, 1},
+	"unsafe":       {"Locks work", "act", "ERROR", 1, 1},
+	"no_new_locks": {"No ", "fault", "ERROR", 0, 1},
+	"outage":       {"No locks", "fault", "ERROR", 0, 0},
+}
+
+// shownBy checks every surface but the log.
+func (f wantedFinding) shownBy(t *testing.T, p *harness.Proxy) error {
+	t.Helper()
+	effect := severityEffects[f.severity]
+	status, info := do(t, p.Addr, "REDLOCK", "STATUS"), do(t, p.Addr, "INFO", "redlock")
+	code, ready, readyErr := p.Get("/readyz")
+	_, page, pageErr := p.Get("/")
+	_, metrics, metricsErr := p.Get("/metrics")
+	errs := []error{readyErr, pageErr, metricsErr,
+		errorUnless((code == 200) == (effect.ready == 1), fmt.Sprint("/readyz answers ", code)),
+		errorUnless(strings.Count(status, f.problem) == 1, "want the problem once in "+status)}
+	has := func(surface, text string, parts ...string) {
+		for _, part := range parts {
+			errs = append(errs, errorUnless(strings.Contains(text, part), fmt.Sprintf("%s lacks %q", surface, part)))
+		}
+		contradicts := strings.Contains(text, "Nothing to do") || effect.available == 0 && strings.Contains(text, "Locks work")
+		errs = append(errs, errorUnless(!contradicts, surface+" contradicts the finding"))
+	}
+	has("REDLOCK STATUS", status, "+"+effect.opening, f.action)
+	has("INFO", info, "health:"+effect.opening, f.problem, f.name+"="+f.severity)
+	has("/readyz", ready, effect.opening, f.problem, f.action)
+	has("the page", html.UnescapeString(page), `class="state `+effect.class, f.problem, f.action)
+	has("/metrics", metrics, fmt.Sprintf("_finding{name=%q,severity=%q} 1\n", f.name, f.severity),
+		fmt.Sprintln("_locks_available", effect.available), fmt.Sprintln("_quorum_ready", effect.ready))
+	return errors.Join(errs...)
+}
+
+// awaitFinding waits until every surface shows a finding.
+func awaitFinding(t *testing.T, p *harness.Proxy, f wantedFinding) {
+	t.Helper()
+	eventually(t, soon, func() error { return f.shownBy(t, p) })
+	says(t, p, "level="+severityEffects[f.severity].level, f.problem, f.action)
+}
+
+func awaitResolved(t *testing.T, p *harness.Proxy, name string) {
+	t.Helper()
+	driveUntilStatus(t, p, func() {}, "Locks work: 3 of 3 masters vote.", "Nothing to do.")
+	says(t, p, "level=INFO", "msg=resolved finding="+name)
+}
+
+func TestSettingsOfAMasterAreFindings(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startProxy(t, m)
+	for _, tt := range []struct {
+		cause, remedy string
+		want          wantedFinding
+	}{
+		{"ACL SETUSER default -scan", "ACL SETUSER default +scan", wantedFinding{"permissions", "warning", "denies SCAN", "Grant the permissions"}},
+		{"CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru", "CONFIG SET maxmemory-policy noeviction", wantedFinding{"eviction", "warning", "can evict locks", "Set maxmemory-policy"}},
+		{"CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0", wantedFinding{"memory", "warning", "Memory is over 80%", "Raise maxmemory"}},
+	} {
+		do(t, m[0].Addr(), strings.Fields(tt.cause)...)
+		awaitFinding(t, p, tt.want)
+		do(t, m[0].Addr(), strings.Fields(tt.remedy)...)
+		awaitResolved(t, p, tt.want.name)
+	}
+}
+
+func TestVerdictFollowsTheMigration(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		phase, problem, action string
+		moves                  []string // a lock is acquired before the last one if held is set
+		held                   bool
+	}{
+		{"to_data", "migrating to the data backend", "Repeat REDLOCK MOVE DATA", []string{"DATA"}, true},
+		{"data", "Every lock is on the data backend", "Run REDLOCK MOVE MASTERS", []string{"DATA"}, false},
+		{"to_masters", "migrating to the masters", "Repeat REDLOCK MOVE MASTERS", []string{"DATA", "MASTERS"}, true},
+	} {
+		t.Run(tt.phase, func(t *testing.T) {
+			t.Parallel()
+			m, backend := startMasters(t, 3), startRedis(t)
+			withoutData := startProxy(t, m)
+			p := startWithPatterns(t, m, backend, "lock:*")
+			for i, to := range tt.moves {
+				if tt.held && i == len(tt.moves)-1 {
+					expect(t, dial(t, p.Addr), "+OK", acquire("lock:old", "mine", lockTTL)...)
+				}
+				t.Log(do(t, p.Addr, "REDLOCK", "MOVE", to))
+			}
+			awaitFinding(t, p, wantedFinding{"migration", "warning", tt.problem, tt.action})
+			awaitFinding(t, withoutData, wantedFinding{"migration", "outage", "has no --data", "with the same --data"})
+			awaitTextInReply(t, p.Addr, "migration_phase:"+tt.phase, "INFO", "redlock")
+			if _, metrics, _ := p.Get("/metrics"); !strings.Contains(metrics, fmt.Sprintf("_migration_phase{phase=%q} 1", tt.phase)) {
+				t.Errorf("the metrics lack the phase: %s", metrics)
+			}
+			expect(t, dial(t, p.Addr), "+OK", acquire("lock:new", "mine", lockTTL)...)
+
+			backend.Kill()
+			awaitFinding(t, p, wantedFinding{"migration", "outage", "until their migration is complete", "Restore the data backend."})
+			for _, command := range [][]string{acquire("lock:other", "mine", lockTTL), extend("lock:old", "mine", lockTTL), extend("lock:new", "mine", lockTTL)} {
+				if got := do(t, p.Addr, command...); got[0] != '-' {
+					t.Errorf("%q gets %s, although an outage is reported", command, got)
+				}
+			}
+		})
+	}
+}
+
+func TestOnlyTheSideWithTheLocksCausesAnOutage(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startRedis(t)
+	p := startWithPatterns(t, m, backend, "lock:*")
+	backend.Kill()
+	awaitFinding(t, p, wantedFinding{"data_backend", "warning", "has been down for", "Restore the data backend."})
+	if err := backend.Start(); err != nil {
+		t.Fatal(err)
+	}
+	awaitResolved(t, p, "data_backend")
+
+	eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })
+	for _, r := range m {
+		do(t, r.Addr(), "CONFIG", "SET", "min-replicas-to-write", "1")
+	}
+	awaitFinding(t, p, wantedFinding{"quorum", "warning", " reject new locks, extends", "restore its replicas"})
+	expect(t, dial(t, p.Addr), "+OK", acquire("lock:a", "mine", lockTTL)...)
+	m[0].Kill()
+	m[1].Kill() // no quorum confirms the phase
+	awaitFinding(t, p, wantedFinding{"quorum", "outage", "connection refused", "start the server"})
+}
+
+func TestUnprotectedLocksAreAFinding(t *testing.T) {
+	t.Parallel()
+	p := startWithPatterns(t, startMasters(t, 3), startRedis(t), "lock:*")
+	expect(t, dial(t, p.Addr), "+OK", acquire("app:mutex", "mine", lockTTL)...)
+	want := wantedFinding{"unprotected_locks", "warning", "used like locks", "Run redlock-proxy advise"}
+	eventually(t, soon, func() error { return want.shownBy(t, p) })
+	says(t, p, "level=WARN", "possible lock is not protected")
+}
+
+func TestEmbeddedMastersAreAFinding(t *testing.T) {
+	t.Parallel()
+	awaitFinding(t, startProxy(t, nil), wantedFinding{"configuration", "warning", "this process's memory only", "set --masters"})
+}
+
+func TestAdviceForListedNonMembersWorks(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	startProxy(t, m[:1]).Kill()
+	p := startProxy(t, m)
+	awaitFinding(t, p, wantedFinding{"non_members", "warning", "only 1 of the 3 servers", "REDLOCK MASTERS ADD"})
+	if strings.Contains(p.Log(), "2 of 3") {
+		t.Errorf("the banner names a false quorum: %s", p.Log())
+	}
+	for _, command := range regexp.MustCompile(`REDLOCK MASTERS ADD ([\d.]+:\d+)`).FindAllStringSubmatch(do(t, p.Addr, "REDLOCK", "STATUS"), -1) {
+		change(t, p.Addr, "ADD", command[1])
+	}
+	awaitResolved(t, p, "non_members")
+	m[0].Kill()
+	expect(t, dial(t, p.Addr), "+OK", acquire("a", "mine", lockTTL)...)
+}
+
+func TestDatabaseWithoutQuorumIsAFinding(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startProxy(t, m)
+	c := dial(t, p.Addr)
+	expect(t, c, "+OK", "SELECT", "1")
+	expect(t, c, "+OK", acquire("a", "mine", lockTTL)...)
+	if !p.FreezeIdle() { // so that it cannot resync the first master
+		t.Fatal("the proxy is never idle")
+	}
+	for _, r := range m[:2] {
+		direct := dial(t, r.Addr())
+		expect(t, direct, "+OK", "SELECT", "1")
+		expect(t, direct, "+OK", "FLUSHDB")
+	}
+	p.Thaw()
+	awaitFinding(t, p, wantedFinding{"database", "warning", "no quorum in database 1", "recovery is automatic"})
+}
+
+func TestDisputedKeysAreAFinding(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startProxy(t, m)
+	do(t, m[0].Addr(), "SET", "private", "a", "EX", "3600")
+	do(t, m[1].Addr(), "SET", "private", "b", "EX", "3600")
+	do(t, m[2].Addr(), "FLUSHALL")
+	awaitFinding(t, p, wantedFinding{"disputed_keys", "warning", "cannot decide some keys", "DEL those"})
+	awaitTextInReply(t, p.Addr, `Disputed keys: 1 ("private"`, "REDLOCK", "STATUS")
+	if public := p.Log() + do(t, p.Addr, "INFO", "redlock"); strings.Contains(public, "private") {
+		t.Errorf("the log or INFO names the key: %s", public)
+	}
+}
+
+func TestLatencyIsAFinding(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	link, err := harness.StartRelay(m[2].Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(link.Close)
+	p := startProxyOn(t, []string{m[0].Addr(), m[1].Addr(), link.Addr()})
+	driveUntilStatus(t, p, func() {}, "3 of 3 masters vote")
+	link.Delay(350 * time.Millisecond) // each way
+	driveUntilStatus(t, p, func() { do(t, p.Addr, "GET", "a") }, "Latency is high")
+	awaitFinding(t, p, wantedFinding{"latency", "warning", "Latency is high", "Check the disk"})
+}
+
+func TestLostMajorityIsExplainedOnce(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startProxy(t, m)
+	expect(t, dial(t, p.Addr), "+OK", acquire("a", "mine", lockTTL)...)
+	for _, r := range m {
+		r.Kill()
+	}
+	for _, r := range m {
+		if err := r.Start(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitFinding(t, p, wantedFinding{"quorum", "outage", "delayed restart until", "REDLOCK ADMIT ALL FORCE"})
+}
+
+func TestEveryFindingIsDocumentedAndProvoked(t *testing.T) {
+	files, err := filepath.Glob("*_test.go")
+	names := regexp.MustCompile(`= "(\w+)"\n`).FindAllStringSubmatch(read(t, "../internal/finding/finding.go"), -1)
+	if err != nil || len(names) == 0 {
+		t.Fatalf("got %d names, %v", len(names), err)
+	}
+	var tests strings.Builder
+	for _, file := range files {
+		tests.WriteString(read(t, file))
+	}
+	_, manual, _ := strings.Cut(read(t, "../docs/monitoring.md"), "\n## Findings\n")
+	manual, _, _ = strings.Cut(manual, "\n## ")
+	for _, name := range names {
+		if !strings.Contains(manual, "`"+name[1]+"`") {
+			t.Errorf("docs/monitoring.md lacks the finding %s", name[1])
+		}
+		if !strings.Contains(tests.String(), `wantedFinding{"`+name[1]+`"`) {
+			t.Errorf("no test checks the finding %s on every surface", name[1])
+		}
+	}
+}

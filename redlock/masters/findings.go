@@ -1,0 +1,118 @@
+package masters
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redlock-proxy/internal/finding"
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/membership"
+)
+
+// Health summarizes [Cluster.Findings].
+func (c *Cluster) Health() health.Summary { return c.verdict().Summary() }
+
+func (c *Cluster) verdict() health.Verdict { return health.NewVerdict(c.Findings()...) }
+
+// StopHealthLog stops logging the findings. The caller then logs them together with its own.
+func (c *Cluster) StopHealthLog() { c.stopHealthLog() }
+
+// Findings returns what the masters contribute to [health.NewVerdict]. It asks no master.
+func (c *Cluster) Findings() []health.Finding {
+	root, err := c.database(0)
+	if err != nil {
+		return []health.Finding{{Name: finding.Quorum, Severity: health.Outage, Headline: "No locks available: " + err.Error() + ".", Quiet: true}}
+	}
+	masters := root.report()
+	size, need := root.quorum.Size()
+	quorum := health.Judge(masters, size, need)
+	if root.reconciler == nil {
+		quorum.Quiet = true // embedded masters never change
+		return []health.Finding{quorum}
+	}
+	ups := root.reconciler.ups
+	findings := []health.Finding{
+		nonMembersFinding(masters, size, need), rightsFinding(ups), c.slowness().finding(root.quorum.RoundTrip()),
+		c.foreignFinding(), memoryFinding(masters, size), evictionFinding(ups), legacyFinding(ups), c.disputesFinding(),
+	}
+	if quorum.Severity < health.NoNewLocks { // otherwise the other databases would repeat its problem
+		findings = append(findings, c.judgeDatabases(masters))
+		quorum = health.Judge(masters, size, need)
+	}
+	return slices.Insert(findings, 0, quorum)
+}
+
+// judgeDatabases returns a finding for the databases after 0 that have no quorum, with the
+// problem of the first. It adds the state of the others to masters. The finding is only a
+// warning, because any client can select a database that cannot be used.
+func (c *Cluster) judgeDatabases(masters []health.Master) (first health.Finding) {
+	var numbers []string
+	for n, d := range c.inUse() {
+		if n == 0 || d == nil {
+			continue
+		}
+		reports := d.report()
+		size, need := d.quorum.Size()
+		switch f := health.Judge(reports, size, need); {
+		case f.Severity < health.NoNewLocks:
+			for i := range reports {
+				masters[i].Add(n, &reports[i])
+			}
+		case !slices.ContainsFunc(reports, isOpening):
+			if numbers = append(numbers, strconv.Itoa(n)); first.Name == "" {
+				first = f
+			}
+		}
+	}
+	if numbers == nil {
+		return first
+	}
+	subject := "There is no quorum in database " + strings.Join(numbers, ", ") + ". "
+	return health.Finding{
+		Name: finding.Database, Severity: health.Warning, State: subject + first.State,
+		Problem: strings.TrimSpace(subject + first.Problem), Action: first.Action,
+	}
+}
+
+// isOpening reports whether a master has only just been connected in a database.
+func isOpening(m health.Master) bool {
+	return (m.Cause == membership.Pending || m.Cause == membership.FirstStart) && m.For < dial.Timeout
+}
+
+// nonMembersFinding warns if --masters suggests that more masters may fail than is true.
+// One extra master, as around a replacement, does not suggest that.
+func nonMembersFinding(masters []health.Master, size, need int) health.Finding {
+	var commands []string
+	for i := range masters {
+		if masters[i].Cause == membership.NoMember {
+			commands = append(commands, "REDLOCK MASTERS ADD "+masters[i].Name)
+		}
+	}
+	if (size+len(commands)-1)/2 <= size-need {
+		return health.Finding{}
+	}
+	return health.Finding{
+		Name: finding.NonMembers, Severity: health.Warning,
+		Problem: fmt.Sprintf("The quorum includes only %d of the %d servers in --masters.", len(masters)-len(commands), len(masters)),
+		Action:  "Once every proxy lists them, run " + strings.Join(commands, ", then ") + ". Otherwise, remove non-members from --masters.",
+	}
+}
+
+func (c *Cluster) disputesFinding() health.Finding {
+	keys, examples := c.disputes()
+	if keys == 0 {
+		return health.Finding{}
+	}
+	if keys > len(examples) {
+		examples = append(examples, "…")
+	}
+	return health.Finding{
+		Name: finding.DisputedKeys, Severity: health.Warning,
+		Problem: "The masters cannot decide some keys, which answer NOQUORUM.",
+		Detail:  fmt.Sprintf("Disputed keys: %d (%s).", keys, strings.Join(examples, ", ")),
+		Action:  "Wait until they are released or expire, or DEL those whose holders have stopped.",
+	}
+}

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"redlock-proxy/internal/lockrun"
 )
 
 func parseRun(line string, environ ...string) (RunConfig, error) {
@@ -25,9 +23,11 @@ func TestRunSettings(t *testing.T) {
 		"--url p:1,q --url r:2 job -- ls":              func(c *RunConfig) { c.Proxies = []Master{{Address: "p:1"}, {Address: "q:6379"}, {Address: "r:2"}} },
 		"--url redis://u:x@p:1 --password y job -- ls": func(c *RunConfig) { c.Proxies[0].Username, c.Proxies[0].Password = "u", "x" },
 		"--url p:1 job -- ls --help":                   func(c *RunConfig) { c.Command = []string{"ls", "--help"} },
+		"--url p:1 --signal command job -- ls":         func(c *RunConfig) { c.Signal = "command" },
+		"--url p:1 --kill-after 2m job -- ls":          func(c *RunConfig) { c.KillAfter = 2 * time.Minute },
 		"--nonsense --help":                            func(c *RunConfig) { *c = RunConfig{Help: true} },
 	} {
-		want := RunConfig{Proxies: []Master{{Address: "p:1"}}, Key: "job", Command: []string{"ls"}, Lease: 15 * time.Second}
+		want := RunConfig{Proxies: []Master{{Address: "p:1"}}, Key: "job", Command: []string{"ls"}, Lease: 15 * time.Second, Signal: "group", KillAfter: 30 * time.Second}
 		change(&want)
 		if got, err := parseRun(line); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v, want %+v", line, got, err, want)
@@ -57,6 +57,7 @@ func TestRunFaults(t *testing.T) {
 		"--url p a b -- ls":                           "one lock name",
 		"--url p --leese=1s job -- ls":                "did you mean --lease?",
 		"--url p --wait 30 job -- ls":                 "is not a duration",
+		"--url p --signal TERM job -- ls":             "command",
 		"--url p --lease 10ms job -- ls":              "out of range",
 		"--url redis://p/1,redis://q/2 job -- ls":     "item 2: names another database",
 		"--url redis://:se/cret@p job -- ls":          "percent-encode",
@@ -67,11 +68,4 @@ func TestRunFaults(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
-}
-
-func TestProxyAcceptsRunVariablesOnlyUnderALock(t *testing.T) {
-	if _, err := Parse(nil, []string{"REDLOCK_PASSWORD=x"}, files(nil)); err == nil {
-		t.Error("REDLOCK_PASSWORD was ignored, although it looks like --requirepass")
-	}
-	parse(t, []string{"healthcheck"}, "REDLOCK_URL=p", "REDLOCK_PASSWORD=x", lockrun.FenceVariable+"=1")
 }

@@ -123,7 +123,7 @@ func TestRunHoldsAtLeast(t *testing.T) {
 
 func TestRunForwardsSignalsAndStopsLeftovers(t *testing.T) {
 	p, dir := startProxy(t, startMasters(t, 3)), t.TempDir()
-	j := startJob(t, dir, `trap 'exit 9' TERM; `+stubborn+untilDone, "--url", p.Addr, "--lease", "6s")
+	j := startJob(t, dir, `trap 'exit 9' TERM; `+stubborn+untilDone, "--url", p.Addr, "--kill-after", "1s")
 	awaitNumber(t, dir, "pid")
 	waiter := startJob(t, dir, `test ! -e /proc/$(cat stubborn)`, "--url", p.Addr, "--wait")
 	j.Signal(syscall.SIGTERM)
@@ -199,7 +199,7 @@ func TestRunContinuesDuringAMigration(t *testing.T) {
 // The third, sixth and ninth racers wait for a fault.
 const racer = `exec 9>guard; flock -n 9 || exit 1
 echo $REDLOCK_FENCING_TOKEN >>tokens; n=$(wc -l <tokens)
-case $n in 3|6|9) echo $PPID >runner$n; until [ -e done$n ]; do sleep 0.02; done; esac`
+case $n in 3|6|9) cut -d' ' -f4 /proc/$PPID/stat >runner$n; until [ -e done$n ]; do sleep 0.02; done; esac`
 
 func TestTwentyRunnersRace(t *testing.T) {
 	m, dir := startMasters(t, 3), t.TempDir()

@@ -18,6 +18,7 @@ type console struct {
 	t      *testing.T
 	pty    *os.File
 	unread string
+	leader int // of the session
 }
 
 func startConsole(t *testing.T, script string, env ...string) *console {
@@ -45,7 +46,8 @@ func startConsole(t *testing.T, script string, env ...string) *console {
 	if err := shell.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = shell.Wait() })
+	c.leader = shell.Process.Pid
+	t.Cleanup(func() { endSession(shell) })
 	return c
 }
 
@@ -68,9 +70,9 @@ func (c *console) answer(prompt, keys string) {
 func TestRunPassesTheTerminal(t *testing.T) {
 	p := startProxy(t, startMasters(t, 3))
 	const command = `"$RUN" run job -- sh -c 'echo name?; read a; echo got $a; read a; echo got $a; read a'`
-	for name, line := range map[string]string{"interactive": command + "; echo code $?", "in a pipeline": "{ " + command + "; echo code $?; } | cat"} {
+	for name, line := range map[string]string{"interactive": command + "; echo code $?", "in a pipeline": "{ trap : INT; " + command + "; echo code $?; } | { trap '' INT; cat; }"} {
 		t.Run(name, func(t *testing.T) {
-			c := startConsole(t, line+"; read a; echo shell got $a", "RUN="+binary, "REDLOCK_URL="+p.Addr)
+			c := startConsole(t, "trap : INT; "+line+"; read a; echo shell got $a", "RUN="+binary, "REDLOCK_URL="+p.Addr)
 			c.answer("name?", "one\n")
 			c.answer("got one", "\x1atwo\n") // Ctrl-Z first
 			c.answer("got two", "\x03")      // Ctrl-C

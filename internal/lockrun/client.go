@@ -3,9 +3,13 @@
 package lockrun
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +24,7 @@ type client struct {
 	name    string // of its connections, which REDLOCK LOCKS shows
 
 	current int
+	moved   *dial.Addr // where the current proxy has sent the client
 	conn    *dial.Conn
 }
 
@@ -28,25 +33,88 @@ type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// do sends one command. After an error other than a reply, the command may have run.
-func (c *client) do(ctx context.Context, timeout time.Duration, command ...string) (dial.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	reply, err := c.exchange(ctx, command)
-	if err == nil {
-		return reply, nil
-	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("no reply within %v", timeout.Round(time.Millisecond))
-	}
-	err = fmt.Errorf("%s: %w", c.proxies[c.current].Address, err)
-	c.close()
-	c.current = (c.current + 1) % len(c.proxies)
-	return dial.Reply{}, err
+// proxyError says which proxy failed.
+type proxyError struct {
+	address    string
+	redirected bool // another proxy had named it
+	cause      error
 }
 
-func (c *client) exchange(ctx context.Context, command []string) (dial.Reply, error) {
-	addr, fresh := &c.proxies[c.current], c.conn == nil
+func (e *proxyError) Error() string { return e.address + ": " + e.cause.Error() }
+func (e *proxyError) Unwrap() error { return e.cause }
+
+func noReply(timeout time.Duration) error {
+	return fmt.Errorf("no reply within %v", timeout.Round(time.Millisecond))
+}
+
+func isTimeout(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Timeout()
+}
+
+// monitor runs while a command waits for the proxy at addr. Its error ends the command.
+type monitor func(ctx context.Context, addr *dial.Addr) error
+
+const mostRedirects = 5
+
+// do sends one command. After an error other than a reply, the command may have run.
+func (c *client) do(ctx context.Context, timeout time.Duration, command ...string) (dial.Reply, error) {
+	return c.doMonitored(ctx, timeout, nil, command)
+}
+
+func (c *client) doMonitored(ctx context.Context, timeout time.Duration, m monitor, command []string) (dial.Reply, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, noReply(timeout))
+	defer cancel()
+	for redirects := 0; ; redirects++ {
+		addr := cmp.Or(c.moved, &c.proxies[c.current])
+		attempt, end := context.WithCancelCause(ctx)
+		if m != nil {
+			go func() { end(m(attempt, addr)) }()
+		}
+		reply, err := c.exchange(attempt, addr, command)
+		cause := context.Cause(attempt)
+		if end(nil); err != nil || cause != nil {
+			c.close()
+		}
+		if err == nil {
+			return reply, nil
+		}
+		failed := &proxyError{addr.Address, c.moved != nil, cmp.Or(cause, err)}
+		if c.moved = c.redirection(failed); c.moved == nil || redirects == mostRedirects {
+			c.moved, c.current = nil, (c.current+1)%len(c.proxies)
+			return dial.Reply{}, failed
+		}
+	}
+}
+
+// redirection returns the proxy that a MOVED reply names, or nil. Unless that has its own URL, it
+// gets the settings of the current one.
+func (c *client) redirection(err error) *dial.Addr {
+	reply, _ := errors.AsType[replyError](err)
+	words := strings.Fields(string(reply))
+	if len(words) != 3 || words[0] != "MOVED" || !strings.Contains(words[2], ":") {
+		return nil
+	}
+	colon := strings.LastIndexByte(words[2], ':') // an IPv6 address comes without brackets
+	host, seed := strings.Trim(words[2][:colon], "[]"), c.proxies[c.current]
+	target := seed
+	target.Address = net.JoinHostPort(host, words[2][colon+1:])
+	if i := slices.IndexFunc(c.proxies, func(a dial.Addr) bool { return a.Address == target.Address }); i >= 0 {
+		return &c.proxies[i]
+	}
+	// Pods announce IP addresses, but their certificate names the service.
+	if name, _, _ := net.SplitHostPort(seed.Address); seed.TLS != nil && net.ParseIP(host) != nil && net.ParseIP(name) == nil {
+		target.TLS = func() *tls.Config {
+			config := seed.TLS().Clone()
+			config.ServerName = cmp.Or(config.ServerName, name)
+			return config
+		}
+	}
+	return &target
+}
+
+func (c *client) exchange(ctx context.Context, addr *dial.Addr, command []string) (dial.Reply, error) {
+	fresh := c.conn == nil
 	if fresh {
 		raw, err := dial.Open(ctx, addr)
 		if err != nil {
@@ -91,6 +159,14 @@ func (c *client) close() {
 		c.conn = nil
 	}
 }
+
+// hasCode reports whether err is an error reply with one of the codes.
+func hasCode(err error, codes ...string) bool {
+	reply, ok := errors.AsType[replyError](err)
+	return ok && slices.Contains(codes, dial.ErrorCode(string(reply)))
+}
+
+func isLoginRefusal(err error) bool { return hasCode(err, "NOAUTH", "WRONGPASS", "DENIED") }
 
 // isRefusal reports whether repeating the command cannot help.
 func isRefusal(err error) bool {

@@ -17,6 +17,9 @@ type Config struct {
 	Lease       time.Duration
 	Wait        time.Duration // 0: try once
 	HoldAtLeast time.Duration // counted from the grant
+
+	SignalCommand bool          // forward signals to the command instead of its process group
+	KillAfter     time.Duration // for the processes that remain after the command
 }
 
 // FenceVariable is the command's environment variable with the fencing token.
@@ -48,8 +51,8 @@ func failf(code int, format string, args ...any) *failure {
 
 // The schedule of a lease. Renewals may fail for almost half of it without harm.
 func (c *Config) renewEvery() time.Duration { return c.Lease / 5 }
-func (c *Config) termAfter() time.Duration  { return c.Lease * 2 / 3 }
-func (c *Config) killAfter() time.Duration  { return c.Lease * 9 / 10 }
+func (c *Config) termAt() time.Duration     { return c.Lease * 2 / 3 }
+func (c *Config) killAt() time.Duration     { return c.Lease * 9 / 10 }
 
 // tryTimeout is how long one proxy gets for a renewal.
 func (c *Config) tryTimeout() time.Duration { return c.Lease / 8 }

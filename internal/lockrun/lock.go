@@ -3,10 +3,11 @@
 package lockrun
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
+	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,7 +22,6 @@ const (
 
 const (
 	replyTimeout = 5 * time.Second // of commands other than renewals
-	longestWait  = 24 * time.Hour  // of one REDLOCK LOCK
 	retryPause   = 100 * time.Millisecond
 )
 
@@ -34,6 +34,8 @@ var (
 type lock struct {
 	cfg *Config
 	*client
+	report func(error)
+	causes []string // of the errors that were reported since the last renewal
 
 	token   string // not empty while it may hold the lock
 	fence   int64
@@ -41,77 +43,31 @@ type lock struct {
 	renewed time.Duration // when the request for the current lease was sent
 }
 
-// acquire tries each proxy once, or until the wait is over.
-func (l *lock) acquire(ctx context.Context) *failure {
-	began := now()
-	var errs []error
-	for {
-		err := l.try(ctx, max(l.cfg.Wait-(now()-began), 0))
-		over := now()-began >= l.cfg.Wait
-		switch {
-		case err == nil:
-			return nil
-		case isRefusal(err):
-			return &failure{ExitRefused, err}
-		case errors.Is(err, errDenied) && over:
-			return failf(ExitHeld, "%q is held by %s", l.cfg.Key, l.holder(ctx))
-		case errors.Is(err, errDenied):
-			errs = nil
-		default:
-			if errs = append(errs, err); len(errs) < len(l.proxies) && ctx.Err() == nil {
-				continue
-			}
-			if over || ctx.Err() != nil {
-				return failf(ExitUnavailable, "cannot acquire %q: %w", l.cfg.Key, errors.Join(errs...))
-			}
-			errs = nil
-			dial.Pause(ctx, retryPause)
-		}
-	}
-}
+// details differ between errors of one cause: ports, durations, and the text after an error code.
+var details = regexp.MustCompile(`\d[\d.]*(m?s)?|^(NOQUORUM|UNAVAILABLE|CLUSTERDOWN) .*`)
 
-// try makes one attempt, with a new token. An earlier attempt without a reply may have succeeded,
-// so it is released first. If that fails too, this proxy is not used.
-func (l *lock) try(ctx context.Context, wait time.Duration) error {
-	if l.token != "" {
-		if _, err := l.release(ctx, replyTimeout); err != nil {
-			return err
-		}
+// isNews reports whether err is the first one with its proxy and cause.
+func (l *lock) isNews(err error) bool {
+	cause := err.Error()
+	if failed, ok := errors.AsType[*proxyError](err); ok {
+		cause = failed.address + " " + details.ReplaceAllString(failed.cause.Error(), "")
 	}
-	l.token = l.name + " " + rand.Text()
-	command := []string{"REDLOCK", "LOCK", l.cfg.Key, l.token, millis(l.cfg.Lease)}
-	if wait = min(wait, longestWait); wait > 0 {
-		command = append(command, "WAIT", millis(wait))
+	if slices.Contains(l.causes, cause) {
+		return false
 	}
-	sent := now()
-	reply, err := l.do(ctx, wait+replyTimeout, command...)
-	if err != nil && !isRefusal(err) {
-		return err
-	}
-	if reply.Kind != ':' {
-		l.token = ""
-		return cmp.Or(err, errDenied)
-	}
-	l.fence, l.granted, l.renewed = reply.Int(), now(), sent
-	if l.granted-sent < l.cfg.renewEvery() {
-		return nil
-	}
-	// The lease began at some time during the wait.
-	if err = l.renew(ctx); errors.Is(err, errGone) {
-		return errDenied
-	}
-	return err
+	l.causes = append(l.causes, cause)
+	return true
 }
 
 // renew makes one attempt to start a new lease.
-func (l *lock) renew(ctx context.Context) error {
+func (l *lock) renew(ctx context.Context, timeout time.Duration) error {
 	sent := now()
-	held, err := l.expire(ctx, l.cfg.tryTimeout(), l.cfg.Lease)
+	held, err := l.expire(ctx, timeout, l.cfg.Lease)
 	if err == nil && !held {
 		return errGone
 	}
 	if err == nil {
-		l.renewed = sent
+		l.renewed, l.causes = sent, nil
 	}
 	return err
 }
@@ -128,28 +84,33 @@ func (l *lock) keep(ctx context.Context, renewed func()) (last error) {
 		if ctx.Err() != nil {
 			return last
 		}
-		switch err := l.renew(ctx); {
+		switch err := l.renew(ctx, l.cfg.tryTimeout()); {
 		case err == nil:
 			failures, last = 0, nil
 			renewed()
 		case errors.Is(err, errGone):
 			return err
 		case ctx.Err() == nil:
-			failures, last = failures+1, err
+			// A failover or a new connection is not worth a message. Writing one may block.
+			if failures, last = failures+1, err; failures > len(l.proxies) && l.isNews(err) {
+				go l.report(fmt.Errorf("warning: cannot renew %q: %w", l.cfg.Key, err))
+			}
 		}
 	}
 }
 
 // finish releases the lock, or leaves it for the rest of HoldAtLeast. It retries while the lease
-// lasts, and returns errGone if the token no longer held the lock.
+// lasts, and returns errGone if the token no longer held the lock. The end of ctx only prevents
+// retries, because the signal that ended the job may reach the runner late.
 func (l *lock) finish(ctx context.Context) error {
+	attempt, timeout := context.WithoutCancel(ctx), min(l.cfg.tryTimeout(), replyTimeout)
 	for try := 1; ; try++ {
 		var held bool
 		var err error
 		if rest := l.cfg.HoldAtLeast - (now() - l.granted); rest > 0 {
-			held, err = l.expire(ctx, l.cfg.tryTimeout(), rest)
+			held, err = l.expire(attempt, timeout, rest)
 		} else {
-			held, err = l.release(ctx, l.cfg.tryTimeout())
+			held, err = l.release(attempt, timeout)
 		}
 		switch {
 		case err == nil && !held && try == 1: // a later try may follow one that succeeded
@@ -165,7 +126,7 @@ func (l *lock) finish(ctx context.Context) error {
 // abandon makes one attempt to release a token that may hold the lock. Otherwise it expires.
 func (l *lock) abandon() {
 	if l.token != "" {
-		_, _ = l.release(context.Background(), l.cfg.tryTimeout())
+		_, _ = l.release(context.Background(), min(l.cfg.tryTimeout(), replyTimeout))
 	}
 }
 

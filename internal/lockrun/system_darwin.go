@@ -9,3 +9,11 @@ import (
 const suspendAwareClock = unix.CLOCK_MONOTONIC
 
 func commandAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+// macOS has no subreaper, so an orphan cannot be told from a process of the caller.
+
+func adoptOrphans()                                  {}
+func setProcessName(string)                          {}
+func processesInSession() (_ []process, listed bool) { return nil, false }
+func readProcess(int) (_ process, exists bool)       { return process{}, false }
+func startWitness() (pid int)                        { return 0 }

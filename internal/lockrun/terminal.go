@@ -3,65 +3,78 @@
 package lockrun
 
 import (
-	"os"
 	"os/signal"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// terminal is the runner's controlling terminal. Only its foreground process group may read it.
+// terminal is the controlling terminal. Only its foreground process group may read it.
 // The command gets it at once if that is its input and output. In a pipeline, other programs may
 // need it, so the command gets it only when it is stopped for using it.
 type terminal struct {
-	fd int // negative without a terminal
+	fd     int  // negative without a terminal
+	caller int  // the runner's process group; 0 if that is in another PID namespace
+	lent   bool // the command has been given the foreground
 }
 
-func openTerminal() terminal {
+// The exit codes of the witness; see startWitness.
+const (
+	sawNothing   = iota
+	sawInterrupt // from a process
+	sawCtrlC
+)
+
+// dismissal ends the witness. Its number is above SIGINT's, so a pending SIGINT is read first.
+const dismissal = syscall.SIGXFSZ
+
+func openTerminal(caller int) terminal {
 	fd, _ := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
-	return terminal{fd}
+	return terminal{fd: fd, caller: caller}
 }
 
-// inForeground reports whether fd is the controlling terminal, with that group in the foreground.
-func inForeground(fd, group int) bool {
-	foreground, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-	return err == nil && foreground == group
+// foreground returns the foreground group, or -1 if fd is not the controlling terminal.
+func foreground(fd int) int {
+	group, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
+	if err != nil {
+		return -1
+	}
+	return group
 }
 
 // prepare has an interactive command start in the foreground.
-func (t terminal) prepare(attributes *syscall.SysProcAttr) {
-	if own := syscall.Getpgrp(); t.fd >= 0 && inForeground(syscall.Stdin, own) && inForeground(syscall.Stdout, own) {
-		attributes.Foreground, attributes.Ctty = true, t.fd
+func (t *terminal) prepare(attributes *syscall.SysProcAttr) {
+	if t.fd >= 0 && foreground(syscall.Stdin) == t.caller && foreground(syscall.Stdout) == t.caller {
+		attributes.Foreground, attributes.Ctty, t.lent = true, t.fd, true
 	}
 }
 
-// disableJobControl keeps the runner renewing in the background. It must follow the start of the
-// command, which would inherit it.
+// disableJobControl keeps this process running in the background. It must follow the start of its
+// child, which would inherit it.
 func disableJobControl() {
 	signal.Ignore(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
 }
 
-// pass moves the foreground from one group to another, and reports whether it did.
-func (t terminal) pass(from, to int) bool {
-	return inForeground(t.fd, from) && unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, to) == nil
-}
-
-// reclaim takes the foreground back from a command that got it but could not be executed.
-func (t terminal) reclaim(given bool) {
-	if given {
-		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, syscall.Getpgrp())
+// reclaim returns the foreground to the caller, from the command's group or from one that has ended.
+func (t *terminal) reclaim(command int) {
+	if group := foreground(t.fd); group > 1 && (group == command || t.lent && syscall.Kill(-group, 0) == syscall.ESRCH) {
+		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, t.caller)
 	}
 }
 
 // resume continues a command that job control has stopped. It reports false if the command needs
 // the terminal while the runner is in the background. Ctrl-Z is undone, because the shell would
 // wait for a runner that does not stop, and a runner that stops would lose the lock.
-func (t terminal) resume(group int, cause os.Signal) bool {
-	if cause == syscall.SIGSTOP {
-		return true // whoever sent it will continue the command
-	}
-	if cause != syscall.SIGTSTP && !t.pass(syscall.Getpgrp(), group) {
-		return false
+func (t *terminal) resume(group int, cause syscall.Signal) bool {
+	switch cause {
+	case syscall.SIGTSTP:
+	case syscall.SIGTTIN, syscall.SIGTTOU:
+		if foreground(t.fd) != t.caller || unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, group) != nil {
+			return false
+		}
+		t.lent = true
+	default:
+		return true // whoever sent SIGSTOP will continue the command
 	}
 	_ = syscall.Kill(-group, syscall.SIGCONT)
 	return true

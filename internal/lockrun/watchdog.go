@@ -3,107 +3,176 @@
 package lockrun
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/signal"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
 
-// order is a line from the runner to the watchdog. The zero value dismisses the watchdog.
-type order struct {
-	group      int
-	term, kill time.Duration // see now
-}
-
-func (o order) write(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "%d %d %d\n", o.group, o.term, o.kill)
-	return err
-}
-
-// readOrders closes its channel when the runner has ended.
-func readOrders(r io.Reader, orders chan<- order) {
-	defer close(orders)
-	for {
-		var o order
-		if _, err := fmt.Fscanf(r, "%d %d %d\n", &o.group, &o.term, &o.kill); err != nil {
-			return
-		}
-		orders <- o
-	}
-}
-
 // watchPeriod bounds the reaction after a suspend, during which timers do not run.
 const watchPeriod = 50 * time.Millisecond
 
-// Watchdog is the main function of the watchdog process. It returns 0 if it was dismissed before
-// it had to signal the command.
+// watchdog owns the job. One goroutine reaps and signals, so a child's ID is never stale.
+type watchdog struct {
+	launch
+	deadlines
+	outcome
+	link     *os.File
+	job      job
+	terminal terminal
+
+	suspended syscall.Signal          // why the command is stopped
+	ended     time.Duration           // when the command ended; see now
+	sent      map[syscall.Signal]bool // the signals that were forwarded
+	signaled  bool                    // the watchdog itself got SIGTERM
+	witnessed int                     // the witness's exit code
+	stopping
+}
+
+// Watchdog is the main function of the watchdog process. It returns 0 once the job is over.
 func Watchdog() (exitCode int) {
-	signal.Ignore(forwarded...) // a service manager signals all processes of a unit
-	orders := make(chan order)
-	go readOrders(os.Stdin, orders)
-	_ = os.Stdout.Close() // ready
-	current, ok := <-orders
-	for ok && current.group > 0 && now() < current.term {
-		select {
-		case next, open := <-orders:
-			if ok = open; ok {
-				current = next
-			}
-		case <-time.After(min(current.term-now(), watchPeriod)):
-		}
+	runtime.LockOSThread() // see commandAttributes
+	signals, children := catch(forwarded...), catch(syscall.SIGCHLD)
+	fd, err := strconv.Atoi(os.Args[len(os.Args)-1])
+	if err != nil {
+		return ExitRefused
 	}
-	if current.group <= 0 {
-		return 0
+	setProcessName(WatchdogName)
+	adoptOrphans()
+	link := openLink(fd)
+	orders := receive[order](link)
+	first := <-orders
+	if first.Launch == nil || first.Deadlines == nil {
+		return ExitRefused
 	}
-	if ok {
-		current.terminate(orders)
-	} else {
-		_ = syscall.Kill(-current.group, syscall.SIGKILL)
+	w := &watchdog{launch: *first.Launch, deadlines: *first.Deadlines, link: link, sent: map[syscall.Signal]bool{},
+		job: job{root: os.Getpid()}, terminal: openTerminal(first.Launch.CallerGroup)}
+	if w.start() {
+		_ = post(link, event{Started: w.job.command})
+		w.watch(orders, signals, children)
 	}
-	return ExitLost
+	w.terminal.reclaim(w.job.command)
+	w.dismissWitness()
+	w.Interrupted = w.interrupted()
+	_ = post(link, event{Outcome: &w.outcome})
+	return 0
 }
 
-// terminate stops the group, whatever renewals follow.
-func (o order) terminate(orders <-chan order) {
-	signalGroup(o.group, syscall.SIGTERM)
-	for open := true; open && now() < o.kill; {
-		var next order
-		select {
-		case next, open = <-orders:
-			if open && next.group == 0 {
-				return
-			}
-		case <-time.After(min(o.kill-now(), watchPeriod)):
-		}
+func (w *watchdog) start() bool {
+	var command []string
+	for _, arg := range w.Command {
+		command = append(command, string(arg))
 	}
-	_ = syscall.Kill(-o.group, syscall.SIGKILL)
+	environ := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, FenceVariable+"=") })
+	attributes := &syscall.ProcAttr{
+		Env:   append(environ, fmt.Sprintf("%s=%d", FenceVariable, w.Fence)),
+		Files: []uintptr{0, 1, 2},
+		Sys:   commandAttributes(),
+	}
+	if w.witnessed = sawInterrupt; w.terminal.fd >= 0 { // without a witness, assume that it saw one
+		w.job.witness = startWitness()
+	}
+	if w.Late = now() >= w.Term; w.Late {
+		return false
+	}
+	w.terminal.prepare(attributes.Sys)
+	defer disableJobControl()
+	pid, err := spawn(command, attributes)
+	if err != nil {
+		if !errors.As(err, &w.StartError) {
+			w.StartError = syscall.EINVAL
+		}
+		return false
+	}
+	if w.job.command = pid; w.job.witness != 0 {
+		_ = syscall.Setpgid(w.job.witness, pid)
+	}
+	return true
 }
 
-// startWatchdog returns once the watchdog reads its orders.
-func startWatchdog() (pid int, orders *os.File, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return 0, nil, err
+// watch returns when the job is over.
+func (w *watchdog) watch(orders <-chan order, signals, children <-chan os.Signal) {
+	for tick := time.Tick(watchPeriod); ; {
+		select {
+		case o, open := <-orders:
+			if !open { // the runner has died, and its caller goes on
+				w.terminal.reclaim(w.job.command)
+				orders, o.Deadlines = nil, &deadlines{}
+			}
+			w.obey(o)
+		case s := <-signals:
+			w.signaled = w.signaled || s == syscall.SIGTERM
+		case <-children:
+		case <-tick:
+		case <-w.nextDeadline():
+		}
+		reap(w.childChanged)
+		// This is repeated, because no signal says that the runner has come to the foreground.
+		if w.suspended != 0 && w.terminal.resume(w.job.command, w.suspended) {
+			w.suspended = 0
+		}
+		if (w.ended != 0 || now() >= w.Term) && w.stop() {
+			return
+		}
 	}
-	stdin, orders, err := os.Pipe()
-	if err != nil {
-		return 0, nil, err
+}
+
+func (w *watchdog) nextDeadline() <-chan time.Time {
+	for _, deadline := range []time.Duration{w.Term, w.Kill} {
+		if left := deadline - now(); left > 0 {
+			return time.After(left)
+		}
 	}
-	defer func() { _ = stdin.Close() }()
-	ready, stdout, err := os.Pipe()
-	if err != nil {
-		return 0, nil, err
+	return nil
+}
+
+func (w *watchdog) obey(o order) {
+	// No renewal helps a job that has been told to stop.
+	if o.Deadlines != nil && (!w.Expired || o.Deadlines.Kill < w.Kill) {
+		w.deadlines = *o.Deadlines
 	}
-	defer func() { _ = ready.Close() }()
-	pid, err = syscall.ForkExec(self, []string{WatchdogName}, &syscall.ProcAttr{
-		Files: []uintptr{stdin.Fd(), stdout.Fd(), 2}, // Go would open /dev/null, which a chroot may lack
-		Sys:   &syscall.SysProcAttr{Setsid: true},
-	})
-	_ = stdout.Close()
-	if err == nil {
-		_, err = io.ReadAll(ready)
+	if o.Forward == 0 {
+		return
 	}
-	return pid, orders, err
+	switch w.sent[o.Forward] = true; {
+	case w.ended != 0:
+		signalAll(w.job.members(), o.Forward)
+		w.terminated = w.terminated || o.Forward == syscall.SIGTERM
+	case w.SignalCommand:
+		send(w.job.command, o.Forward)
+	default:
+		send(-w.job.command, o.Forward)
+	}
+}
+
+func (w *watchdog) childChanged(pid int, status syscall.WaitStatus) {
+	switch {
+	case pid == w.job.witness && hasEnded(status):
+		w.job.witness, w.witnessed = 0, exitCode(status)
+	case pid != w.job.command || w.ended != 0:
+	case hasEnded(status):
+		w.Status, w.ended, w.suspended = status, now(), 0
+	default:
+		w.suspended = status.StopSignal()
+	}
+}
+
+func (w *watchdog) dismissWitness() {
+	if pid := w.job.witness; pid != 0 {
+		send(pid, dismissal)
+		send(pid, syscall.SIGCONT)
+		w.childChanged(pid, await(pid))
+	}
+}
+
+// interrupted reports whether the job got a Ctrl-C that was also meant for the caller. If another
+// runner within the job has relayed it, the group got SIGINT from a process, and the command died of it.
+func (w *watchdog) interrupted() bool {
+	return w.witnessed == sawCtrlC ||
+		w.witnessed == sawInterrupt && w.terminal.lent && w.Status.Signal() == syscall.SIGINT && !w.sent[syscall.SIGINT]
 }

@@ -73,7 +73,7 @@ func TestLostLockOverridesTheRunnersFlags(t *testing.T) {
 	m := startMasters(t, 3)
 	other := startProxy(t, m)
 	for name, fault := range map[string]func(site) (undo func()){
-		"running command": func(site) func() { return func() {} },
+		"running command": func(s site) func() { return func() { s.await("log", "cannot renew") } },
 		"graceful stop": func(s site) func() {
 			signalEach(syscall.SIGTERM, s.number("runner"))
 			s.await("log", "left running")

@@ -25,6 +25,7 @@ env -u PATH $LOCK echo no PATH
 $LOCK $SH -c 'echo 3 >&3; echo 4 >&4; echo 9 >&9' 3>&1 4>&1 9>&1
 nohup $LOCK $SH -c 'kill -HUP $$; echo nohup'
 [ "$($LOCK grep '^Sig[BI]' /proc/self/status)" = "$(grep '^Sig[BI]' /proc/self/status)" ] || echo other signals
+[ "$($LOCK ls -l /proc/self/fd | grep -c socket)" = "$(ls -l /proc/self/fd | grep -c socket)" ] || echo other sockets
 ulimit -Sn 200; $LOCK $SH -c 'ulimit -n'`))
 		s.expect("log", "plain a b\xff\ntool\nplain here\nno PATH\n3\n4\n9\nnohup\n200\n")
 	})
@@ -147,6 +148,22 @@ func TestRunSendsOneSIGTERMAndThenKills(t *testing.T) {
 		s.expect("result", "finished\n")
 	}
 	startJob(t, t.TempDir(), stubborn+"exit 3", "--url", p.Addr, "--kill-after", "10ms").expect(t, 3, "killing what still runs 10ms after")
+}
+
+func TestRunLetsAnInterruptedWorkerFinish(t *testing.T) {
+	t.Parallel()
+	s := site{t: t, dir: t.TempDir(), shell: "sh", proxy: startProxy(t, startMasters(t, 3)).Addr}
+	s.write("worker", "trap : INT; "+worker)
+	s.write("job", `sh -c 'echo $$ >deaf; exec sleep 600' & env --default-signal sh worker & wait`)
+	runner := s.start(`exec $LOCK sh job`)
+	s.number("pid")
+	deaf := s.number("deaf")
+	signalEach(syscall.SIGINT, runner)
+	awaitEnd(t, deaf)
+	s.write("done", "")
+	awaitEnd(t, runner)
+	s.expect("signals", "")
+	s.expect("result", "finished\n")
 }
 
 func TestRunSignalsTheCommandAlone(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -178,7 +179,7 @@ func isRefusal(err error) bool {
 	case "NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "WRONGTYPE":
 		return true
 	case "ERR":
-		return !strings.Contains(text, "migrating") && !strings.Contains(text, "max number of clients")
+		return !strings.Contains(text, fault.Migrating) && !strings.Contains(text, fault.MaxClients)
 	}
 	return false
 }

@@ -13,6 +13,8 @@
 // orphans, and the runner adopts them if the watchdog dies, so either can find and stop the job
 // alone. Without /proc, the job is the command's process group.
 //
+// With a terminal, Linux has a fourth process, which notices Ctrl-C; see startWitness.
+//
 // A lease counts from the moment its request was sent, on a clock that all processes share and
 // that continues while the machine is suspended.
 package lockrun

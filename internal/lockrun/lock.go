@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -43,8 +44,8 @@ type lock struct {
 	renewed time.Duration // when the request for the current lease was sent
 }
 
-// details differ between errors of one cause: ports, durations, and the text after an error code.
-var details = regexp.MustCompile(`\d[\d.]*(m?s)?|^(NOQUORUM|UNAVAILABLE|CLUSTERDOWN) .*`)
+// details differ between errors of one cause: ports, durations, and why there is no quorum.
+var details = regexp.MustCompile(`\d[\d.]*(m?s)?|^(` + fault.CodeNoQuorum + `|` + fault.CodeUnavailable + `|` + fault.CodeClusterDown + `) .*`)
 
 // isNews reports whether err is the first one with its proxy and cause.
 func (l *lock) isNews(err error) bool {

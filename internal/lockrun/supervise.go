@@ -82,7 +82,7 @@ func (r *runner) readEvents(started func()) outcome {
 			r.report(errors.New(e.Notice))
 		}
 	}
-	return outcome{}
+	return outcome{Expired: true} // an unknown outcome is no success
 }
 
 // awaitWatchdog kills the job at its deadline, in case the watchdog has stalled. It also reaps the

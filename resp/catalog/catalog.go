@@ -74,31 +74,15 @@ func Lookup(name string) (Command, bool) {
 // included, are too few or too many for the command or for the subcommand in
 // args[1]. It is empty if they are not, or if the command is unknown.
 func ArityError(args [][]byte) string {
-	if len(args) == 0 || len(args[0]) > maxCommand {
+	switch d := descriptor.For(args); {
+	case d.Doc.Summary == "" || Fits(d.Arity, len(args)):
 		return ""
+	case d.Name == "exec": // it discards the transaction
+		return "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"
+	default:
+		return WrongArity(d.Name)
 	}
-	info, ok := Lookup(string(args[0]))
-	if !ok {
-		return ""
-	}
-	if !Fits(info.Arity, len(args)) {
-		if info.Name == "exec" { // it discards the transaction
-			return "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"
-		}
-		return WrongArity(info.Name)
-	}
-	if len(args) < 2 || len(args[1]) > maxCommand {
-		return ""
-	}
-	sub, ok := Lookup(info.Name + "|" + string(args[1]))
-	if ok && !Fits(sub.Arity, len(args)) {
-		return WrongArity(sub.Name)
-	}
-	return ""
 }
-
-// maxCommand is longer than every name in the catalog.
-const maxCommand = 32
 
 // Fits reports whether a command of that arity may have n arguments.
 func Fits(arity, n int) bool { return n == arity || arity < 0 && n >= -arity }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -15,7 +16,7 @@ func TestCatalogIsSortedAndFoundByName(t *testing.T) {
 			t.Error("not sorted")
 		}
 		for _, info := range table {
-			if len(info.Name) > maxCommand || info.Name != strings.ToLower(info.Name) || info.Summary == "" || info.Group == "" {
+			if len(info.Name) >= descriptor.MaxName || info.Name != strings.ToLower(info.Name) || info.Summary == "" || info.Group == "" {
 				t.Errorf("%+v", info)
 			}
 			if got, ok := Lookup(strings.ToUpper(info.Name)); !ok || got != info {

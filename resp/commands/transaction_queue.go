@@ -1,13 +1,10 @@
 package commands
 
 import (
-	"strings"
-
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
-	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
 )
 
@@ -33,21 +30,10 @@ type queued struct {
 // cannot, errText is to be answered, and EXEC will not run the transaction.
 // known is false for a command that transactions know nothing of.
 func (e *Env) QueueFault(args [][]byte) (errText string, known bool) {
-	if r := parserOf(args[0]); r.fill != nil && !catalog.Fits(r.arity, len(args)) {
-		return catalog.ArityError(args), true
-	}
-	c := transactionCommandOf(args[0])
-	isScript, _ := isScriptCall(args[0])
-	if ok, _ := keyspace.Serves(args[0]); ok && c.run == nil {
-		c = modelCommand{arity: keyspace.Arity(args[0]), run: runOnKeys}
-	}
-	switch {
-	case c.run == nil && !isScript:
+	if descriptor.RouteOf(args[0]) != descriptor.Keys && transactionCommandOf(args[0]).run == nil {
 		return "", false
-	case c.run != nil && !catalog.Fits(c.arity, len(args)):
-		return catalog.WrongArity(strings.ToLower(string(args[0]))), true
 	}
-	return "", true
+	return catalog.ArityError(args), true
 }
 
 // transactionCommandOf finds what a command does to the model; run is nil if

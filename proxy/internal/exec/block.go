@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/commands"
 )
 
@@ -32,24 +34,14 @@ const pollInterval = time.Second
 
 // blockingOf parses a blocking command.
 func blockingOf(args [][]byte) (b blocking, _ *fault.Error) {
-	name, last := strings.ToLower(string(args[0])), len(args)-1
-	switch name {
-	case "blpop", "brpop", "bzpopmin", "bzpopmax":
-		b.take, b.named = name[1:], true
-		if last >= 2 {
-			b.keys = args[1:last]
-		}
-	case "brpoplpush":
-		if b.take = "rpoplpush"; last == 3 {
-			b.keys, b.rest = args[1:2], args[2:3]
-		}
-	case "blmove":
-		if b.take = "lmove"; last == 5 {
-			b.keys, b.rest = args[1:2], args[2:5]
-		}
+	if text := catalog.ArityError(args); text != "" {
+		return b, fault.Invalid(text)
 	}
-	if b.keys == nil {
-		return b, fault.Invalid("ERR wrong number of arguments for '" + name + "' command")
+	d, last := descriptor.Named(args[0]), len(args)-1
+	if b.take, b.named = strings.TrimPrefix(d.Name, "b"), d.Keys.Last < 0; b.named {
+		b.keys = args[1:last]
+	} else { // it moves the element to a destination
+		b.keys, b.rest = args[1:2], args[2:last]
 	}
 	if errText := commands.TooMany(b.keys); errText != "" {
 		return b, fault.New(fault.Limit, errText)

@@ -3,6 +3,8 @@ package redlock
 import (
 	"slices"
 	"time"
+
+	"redlock-proxy/internal/timing"
 )
 
 // A string has expired once its copies have only [Padding] left. Reads no longer find it, and
@@ -120,7 +122,7 @@ func (r *round) awaitLastCopy(t *tally) bool {
 		return false
 	}
 	value := r.value(t.topVote)
-	ms := r.paddingLeft(0, value, t) + clockError - Padding
+	ms := r.paddingLeft(0, value, t) + timing.ClockError - Padding
 	if ms <= 0 || t.pending+r.liveCopies(value)+r.countVotes(func(i int) bool { return r.votes[i].Lingers }) == 0 {
 		return false
 	}

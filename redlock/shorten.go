@@ -1,5 +1,7 @@
 package redlock
 
+import "redlock-proxy/internal/timing"
+
 // Masters give a key more time, never less: what was sent to a slow master by one
 // extend may arrive there behind the next one, and would take away what that has given.
 // So the end of a key is brought forward in a second round, by who has seen in the first
@@ -39,7 +41,7 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 			continue
 		}
 		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, ID: found.ID, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
-		if found.Longest > given.TTL+clockError {
+		if found.Longest > given.TTL+timing.ClockError {
 			key.TTLAtMost, ok = found.Longest, true
 		}
 		keys = append(keys, key)

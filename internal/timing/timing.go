@@ -202,3 +202,6 @@ func (i Intervals) ClockWitnesses() time.Duration { return i.timeout / 2 }
 // StageLease is how long a proxy relies on records of format 3. After a longer pause it may have
 // missed an upgrade. The lease outlasts an idle probe and a round.
 func (i Intervals) StageLease() time.Duration { return time.Second + i.timeout }
+
+// ClockError is how many milliseconds apart the copies of one write may expire.
+const ClockError = 5

@@ -10,6 +10,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/masters/internal/codec"
 )
 
@@ -90,7 +91,7 @@ func (b *fenceBatch) exchange(conn *masterConn) (replies []dial.Reply, end suffi
 
 // didNotRun reports whether a request has no reply yet, or did not find the script.
 func didNotRun(r dial.Reply) bool {
-	return r.Kind == 0 || r.Kind == '-' && dial.ErrorCode(r.Text) == reasonNoScript
+	return r.Kind == 0 || r.IsError() && codec.Refused(r).ReasonKind == abstain.NoScript
 }
 
 // fillReplies assigns raw replies to the requests that had not run.

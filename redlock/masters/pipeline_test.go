@@ -10,6 +10,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"
 )
@@ -115,7 +116,7 @@ func TestKeyOrderHoldsAcrossBatchesInFlight(t *testing.T) {
 func TestSkippedCallsAreResentUnlessALaterBatchOvertookThem(t *testing.T) {
 	call := func(key string) *redlock.Call { return &redlock.Call{Table: &redlock.Swap{Key: []byte(key)}} }
 	a1, b1, a2, b2, queued := call("a"), call("b"), call("a"), call("b"), call("b")
-	skipped, done := redlock.Answer{Status: redlock.Failed, Reason: reasonNoScript}, redlock.Answer{Status: redlock.Answered}
+	skipped, done := redlock.Answer{Status: redlock.Failed, ReasonKind: abstain.NoScript}, redlock.Answer{Status: redlock.Answered}
 	w := newWorker(&upstream{gate: new(gate), clock: redlock.SystemClock()})
 	first, second := w.newFlight(0), w.newFlight(0)
 	first.calls, first.answers = []*redlock.Call{a1, b1}, []redlock.Answer{skipped, skipped}

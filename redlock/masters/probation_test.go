@@ -7,6 +7,7 @@ import (
 
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/resp/realredis"
 )
@@ -47,7 +48,7 @@ func TestProbationLikeRealRedis(t *testing.T) {
 		}
 		time.Sleep(3 * time.Millisecond)
 		got := exchange(t, server, d, &redlock.Call{Table: &tt.table})
-		if refused := got.Status != redlock.Answered; refused != tt.refused || refused && got.Reason != redlock.ReasonProbation {
+		if refused := got.Status != redlock.Answered; refused != tt.refused || refused && (got.Reason != redlock.ReasonProbation || got.ReasonKind != abstain.Key) {
 			t.Errorf("%s: the server answered %+v, want refusal %v", name, got, tt.refused)
 		}
 		if refused := s.onProbation(3, &tt.table); refused != tt.refused {

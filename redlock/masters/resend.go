@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
@@ -14,12 +14,7 @@ import (
 // would reorder it with a later call on the same key. Later calls may be in flight, so
 // the worker sends nothing until all of them are answered.
 
-const (
-	reasonNoScript     = "NOSCRIPT"
-	reasonNoPermission = "NOPERM"
-	// reasonApart is that of calls combined with others, one of which gave it.
-	reasonApart = "NOPERM, combined"
-)
+const reasonNoPermission = "NOPERM"
 
 // skippedCall is a call that waits to be resent, with the answer it gets if it cannot be.
 type skippedCall struct {
@@ -28,7 +23,7 @@ type skippedCall struct {
 }
 
 func isSkipped(a *redlock.Answer) bool {
-	return a.Status == redlock.Failed && (a.Reason == reasonApart || dial.ErrorCode(a.Reason) == reasonNoScript)
+	return a.ReasonKind == abstain.Combined || a.ReasonKind == abstain.NoScript
 }
 
 // withholdSkipped takes the skipped calls out of a flight. It adds to the flight the
@@ -46,8 +41,8 @@ func (w *worker) withholdSkipped(f *flight) {
 	for i, c := range calls {
 		a := answers[i]
 		resend := isSkipped(&a) && !f.reloads // otherwise loading the scripts does not help
-		if a.Reason == reasonApart {
-			resend, a.Reason = true, reasonNoPermission
+		if a.ReasonKind == abstain.Combined {
+			resend, a.ReasonKind = true, abstain.NoPermission
 		}
 		if resend {
 			w.skipped = append(w.skipped, skippedCall{c, a})

@@ -3,11 +3,11 @@ package masters
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"time"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -38,7 +38,7 @@ func (n *uncounted) observe(c *redlock.Call, a *redlock.Answer, received, timeou
 	case !inRound, bytes.HasPrefix(c.Table.Key, []byte(membership.OwnKeys)): // only clients' commands matter
 	case a.Votes && !late:
 		n.replies = 0
-	case !strings.Contains(a.Reason, "abstains on this key"): // it votes on all others
+	case a.ReasonKind != abstain.Key:
 		if n.replies == 0 || received-n.last > uncountedKept {
 			n.replies, n.first = 0, received
 		}

@@ -387,7 +387,7 @@ func (m *evaluation) count() {
 			}
 		}
 		if own := m.records[i]; own == nil || own.Admitted[i] != want || n < m.quorum() && !m.hasEmptyPartner(i) {
-			s.Reason, s.Cause = fmt.Sprintf("healthy, waiting for other masters: %d of the %d needed confirm its admission", n, m.quorum()), Waits
+			s.Reason, s.Cause = fmt.Sprintf(abstain.Waiting+": %d of the %d needed confirm its admission", n, m.quorum()), Waits
 			continue
 		}
 		s.Serial = want.Serial

@@ -1,11 +1,11 @@
 package register
 
 import (
-	"strings"
 	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/abstain"
 )
 
 // This file decides how long operations go on.
@@ -29,7 +29,7 @@ func (t *turn) patience() time.Duration {
 func (rd *round) metFullMasters() bool {
 	left := len(rd.replies)
 	for i := range rd.replies {
-		if a := &rd.replies[i]; a.Status == redlock.Failed && strings.HasPrefix(a.Reason, "OOM") {
+		if rd.replies[i].ReasonKind == abstain.Full {
 			left--
 		}
 	}

@@ -30,6 +30,7 @@ var ErrOldProxy = errors.New("a proxy of release 0.4.0 is running; upgrade or st
 type StuckError struct {
 	DB          int
 	Key, Reason string
+	full        bool // the target is out of memory
 }
 
 func (e *StuckError) Error() string {
@@ -70,9 +71,9 @@ func (o *outcome) sift(db int, parcels []*parcel) []*parcel {
 		case !p.reply.IsError():
 			return false
 		case code == "STUCK":
-			o.stuck = append(o.stuck, &StuckError{db, p.key, reason})
+			o.stuck = append(o.stuck, &StuckError{DB: db, Key: p.key, Reason: reason})
 		case code == "OOM", code == "WRONGTYPE", code == "CROSSSLOT", strings.HasPrefix(p.reply.Text, fault.ScriptRefused):
-			o.stuck = append(o.stuck, &StuckError{db, p.key, fmt.Sprintf("is refused (%.160s)", p.reply.Text)})
+			o.stuck = append(o.stuck, &StuckError{DB: db, Key: p.key, Reason: fmt.Sprintf("is refused (%.160s)", p.reply.Text), full: code == "OOM"})
 		case o.err == nil:
 			o.err = fmt.Errorf("%.64q: %s", p.key, p.reply.Text)
 		}

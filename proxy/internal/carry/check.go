@@ -57,7 +57,7 @@ func (c *Carrier) Check(ctx context.Context, phase, to membership.Phase, order O
 			k.keys[db] = keys
 		}
 		if unrouted != "" {
-			k.other = &StuckError{db, unrouted, isUnrouted}
+			k.other = &StuckError{DB: db, Key: unrouted, Reason: isUnrouted}
 		}
 	}
 	return k, nil
@@ -138,7 +138,7 @@ func (k *Check) checkDatabases() error {
 	unified := k.t.cfg.Unified(0)
 	for db, keys := range k.keys {
 		if db >= membership.MaxDatabases {
-			return &StuckError{db, keys[0], "is outside the masters' databases"}
+			return &StuckError{DB: db, Key: keys[0], Reason: "is outside the masters' databases"}
 		}
 		unified = unified && k.t.cfg.Unified(db)
 	}
@@ -186,7 +186,7 @@ func (k *Check) measure(l *link, keys []string) error {
 		switch k.sizes[group] += size; {
 		case k.sizes[group] <= maxArriving && counts[1].Int() <= maxItems:
 		case l.t.toMasters || k.sizes[group] > maxLeaving:
-			return &StuckError{l.db, p.key, "is too large, alone or with the other keys of its hash tag"}
+			return &StuckError{DB: l.db, Key: p.key, Reason: "is too large, alone or with the other keys of its hash tag"}
 		default:
 			k.risk = fmt.Sprintf("%.64q in database %d is too large to return to the masters. Append FORCE if it will shrink or expire, or may stay on the backend", p.key, l.db)
 		}
@@ -202,7 +202,7 @@ func (l *link) findTwin(keys []string) error {
 		twins, _, err = partition(l.source, twins, exists)
 	}
 	if len(twins) > 0 {
-		return &StuckError{l.db, twins[0], differs}
+		return &StuckError{DB: l.db, Key: twins[0], Reason: differs}
 	}
 	return err
 }

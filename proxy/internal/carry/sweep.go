@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"redlock-proxy/proxy/data"
 )
@@ -49,7 +48,7 @@ func (t *Transfer) pass(order Order) (all outcome) {
 			return outcome{err: err}
 		}
 		if unrouted != "" {
-			all.stuck = append(all.stuck, &StuckError{db, unrouted, isUnrouted})
+			all.stuck = append(all.stuck, &StuckError{DB: db, Key: unrouted, Reason: isUnrouted})
 		}
 		all.err = order.inBatches("carried", db, keys, func(batch []string) error {
 			o := t.carry(db, batch)
@@ -91,7 +90,7 @@ func (t *Transfer) remedy(e *StuckError) string {
 	switch {
 	case e.Reason == differs:
 		return "Directly on the backend, RENAME its copy to a name outside --lock-keys. Then compare the two values, correct the key through a proxy, and repeat this command"
-	case strings.Contains(e.Reason, "(OOM "):
+	case e.full:
 		return "Raise maxmemory on the server that is full, and repeat this command"
 	case e.Reason == isUnrouted:
 		return "Start a proxy whose patterns match it, or wait until it is released or expires"

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -52,7 +53,10 @@ func runRedisCLI(ctx context.Context, args []string) error {
 	var c redisCLI
 	set := c.flags()
 	if err := set.Parse(args); err != nil || set.NArg() == 0 {
-		return errors.Join(err, fmt.Errorf("this redis-cli sends a single command: redis-cli [flags] COMMAND [ARG...]\n%s", strings.TrimRight(set.FlagUsages(), "\n")))
+		return errors.Join(redact.FlagError(err), fmt.Errorf("this redis-cli sends a single command: redis-cli [flags] COMMAND [ARG...]\n%s", strings.TrimRight(set.FlagUsages(), "\n")))
+	}
+	if redact.Suspect(c.host) && net.ParseIP(c.host) == nil || redact.Suspect(c.port) {
+		return errors.New("-h takes a host and -p a port; give a password with -a or REDISCLI_AUTH")
 	}
 	addr := dial.Addr{Address: net.JoinHostPort(c.host, c.port)}
 	if c.tls {
@@ -80,7 +84,7 @@ func (c *redisCLI) send(conn *dial.Conn, command []string) error {
 			return err
 		case !replies[0].IsError():
 		case setup[0] == "AUTH":
-			fmt.Fprintln(os.Stderr, "AUTH failed:", replies[0])
+			fmt.Fprintln(os.Stderr, "AUTH failed:", redact.AuthReply(replies[0].Text))
 		default:
 			return fmt.Errorf("%s failed: %s", setup[0], replies[0])
 		}

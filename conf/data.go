@@ -148,6 +148,9 @@ func (p *parser) applyParameter(u *url.URL, m *Master, name, value string) error
 	case "ssl_certfile", "ssl_keyfile":
 		hint = "use --masters-tls-cert-file and --masters-tls-key-file"
 	}
+	if value == "" { // it may be the rest of a password with an unescaped &
+		name = hidden
+	}
 	p.warn("%s: URL parameter %q is ignored; %s", p.source("data"), name, hint)
 	return nil
 }

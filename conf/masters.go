@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"redlock-proxy/internal/redact"
 )
 
 // Master is one server of the quorum.
@@ -58,7 +60,7 @@ func parseMasters(items []string, base Master) ([]Master, error) {
 	seen := make(map[string]int) // address → number of the item
 	for i, item := range items {
 		item, label := strings.TrimSpace(item), fmt.Sprintf("item %d", i+1)
-		if item != "" && !strings.ContainsAny(strings.Join(items, ""), "@=") { // else a piece of it may be one of a password
+		if item != "" && !slices.ContainsFunc(items, redact.Suspect) { // else a piece of it may be one of a password
 			label += " (" + item + ")"
 		}
 		m, err := parseMaster(item, base)

@@ -3,9 +3,12 @@ package conf
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"redlock-proxy/internal/redact"
 )
 
 // parser collects the settings, and the texts that need more than themselves
@@ -101,7 +104,7 @@ func (p *parser) readArgs(args []string) {
 		p.Command = Help
 		return
 	case err != nil:
-		p.faults = append(p.faults, err.Error())
+		p.faults = append(p.faults, redact.FlagError(err).Error())
 	}
 	for _, o := range p.options {
 		if o.isSwitch() && o.given {
@@ -124,7 +127,7 @@ func (p *parser) unknownFlag(arg string) {
 	case near != "":
 		hint = "did you mean --" + near + "?"
 	}
-	p.fault(name, errors.New("unknown flag; "+hint))
+	p.fault(redact.Address(name), errors.New("unknown flag; "+hint))
 }
 
 // leftOver reports what is neither a flag of ours nor the value of one.
@@ -132,6 +135,9 @@ func (p *parser) leftOver(rest []string) {
 	for i := 0; i < len(rest); i++ {
 		arg := rest[i]
 		if !strings.HasPrefix(arg, "-") || arg == "-" {
+			if slices.ContainsFunc(p.options, func(o *option) bool { return o.secret && o.given }) {
+				arg = hidden // it may be the rest of an unquoted password
+			}
 			p.faults = append(p.faults, fmt.Sprintf("unexpected argument %q: settings are flags, and a value with spaces needs quotes; see --help", masked(arg)))
 			continue
 		}
@@ -166,10 +172,22 @@ func (p *parser) applyOption(o *option) {
 		values = o.texts
 	}
 	for _, s := range values {
-		if err := o.set(s); err != nil {
+		if err := o.setDiscreetly(s); err != nil {
 			p.fault(o.source, err)
 		}
 	}
+}
+
+// setDiscreetly is set without quoting a value that may contain a password. An option that takes
+// no URL rejects such a one at once, because later messages would show it as a name or path.
+func (o *option) setDiscreetly(s string) error {
+	if o.secret || o.takesURL || strings.HasPrefix(o.arg, "pattern") || !redact.Suspect(s) {
+		return o.set(s)
+	}
+	if strings.Contains(s, "://") || o.set(s) != nil {
+		return fmt.Errorf("needs a value (%s) without a URL or credentials; it is not shown because it may contain a password", o.arg)
+	}
+	return nil
 }
 
 // clean removes surrounding quotes and white space where they cannot be part of

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"text/tabwriter"
+
+	"redlock-proxy/internal/redact"
 )
 
 // Setting is one setting in force.
@@ -16,7 +18,7 @@ type Setting struct {
 }
 
 // hidden stands for a secret.
-const hidden = "(hidden)"
+const hidden = redact.Hidden
 
 // Print writes the settings in force, a line each: name, value, and where it
 // came from.
@@ -100,11 +102,11 @@ func maskedURLs(list []string) string {
 // masked hides whatever may be a password in an address: also a user part that
 // stands alone, and query parameters.
 func masked(item string) string {
-	if !strings.ContainsAny(item, "@=") {
+	if !redact.Suspect(item) {
 		return item
 	}
 	u, err := splitURL(item)
-	if err != nil {
+	if err != nil || redact.Suspect(u.Host+u.Path) {
 		return hidden
 	}
 	user, query := "", ""

@@ -154,7 +154,7 @@ func (p *parser) listenAt(source, host, port string) {
 	}
 	listen := p.option("listen")
 	listen.give(source, address)
-	if err := listen.set(address); err != nil {
+	if err := listen.setDiscreetly(address); err != nil {
 		p.fault(source, err)
 	}
 }

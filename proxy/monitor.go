@@ -1,12 +1,14 @@
 package proxy
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
@@ -86,7 +88,10 @@ func (m *monitors) show(s *session, args [][]byte) {
 func monitored(at time.Time, db int, addr string, args [][]byte) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d.%06d [%d %s]", at.Unix(), at.Nanosecond()/1000, db, addr)
-	for _, arg := range args {
+	for i, arg := range args {
+		if mayBePassword(args, i) {
+			arg = []byte(redact.Hidden)
+		}
 		b.WriteString(` "`)
 		for _, c := range arg {
 			switch {
@@ -101,4 +106,18 @@ func monitored(at time.Time, db int, addr string, args [][]byte) string {
 		b.WriteByte('"')
 	}
 	return b.String()
+}
+
+// mayBePassword reports whether MONITOR must hide argument i of a command.
+func mayBePassword(args [][]byte, i int) bool {
+	is := func(at int, word string) bool { return bytes.EqualFold(args[at], []byte(word)) }
+	switch {
+	case i < 2:
+		return false
+	case is(0, "redlock"):
+		return (is(1, "masters") || is(1, "admit") || is(1, "move")) && redact.Suspect(string(args[i]))
+	case is(0, "migrate"):
+		return i > 5 // its options
+	}
+	return i > 2 && (is(0, "config") && is(1, "set") || is(0, "acl") && is(1, "setuser"))
 }

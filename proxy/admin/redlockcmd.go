@@ -3,10 +3,12 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -87,10 +89,16 @@ func appendShown(dst []byte, proto int, lines []string) []byte {
 	return appendLines(dst, lines)
 }
 
+const errCredentials = "ERR name a master as host:port; its URL and password belong in --masters"
+
+func hasCredentials(address []byte) bool { return redact.Suspect(string(address)) }
+
 // admitTarget is the master that REDLOCK ADMIT names, or ALL, and whether it is to be
 // forced; or what is wrong with the command.
 func admitTarget(args [][]byte) (name string, force bool, fault string) {
 	switch {
+	case hasCredentials(args[2]):
+		return "", false, errCredentials
 	case len(args) == 4 && is(args[3], "force"):
 		force = true
 	case len(args) > 3:
@@ -107,6 +115,8 @@ func admitTarget(args [][]byte) (name string, force bool, fault string) {
 func setChange(args [][]byte) (c masters.SetChange, fault string) {
 	what, names := args[2], args[3:]
 	switch {
+	case slices.ContainsFunc(names, hasCredentials):
+		return c, errCredentials
 	case is(what, "add") && len(names) == 1:
 		c.Add = string(names[0])
 	case is(what, "remove") && len(names) == 1:

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -38,7 +39,7 @@ func Ask(ctx context.Context, address string, config *tls.Config, user, password
 			return unlessAlert(err)
 		}
 		if r := replies[0]; r.IsError() && !strings.HasPrefix(r.Text, "NOAUTH ") {
-			return errors.New(r.Text)
+			return errors.New(redact.AuthReply(r.Text))
 		}
 	}
 	return nil

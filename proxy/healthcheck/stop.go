@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock/dial"
 )
@@ -77,7 +78,7 @@ func readInfo(ctx context.Context, proxy *dial.Addr) (string, error) {
 }
 
 func replyError(text string) error {
-	switch dial.ErrorCode(text) {
+	switch text = redact.AuthReply(text); dial.ErrorCode(text) {
 	case "NOAUTH", "WRONGPASS", "NOPERM", "DENIED":
 		return fmt.Errorf("%w: %s", errRefused, text)
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"redlock-proxy/internal/redact"
 	"redlock-proxy/redlock/socket"
 )
 
@@ -82,7 +83,7 @@ func (r *Conn) Login(addr *Addr, db int) error {
 			return err
 		}
 		if replies[0].IsError() {
-			return &Refusal{"AUTH", replies[0].Text}
+			return &Refusal{"AUTH", redact.AuthReply(replies[0].Text)}
 		}
 	}
 	replies, err := r.Do([]string{"SELECT", strconv.Itoa(db)})

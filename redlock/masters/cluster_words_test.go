@@ -7,9 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/abstain"
-	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -27,7 +25,7 @@ func TestAnswersOfAClusterAreFailedVotes(t *testing.T) {
 		d := dialectOf(t, c)
 		for _, call := range []*redlock.Call{set, release} {
 			a := exchange(t, c, d, call)
-			if a.Status != redlock.Failed || a.Votes || label(&a) != want || !(codec.Refused(dial.Reply{Kind: '-', Text: a.Reason}).ReasonKind == abstain.Changed) {
+			if a.Status != redlock.Failed || a.Votes || label(&a) != want || a.ReasonKind != abstain.Changed {
 				t.Errorf("got %+v, counted as %q, want %s", a, label(&a), want)
 			}
 		}

@@ -20,7 +20,7 @@ var causeViews = map[string]struct{ reason, headline, page string }{
 	"no_quorum":    {"no_quorum", "No locks available", "No quorum within the timeout"},
 	"data_backend": {"data_backend", "data backend", "Data backend not usable"},
 	"mixed_keys":   {"mixed_keys", "lock keys together with other keys", "Lock keys used together with other keys"},
-	"migration":    {"migration", "migrating", "Rejected during a migration"},
+	"migration":    {"migration", "A migration has made", "Rejected during a migration"},
 	"limit":        {"limit", "exceed a limit", "Limit exceeded"},
 	"unsupported":  {"unsupported", "does not support them", "Unsupported option, script or transaction"},
 }

@@ -22,7 +22,7 @@ var notErrors = regexp.MustCompile(`^(CLIENT|CLUSTER|COMMAND|CONFIG|LATENCY|MEMO
 // literals are the strings in the sources of the packages that answer clients.
 func literals(t *testing.T) (all []string) {
 	t.Helper()
-	for _, dir := range []string{"proxy", "resp", "redlock"} {
+	for _, dir := range []string{"proxy", "resp", "redlock", "internal/fault", "internal/keystore"} {
 		err := filepath.WalkDir(filepath.Join("..", dir), func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 				return err
@@ -110,7 +110,7 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 	for _, text := range told {
 		// "ERR x is …" is put together in the code, "ERR Protocol error" as well.
 		for _, part := range fragments(strings.TrimPrefix(text, "NOQUORUM n of N ")) {
-			if !strings.Contains(everything, strings.TrimPrefix(part, "ERR ")) {
+			if !strings.Contains(everything, strings.TrimPrefix(strings.TrimPrefix(part, "ERR "), "NOQUORUM ")) {
 				t.Errorf("docs/troubleshooting.md tells of the error %q, but nothing says %q", text, part)
 			}
 		}

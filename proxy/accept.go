@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	errMaxClients = "ERR " + fault.MaxClients + " reached"
+	errMaxClients = "ERR " + fault.MaxClients
 
 	errProtected = "DENIED redlock-proxy is running in protected mode because no password is set. " +
 		"In this mode connections are only accepted from the loopback interface. " +

@@ -14,5 +14,5 @@ const (
 
 	// An ERR that contains one of these is temporary.
 	Migrating  = "migrating"
-	MaxClients = "max number of clients"
+	MaxClients = "max number of clients reached"
 )

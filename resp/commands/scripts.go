@@ -40,7 +40,7 @@ type script struct {
 	main     *lua.Func
 	template *template    // its table for any arguments; nil if there is none
 	typed    *typedCall   // nil if only a run tells whether it needs the register
-	refused  *fault.Error // why it cannot be run; empty if it can
+	refused  *fault.Error // why it cannot be run; nil if it can
 	readOnly bool         // it declares that it writes nothing
 	tx       *transaction // it is one, and no text
 

@@ -6,7 +6,9 @@ import (
 )
 
 // backendError is the reply for an error of package data, whose text begins with a code.
-func backendError(err error) *fault.Error { return fault.New(fault.Backend, err.Error()) }
+func backendError(err error) *fault.Error {
+	return &fault.Error{Cause: fault.Backend, Text: err.Error()} // never nil, even if the backend sent no text
+}
 
 func mixedKeys(lock, other []byte) *fault.Error {
 	return fault.New(fault.MixedKeys, data.Mixed(lock, other))

@@ -39,18 +39,21 @@ func search(name string, try func(path string) error) error {
 }
 
 // checkCommand finds a mistyped command before the runner queues for the lock.
-func checkCommand(name string) error {
-	return search(name, func(path string) error {
-		if info, err := os.Stat(path); err == nil && info.IsDir() {
-			return syscall.EACCES
-		}
-		return unix.Faccessat(unix.AT_FDCWD, path, unix.X_OK, unix.AT_EACCESS)
-	})
+func checkCommand(name string) error { return search(name, checkExecutable) }
+
+func checkExecutable(path string) error {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return syscall.EACCES
+	}
+	return unix.Faccessat(unix.AT_FDCWD, path, unix.X_OK, unix.AT_EACCESS)
 }
 
 // spawn starts a command. The shell runs a file without "#!".
 func spawn(command []string, attributes *syscall.ProcAttr) (pid int, err error) {
 	err = search(command[0], func(path string) (err error) {
+		if err = checkExecutable(path); err != nil { // each fork may take the terminal
+			return err
+		}
 		if pid, err = syscall.ForkExec(path, command, attributes); err == syscall.ENOEXEC {
 			pid, err = syscall.ForkExec("/bin/sh", slices.Concat([]string{"/bin/sh", path}, command[1:]), attributes)
 		}

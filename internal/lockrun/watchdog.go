@@ -136,17 +136,23 @@ func (w *watchdog) obey(o order) {
 	if o.Deadlines != nil && (!w.Expired || o.Deadlines.Kill < w.Kill) {
 		w.deadlines = *o.Deadlines
 	}
-	if o.Forward == 0 {
-		return
+	if o.Forward != 0 {
+		w.forward(o.Forward)
 	}
-	switch w.sent[o.Forward] = true; {
-	case w.ended != 0:
-		signalAll(w.job.members(), o.Forward)
-		w.terminated = w.terminated || o.Forward == syscall.SIGTERM
-	case w.SignalCommand:
-		send(w.job.command, o.Forward)
-	default:
-		send(-w.job.command, o.Forward)
+}
+
+// forward widens its target to the whole job only after the cleanup has begun. Until then, this may
+// be the runner's copy of a signal that has reached every process and ended the command.
+func (w *watchdog) forward(s syscall.Signal) {
+	switch w.sent[s] = true; {
+	case w.ended == 0 && w.SignalCommand:
+		send(w.job.command, s)
+	case w.ended == 0:
+		send(-w.job.command, s)
+	case w.terminated:
+		signalAll(w.job.members(), s)
+	case !w.SignalCommand:
+		signalAll(slices.DeleteFunc(w.job.members(), func(p process) bool { return p.group != w.job.command }), s)
 	}
 }
 

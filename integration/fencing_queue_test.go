@@ -30,7 +30,9 @@ func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
 	onMasters(":1", "DEL", own+"fence floor")
 
 	fenceManyNames(t, current, 1200)
-	onMasters(":0", "EXISTS", own+"fence:first", own+"fence:second")
+	for _, r := range m { // the replies did not wait for the slowest master
+		awaitReplyAt(t, ":0", r.Addr(), "EXISTS", own+"fence:first", own+"fence:second")
+	}
 	onMasters("[]", "ACL", "LOG")
 	if got := fenceOnce(t, old, "first"); got <= first {
 		t.Errorf("got the token %d after %d", got, first)

@@ -147,7 +147,7 @@ func TestLocksMoveUnderLoad(t *testing.T) {
 		}
 	}
 	move(p.Addr, "DATA", "Locks are on "+old.Addr())
-	without := startProxy(t, m) // --data, and so without a way to know who has a lock
+	without := startUnreadyProxy(t, m.addrs()) // --data, and so without a way to know who has a lock
 	answers := func(want string) {
 		t.Helper()
 		eventually(t, soon, func() error {

@@ -13,7 +13,7 @@ var phaseReports = map[membership.Phase]struct{ name, problem, action string }{
 	membership.ToData: {"to_data", "Locks are migrating to the data backend.",
 		"Repeat REDLOCK MOVE DATA, which shows what remains."},
 	membership.OnData: {"data", "Every lock is on the data backend, where a failover can lose it.",
-		"Run REDLOCK MOVE MASTERS once all clients use the proxies."},
+		"Run REDLOCK MOVE MASTERS once all clients use the proxies, and all proxies have their final --lock-keys."},
 	membership.ToMasters: {"to_masters", "Locks are migrating to the masters, and still depend on the data backend.",
 		"Repeat REDLOCK MOVE MASTERS, which shows what remains."},
 }

@@ -13,6 +13,19 @@ func manualPages() []string {
 	return pages
 }
 
+// packageReadmes returns the READMEs beside the code. It does not descend into the
+// client suites, which install their dependencies there.
+func packageReadmes() []string {
+	pages, _ := filepath.Glob("../integration/*/README.md")
+	for _, root := range []string{"../conf", "../internal", "../proxy", "../redlock", "../resp"} {
+		for depth := range 5 {
+			found, _ := filepath.Glob(root + strings.Repeat("/*", depth) + "/README.md")
+			pages = append(pages, found...)
+		}
+	}
+	return pages
+}
+
 func TestEveryManualPageIsListed(t *testing.T) {
 	index := read(t, "../README.md") + read(t, "../CONTRIBUTING.md")
 	pages := manualPages()

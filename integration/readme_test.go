@@ -49,8 +49,8 @@ var notRun = map[string]string{
 	"RELEASE = <<~LUA":                  "Ruby: clients/ruby",
 }
 
-// documents are what operators read.
-var documents = append([]string{"../README.md", "../CONTRIBUTING.md"}, manualPages()...)
+// documents are the manual and the pages for contributors.
+var documents = slices.Concat([]string{"../README.md", "../CONTRIBUTING.md"}, manualPages(), packageReadmes())
 
 // block is a piece of code in a document.
 type block struct {
@@ -95,7 +95,7 @@ func blocksOf(t *testing.T, path string) (all []block) {
 // TestLinksLeadSomewhere: to a file that there is, and to a heading in it.
 func TestLinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):\s]*?)(#[^)\s]*)?\)`)
-	for _, path := range append(documents, "../redlock/model/README.md", "clients/README.md", "../CHANGELOG.md") {
+	for _, path := range append(documents, "../CHANGELOG.md") {
 		for _, m := range link.FindAllStringSubmatch(read(t, path), -1) {
 			to := path
 			if m[1] != "" {

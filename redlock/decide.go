@@ -1,6 +1,6 @@
 package redlock
 
-// class says which merge rule a table needs (docs/architecture.md#counting-votes).
+// class says which merge rule a table needs (redlock/README.md#counting-votes).
 type class uint8
 
 const (
@@ -70,7 +70,7 @@ const (
 	unknown        // not enough votes
 )
 
-// decide applies the merge rules of docs/architecture.md#counting-votes. With pending votes it answers
+// decide applies the merge rules of redlock/README.md#counting-votes. With pending votes it answers
 // only what no pending vote can change.
 func decide(c class, t *tally) ruling {
 	if t.answered < t.need && 2*t.answered == t.n {

@@ -8,7 +8,7 @@ import (
 	"redlock-proxy/redlock/pubsub"
 )
 
-// This file keeps the names of release 9b7504e. docs/upgrading.md lists those that
+// This file keeps the names of release 9b7504e. CHANGELOG.md lists those that
 // could not be kept.
 
 // Bus carries messages between proxies.

@@ -4,7 +4,7 @@ import (
 	"redlock-proxy/resp/catalog"
 )
 
-// This file keeps the names of release 9b7504e. docs/upgrading.md lists those that
+// This file keeps the names of release 9b7504e. CHANGELOG.md lists those that
 // could not be kept.
 
 // CommandInfo describes a command.

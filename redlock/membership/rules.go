@@ -11,7 +11,7 @@ import (
 )
 
 // Evaluate decides from the views of all masters who may vote and what is to be
-// written to whom, after the rules of docs/architecture.md#membership-and-resync. orders are what
+// written to whom, after the rules of redlock/masters/README.md#membership-and-resync. orders are what
 // an operator wants, nil for nothing. It has no side effects; when the writes
 // are done it is called again with new views.
 func (e Config) Evaluate(views []View, orders []Order) Plan {

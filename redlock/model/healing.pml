@@ -1,4 +1,4 @@
-/* Healing, undo and release (healing.go, repair.go, undo.go, round.go; docs/architecture.md#rollback-and-repair).  Safety only.
+/* Healing, undo and release (healing.go, repair.go, undo.go, round.go; redlock/README.md#rollback-and-repair).  Safety only.
  *
  * One key, three masters that never lose anything.  Client 0 locks with token X, client 1 with Y; with AGAIN client 0 may try X once more.
  * Healers look at all masters again and again; one that dies is one that takes no further step.

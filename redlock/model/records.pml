@@ -1,4 +1,4 @@
-/* The records that say who may vote (membership/rules.go, membership/record.go, masters/reconciler.go, masters/upstream_record.go, masters/conn.go; docs/architecture.md#membership-and-resync).  Safety only.
+/* The records that say who may vote (membership/rules.go, membership/record.go, masters/reconciler.go, masters/upstream_record.go, masters/conn.go; redlock/masters/README.md#membership-and-resync).  Safety only.
  *
  * N masters, NP proxies.  Each master may keep a record: for every master the identity that is admitted, with a serial number.  Proxies
  * connect, read, decide (Evaluate), and write the records that follow, one master at a time, by compare-and-swap.  Masters restart with

@@ -1,4 +1,4 @@
-/* How the set of masters changes (masters/change.go, membership/sets.go, membership/evaluation.go, membership/rules.go, masters/upstream_record.go, membership/voters.go, round.go; docs/architecture.md#membership-and-resync).  Safety only.
+/* How the set of masters changes (masters/change.go, membership/sets.go, membership/evaluation.go, membership/rules.go, masters/upstream_record.go, membership/voters.go, round.go; redlock/masters/README.md#membership-and-resync).  Safety only.
  *
  * Two proxies.  Each looks at any of the masters at any time, finds the newest set among their records, and writes the record that
  * follows, one master at a time and as late as it likes, by compare-and-swap.  Each may begin the changes that are its own, so that two

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// runOutage plays the scenario no-quorum of docs/client-suites.md.
+// runOutage plays the scenario no-quorum of integration/clients/README.md.
 func (lib *library) runOutage(proxy, plain server) {
 	result, detail := "pass", ""
 	if seen := lib.answers(proxy, proxy); len(seen) > 0 {

@@ -1,4 +1,4 @@
-// The scenario no-quorum of docs/client-suites.md.
+// The scenario no-quorum of integration/clients/README.md.
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

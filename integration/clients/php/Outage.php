@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-/** The scenario no-quorum of docs/client-suites.md. */
+/** The scenario no-quorum of integration/clients/README.md. */
 final class Outage
 {
     /** @return array{string, string} the result and its detail */

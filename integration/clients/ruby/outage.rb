@@ -2,7 +2,7 @@
 
 require_relative 'stage'
 
-# The scenario no-quorum of docs/client-suites.md.
+# The scenario no-quorum of integration/clients/README.md.
 module Outage
   module_function
 

@@ -11,13 +11,13 @@ import (
 )
 
 func TestTheReadmeHasEverySuite(t *testing.T) {
-	readme, err := os.ReadFile("../../../docs/clients.md")
+	readme, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range suites() {
 		if !strings.Contains(string(readme), "\n| "+s.name+" "+s.version+" | ") {
-			t.Errorf("the table in docs/clients.md has no row for %s %s", s.name, s.version)
+			t.Errorf("the table in integration/clients/README.md has no row for %s %s", s.name, s.version)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-//! The scenario no-quorum of docs/client-suites.md.
+//! The scenario no-quorum of integration/clients/README.md.
 
 use super::Suite;
 use crate::library::{Endpoint, Library};

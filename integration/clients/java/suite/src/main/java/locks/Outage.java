@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 
-/** The scenario no-quorum of docs/client-suites.md. */
+/** The scenario no-quorum of integration/clients/README.md. */
 final class Outage {
     private static final String SCENARIO = "no-quorum";
 

@@ -68,31 +68,36 @@ func (t table) without(heading string) table {
 	return narrow
 }
 
-// updateManual writes the part delay into latency.md, the others into benchmarks.md, and each
-// page's plot beside it.
+// updateManual writes the main results and the latency plot into dir, the manual's
+// directory. The other results go into this package's README.
 func (r *report) updateManual(dir string) error {
-	for _, name := range []string{"benchmarks", "latency"} {
-		page := *r
-		page.Sections = nil
-		for _, s := range r.Sections {
-			if (s.name == "delay") != (name == "latency") {
-				continue
+	benchDir := filepath.Join(dir, "..", "integration", "bench")
+	plots := map[string]string{
+		"delay":    filepath.Join(dir, "latency.svg"),
+		"overload": filepath.Join(benchDir, "benchmarks.svg"),
+	}
+	manual, readme := *r, *r
+	manual.Sections, readme.Sections = nil, nil
+	for _, s := range r.Sections {
+		if s.plot != "" {
+			if err := os.WriteFile(plots[s.name], []byte(s.plot), 0o644); err != nil {
+				return err
 			}
-			if s.plot != "" {
-				if err := os.WriteFile(filepath.Join(dir, name+".svg"), []byte(s.plot), 0o644); err != nil {
-					return err
-				}
-			}
-			if s.name == "overload" {
-				s.notes = slices.Concat([]string{"![" + overloadTitle + "](" + name + ".svg)"}, s.notes)
-			}
-			page.Sections = append(page.Sections, s)
 		}
-		if err := page.updatePage(filepath.Join(dir, name+".md")); err != nil {
-			return err
+		if s.name == "overload" {
+			s.notes = slices.Concat([]string{"![" + overloadTitle + "](benchmarks.svg)"}, s.notes)
+		}
+		switch s.name {
+		case "cycles", "stores", "redisson", "transactions", "idle":
+			manual.Sections = append(manual.Sections, s)
+		default:
+			readme.Sections = append(readme.Sections, s)
 		}
 	}
-	return nil
+	if err := manual.updatePage(filepath.Join(dir, "benchmarks.md")); err != nil {
+		return err
+	}
+	return readme.updatePage(filepath.Join(benchDir, "README.md"))
 }
 
 // updatePage replaces the results between the markers of a Markdown file.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 )
@@ -43,21 +44,22 @@ func TestManualShowsOverloadWithItsErrors(t *testing.T) {
 	if err := xml.Unmarshal([]byte(svg), new(struct{})); err != nil || strings.Contains(svg, "NaN") {
 		t.Errorf("invalid plot: %v\n%s", err, svg)
 	}
-	for _, page := range []string{"benchmarks.md", "latency.md"} {
-		if err := os.WriteFile(filepath.Join(dir, page), []byte(resultsBegin+resultsEnd), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	const manual, readme = "docs/benchmarks.md", "integration/bench/README.md"
+	empty := &fstest.MapFile{Data: []byte(resultsBegin + resultsEnd)}
+	if err := os.CopyFS(dir, fstest.MapFS{manual: empty, readme: empty}); err != nil {
+		t.Fatal(err)
 	}
 	r := report{Sections: []section{
 		{name: "overload", tables: []table{c.table()}, targets: []target{c.target()}, plot: svg},
 		{name: "delay", title: "Distant", plot: "bars"},
+		{name: "cycles", title: "Distinct"},
 	}}
-	if err := r.updateManual(dir); err != nil {
+	if err := r.updateManual(filepath.Join(dir, "docs")); err != nil {
 		t.Fatal(err)
 	}
 	for want, file := range map[string]string{
-		"| 0.95 | ≥ 0.9 | no | 7 |": "benchmarks.md", "| 0, 0, 0, 0, 7 |": "benchmarks.md", "](benchmarks.svg)": "benchmarks.md",
-		svg: "benchmarks.svg", "### Distant": "latency.md", "bars": "latency.svg",
+		"| 0.95 | ≥ 0.9 | no | 7 |": readme, "| 0, 0, 0, 0, 7 |": readme, "](benchmarks.svg)": readme,
+		svg: "integration/bench/benchmarks.svg", "### Distant": readme, "bars": "docs/latency.svg", "### Distinct": manual,
 	} {
 		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v\n%s", file, want, err, text)

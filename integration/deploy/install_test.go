@@ -71,11 +71,16 @@ func checkLocksOnThreeMasters(t *testing.T, binary string) {
 // the alerts and the dashboard.
 func checkManual(t *testing.T, dir string) {
 	t.Helper()
-	pages, err := filepath.Glob(filepath.Join(dir, "docs/*.md"))
-	must(t, err)
+	var pages []string
+	must(t, filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	}))
 	files := []string{dir + "/docs/deployment.md", dir + "/integration/observe/alerts.yml", dir + "/integration/observe/dashboard.json"}
 	relativeLink := regexp.MustCompile(`\]\(([\w./-]+)[#)]`)
-	for _, page := range append(pages, filepath.Join(dir, "README.md")) {
+	for _, page := range pages {
 		for _, link := range relativeLink.FindAllStringSubmatch(readFile(t, page), -1) {
 			files = append(files, filepath.Join(filepath.Dir(page), link[1]))
 		}

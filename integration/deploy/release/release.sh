@@ -93,12 +93,17 @@ image() {
 	pack "$image" config.json layer.tar manifest.json
 }
 
-# manual FOLDER: copies the docs and every file they link to, at the same paths.
-manual() {
-	{
-		printf '%s\n' README.md CHANGELOG.md CONTRIBUTING.md docs integration/deploy/helm integration/observe/{alerts.yml,dashboard.json}
-		grep -ohP '\]\(\.\./\K[^)#]+' docs/*.md
-	} | xargs -I {} cp -rL --parents --no-preserve=mode {} "$1"
+# copy_linked FOLDER PATH…: copies each path and, recursively, what its Markdown links to.
+copy_linked() {
+	local path link
+	for path in "${@:2}"; do
+		[ ! -f "$1/$path" ] || continue
+		cp -rL --parents --no-preserve=mode "$path" "$1"
+		[[ $path == *.md ]] || continue
+		while read -r link; do
+			copy_linked "$1" "$(realpath --no-symlinks --relative-to=. "$(dirname "$path")/$link")"
+		done < <(grep -oP '\]\(\K[\w./-]+(?=[#)])' "$path" | sort -u)
+	done
 }
 
 licenses >"$work/LICENSE"
@@ -106,7 +111,7 @@ for target; do
 	os=${target%/*} arch=${target#*/} name=redlock-proxy_${version}_${target/\//_}
 	mkdir "$work/$name"
 	cp "$work/LICENSE" "$work/$name"
-	manual "$work/$name"
+	copy_linked "$work/$name" README.md integration/deploy/helm integration/observe/{alerts.yml,dashboard.json}
 	GOOS=$os GOARCH=$arch CGO_ENABLED=0 go build -trimpath -buildvcs=false \
 		-ldflags "-s -w -X main.version=$version -X main.commit=$COMMIT" -o "$work/$name/redlock-proxy" .
 	pack "$work" "$name" | gzip -n >"$dist/$name.tar.gz"

@@ -76,8 +76,7 @@ func (s *scene) run(t *testing.T, command string, want []string) {
 	switch {
 	case strings.HasPrefix(command, "redis-cli -p 6380 "):
 		s.redisCLI(t, words[3:], want)
-	case strings.HasPrefix(command, "go run ."):
-		s.start(t, words[3:])
+	case command == "go install .": // run by TestInstallFromClone in integration/deploy
 	case words[0] == "redlock-proxy":
 		s.start(t, words[1:])
 	default:

@@ -81,9 +81,12 @@ func (m masters) holding(t *testing.T, key, value string) int {
 	t.Helper()
 	n := 0
 	for _, r := range m {
-		if do(t, r.Addr(), "GET", key) == strconv.Quote(value) {
+		c, err := r.Dial()
+		noError(t, err)
+		if on(t, c, "GET", key) == strconv.Quote(value) {
 			n++
 		}
+		c.Close()
 	}
 	return n
 }

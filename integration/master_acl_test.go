@@ -3,30 +3,92 @@ package integration
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // TestDocumentedMasterACL runs the proxy with only the permissions that the
 // deployment guide lists.
 func TestDocumentedMasterACL(t *testing.T) {
 	t.Parallel()
-	rules := documentedMasterACL(t)
-
 	t.Run("complete", func(t *testing.T) {
 		t.Parallel()
-		m := startMastersWithACL(t, rules)
+		m := startClosedMasters(t, "")
 		useMasterCommands(t, m)
 		for _, r := range m {
-			expect(t, dial(t, r.Addr()), "[]", "ACL", "LOG")
+			expect(t, dialOperator(t, r), "[]", "ACL", "LOG")
 		}
 	})
 	t.Run("without optional commands", func(t *testing.T) {
 		t.Parallel()
-		useMasterCommands(t, startMastersWithACL(t, rules+" -config -client"))
+		useMasterCommands(t, startClosedMasters(t, " -config -client"))
+	})
+	t.Run("default user is closed", func(t *testing.T) {
+		t.Parallel()
+		c := dial(t, startClosedMasters(t, "")[0].Addr())
+		expectPart(t, on(t, c, "FLUSHALL"), "-NOAUTH")
+		for _, password := range []string{"", "secret"} {
+			expectPart(t, on(t, c, "AUTH", "default", password), "-WRONGPASS")
+		}
 	})
 }
 
+// Redis 7.0 replays its AOF as the default user, and skips the transactions which that user
+// may not run. The password rotation is part of the test because it rewrites the ACL file.
+func TestDocumentedMasterACLKeepsLocksThroughRotationAndReboot(t *testing.T) {
+	t.Parallel()
+	m := startClosedMasters(t, "", persistent...)
+	file := filepath.Join(t.TempDir(), "password")
+	writeFile(t, file, "secret")
+	login := []string{"--masters-username", "redlock", "--masters-password-file", file}
+	p := startProxy(t, m, login...)
+	setUser := func(rule string) {
+		for _, r := range m {
+			c := dialOperator(t, r)
+			expect(t, c, "+OK", "ACL", "SETUSER", "redlock", rule)
+			expect(t, c, "+OK", "ACL", "SAVE")
+		}
+	}
+	setUser(">new")
+	writeFile(t, file, "new")
+	says(t, p, "msg=reloaded", "--masters-password-file")
+	setUser("<secret")
+	expect(t, dial(t, p.Addr), "+OK", acquire("held", "mine", "600000")...)
+	waitHeld(t, m, "held", "mine")
+
+	p.Kill()
+	restartAll(t, m)
+	expect(t, dial(t, startProxy(t, m, login...).Addr), "$-1", acquire("held", "other", lockTTL)...)
+	expectPart(t, do(t, m[0].Addr(), "AUTH", "redlock", "secret"), "-WRONGPASS")
+}
+
+// startClosedMasters starts masters with the guide's whole ACL file, and further rules for the proxies' user.
+func startClosedMasters(t *testing.T, moreRules string, extra ...string) (m masters) {
+	t.Helper()
+	users := regexp.MustCompile(`(?m)\buser \w+ (on|off)\b.*$`).FindAllString(read(t, "../docs/deployment.md"), -1)
+	rules := documentedMasterACL(t)
+	acl := strings.Replace(strings.Join(users, "\n"), rules, rules+moreRules, 1)
+	for range 3 {
+		file := filepath.Join(t.TempDir(), "users.acl")
+		writeFile(t, file, acl+"\n")
+		r := startMasters(t, 1, append([]string{"--aclfile", file}, extra...)...)[0]
+		r.User, r.Password = "admin", "other-secret"
+		m = append(m, r)
+	}
+	return m
+}
+
+func dialOperator(t *testing.T, r *harness.Redis) *harness.Conn {
+	t.Helper()
+	c := dialDB(t, r, 0)
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// documentedMasterACL returns the rules of the proxies' user.
 func documentedMasterACL(t *testing.T) string {
 	t.Helper()
 	_, rules, found := strings.Cut(read(t, "../docs/deployment.md"), "\n    user redlock ")

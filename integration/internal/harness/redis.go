@@ -16,6 +16,7 @@ const startTimeout = time.Minute
 type Redis struct {
 	*Process
 	Port     int
+	User     string // empty: default
 	Password string // empty: none
 	args     []string
 	env      []string
@@ -60,7 +61,11 @@ func (r *Redis) Dial() (*Conn, error) {
 	if err != nil || r.Password == "" {
 		return c, err
 	}
-	if reply, err := c.Do("AUTH", r.Password); err != nil || reply != "+OK" {
+	login := []string{"AUTH", r.Password}
+	if r.User != "" {
+		login = []string{"AUTH", r.User, r.Password}
+	}
+	if reply, err := c.Do(login...); err != nil || reply != "+OK" {
 		c.Close()
 		return nil, fmt.Errorf("AUTH: %s, %w", reply, err)
 	}

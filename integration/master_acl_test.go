@@ -84,7 +84,7 @@ func startClosedMasters(t *testing.T, moreRules string, extra ...string) (m mast
 func dialOperator(t *testing.T, r *harness.Redis) *harness.Conn {
 	t.Helper()
 	c := dialDB(t, r, 0)
-	t.Cleanup(func() { c.Close() })
+	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
 

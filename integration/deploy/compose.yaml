@@ -9,7 +9,7 @@
 
 x-master: &master
   image: redis:8
-  # With these a master votes at once after a restart. Locks are small: what
+  # With these, locks survive the restart of a majority. Locks are small: what
   # does not fit must be refused, never evicted.
   command:
     - redis-server

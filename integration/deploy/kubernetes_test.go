@@ -169,7 +169,7 @@ func checkProbes(t *testing.T, name string, c corev1.Container) {
 }
 
 // TestMastersKeepEveryWrite: a real redis-server takes the configuration, and
-// has the settings by which a master votes at once after a restart.
+// has the settings by which locks survive the restart of a majority.
 func TestMastersKeepEveryWrite(t *testing.T) {
 	conf := of[*corev1.ConfigMap](t, manifests(t), "redlock-redis").Data["redis.conf"]
 	file := filepath.Join(t.TempDir(), "redis.conf")

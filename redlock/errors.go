@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +17,6 @@ type NoQuorumError struct {
 	Need     int // the quorum, N/2+1
 	Answered int // votes received
 	Applied  int // of these, masters that did what was asked
-	// Abstained counts the replies that were no votes, such as errors.
-	Abstained int
 	// TooSlow is set when the votes were there but could not be handed to the
 	// client in time; it is the time that had passed.
 	TooSlow time.Duration
@@ -28,8 +27,6 @@ type NoQuorumError struct {
 	// Missing names each master without a vote, and why. It omits those that were not
 	// waited for because the others already ruled out a quorum.
 	Missing []string
-
-	unasked bool // see [Poll.Unavailable]
 }
 
 // Error is the text behind "-NOQUORUM ".
@@ -38,12 +35,10 @@ func (e *NoQuorumError) Error() string {
 		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, too late to guarantee the TTL. Check master latency, or raise --op-timeout",
 			e.Applied, e.Masters, e.TooSlow.Round(time.Millisecond/10))
 	}
-	count := fmt.Sprintf("%d of %d masters answered and %d agreed", e.Answered+e.Abstained, e.Masters, e.Applied)
-	switch {
-	case e.unasked && e.Masters-len(e.Missing) < e.Need:
-		count = fmt.Sprintf("%d of %d masters can vote", e.Masters-len(e.Missing), e.Masters)
-	case e.Abstained > 0 && e.Answered < e.Need:
-		count = fmt.Sprintf("%d of %d masters answered but %d voted", e.Answered+e.Abstained, e.Masters, e.Answered)
+	count := fmt.Sprintf("%d of %d masters voted and %d agreed", e.Answered, e.Masters, e.Applied)
+	if e.Masters-len(e.Missing) < e.Need { // the others may not have been waited for
+		blamed := len(slices.DeleteFunc(slices.Clone(e.Missing), abstain.IsWaiting))
+		count = fmt.Sprintf("%d of %d masters did not vote", max(blamed, e.Masters-e.Need+1), e.Masters)
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%s, %d needed; the outcome is unknown; %s", count, e.Need, abstain.Summary(e.Missing)), "; ")
+	return strings.TrimSuffix(fmt.Sprintf("%s, %d votes needed; the outcome is unknown; %s", count, e.Need, abstain.Summary(e.Missing)), "; ")
 }

@@ -210,6 +210,9 @@ func (f *fencing) noQuorum() error {
 		switch {
 		case a.Votes:
 			e.Answered++
+			if a.Mine {
+				e.Applied++
+			}
 		case a.Reason == "":
 			e.Missing = append(e.Missing, f.voters.Names[place]+": no answer in time")
 		default:

@@ -90,7 +90,7 @@ func (p *Poll) Up() (up membership.Bitset) {
 
 // Unavailable returns the error for a command that was not sent because too few masters vote.
 func (p *Poll) Unavailable() error {
-	e := &NoQuorumError{Masters: len(p.voters.Masters), Need: p.voters.Need(), unasked: true}
+	e := &NoQuorumError{Masters: len(p.voters.Masters), Need: p.voters.Need()}
 	for place := range p.voters.Masters {
 		if p.q.down(p.voters, place) != "" {
 			e.Missing = append(e.Missing, p.Missing(place, nil))

@@ -8,6 +8,12 @@ import (
 // Waiting begins the reason of a master that lacks its vote only because others lack theirs.
 const Waiting = "healthy, waiting for other masters"
 
+// IsWaiting reports whether the reason in "master: reason" is [Waiting].
+func IsWaiting(line string) bool {
+	_, reason, _ := strings.Cut(line, ": ")
+	return strings.HasPrefix(reason, Waiting)
+}
+
 // Summary joins lines of the form "master: reason", with each reason once. It omits the masters
 // that are [Waiting], unless there are no others.
 func Summary(missing []string) string {
@@ -23,7 +29,7 @@ func Summary(missing []string) string {
 	}
 	var causes, waiting []string
 	for _, reason := range reasons {
-		if line := strings.Join(masters[reason], ", ") + reason; strings.HasPrefix(reason, ": "+Waiting) {
+		if line := strings.Join(masters[reason], ", ") + reason; IsWaiting(line) {
 			waiting = append(waiting, line)
 		} else {
 			causes = append(causes, line)

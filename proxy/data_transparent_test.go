@@ -66,7 +66,7 @@ func TestClientsDoNotSeeThatTheBackendIsACluster(t *testing.T) {
 	other.Must("CLUSTER ADDSLOTSRANGE 8192 16383") // has "a"
 	own.Must("CLUSTER MEET " + strings.Replace(other.Addr, ":", " ", 1))
 	realredis.Await(t, "the cluster works", func() bool { return strings.HasPrefix(own.Try("GET a"), "-MOVED") && own.Try("GET b") == "$-1" })
-	_, addr := serveBackend(t, own.Addr, patience)
+	s, addr := serveBackend(t, own.Addr, patience)
 	const refused = "-ERR redlock-proxy: the data backend is a cluster, and this key is on another node; use a single primary\r\n"
 	if got, want := sayAll(t, addr, "INCR b", "GET a", "GET a", "INCR b", "GET a"), ":1\r\n"+refused+refused+":2\r\n"+refused; got != want {
 		t.Errorf("MOVED: got %q, want %q", got, want)
@@ -75,6 +75,9 @@ func TestClientsDoNotSeeThatTheBackendIsACluster(t *testing.T) {
 	own.Must("CLUSTER SETSLOT 3300 MIGRATING " + id[len(id)-1])
 	if got := sayAll(t, addr, "GET {b}absent"); got != refused {
 		t.Errorf("ASK: got %q, want %q", got, refused)
+	}
+	if got := metric(t, s, `errors_total{cause="data_backend"}`); got != "4" {
+		t.Errorf("%s redirects were counted, want 4", got)
 	}
 	for _, hello := range []string{"HELLO 2", "HELLO 3"} {
 		c := dial(t, addr)

@@ -75,3 +75,35 @@ func TestOnlyTheClientSeesAScriptsOwnError(t *testing.T) {
 		wantCause(t, s, c, "limit", "EXPIRE lock:a 90000")
 	}
 }
+
+func TestErrorsInsideExecHaveTheirCause(t *testing.T) {
+	s, addr := serveEmbeddedWith(t, Config{})
+	c := talk(t, addr, "SET held hunter NX PX 60000")
+	for _, other := range []string{"GET held", "HSET h f v"} { // one for each engine
+		for line, cause := range map[string]string{
+			"EXPIRE held hunter":                                               "client",
+			"EVALSHA " + strings.Repeat("0", 40) + " 0":                        "client",
+			"ZRANGE z - + BYLEX":                                               "unsupported",
+			evalOf("redis.call('zrange','z','-','+','BYLEX')", "1 z"):          "unsupported",
+			evalOf("error(redis.call('get',KEYS[1]))", "1 held"):               "client",
+			evalOf("return {err='OOM '..redis.call('get',KEYS[1])}", "1 held"): "client",
+		} {
+			for _, queued := range []string{"MULTI", other, line, other} {
+				c.send(queued)
+			}
+			wantCause(t, s, c, cause, "EXEC")
+			if failures := c.say("REDLOCK FAILURES"); strings.Contains(failures, "hunter") {
+				t.Errorf("%s: %s", line, failures)
+			}
+		}
+	}
+}
+
+func TestUnmigratedKeyKeepsTheCauseOfItsError(t *testing.T) {
+	s, addr, begin := runPlaced(t, func(*Config) {})
+	c := talk(t, addr, "ZADD lock:z 1 a", "HSET lock:h f v")
+	begin(membership.ToData)
+	wantCause(t, s, c, "unsupported", "ZRANGE lock:z - + BYLEX")
+	wantCause(t, s, c, "limit", evalOf("for i=1,9 do redis.call('hset',KEYS[1],i,ARGV[1]) end", "1 lock:h "+strings.Repeat("x", 200<<10)))
+	wantCause(t, s, c, "client", "HGET lock:z f")
+}

@@ -31,6 +31,12 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
+// Queued is an error inside the reply to EXEC, with the command that caused it.
+type Queued struct {
+	Args [][]byte
+	Err  Error
+}
+
 // New returns an error reply, or nil if text is empty.
 func New(cause Cause, text string) *Error {
 	if text == "" {
@@ -49,3 +55,6 @@ func Undecided(err error) *Error { return New(NoQuorum, CodeNoQuorum+" "+err.Err
 func Aborted(inner *Error) *Error {
 	return New(inner.Cause, Discarded+strings.TrimPrefix(inner.Text, "ERR "))
 }
+
+// Recorder is a client connection that counts an error which replaced a reply of the data backend.
+type Recorder interface{ Record(err *Error) }

@@ -4,15 +4,30 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+
+	"redlock-proxy/internal/fault"
 )
 
 // The backend may be a Redis Cluster with one shard. Clients must not learn that, or they would
 // connect to it and lock there.
 
-const errRedirected = "ERR redlock-proxy: the data backend is a cluster, and this key is on another node; use a single primary"
+var errRedirected = fault.New(fault.Backend, "ERR redlock-proxy: the data backend is a cluster, and this key is on another node; use a single primary")
 
 func isRedirect(reply []byte) bool {
 	return bytes.HasPrefix(reply, []byte("-MOVED ")) || bytes.HasPrefix(reply, []byte("-ASK "))
+}
+
+// recordRedirect counts errRedirected for the client that gets the next reply.
+func (c *Conn) recordRedirect() {
+	var client Client
+	c.mu.Lock()
+	if c.next < len(c.waiting) && c.waiting[c.next].to != nil {
+		client = c.waiting[c.next].client
+	}
+	c.mu.Unlock()
+	if r, ok := client.(fault.Recorder); ok {
+		r.Record(errRedirected)
+	}
 }
 
 // InCluster reports whether the backend runs in cluster mode.

@@ -347,7 +347,8 @@ func (c *Conn) deliver(r *incoming, end int) bool {
 		}
 		piece, redirect := r.in[first:seen], failed && isRedirect(r.in[start:seen])
 		if redirect {
-			piece = resp.AppendError(r.in[first:start:start], errRedirected)
+			piece = resp.AppendError(r.in[first:start:start], errRedirected.Text)
+			c.recordRedirect()
 		}
 		if r.left--; r.left < 0 || (r.left == 0 || redirect) && !c.hand(piece, r.left == 0) {
 			return false

@@ -12,6 +12,14 @@ import (
 // Cause returns the cause of the error that parsing c, or [Command.Reply], returned last.
 func (c *Command) Cause() fault.Cause { return c.plan.cause }
 
+// QueuedErrors returns the errors inside the last [Command.Reply] to a transaction.
+func (c *Command) QueuedErrors() []fault.Queued { return c.plan.queuedErrors }
+
+// queuedError describes the error of the queued command that has just run.
+func (m *machine) queuedError(args [][]byte, text []byte) fault.Queued {
+	return fault.Queued{Args: args, Err: fault.Error{Cause: m.Cause, Text: string(text)}}
+}
+
 // fail records the cause of an error and returns its text.
 func (p *plan) fail(err *fault.Error) (errText string) {
 	p.cause = err.Cause

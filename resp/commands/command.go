@@ -60,7 +60,7 @@ func (c *Command) reset(e *Env, db int) {
 	c.Kind, c.DB, c.env = KindRead, db, e
 	c.Swaps, c.DefaultTTL, c.MayLearn, c.isScript = nil, false, false, false
 	c.shape, c.fault, c.holder, c.Wait = shapeOne, nil, nil, 0
-	c.plan.cause = fault.Client
+	c.plan.cause, c.plan.queuedErrors = fault.Client, nil
 	c.plan.published, c.plan.typed, c.plan.listed, c.plan.seed = nil, nil, nil, 0
 	c.args, c.queue, c.watched, c.typed = nil, nil, nil, false
 }
@@ -78,7 +78,7 @@ func (c *Command) Forget() {
 // with the outcome of that one. It may be called again with another outcome of
 // the same swaps, where a grant came too late and was tried again.
 func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
-	c.plan.published, c.plan.cause = nil, fault.Client
+	c.plan.published, c.plan.cause, c.plan.queuedErrors = nil, fault.Client, nil
 	for i := range outs {
 		if err := outs[i].Err; err != nil {
 			return resp.AppendError(dst, c.plan.fail(fault.Undecided(err))), false

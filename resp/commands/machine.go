@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
@@ -34,6 +35,9 @@ type machine struct {
 
 	failed     commandError // the latest of this run
 	otherGroup string       // the error reply, if the run was refused for a key outside these groups
+
+	queuedErrors  []fault.Queued // of this run
+	repliedErrors []fault.Queued // of the run that gave the reply
 
 	published []Publication    // by this run
 	said      []Publication    // by the run that was answered last
@@ -66,7 +70,7 @@ func (m *machine) wall() time.Time {
 func (m *machine) run(s *script, keys, args [][]byte, assume redlock.State, known bool) (lua.Value, error) {
 	m.Start()
 	m.model.start(assume, known)
-	m.failed = commandError{}
+	m.failed, m.queuedErrors = commandError{}, nil
 	m.raising, m.resp3, m.published, m.typed = false, false, nil, nil
 	if s.tx != nil {
 		return s.tx.run(m)
@@ -81,4 +85,5 @@ func (m *machine) release() {
 	clear(m.words[:cap(m.words)])
 	m.env, m.published, m.said, m.heard, m.listed = nil, nil, nil, nil, nil
 	m.keys, m.others, m.typed, m.failed = nil, nil, nil, commandError{}
+	m.queuedErrors, m.repliedErrors = nil, nil
 }

@@ -48,6 +48,8 @@ type plan struct {
 	cause   fault.Cause // see [Command.Cause]
 	tells   bool        // it publishes when it finds nothing at its keys
 
+	queuedErrors []fault.Queued // see [Command.QueuedErrors]
+
 	learned redlock.State // what the present swap expects, if it is not the first
 	rounds  int
 	spent   bool        // see [plan.note]
@@ -151,7 +153,7 @@ func (p *plan) randomSeed() uint64 {
 // done gives the machine back.
 func (p *plan) done(m *machine) {
 	p.now, p.heard, p.listed, p.published, p.typed = m.now, m.heard, m.listed, m.said, m.typed
-	p.lists, p.cause = m.model.lists, m.Cause
+	p.lists, p.cause, p.queuedErrors = m.model.lists, m.Cause, m.repliedErrors
 	m.release()
 	p.script.machines.Put(m)
 }

@@ -60,7 +60,7 @@ func (m *machine) measureIn(v *lua.Value) error {
 func (m *machine) appendResult(dst []byte, proto int, s *script, v *lua.Value, err error) []byte {
 	if m.said = nil; err == nil || err == lua.ErrThrown {
 		m.said = m.published // what a script did before its error is done
-		m.Cause = m.causeOf(v)
+		m.Cause, m.repliedErrors = m.causeOf(v), m.queuedErrors
 	}
 	switch err {
 	case nil:

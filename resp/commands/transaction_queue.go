@@ -111,6 +111,11 @@ func (tx *transaction) run(m *machine) (lua.Value, error) {
 		if err != nil {
 			return lua.Value{}, err
 		}
+		if v.Kind == lua.KindTable {
+			if text := v.Table.Field("err"); text.Kind == lua.KindString {
+				m.queuedErrors = append(m.queuedErrors, m.queuedError(tx.commands[i].args, text.Str))
+			}
+		}
 		if err := replies.Push(m.Machine, v); err != nil {
 			return lua.Value{}, err
 		}
@@ -123,12 +128,14 @@ func (tx *transaction) run(m *machine) (lua.Value, error) {
 func (c *queued) reply(m *machine) (lua.Value, error) {
 	switch {
 	case c.fault != "":
+		m.Cause = fault.Client
 		return m.replyTable(fieldErr, []byte(c.fault))
 	case c.script != nil:
 		return c.runScript(m)
 	}
 	v, err := c.run(m, c.args)
 	if err == lua.ErrThrown {
+		m.Cause = m.causeOf(&m.Thrown)
 		return m.Thrown, nil
 	}
 	return v, err
@@ -141,6 +148,9 @@ func (c *queued) runScript(m *machine) (lua.Value, error) {
 	v, err := m.Machine.Run(c.script.main, c.keys, c.argv)
 	m.readOnly, m.model.db = false, db
 	defer func() { m.resp3 = false }()
+	if err == nil || err == lua.ErrThrown {
+		m.Cause = m.causeOf(&v)
+	}
 	switch {
 	case err == lua.ErrThrown:
 		return m.replyTable(fieldErr, []byte(m.thrownText(c.script.sha, &v)))

@@ -78,6 +78,6 @@ func (j *job) inspected() {
 		j.slot.Fail(errLockAndMore)
 		return
 	}
-	j.slot.Reply, j.slot.Cause = append(j.slot.Reply[:0], ran.Reply...), ran.Cause
+	j.slot.Reply, j.slot.Cause, j.slot.Queued = append(j.slot.Reply[:0], ran.Reply...), ran.Cause, ran.QueuedErrors
 	j.slot.Complete()
 }

@@ -35,16 +35,10 @@ func (c *Conn) lookupError(side data.Side, err error) *fault.Error {
 	return fault.New(c.owner.InnerCause(), err.Error())
 }
 
-// watchedCause is the cause of an error that runWatched passes on. ran says that it was an
-// element of the reply to EXEC.
-func (c *Conn) watchedCause(side data.Side, args [][]byte, ran bool) fault.Cause {
-	switch {
-	case side == data.Data:
+// watchedCause is the cause of an error that runWatched passes on.
+func (c *Conn) watchedCause(side data.Side) fault.Cause {
+	if side == data.Data {
 		return fault.None
-	case !ran:
-		return c.owner.InnerCause()
-	case isScriptCall(args):
-		return fault.Script
 	}
-	return fault.Client
+	return c.owner.InnerCause()
 }

@@ -221,7 +221,7 @@ func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bo
 	}
 	replies, _ := conn.Ask([]string{"MULTI"}, words, []string{"EXEC"})
 	reply, ran := strings.CutPrefix(replies[2], "*1\r\n")
-	slot.Cause = c.watchedCause(side, args, ran)
+	slot.Cause = c.watchedCause(side)
 	switch {
 	case conn.Lost(): // the outcome is unknown
 		c.pipe.CutOff(status.CutBackend)

@@ -66,9 +66,10 @@ type Ordering interface {
 // Slot is a command's position in the pipeline. Its exported fields belong to whoever
 // executes the command, until that completes the slot. Slots are recycled.
 type Slot struct {
-	Args    [][]byte    // the command; nil if it could not be read
-	Listed  bool        // the journal has the details of its error reply, see [status.Journal.Fault]
-	Cause   fault.Cause // of an error in Reply
+	Args    [][]byte       // the command; nil if it could not be read
+	Listed  bool           // the journal has the details of its error reply, see [status.Journal.Fault]
+	Cause   fault.Cause    // of an error in Reply
+	Queued  []fault.Queued // the errors inside the reply to EXEC
 	Reply   []byte
 	Proto   int          // RESP version of the reply
 	Term    *moving.Term // migration term in which the reply is valid; nil for any
@@ -130,7 +131,7 @@ func (s *Slot) Reject(err *fault.Error) {
 
 // SetError replaces the reply with an error.
 func (s *Slot) SetError(err *fault.Error) {
-	s.Reply, s.Cause = resp.AppendError(s.Reply[:0], err.Text), err.Cause
+	s.Reply, s.Cause, s.Queued = resp.AppendError(s.Reply[:0], err.Text), err.Cause, nil
 }
 
 // Failed reports whether the reply is an error.

@@ -1,6 +1,9 @@
 package pipeline
 
-import "redlock-proxy/proxy/status"
+import (
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/status"
+)
 
 // A Slot is a data.Receiver and a Pipeline is a data.Client, so replies of the data backend
 // stream to the client without being buffered whole.
@@ -26,6 +29,11 @@ func (s *Slot) Receive(fragment []byte, last, others bool) {
 
 // Cut closes the client's connection, because the outcome of the command is unknown.
 func (s *Slot) Cut() { s.p.CutOff(status.CutBackend) }
+
+var _ fault.Recorder = (*Pipeline)(nil)
+
+// Record implements [fault.Recorder]. Any goroutine may call it.
+func (p *Pipeline) Record(err *fault.Error) { p.record(nil, err, false) }
 
 // Served writes the replies that have been received.
 func (p *Pipeline) Served() {

@@ -168,6 +168,9 @@ func (p *Pipeline) claim() *moving.Term {
 		if s.Failed() && (!s.foreign || s.Cause != fault.Client) {
 			p.noteError(s)
 		}
+		for i := range s.Queued {
+			p.record(s.Queued[i].Args, &s.Queued[i].Err, false)
+		}
 		p.pushProto = s.Proto
 		s.end = p.out.Add(s.Reply)
 		if s.tracked.cacheable && !s.partial {
@@ -177,15 +180,20 @@ func (p *Pipeline) claim() *moving.Term {
 	return nil
 }
 
+// record passes an error to OnError or the journal, and reports whether locks are unavailable.
+func (p *Pipeline) record(args [][]byte, err *fault.Error, listed bool) (unavailable bool) {
+	if p.OnError != nil {
+		p.OnError(err.Cause)
+		return false
+	}
+	return p.cfg.Journal.Fault(p.owner, args, err, listed)
+}
+
 // noteError records an error reply of the proxy, and gives it the configured code.
 // EXECABORT stays, because it tells clients that the transaction is over.
 func (p *Pipeline) noteError(s *Slot) {
-	if p.OnError != nil {
-		p.OnError(s.Cause)
-		return
-	}
 	text := string(bytes.TrimSpace(s.Reply[1:]))
-	unavailable := p.cfg.Journal.Fault(p.owner, s.Args, &fault.Error{Cause: s.Cause, Text: text}, s.Listed)
+	unavailable := p.record(s.Args, &fault.Error{Cause: s.Cause, Text: text}, s.Listed)
 	if code, message, _ := strings.Cut(text, " "); unavailable && p.UnavailableCode != "" && code != fault.CodeAborted {
 		s.Reply = resp.AppendError(nil, p.UnavailableCode+" "+message)
 	}

@@ -54,6 +54,7 @@ func TestAdmittedSessionsStayAndHoldBackARestart(t *testing.T) {
 	for _, addr := range []string{p.Addr, second.Addr} {
 		awaitTextInReply(t, addr, "Another program has written to the masters (keys: 3)", "REDLOCK", "STATUS")
 		awaitTextInReply(t, addr, `has written (keys: 1, such as "session" on `+m[0].Addr(), "REDLOCK", "STATUS")
+		awaitTextInReply(t, addr, "has written (keys: 1); move", "INFO", "redlock")
 	}
 	awaitFinding(t, p, wantedFinding{"foreign_keys", "warning", "Another program has written", "belongs in --data"})
 	expect(t, app, ":1", "DEL", "session")

@@ -75,7 +75,9 @@ func (c *Config) block(version, plain, secure, status string) string {
 	default:
 		line("status", "http://%s/ /metrics, /healthz, /readyz", reachable(status))
 	}
-	line("try", "%s set my-lock token NX PX 30000", c.redisCLI(plain, secure))
+	if c.Data == nil { // otherwise the key would need to match --lock-keys
+		line("try", "%s set my-lock token NX PX 30000", c.redisCLI(plain, secure))
+	}
 	return b.String()
 }
 

@@ -120,3 +120,9 @@ func TestVersionLine(t *testing.T) {
 		}
 	}
 }
+
+func TestAnnounceSuggestsNoUnprotectedLock(t *testing.T) {
+	if got := announce(t, "127.0.0.1:6380", "--data=cache", "--lock-keys=lock:*"); strings.Contains(got, "my-lock") {
+		t.Errorf("the example would lock on the data backend:\n%s", got)
+	}
+}

@@ -149,6 +149,30 @@ func TestOnlyTheSideWithTheLocksCausesAnOutage(t *testing.T) {
 	awaitFinding(t, p, wantedFinding{"quorum", "outage", "connection refused", "start the server"})
 }
 
+func TestFrozenBackendHasOneReason(t *testing.T) {
+	t.Parallel()
+	backend := startRedis(t)
+	p := startWithPatterns(t, startMasters(t, 3), backend, "lock:*")
+	backend.Freeze()
+	awaitFinding(t, p, wantedFinding{"data_backend", "warning", "s: not responding.", "Restore the data backend."})
+	backend.Thaw()
+	awaitResolved(t, p, "data_backend")
+}
+
+func TestSentinelPortLogsNoFindingTwice(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startSentinelProxy(t, m.addrs()).Proxy
+	says(t, p, "serving Sentinel clients")
+	do(t, m[0].Addr(), "ACL", "SETUSER", "default", "-scan")
+	says(t, p, "denies SCAN")
+	do(t, m[1].Addr(), "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+	says(t, p, "can evict locks")
+	if n := strings.Count(p.Log(), "denies SCAN"); n != 1 {
+		t.Errorf("the finding was logged %d times", n)
+	}
+}
+
 func TestUnprotectedLocksAreAFinding(t *testing.T) {
 	t.Parallel()
 	p := startWithPatterns(t, startMasters(t, 3), startRedis(t), "lock:*")
@@ -187,6 +211,7 @@ func TestDatabaseWithoutQuorumIsAFinding(t *testing.T) {
 	c := dial(t, p.Addr)
 	expect(t, c, "+OK", "SELECT", "1")
 	expect(t, c, "+OK", acquire("a", "mine", lockTTL)...)
+	says(t, p, "bootstrap", "db=1")
 	if !p.FreezeIdle() { // so that it cannot resync the first master
 		t.Fatal("the proxy is never idle")
 	}

@@ -214,7 +214,7 @@ func (s *Server) serve(ln net.Listener, node *cluster.Node) error {
 
 // startHealthLog replaces the masters' own log, which lacks the server's findings.
 func (s *Server) startHealthLog() {
-	if s.cfg.Locks != nil {
+	if s.moves != nil { // nil without masters, and on the Sentinel port, which shares the journal
 		go health.LogVerdict(s.ctx, s.cfg.Logger, s.cfg.Locks.Now, s.journal.Verdict)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -202,7 +203,9 @@ func (r *Redis) isReplica() bool {
 // tried notes whether the server answers.
 func (r *Redis) tried(err error) {
 	why := ""
-	if err != nil {
+	if errors.Is(err, os.ErrDeadlineExceeded) { // its text has a new local port each time
+		why = "not responding"
+	} else if err != nil {
 		why = err.Error()
 	}
 	r.mu.Lock()

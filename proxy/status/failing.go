@@ -21,7 +21,8 @@ const (
 // failing counts the recent failures that are not the clients' own mistakes.
 type failing struct {
 	mu      sync.Mutex
-	seconds []failingSecond // those with a failure, oldest first
+	seconds []failingSecond     // those with a failure, oldest first
+	outages [fault.Counted]bool // see noteOutages
 }
 
 type failingSecond struct {
@@ -39,6 +40,22 @@ func (f *failing) add(why fault.Cause, now time.Time, received uint64) {
 		f.seconds = append(f.seconds, failingSecond{begun: now, received: received})
 	}
 	f.seconds[len(f.seconds)-1].byCause[why]++
+}
+
+// noteOutages takes the causes that another finding explains now. When such a finding ends, its
+// failures are dropped: they would ask for a repair that is already done.
+func (f *failing) noteOutages(outages [fault.Counted]bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for why := range outages {
+		if f.outages[why] && !outages[why] {
+			for i := range f.seconds {
+				f.seconds[i].byCause[why] = 0
+			}
+		}
+	}
+	f.outages = outages
+	f.seconds = slices.DeleteFunc(f.seconds, func(s failingSecond) bool { return slices.Max(s.byCause[:]) == 0 })
 }
 
 // forget drops the seconds before the window, or all if the failures have ended.

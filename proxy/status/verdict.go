@@ -53,8 +53,12 @@ func (j *Journal) Verdict() health.Verdict {
 
 // failingFinding says that commands keep failing, unless an outage already explains that.
 func (j *Journal) failingFinding(others health.Verdict) health.Finding {
+	noLocks := others.Severity() >= health.NoNewLocks
+	j.failing.noteOutages([fault.Counted]bool{
+		fault.NoQuorum: noLocks || others.Has(finding.Database), fault.Migration: noLocks, fault.Backend: others.Has(finding.DataBackend),
+	})
 	n, main := j.failing.notice(time.Now(), j.received.Load())
-	if (main == fault.NoQuorum || main == fault.Migration) && others.Severity() >= health.NoNewLocks {
+	if (main == fault.NoQuorum || main == fault.Migration) && noLocks {
 		return health.Finding{}
 	}
 	return n.finding(finding.FailingCommands, health.Warning)

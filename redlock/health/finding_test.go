@@ -79,3 +79,14 @@ func TestLogFollowsEachFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestResyncInAnotherDatabaseLeavesNoSpareMaster(t *testing.T) {
+	c, elsewhere := well("c"), masterIn("c", membership.Resynchronises, "why")
+	c.Add(1, &elsewhere)
+	if f := quorumWith(c); !strings.Contains(f.Headline, "no other master may fail") || f.Action != "Do not restart any other master." {
+		t.Errorf("of three masters: got %+v", f)
+	}
+	if f := Judge([]Master{well("a"), well("b"), c, well("d"), well("e")}, 5, 3); f.Action != "" {
+		t.Errorf("of five masters: got %+v", f)
+	}
+}

@@ -111,12 +111,23 @@ func (a *assembly) take(r *Master) {
 // unlisted is how many members are not among this proxy's masters.
 func (a *assembly) unlisted() int { return max(0, a.size-a.members) }
 
+// noSpare reports whether locks work, but one more failure could stop them in some database.
+func (a *assembly) noSpare() bool {
+	everywhere := a.locks
+	for _, r := range slices.Concat(a.guilty, a.healing) {
+		if r.Locks() { // in database 0, but not in another
+			everywhere--
+		}
+	}
+	return everywhere <= a.need && a.need <= a.locks
+}
+
 func (a *assembly) sentence() string {
 	missing := a.missing()
 	switch {
 	case a.locks >= a.need && missing == "":
 		return fmt.Sprintf("Locks work: %d of %d masters vote.", a.locks, a.size)
-	case a.locks == a.need:
+	case a.noSpare():
 		return "Locks work, but no other master may fail: " + missing + "."
 	case a.locks > a.need:
 		return "Locks work, but " + missing + "."
@@ -269,7 +280,7 @@ func (a *assembly) step() string {
 	if a.locks < a.need && slices.ContainsFunc(slices.Concat(a.guilty, a.healing), (*Master).delayed) {
 		steps = append(steps, "REDLOCK ADMIT ALL FORCE ends the wait now, but can give a lock a second holder and reset counters.")
 	}
-	if a.locks == a.need && len(a.guilty)+len(a.healing) > 0 {
+	if a.noSpare() && len(a.guilty)+len(a.healing) > 0 {
 		steps = append(steps, "Do not restart any other master.")
 	}
 	return strings.Join(steps, " ")

@@ -80,7 +80,9 @@ func (l *lock) try(ctx context.Context, end time.Duration) error {
 	wait := min(max(end-now(), time.Millisecond), longestWait) // any WAIT overrides the proxy's --wait
 	var m monitor
 	if wait > probePeriod {
-		m = func(ctx context.Context, addr *dial.Addr) error { return l.probe(ctx, addr, token) }
+		m = func(ctx context.Context, addr *dial.Addr) error {
+			return (&client{db: l.db, name: l.name}).probe(ctx, addr, l.cfg.Key, token)
+		}
 	}
 	reply, err := l.doMonitored(ctx, wait+replyTimeout, m, []string{"REDLOCK", "LOCK", l.cfg.Key, token, millis(l.cfg.Lease), "WAIT", millis(wait)})
 	if err != nil && !isRefusal(err) {

@@ -25,6 +25,7 @@ func TestRunSettings(t *testing.T) {
 		"--url p:1 job -- ls --help":                   func(c *RunConfig) { c.Command = []string{"ls", "--help"} },
 		"--url p:1 --signal command job -- ls":         func(c *RunConfig) { c.Signal = "command" },
 		"--url p:1 --kill-after 2m job -- ls":          func(c *RunConfig) { c.KillAfter = 2 * time.Minute },
+		"--url p:1 --wait 2fa-sync -- ls":              func(c *RunConfig) { c.Key, c.Wait = "2fa-sync", longestRunWait },
 		"--nonsense --help":                            func(c *RunConfig) { *c = RunConfig{Help: true} },
 	} {
 		want := RunConfig{Proxies: []Master{{Address: "p:1"}}, Key: "job", Command: []string{"ls"}, Lease: 15 * time.Second, Signal: "group", KillAfter: 30 * time.Second}

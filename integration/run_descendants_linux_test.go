@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -67,6 +68,20 @@ func TestRunStopsEveryDescendantAndNothingElse(t *testing.T) {
 			inEachShell(t, p.Addr, func(s site) { s.loseJob(c.code, c.fault, "REDLOCK_KILL_AFTER=0s") })
 		})
 	}
+}
+
+func TestRunSparesTheOrphansOfItsCaller(t *testing.T) {
+	inEachShell(t, startProxy(t, startMasters(t, 3)).Addr, func(s site) {
+		s.write("helper", `until [ -s watchdog ]; do sleep 0.02; done; timeout 600 sh -c 'echo $$ >orphan; exec sleep 600' &`)
+		s.write("job", `(timeout 600 sh -c 'echo $$ >child; exec sleep 600' &); echo $PPID >watchdog; sleep 600`)
+		runner := s.start(`$SH helper & exec $LOCK $SH job`)
+		orphan, child := s.number("orphan"), s.number("child")
+		time.Sleep(2 * time.Second) // the runner looks for them every second
+		signalEach(syscall.SIGKILL, s.number("watchdog"))
+		if awaitEnd(s.t, runner); !running(orphan) || running(child) {
+			s.t.Errorf("the caller's orphan runs: %v; the job's: %v", running(orphan), running(child))
+		}
+	})
 }
 
 func TestLostLockOverridesTheRunnersFlags(t *testing.T) {

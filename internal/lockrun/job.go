@@ -15,6 +15,7 @@ type process struct {
 	pid, parent, group int
 	started            uint64 // with pid, it identifies the process
 	name               string
+	exiting            bool // its main thread has begun to exit
 	zombie             bool
 	ignoresInterrupt   bool
 

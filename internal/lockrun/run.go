@@ -23,7 +23,7 @@ type runner struct {
 
 	watchdog int
 	link     *os.File
-	foreign  []process    // this process, and the descendants that it had before the job
+	foreign  []process    // this process, and its descendants that the caller started
 	command  atomic.Int64 // its process ID, once the watchdog has said it
 	killAt   atomic.Int64 // the current deadlines.Kill
 

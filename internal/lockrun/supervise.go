@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -89,6 +88,10 @@ func (r *runner) readEvents(started func()) outcome {
 // other children, which process 1 must do.
 func (r *runner) awaitWatchdog() (died, expired bool) {
 	children, tick := catch(syscall.SIGCHLD), time.Tick(watchPeriod)
+	var census <-chan time.Time
+	if len(r.foreign) > 1 { // they may start others, and leave orphans
+		census = time.Tick(time.Second)
+	}
 	for ended := false; ; {
 		reap(func(pid int, status syscall.WaitStatus) {
 			if pid == r.watchdog && hasEnded(status) {
@@ -108,6 +111,8 @@ func (r *runner) awaitWatchdog() (died, expired bool) {
 		select {
 		case <-children:
 		case <-tick:
+		case <-census:
+			r.noteForeign()
 		}
 	}
 }
@@ -116,10 +121,20 @@ func (r *runner) awaitWatchdog() (died, expired bool) {
 // as after "helper & exec redlock-proxy run".
 func (r *runner) prepareTakeover() {
 	adoptOrphans()
-	inherited := job{root: os.Getpid()}
-	self, _ := readProcess(os.Getpid())
-	r.foreign = append(slices.DeleteFunc(inherited.members(), func(p process) bool { return p.pid == r.watchdog }), self)
+	r.noteForeign()
 	r.terminal.lent = foreground(r.terminal.fd) == r.terminal.caller
+}
+
+// noteForeign lists the descendants that are not the watchdog's. Once the watchdog exits, the job's
+// processes look the same, so the previous list stays.
+func (r *runner) noteForeign() {
+	self, _ := readProcess(os.Getpid())
+	watchdog, _ := readProcess(r.watchdog)
+	others := job{root: os.Getpid(), foreign: []process{watchdog}}
+	found := append(others.members(), self)
+	if after, exists := readProcess(r.watchdog); exists && after.is(watchdog) && !after.exiting || r.foreign == nil {
+		r.foreign = found
+	}
 }
 
 // takeOver kills the job of a watchdog that has died.

@@ -56,7 +56,8 @@ func readProcess(pid int) (_ process, exists bool) {
 	text := string(stat)
 	begin, end := strings.IndexByte(text, '('), strings.LastIndexByte(text, ')') // the name may contain both
 	fields := strings.Fields(text[end+1:])
-	const state, parent, group, threads, started, ignored = 0, 1, 2, 17, 19, 30 // see proc_pid_stat(5)
+	const state, parent, group, flags, threads, started, ignored = 0, 1, 2, 6, 17, 19, 30 // see proc_pid_stat(5)
+	const exiting = 0x4                                                                   // PF_EXITING
 	if begin < 0 || end < begin || len(fields) <= ignored {
 		return process{}, false
 	}
@@ -66,6 +67,7 @@ func readProcess(pid int) (_ process, exists bool) {
 	}
 	return process{
 		pid: pid, parent: int(number(parent)), group: int(number(group)), started: number(started), name: text[begin+1 : end],
+		exiting:          number(flags)&exiting != 0,
 		zombie:           fields[state] == "Z" && number(threads) <= 1, // the state is that of the main thread
 		ignoresInterrupt: number(ignored)&(1<<(syscall.SIGINT-1)) != 0,
 	}, true

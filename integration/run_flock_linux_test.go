@@ -1,9 +1,7 @@
 package integration
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,20 +29,6 @@ ulimit -Sn 200; $LOCK $SH -c 'ulimit -n'`))
 	})
 }
 
-// awaitWitness waits until the watchdog has completed the start of a command on a terminal.
-func (s site) awaitWitness(c *console) {
-	command := s.number("pid")
-	eventually(s.t, soon, func() error {
-		for _, pid := range sessionOf(c.leader) {
-			name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
-			if group, _ := syscall.Getpgid(pid); s.control || group == command && strings.HasPrefix(string(name), "redlock") {
-				return nil
-			}
-		}
-		return errors.New("the command's group has no witness")
-	})
-}
-
 func TestCtrlCStopsTheCallingScript(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, startMasters(t, 3))
@@ -52,6 +36,7 @@ func TestCtrlCStopsTheCallingScript(t *testing.T) {
 	for name, c := range map[string]struct{ line, job string }{
 		"killed job":         {`$LOCK $SH job`, dies},
 		"trap":               {`$LOCK $SH job`, handles},
+		"trap that succeeds": {`$LOCK $SH job`, `trap 'exit 0' INT; ` + untilDone},
 		"redirected":         {`$LOCK $SH job >out`, dies},
 		"trap in a pipeline": {`$LOCK $SH job | cat`, handles},
 		"two locks":          {`$LOCK $RUN run "$SITE/inner" -- $SH job`, handles},
@@ -59,7 +44,7 @@ func TestCtrlCStopsTheCallingScript(t *testing.T) {
 		besideFlock(t, name, p.Addr, func(s site) {
 			s.write("job", c.job)
 			terminal := s.console("mkfifo never; " + c.line + "; echo ran >next")
-			s.awaitWitness(terminal)
+			s.number("pid")
 			terminal.answer("", "\x03")
 			awaitEnd(s.t, terminal.leader)
 			s.expect("next", "")
@@ -74,6 +59,42 @@ func TestCtrlCStopsTheCallingScript(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCtrlCAtTheStartOfTheCommand(t *testing.T) {
+	t.Parallel()
+	inEachShell(t, startProxy(t, startMasters(t, 3)).Addr, func(s site) {
+		for range 15 {
+			terminal := s.console(`echo started >text; $LOCK cat text -; echo ran >next`)
+			terminal.answer("started", "\x03")
+			awaitEnd(s.t, terminal.leader)
+		}
+		s.expect("next", "")
+	})
+}
+
+func TestRunReportsAFailedStartOnATerminal(t *testing.T) {
+	t.Parallel()
+	s := site{t: t, dir: t.TempDir(), shell: "sh", proxy: startProxy(t, startMasters(t, 3)).Addr}
+	s.write("job", "#!/none")
+	c := s.console(`chmod +x job; $LOCK ./job; echo code $?; read a; echo got $a; read a`)
+	c.answer(`cannot execute "./job"`, "")
+	c.answer("code 127", "input\n")
+	c.answer("got input", "\n")
+}
+
+func TestRunStartsCommandsLikeFlockOnATerminal(t *testing.T) {
+	t.Parallel()
+	besideFlock(t, "execvp", startProxy(t, startMasters(t, 3)).Addr, func(s site) {
+		s.write("job", `exec >"$1"; ulimit -n; ls /proc/self/fd/9; ls -l /proc/self/fd | grep -c socket
+set -- $(cat /proc/$$/stat); echo foreground $(($5 == $8))`)
+		awaitEnd(s.t, s.console(`chmod +x job; ulimit -Sn 200; trap '' HUP; exec 9<job; PATH=$PATH:.
+job want; $LOCK job got
+sed -n '/^Sig[BI]/w want-signals' /proc/self/status; $LOCK sed -n '/^Sig[BI]/w got-signals' /proc/self/status`).leader)
+		s.await("got", "foreground 1")
+		s.expect("got", s.read("want"))
+		s.expect("got-signals", s.read("want-signals"))
+	})
 }
 
 func TestOtherInterruptsSpareTheCallingScript(t *testing.T) {

@@ -49,13 +49,17 @@ func checkExecutable(path string) error {
 }
 
 // spawn starts a command. The shell runs a file without "#!".
-func spawn(command []string, attributes *syscall.ProcAttr) (pid int, err error) {
+func spawn(args [][]byte, attributes *syscall.ProcAttr, exec func(string, []string, *syscall.ProcAttr) (int, error)) (pid int, err error) {
+	var command []string
+	for _, arg := range args {
+		command = append(command, string(arg))
+	}
 	err = search(command[0], func(path string) (err error) {
 		if err = checkExecutable(path); err != nil { // each fork may take the terminal
 			return err
 		}
-		if pid, err = syscall.ForkExec(path, command, attributes); err == syscall.ENOEXEC {
-			pid, err = syscall.ForkExec("/bin/sh", slices.Concat([]string{"/bin/sh", path}, command[1:]), attributes)
+		if pid, err = exec(path, command, attributes); err == syscall.ENOEXEC {
+			pid, err = exec("/bin/sh", slices.Concat([]string{"/bin/sh", path}, command[1:]), attributes)
 		}
 		return err
 	})

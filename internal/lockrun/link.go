@@ -15,6 +15,8 @@ type order struct {
 	Launch    *launch
 	Deadlines *deadlines
 	Forward   syscall.Signal
+
+	Become *launch // from the watchdog to its child; see becomeCommand
 }
 
 // launch describes the job. As the watchdog's arguments, it would match "pkill -f COMMAND".
@@ -68,13 +70,17 @@ func receive[T order | event](link *os.File) <-chan T {
 	return messages
 }
 
-// startWatchdog passes the watchdog's end of the link under its own number, because any other may
-// be a file that the caller has opened for the command.
 func startWatchdog() (pid int, link *os.File, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 0, nil, err
 	}
+	return startSelf(self, os.Environ(), &syscall.SysProcAttr{Setpgid: true})
+}
+
+// startSelf passes the child's end of the link under its own number, because any other may be a
+// file that the caller has opened for the command.
+func startSelf(self string, environ []string, attributes *syscall.SysProcAttr) (pid int, link *os.File, err error) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return 0, nil, err
@@ -82,7 +88,7 @@ func startWatchdog() (pid int, link *os.File, err error) {
 	defer func() { _ = syscall.Close(ends[1]) }()
 	link = openLink(ends[0])
 	pid, err = syscall.ForkExec(self, []string{WatchdogName, strconv.Itoa(ends[1])},
-		&syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}})
+		&syscall.ProcAttr{Env: environ, Files: []uintptr{0, 1, 2}, Sys: attributes})
 	return pid, link, err
 }
 

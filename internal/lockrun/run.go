@@ -113,10 +113,10 @@ var errNotRenewed = errors.New("the lease was not renewed in time")
 
 // conclude gives up the lock once the job is over.
 func (r *runner) conclude(o outcome, watchdogDied bool, renewal error) (int, *failure) {
-	// As without the runner, bash continues a script if the command handles Ctrl-C and succeeds.
+	// As with flock, Ctrl-C stops the caller even if the command succeeds: it may have ended just before.
 	got := r.gotInterrupt.Load()
 	typed := o.Interrupted || got && foreground(r.terminal.fd) == r.terminal.caller
-	r.relay, r.interrupted = o.Interrupted, typed && exitCode(o.Status) != 0 || got && o.Status.Signal() == syscall.SIGINT
+	r.relay, r.interrupted = o.Interrupted, typed || got && o.Status.Signal() == syscall.SIGINT
 	var f *failure
 	switch {
 	case o.Survivors != "":

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime"
 	"slices"
 	"strconv"
@@ -43,13 +44,17 @@ func Watchdog() (exitCode int) {
 		return ExitRefused
 	}
 	setProcessName(WatchdogName)
-	adoptOrphans()
 	link := openLink(fd)
 	orders := receive[order](link)
 	first := <-orders
+	if first.Become != nil {
+		signal.Reset()
+		becomeCommand(link, first.Become)
+	}
 	if first.Launch == nil || first.Deadlines == nil {
 		return ExitRefused
 	}
+	adoptOrphans()
 	w := &watchdog{launch: *first.Launch, deadlines: *first.Deadlines, link: link, sent: map[syscall.Signal]bool{},
 		job: job{root: os.Getpid()}, terminal: openTerminal(first.Launch.CallerGroup)}
 	if w.start() {
@@ -64,10 +69,6 @@ func Watchdog() (exitCode int) {
 }
 
 func (w *watchdog) start() bool {
-	var command []string
-	for _, arg := range w.Command {
-		command = append(command, string(arg))
-	}
 	environ := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, FenceVariable+"=") })
 	attributes := &syscall.ProcAttr{
 		Env:   append(environ, fmt.Sprintf("%s=%d", FenceVariable, w.Fence)),
@@ -82,17 +83,11 @@ func (w *watchdog) start() bool {
 	}
 	w.terminal.prepare(attributes.Sys)
 	defer disableJobControl()
-	pid, err := spawn(command, attributes)
-	if err != nil {
-		if !errors.As(err, &w.StartError) {
-			w.StartError = syscall.EINVAL
-		}
-		return false
+	var err error
+	if w.job.command, err = w.startCommand(attributes); err != nil && !errors.As(err, &w.StartError) {
+		w.StartError = syscall.EINVAL
 	}
-	if w.job.command = pid; w.job.witness != 0 {
-		_ = syscall.Setpgid(w.job.witness, pid)
-	}
-	return true
+	return err == nil
 }
 
 // watch returns when the job is over.

@@ -139,9 +139,9 @@ func TestRunAsProcessOne(t *testing.T) {
 		t.Skipf("needs a PID namespace: %v, %s", err, out)
 	}
 	p := startProxy(t, startMasters(t, 3))
-	for flag, want := range map[string]string{"--mount-proc": `"sleep"`, "": "process group"} {
+	for flag, want := range map[string]string{"--mount-proc": `"sh"`, "": "process group"} {
 		s := site{t: t, dir: t.TempDir(), shell: "sh", proxy: p.Addr}
-		s.write("job", `{ kill -INT 1; exec sleep 600; } & wait`)
+		s.write("job", `{ kill -INT 1; sleep 600; true; } & wait`)
 		s.start(`unshare -pf ` + flag + ` $LOCK sh job; echo $? >code`)
 		if code := s.number("code"); code != 130 || s.held() {
 			t.Errorf("%q: got exit code %d, and the lock is held: %v", flag, code, s.held())

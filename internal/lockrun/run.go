@@ -17,7 +17,7 @@ import (
 type runner struct {
 	cfg      *Config
 	lock     *lock
-	signals  <-chan os.Signal
+	signals  chan os.Signal
 	report   func(error)
 	terminal terminal
 
@@ -46,10 +46,19 @@ func Run(cfg *Config, report func(error)) (exitCode int) {
 	if r.relay {
 		_ = syscall.Kill(0, syscall.SIGINT)
 	}
-	if r.interrupted {
+	if r.interrupted || r.lateInterrupt() {
 		dieOfInterrupt()
 	}
 	return code
+}
+
+// lateInterrupt reports a SIGINT that nobody has read. A later one ends the process.
+func (r *runner) lateInterrupt() (got bool) {
+	signal.Stop(r.signals) // waits for those in transit
+	for len(r.signals) > 0 {
+		got = <-r.signals == syscall.SIGINT || got
+	}
+	return got
 }
 
 func (r *runner) run() (int, *failure) {

@@ -16,7 +16,7 @@ var forwarded = []os.Signal{
 }
 
 // catch leaves alone the signals that are ignored, as under nohup, so that the command inherits that.
-func catch(which ...os.Signal) <-chan os.Signal {
+func catch(which ...os.Signal) chan os.Signal {
 	signals := make(chan os.Signal, 4*len(which))
 	for _, s := range which {
 		if !signal.Ignored(s) {

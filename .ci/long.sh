@@ -113,7 +113,7 @@ step_carry() { # carry keys under real libraries, on slow disks and under overlo
 	integration_tests carry 1 -frameworks
 }
 
-step_cluster() { # ten Cluster clients through a rolling restart and kills
+step_cluster() { # ten Cluster clients through a rolling restart and kills, and Redisson through outages
 	local suite
 	for suite in java node php python; do
 		INSTALL_ONLY=1 VENVS='redis8 glide' "integration/clients/$suite/run.sh"

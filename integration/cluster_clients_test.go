@@ -41,7 +41,8 @@ func TestClusterClientsFailOver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			flags := []string{"--requirepass", clusterClientPassword, "--wait", "*:wait=5s"}
 			if name == "data" { // "finish" is on the data backend
-				flags = append(flags, "--data", startRedis(t).Addr(), "--lock-keys", "*:*")
+				backend, _ := startReplicated(t) // so Redisson sends WAIT
+				flags = append(flags, "--data", backend.Addr(), "--lock-keys", "*:*")
 			}
 			failOver(t, startClusterProxies(t, 3, startMasters(t, 3).addrs(), flags...))
 		})

@@ -146,3 +146,8 @@ func (s *session) cutOff(why status.Cut, text string) {
 	}
 	s.drain()
 }
+
+// BackendReplaced implements [forward.Owner].
+func (s *session) BackendReplaced() {
+	s.cutOff(status.CutBackend, "disconnected a client that uses WAIT, because the data backend that took its writes was replaced")
+}

@@ -163,7 +163,7 @@ func (s *session) serve(cmd redcon.Command, following int) bool {
 		return true
 	}
 	s.hintClientMode(cmd.Args[0])
-	slot.Term = s.data.Term()
+	slot.Term = s.data.Term(cmd.Args)
 	if s.Tracks() {
 		slot.Track(cmd.Args)
 	}

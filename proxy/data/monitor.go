@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"time"
 
+	"redlock-proxy/proxy/internal/replication"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -37,8 +37,10 @@ type monitor struct {
 type server struct {
 	address, runID   string
 	replica, cluster bool
-	noHello          bool
+	noHello, noInfo  bool
 	shards           int
+	run              *replication.Server
+	reportedAt       time.Time
 }
 
 func (m *monitor) run(ctx context.Context) {
@@ -95,6 +97,9 @@ func (m *monitor) identify(c *dial.Conn) (server, error) {
 	if version := infoField(info, "redis_version"); version != "" {
 		m.version.Store(&version)
 	}
+	if s.run, s.noInfo = m.last.run, info.IsError(); s.address != m.last.address || s.runID == "" || s.runID != m.last.runID || m.last.replica {
+		s.run = replication.NewServer(s.runID)
+	}
 	if err := s.probe(c); err != nil {
 		return s, err
 	}
@@ -125,6 +130,9 @@ func (m *monitor) adopt(found server) {
 	default: // after a mere stall, transactions and blocked clients carry on
 		m.retireShared()
 	}
+	if old := m.current.Swap(found.run); old != found.run {
+		old.Replace()
+	}
 	m.last = found
 	m.setProblem(found.problem())
 	m.tried(nil)
@@ -148,8 +156,11 @@ func (m *monitor) responded() {
 	}
 }
 
-// probe updates the role and the number of shards.
+// probe updates the role and the numbers of replicas and shards.
 func (s *server) probe(c *dial.Conn) error {
+	if err := s.report(c); err != nil {
+		return err
+	}
 	role, err := s.role(c)
 	if s.replica = role == "replica" || role == "slave"; err != nil || !s.cluster {
 		return err
@@ -204,11 +215,4 @@ func query(c *dial.Conn, timeout time.Duration, args ...string) (dial.Reply, err
 	return replies[0], nil
 }
 
-func infoField(info dial.Reply, name string) string {
-	for line := range strings.Lines(info.Text) {
-		if value, ok := strings.CutPrefix(line, name+":"); ok {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
-}
+func infoField(info dial.Reply, name string) string { return replication.Field(info.Text, name) }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/proxy/internal/replication"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/pubsub"
 )
@@ -56,6 +57,7 @@ type Redis struct {
 	discovered chan struct{}                      // closed once primary is set
 	reprobe    atomic.Pointer[context.CancelFunc] // makes the monitor reconnect
 	conns      connSet
+	current    atomic.Pointer[replication.Server]
 
 	table      atomic.Pointer[table]
 	version    atomic.Pointer[string]
@@ -78,6 +80,7 @@ func Open(cfg Config) *Redis {
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	r := &Redis{cfg: cfg, trial: newTrial(&cfg), cancel: cancel, since: time.Now(), shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
 	r.probed, r.discovered = make(chan struct{}), make(chan struct{})
+	r.current.Store(replication.NewServer(""))
 	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
 	r.bus = pubsub.OpenSingle(cfg.Addr.Address, r.openTracked, cfg.Timeout, cfg.Logger)
 	if cfg.Sentinel != nil {
@@ -175,6 +178,14 @@ func (r *Redis) begin() error {
 		return r.unreachable(fmt.Errorf("%s", why))
 	}
 	return nil
+}
+
+// TimedOut reports whether the server has been down for about [Config.Timeout], which ends its
+// connections. A command that can do without it should not wait for a new one.
+func (r *Redis) TimedOut() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.why != "" && time.Since(r.since) >= r.cfg.Timeout-dial.AnswerTimeout-retireGrace
 }
 
 // dialed ends a client's attempt to connect. Only a rejected login or a proxy marks the server as down,

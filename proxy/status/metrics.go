@@ -67,16 +67,17 @@ const (
 	CutMigration                // locks may have migrated before its reply
 	CutGap                      // it subscribes, and may have missed a message
 	CutUser                     // its user was removed or lost a permission
+	CutQuorum                   // the quorum was lost before its reply
 	cuts
 )
 
 // String is the cut's label.
 func (c Cut) String() string {
-	return [...]string{"idle", "slow", "unread", "other_protocol", "memory", "panic", "data_backend", "migration", "missed_messages", "user"}[c]
+	return [...]string{"idle", "slow", "unread", "other_protocol", "memory", "panic", "data_backend", "migration", "missed_messages", "user", "no_quorum"}[c]
 }
 
 func (c Cut) cause() fault.Cause {
-	return [cuts]fault.Cause{CutMemory: fault.Limit, CutPanic: fault.Unsupported, CutBackend: fault.Backend, CutMigration: fault.Migration}[c]
+	return [cuts]fault.Cause{CutMemory: fault.Limit, CutPanic: fault.Unsupported, CutBackend: fault.Backend, CutMigration: fault.Migration, CutQuorum: fault.NoQuorum}[c]
 }
 
 // metrics counts what the proxy does, in a registry of its own. Counting takes

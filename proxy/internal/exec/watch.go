@@ -124,6 +124,7 @@ func (c *Conn) Exec(cmd *Command, queued [][][]byte, authorize func([][][]byte) 
 	case err != nil:
 		slot.Reject(err)
 	case slices.ContainsFunc(c.watches, func(w *watch) bool { return w.dirty.Load() }):
+		slot.Term = nil // nothing was run, wherever the keys are now
 		slot.Answer(resp.AppendNullArray(slot.Reply, slot.Proto))
 	default:
 		j := c.newJob(cmd)

@@ -49,7 +49,11 @@ func (c *Conn) controlConn() (*data.Conn, error) {
 	return c.cfg.Redis.Shared(c.cfg.Context, c.client.ID(), 0, 2)
 }
 
+// reachable is for commands that the proxy can also answer alone.
 func (c *Conn) reachable() bool {
+	if c.cfg.Redis.TimedOut() {
+		return false
+	}
 	_, err := c.backend()
 	return err == nil
 }
@@ -100,7 +104,12 @@ func (c *Conn) CloseWrite() {
 }
 
 // Close closes the client's own backend connections.
-func (c *Conn) Close() { closeAll(c.dedicated.Load(), c.lookups[0].Load(), c.lookups[1].Load()) }
+func (c *Conn) Close() {
+	closeAll(c.dedicated.Load(), c.lookups[0].Load(), c.lookups[1].Load())
+	if unfollow := c.writes.unfollow.Load(); unfollow != nil {
+		(*unfollow)()
+	}
+}
 
 func closeAll(conns ...*data.Conn) {
 	for _, conn := range conns {

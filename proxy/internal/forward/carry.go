@@ -96,6 +96,7 @@ func (c *Conn) noteRisks(args [][]byte) {
 
 // serveStuck serves the DEL of a key that cannot be carried.
 func (c *Conn) serveStuck(slot *pipeline.Slot, args [][]byte) {
+	c.noteWrite(nil)
 	switch deleted, err := c.cfg.Carrier.During(c.term.Phase).Delete(c.client.DB, string(args[1])); {
 	case err != nil:
 		slot.Fail(notCarried(err.Error()))

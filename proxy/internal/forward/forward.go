@@ -63,6 +63,8 @@ type Owner interface {
 	DialLocks() net.Conn
 	// InnerCause returns the cause of the latest error reply on a connection of DialLocks.
 	InnerCause() fault.Cause
+	// BackendReplaced disconnects the client after its pending replies. Any goroutine may call it.
+	BackendReplaced()
 }
 
 // Conn forwards the commands of one client. Only the reader may call its methods, except
@@ -92,9 +94,9 @@ type Conn struct {
 	dedicated atomic.Pointer[data.Conn]    // replaces the shared connection
 	lookups   [2]atomic.Pointer[data.Conn] // see lookupConn
 	used      *data.Conn                   // took the last command
-	switched  bool                         // earlier commands went elsewhere, see coverEarlierWrites
 	batch     *pipeline.Slot               // of the last command, if the next may share it
 	inFlight  int                          // commands since the pipeline was last empty
+	writes    writes
 	backendID *backendID
 	blockers  blockers
 	blockedIn atomic.Pointer[moving.Term] // of the oldest command that may be blocked on a lock key
@@ -107,7 +109,7 @@ func (c *Conn) Init(cfg *Config, owner Owner, client *admin.Client, pipe *pipeli
 
 // ToData reports whether the data backend's command table decides who may run the routed command.
 func (c *Conn) ToData() bool {
-	return c.side == data.Data && (c.mode != listBoth || c.listing.backend) || c.side == data.Server || c.mode == shardTopics
+	return c.side == data.Data && (c.mode != listBoth || c.listing.backend) || c.side == data.Server || c.mode == shardTopics || c.answer != nil
 }
 
 // Local reports whether the proxy executes the whole routed command, without a lookup.
@@ -115,8 +117,13 @@ func (c *Conn) Local() bool {
 	return (c.side == data.Locks || c.side == data.Own) && c.err == nil && c.mode == oneSide && !c.migrating && !c.tx.Remote()
 }
 
-// Term returns the migration term of the routed command, or nil.
-func (c *Conn) Term() *moving.Term { return c.term }
+// Term returns the migration term in which the routed command's reply is valid, or nil for any.
+func (c *Conn) Term(args [][]byte) *moving.Term {
+	if c.queueing() && !is(args, "exec") {
+		return nil // QUEUED promises nothing
+	}
+	return c.term
+}
 
 // Serve handles the routed command. It reports false if the proxy must execute it.
 func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
@@ -145,10 +152,13 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.serveListing(slot, cmd.Args)
 	case c.mode == flushBoth:
 		c.serveFlush(slot, cmd.Args)
-	case c.side == data.Server && c.client.Cluster != nil:
-		c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: data.ShowCluster})
-	case c.side == data.Server && c.cfg.Redis.InCluster():
-		c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: data.HideCluster})
+	case c.answer != nil:
+		slot.Access(false)
+		slot.Answer(append(slot.Reply, c.answer...))
+	case c.mode == everyNode:
+		c.serveLibrary(slot, cmd.Args)
+	case c.side == data.Server:
+		c.sendAboutServer(slot, cmd)
 	case c.mode == selectData:
 		c.serveSelect(slot, selected(cmd.Args))
 	case c.mode == shardTopics:
@@ -168,8 +178,10 @@ func (c *Conn) Serve(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.sendPublish(slot, cmd, int64(c.cfg.ShardReceivers(string(cmd.Args[1]))))
 	case isListing(cmd.Args):
 		c.sendListing(slot, cmd.Raw, cmd.Args, slot)
+	case isWait(cmd.Args):
+		c.sendWait(slot, cmd)
 	case c.mayBlock(cmd.Args):
-		c.sendBlocking(slot, cmd)
+		c.sendBlocking(slot, cmd, slot)
 	default:
 		c.noteUnprotected(cmd.Args)
 		c.send(slot, cmd.Raw, slot)

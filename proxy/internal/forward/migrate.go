@@ -219,6 +219,9 @@ func (c *Conn) runWatched(side data.Side, slot *pipeline.Slot, args [][]byte) bo
 	for i, arg := range args {
 		words[i] = string(arg)
 	}
+	if side == data.Data {
+		c.via(conn)
+	}
 	replies, _ := conn.Ask([]string{"MULTI"}, words, []string{"EXEC"})
 	reply, ran := strings.CutPrefix(replies[2], "*1\r\n")
 	slot.Cause = c.watchedCause(side)

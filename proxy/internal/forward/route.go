@@ -22,6 +22,9 @@ type route struct {
 	accessed    [][]byte     // otherwise, the locks that it is known to use
 	script      *script      // the one that is called, if it is known
 	listing     listing      // for listBoth
+	replicates  bool         // it counts as a write if it goes to the data backend
+	answer      []byte       // the reply to a WAIT that does not need the data backend
+	only        *data.Conn   // if set, no other connection may take it
 }
 
 // mode says how a command is served.
@@ -36,6 +39,7 @@ const (
 	shardTopics      // SSUBSCRIBE or SUNSUBSCRIBE
 	deleteStuck      // DEL of a key that cannot be carried
 	abortMoved       // EXEC of a transaction whose keys may have moved
+	everyNode        // FUNCTION LOAD or DELETE on the Cluster port
 )
 
 // Route decides where a command goes, before its slot is appended. It waits for earlier
@@ -59,6 +63,10 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 		c.mode = shardTopics
 	case c.cfg.AllowFlush && (is(args, "flushall") || is(args, "flushdb") && c.client.DB < membership.MaxDatabases):
 		c.mode = flushBoth
+	case isWait(args):
+		c.routeWait(args)
+	case c.client.Cluster != nil && changesLibrary(args):
+		c.mode = everyNode
 	case listsLocks(args):
 		c.mode, c.listing = listBoth, c.planListing(args)
 	}
@@ -71,6 +79,7 @@ func (c *Conn) Route(cmd redcon.Command) bool {
 	if c.applyPhase(args); c.mode == splitKeys && c.side == data.Data {
 		c.mode = oneSide // the data backend has the locks too
 	}
+	c.replicates = (c.side == data.Data || c.migrating || c.mode == splitKeys) && c.mayReplicate(args)
 	if !c.awaitOtherRoutes(cmd) {
 		return false
 	}
@@ -90,7 +99,7 @@ func (c *Conn) awaitOtherRoutes(cmd redcon.Command) bool {
 		c.lastSide = c.side
 	}
 	forwarded := c.side != data.Own && c.side != data.Locks || c.mode == splitKeys
-	c.light = forwarded && len(cmd.Raw) < pipeline.MaxWrite && c.cfg.Redis.MayShare(cmd.Args)
+	c.light = forwarded && !isWait(cmd.Args) && len(cmd.Raw) < pipeline.MaxWrite && c.cfg.Redis.MayShare(cmd.Args)
 	unshares := !c.exclusive && (forwarded && !c.mayShare() || c.migrating)
 	c.exclusive = c.exclusive || unshares
 	switches := c.lastSide != before && before != data.Own

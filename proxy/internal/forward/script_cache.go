@@ -170,13 +170,14 @@ func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
 		c.cfg.scripts.evaluated.forgetSides()
 	}
 	loaded := c.sendLoaded(cmd.Args)
-	conn, err := c.backend()
-	if err != nil {
+	if !c.reachable() {
 		slot.Answer(append(slot.Reply, local...))
 		return
 	}
 	if loaded != nil && !loaded.Derives() && (loaded.trustedKeys || !loaded.namesLock) {
-		conn.Tell(cmd.Args[0], cmd.Args[1], c.marker(loaded.sha))
+		if conn, err := c.backend(); err == nil {
+			conn.Tell(cmd.Args[0], cmd.Args[1], c.marker(loaded.sha))
+		}
 	}
 	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(remote []byte) []byte {
 		if remote[0] == '*' && len(remote) == len(local) { // EXISTS: a script must be in both

@@ -32,6 +32,9 @@ func (c *Conn) shareScript(s *script) {
 		return
 	}
 	c.cfg.Admin.Run(c.client, [][]byte{[]byte("script"), []byte("load"), s.text}, nil)
+	if c.cfg.Redis.TimedOut() {
+		return
+	}
 	if conn, err := c.controlConn(); err == nil {
 		_, _ = conn.Ask([]string{"SCRIPT", "LOAD", string(s.text)}) // on failure the client gets NOSCRIPT
 		s.cachedOn.Store(bothSides)

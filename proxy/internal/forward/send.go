@@ -23,7 +23,7 @@ func (c *Conn) send(slot *pipeline.Slot, command []byte, to data.Receiver) bool 
 func (c *Conn) sendTracked(slot *pipeline.Slot, command []byte, to data.Receiver, cacheable bool) bool {
 	batchable := c.light && to == slot
 	slot.Access(cacheable)
-	if b := c.batch; b != nil && batchable && !cacheable && b.Seq()+1 == slot.Seq() && b.Term == nil && slot.Term == nil && c.used.Join(command, b) {
+	if b := c.batch; b != nil && batchable && !cacheable && b.Seq()+1 == slot.Seq() && b.Term == nil && slot.Term == nil && c.via(c.used).Join(command, b) {
 		slot.Remove()
 		return true
 	}
@@ -32,10 +32,12 @@ func (c *Conn) sendTracked(slot *pipeline.Slot, command []byte, to data.Receiver
 		case err != nil:
 			slot.Fail(backendError(err))
 			return false
+		case c.only != nil && conn != c.only:
+			slot.Fail(errWaitLost)
+			return false
 		case conn != c.used && !slot.AwaitFirst(): // commands on another connection finish first
 			return false
-		case conn.Send(command, c.pipe, to):
-			c.switched = c.switched || c.used != nil && c.used != conn
+		case c.via(conn).Send(command, c.pipe, to):
 			if c.used, c.batch = conn, nil; c.exclusive && !c.light {
 				c.pipe.Block(nil)
 			}
@@ -45,6 +47,14 @@ func (c *Conn) sendTracked(slot *pipeline.Slot, command []byte, to data.Receiver
 			return true
 		}
 	}
+}
+
+// via notes that the routed command is about to be sent on a backend connection, and returns that.
+func (c *Conn) via(conn *data.Conn) *data.Conn {
+	if c.replicates {
+		c.noteWrite(conn)
+	}
+	return conn
 }
 
 // Flush sends the buffered commands. It must precede each commit of the pipeline.
@@ -67,6 +77,23 @@ func (c *Conn) serveShardTopics(slot *pipeline.Slot, args [][]byte) {
 	default:
 		c.owner.Converse(slot, args)
 	}
+}
+
+// sendAboutServer forwards a command such as INFO, whose reply must show the mode of the port.
+func (c *Conn) sendAboutServer(slot *pipeline.Slot, cmd redcon.Command) {
+	info, clusterPort := is(cmd.Args, "info"), c.client.Cluster != nil
+	c.send(slot, cmd.Raw, &merger{Receiver: slot, merge: func(reply []byte) []byte {
+		if info { // the client may wait for the replicas that it sees here
+			c.cfg.Redis.Server().Observe(string(reply))
+		}
+		switch {
+		case clusterPort:
+			return data.ShowCluster(reply)
+		case c.cfg.Redis.InCluster():
+			return data.HideCluster(reply)
+		}
+		return reply
+	}})
 }
 
 // sendPublish corrects the reply of PUBLISH: the backend counts this proxy as one subscriber.

@@ -26,6 +26,9 @@ func (c *Conn) queueing() bool { return c.tx.Local() || c.tx.Remote() }
 // InTransaction reports whether the data backend holds a transaction or a watch.
 func (c *Conn) InTransaction() bool { return c.tx.Remote() || c.watched != nil }
 
+// Watching reports whether a key is watched on the data backend.
+func (c *Conn) Watching() bool { return c.watched != nil }
+
 // Discard ends the transaction and the watches on the data backend.
 func (c *Conn) Discard() {
 	if c.tx.Remote() {
@@ -79,6 +82,8 @@ func (c *Conn) queueRemote(slot *pipeline.Slot, cmd redcon.Command) bool {
 		c.fail(slot, c.err)
 	case c.mode == selectData:
 		c.queueSelect(slot, cmd)
+	case isWait(cmd.Args):
+		c.queueWait(slot, cmd)
 	case c.side == data.Both:
 		c.sendLoaded(cmd.Args)
 		c.sendQueued(slot, cmd)
@@ -164,6 +169,9 @@ func (c *Conn) makeRemote(slot *pipeline.Slot, cmd redcon.Command, key []byte) b
 	}
 	conn.Tell([]byte("MULTI"))
 	for _, args := range c.tx.Queue() {
+		if c.cfg.Redis.MayReplicate(args) {
+			c.noteWrite(conn)
+		}
 		conn.Tell(args...)
 	}
 	c.tx.Forward(key)

@@ -39,17 +39,14 @@ func (c *Conn) mayBlock(args [][]byte) bool {
 		return false
 	}
 	command, _ := c.cfg.Redis.Describe(args)
-	return command.Categories["@blocking"] || isWait(args)
+	return command.Categories["@blocking"]
 }
 
 // sendBlocking forwards a command so that CLIENT UNBLOCK can reach it.
-func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command) {
+func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command, to data.Receiver) {
 	conn, err := c.backend()
 	if err != nil {
-		slot.Reject(backendError(err))
-		return
-	}
-	if isWait(cmd.Args) && !c.coverEarlierWrites(slot, conn) {
+		slot.Fail(backendError(err))
 		return
 	}
 	if c.backendID == nil || c.backendID.conn != conn {
@@ -63,7 +60,7 @@ func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command) {
 	c.blockers.pending++
 	c.client.SetBlocked(func(withError bool) bool { return c.unblock(target, withError) })
 	c.blockers.mu.Unlock()
-	if !c.send(slot, cmd.Raw, &blockedCommand{slot, c}) {
+	if !c.send(slot, cmd.Raw, &blockedCommand{to, c}) {
 		c.endBlocking()
 	}
 }

@@ -73,10 +73,13 @@ func (p *Pipeline) Kill() {
 }
 
 // CutOff is Kill with an entry in the journal, for a connection to the data backend that has
-// ended or a migration phase that has changed.
+// ended, or a migration phase that has changed or cannot be confirmed.
 func (p *Pipeline) CutOff(why status.Cut) {
 	text := "disconnected a client whose connection to the data backend ended; the outcome of its command is unknown"
-	if why == status.CutMigration {
+	switch why {
+	case status.CutQuorum:
+		text = "disconnected a client because the quorum was lost before its reply; the outcome of its command is unknown"
+	case status.CutMigration:
 		text = "disconnected a client because the migration phase was not confirmed; the outcome of its command is unknown"
 	}
 	if state := p.State(); !state.Dead && !state.Closing {

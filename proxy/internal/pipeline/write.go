@@ -79,7 +79,11 @@ func (p *Pipeline) writeBlocking() {
 // writeConfirmed waits until the term of the next reply is confirmed, then continues with write.
 func (p *Pipeline) writeConfirmed(term *moving.Term) {
 	m := p.cfg.Moves
-	if current := m.Present() == term; !m.Confirm(term) && (!current || m.Present() == term) { // claim judges a new term
+	switch before := m.Present(); {
+	case m.Confirm(term):
+	case before == nil, m.Present() == term:
+		p.CutOff(status.CutQuorum)
+	case before != term: // otherwise claim judges the new term
 		p.CutOff(status.CutMigration)
 	}
 	p.write(allBatches)

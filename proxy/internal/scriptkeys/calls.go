@@ -114,6 +114,9 @@ func (a *analyzer) command(args []value) {
 	a.selects = a.selects || d.Does(descriptor.OtherDatabase)
 	keys, fixed := a.keysOf(words)
 	a.complete = a.complete && fixed
+	if name := strings.ToLower(string(words[0])); fixed && !slices.Contains(a.commands, name) {
+		a.commands = append(a.commands, name)
+	}
 	for _, key := range keys {
 		a.record(templates[string(key)])
 	}

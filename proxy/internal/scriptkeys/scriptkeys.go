@@ -37,10 +37,11 @@ type Script struct {
 	Literals []string // the string constants
 
 	uses     []use
-	complete bool   // uses covers every command that the script can run, except for named
-	named    []part // the arguments that name a command
-	lists    bool   // it sees keys that it does not name
-	selects  bool   // it may use another database
+	complete bool     // uses covers every command that the script can run, except for named
+	commands []string // the names of the commands with fixed keys
+	named    []part   // the arguments that name a command
+	lists    bool     // it sees keys that it does not name
+	selects  bool     // it may use another database
 }
 
 // use is a key that the script may use if all guards hold.
@@ -100,6 +101,11 @@ func (s *Script) Size() (size int) {
 		size += partSize * (1 + len(u.key) + 2*len(u.guards))
 	}
 	return size
+}
+
+// MayRun reports whether the script may run a command whose name matches.
+func (s *Script) MayRun(matches func(name string) bool) bool {
+	return !s.complete || len(s.named) > 0 || slices.ContainsFunc(s.commands, matches)
 }
 
 // Derives reports whether the script is known to use a key that is not an element of KEYS.

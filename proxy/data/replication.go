@@ -1,0 +1,38 @@
+package data
+
+import (
+	"strings"
+	"time"
+
+	"redlock-proxy/proxy/internal/replication"
+	"redlock-proxy/redlock/dial"
+)
+
+// reportInterval is how often the monitor counts the backend's replicas.
+const reportInterval = time.Second
+
+// Server returns the server that the monitor found last. It changes after the connections to
+// its predecessor have been retired.
+func (r *Redis) Server() *replication.Server { return r.current.Load() }
+
+// MayReplicate reports whether a command may send anything to the backend's replicas.
+func (r *Redis) MayReplicate(args [][]byte) bool {
+	c := r.find(args)
+	return c == nil || c.write || c.hidden && !strings.HasSuffix(c.name, "_ro") || strings.HasSuffix(c.name, "publish")
+}
+
+// report updates the replica count, if that is due and the server allows INFO.
+func (s *server) report(c *dial.Conn) error {
+	if s.noInfo || time.Since(s.reportedAt) < reportInterval {
+		return nil
+	}
+	s.reportedAt = time.Now()
+	for _, section := range []string{"persistence", "replication"} {
+		reply, err := query(c, dial.AnswerTimeout, "INFO", section)
+		if err != nil {
+			return err
+		}
+		s.run.Observe(reply.Text)
+	}
+	return nil
+}

@@ -53,6 +53,9 @@ func (p *parser) checkCluster() {
 	if c.TLS && p.TLSListen == "" {
 		p.fault(p.source("cluster-tls"), errors.New("needs --tls-port"))
 	}
+	if p.ClientCertificates && !c.TLS && !loopback(c.Listen) && (p.RequirePass != "" || p.ACLFile != "" || !p.ProtectedMode) {
+		p.warn("the Cluster port %s accepts remote clients in plaintext, although the TLS port requires client certificates; set --cluster-tls", c.Listen)
+	}
 	if c.Announce != "" && loopback(c.Announce) && !loopback(c.Listen) {
 		p.warn("Cluster clients are directed to %s, which other hosts cannot reach; check --cluster-announce", c.Announce)
 	}

@@ -197,3 +197,21 @@ func TestClusterProxyCutOffFromMasters(t *testing.T) {
 	awaitNodes(t, other, otherAddr)
 	awaitReplyWith(t, cutOff, "-MOVED 15495 "+otherAddr, "GET", "a")
 }
+
+func TestPlaintextClusterPortBesideClientCertificates(t *testing.T) {
+	t.Parallel()
+	ca := newPKI(t)
+	for flags, warns := range map[string]bool{
+		"--cluster-listen :7000 --requirepass secret":                       true,
+		"--cluster-listen :7000 --protected-mode no":                        true,
+		"--cluster-listen :7000":                                            false, // protected mode
+		"--cluster-listen 127.0.0.1:7000 --requirepass secret":              false,
+		"--cluster-listen :7000 --requirepass secret --cluster-tls":         false,
+		"--cluster-listen :7000 --requirepass secret --tls-auth-clients no": false,
+	} {
+		code, output := runProxy(t, nil, ca.flags("6390", strings.Fields("--print-config "+flags)...)...)
+		if code != 0 || strings.Contains(output, "set --cluster-tls") != warns {
+			t.Errorf("%s: want a warning: %t; got exit code %d and %s", flags, warns, code, output)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"net"
 
 	"redlock-proxy/internal/descriptor"
@@ -50,7 +51,7 @@ func (s *session) redirect(slot *pipeline.Slot, args [][]byte) bool {
 	if !ok || !s.Authed {
 		return false
 	}
-	moved := s.redirector.Moved(s.Cluster, key, s.position())
+	moved := s.redirector.Moved(s.Cluster, key, s.position(args[0]))
 	if moved != "" {
 		s.tx.Fail(fault.None)
 		slot.Reject(fault.New(fault.None, moved))
@@ -65,10 +66,14 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 	return descriptor.FirstKey(args)
 }
 
-func (s *session) position() cluster.Position {
+func (s *session) position(name []byte) cluster.Position {
 	switch {
-	case s.tx.Local() || s.locks.Watching() || s.data.InTransaction():
+	case s.locks.Watching() || s.data.Watching():
+		return cluster.AfterWatch
+	case s.tx.Local() || s.tx.Remote():
 		return cluster.InTransaction
+	case bytes.EqualFold(name, []byte("watch")):
+		return cluster.AtWatch
 	case s.alone:
 		return cluster.Alone
 	}

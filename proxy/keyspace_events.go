@@ -22,3 +22,20 @@ func (s *Server) expectsLockEvents(topic pubsub.Topic) bool {
 	_, key, found := strings.Cut(topic.Name, ":")
 	return s.data == nil || !found || s.data.IsLock([]byte(key)) || wild && strings.IndexAny(key, "*?[") == 0
 }
+
+// isEventChannel reports whether a channel, or every channel of a pattern, is for keyspace notifications.
+func isEventChannel(name string) bool {
+	return strings.HasPrefix(name, "__keyspace@") || strings.HasPrefix(name, "__keyevent@")
+}
+
+// eventKey returns the key of a keyspace notification.
+func eventKey(m *pubsub.Message) (key []byte, isEvent bool) {
+	if m.Topic.Shard || !isEventChannel(m.Channel) {
+		return nil, false
+	}
+	kind, name, isEvent := strings.Cut(m.Channel, "__:")
+	if strings.HasPrefix(kind, "__keyevent@") {
+		name = m.Payload
+	}
+	return []byte(name), isEvent
+}

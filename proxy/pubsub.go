@@ -94,7 +94,7 @@ const missedMessages = "disconnected a subscriber that may have missed a message
 // lock script can publish to any channel, so this includes those that are not lock keys. The
 // proxy's own waiters need no notice, because they also poll.
 func (s *Server) dropSubscribers() {
-	sessions := s.hub.subscribersOf(func(t pubsub.Topic) bool { return !t.Shard })
+	sessions := s.hub.subscribersOf(func(t pubsub.Topic) bool { return !t.Shard && !isEventChannel(t.Name) })
 	if len(sessions) > 0 {
 		s.cfg.Logger.Warn("disconnecting subscribers: messages may have been lost while the connections to a quorum of masters were interrupted", "subscriptions", len(sessions))
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
@@ -47,9 +48,10 @@ type topic struct {
 
 // listener is the subscription of one connection to one topic.
 type listener struct {
-	s     *session
-	topic *topic
-	state atomic.Int32
+	s      *session
+	topic  *topic
+	state  atomic.Int32
+	events cluster.Events
 }
 
 // The states of a listener. It hears nothing until its acknowledgement is on
@@ -112,7 +114,7 @@ func (h *hub) listen(s *session, name pubsub.Topic) *listener {
 			h.patterns[t] = struct{}{}
 		}
 	}
-	l := &listener{s: s, topic: t}
+	l := &listener{s: s, topic: t, events: cluster.NewEvents(s.Cluster)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.listeners[l] = struct{}{}
@@ -141,10 +143,11 @@ func (l *listener) close() {
 
 // receive passes a message on. The bus calls it.
 func (t *topic) receive(m *pubsub.Message) {
+	key, isEvent := eventKey(m)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for l := range t.listeners {
-		if l.state.Load() == listenerHears {
+		if l.state.Load() == listenerHears && (!isEvent || l.events.Has(key)) {
 			l.s.srv.journal.Delivered()
 			l.s.pipeline.Push(l, m)
 		}

@@ -101,6 +101,8 @@ func TestRedirects(t *testing.T) {
 		"not to a late peer":           {proxy("a"), proxy("b", "late"), []step{{"a", Alone, ""}}},
 		"every slot while draining":    {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, ""}, {"d", Alone, movedD}, {"b", InPipeline, movedB}}},
 		"eagerly without a quorum":     {proxy("a", "no quorum"), proxy("b", "late"), []step{{"a", InTransaction, ""}, {"a", InPipeline, movedA}, {"b", Alone, movedB}}},
+		"never a WATCH while draining": {proxy("a", "draining"), proxy("b"), []step{{"a", AtWatch, ""}, {"a", Alone, movedA}, {"a", AtWatch, ""}, {"a", AfterWatch, ""}}},
+		"a WATCH without a quorum":     {proxy("a", "no quorum"), proxy("b"), []step{{"a", AfterWatch, ""}, {"a", AtWatch, movedA}}},
 		"IPv6 without brackets":        {proxy("[::1]"), proxy("[::2]"), []step{{"a", Alone, "MOVED 15495 ::2:1"}}},
 	} {
 		n, r := nodeOf(test.self, test.peer), new(Redirector)

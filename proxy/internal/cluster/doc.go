@@ -8,6 +8,7 @@
 //   - A proxy that is draining, or serves less than another, is left out.
 //   - MOVED only tells a client that its map is stale; see [Redirector].
 //   - Listings are limited to a proxy's own range, because clients add up those of all nodes.
+//     So are keyspace events; see [Events].
 //
 // The peers come from package discovery. Connections belong to package proxy.
 package cluster

@@ -17,6 +17,7 @@ type Map struct {
 	shards  []shard // ordered by address; never empty
 	own     Range   // empty if this proxy is left out
 	behind  bool    // it is left out because the others serve more
+	former  []formerRange
 }
 
 // shard is a listed proxy.
@@ -24,8 +25,8 @@ type shard struct {
 	Range
 	addr string
 	// It gets no redirects while it is avoided: it is new, or missed its last heartbeat.
-	avoided  bool
-	newUntil uint64 // a Seq of this proxy's heartbeats
+	avoided, late bool
+	newUntil      uint64 // a Seq of this proxy's heartbeats
 }
 
 // newFor is six seconds, in heartbeats. A redirect to an unknown node stalls Redisson until its
@@ -40,7 +41,7 @@ func newMap(old *Map, v *discovery.View) *Map {
 	for i, p := range listed {
 		r := Range{i * slots / len(listed), (i + 1) * slots / len(listed)}
 		until := old.newUntil(p.Cluster, v.Self.Seq)
-		if m.shards = append(m.shards, shard{r, p.Cluster, p.Late() || v.Self.Seq < until, until}); p.Cluster == m.self {
+		if m.shards = append(m.shards, shard{r, p.Cluster, p.Late() || v.Self.Seq < until, p.Late(), until}); p.Cluster == m.self {
 			m.own = r
 		}
 	}
@@ -49,6 +50,7 @@ func newMap(old *Map, v *discovery.View) *Map {
 		if m.version = old.version; !slices.Equal(old.addresses(), m.addresses()) {
 			m.version++
 		}
+		m.former = old.formerRanges(m, v.Self.Seq)
 	}
 	return m
 }

@@ -11,6 +11,9 @@ import "fmt"
 //
 // Once a slot is redirected, its later commands are too. The client may have sent them before
 // it read the MOVED, and a release served here would overtake its redirected acquire.
+//
+// A transaction with WATCH is exempt, because StackExchange.Redis takes a MOVED there for a failed
+// condition. Its client reads a reply before it writes, and so has seen every earlier MOVED.
 type Redirector struct {
 	version uint64   // of the map for which the connection was last redirected
 	slots   *slotSet // those that were redirected for it
@@ -22,7 +25,9 @@ type Position uint8
 const (
 	Alone         Position = iota // no other command is pending
 	InPipeline                    // many clients do not follow a MOVED there
-	InTransaction                 // after WATCH or MULTI
+	InTransaction                 // after MULTI, without WATCH
+	AtWatch                       // the WATCH that begins a transaction
+	AfterWatch
 )
 
 // Moved returns the error for a command that has not run, or "" if it must be served.
@@ -47,6 +52,8 @@ func (r *Redirector) Moved(n *Node, key []byte, at Position) string {
 func (r *Redirector) redirects(m *Map, slot int, at Position) bool {
 	told := r.version == m.version
 	switch {
+	case at == AtWatch, at == AfterWatch:
+		return at == AtWatch && m.behind
 	case told && r.slots.has(slot):
 		return true
 	case told && m.own != Range{}:

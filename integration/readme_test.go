@@ -25,6 +25,7 @@ var notRun = map[string]string{
 	"docker compose":                    "pulls images; the file is read by TestCompose in integration/deploy",
 	"# Before":                          "a compose service with the Redis image",
 	"# After":                           "run by TestRelease in integration/deploy",
+	"container, err := tcredis":         "needs Docker; TestCommandLinesOfTestcontainers",
 	"kubectl":                           "needs a cluster; TestManifestsFitTogether in integration/deploy",
 	"helm install":                      "needs a cluster; TestAPIServer in integration/deploy",
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",

@@ -157,9 +157,14 @@ func runPortMatrix(t *testing.T, slow bool) {
 			watcher := dial(t, p.Addr)
 			expect(t, watcher, "+OK", "WATCH", "lock:changed")
 			do(t, p.Addr, "SET", "lock:changed", "t", "PX", "600000")
+			events := dial(t, p.Addr)
+			on(t, events, "SUBSCRIBE", "__keyspace@0__:data")
 			s.fail(t, o)
 			t.Run("during", func(t *testing.T) { s.checkPorts(t, o) })
 			expectReplies(t, watcher, "MULTI; DEL lock:changed; EXEC", "OK QUEUED nil")
+			if !o.dataFail {
+				expect(t, events, `["pong" ""]`, "PING")
+			}
 			if strings.Contains(p.Log(), "migrat") {
 				t.Error("the log blames a migration")
 			}

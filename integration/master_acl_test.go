@@ -65,6 +65,35 @@ func TestDocumentedMasterACLKeepsLocksThroughRotationAndReboot(t *testing.T) {
 	expectPart(t, do(t, m[0].Addr(), "AUTH", "redlock", "secret"), "-WRONGPASS")
 }
 
+// With a restricted default user, Redis 7.0 restarts without the lock.
+func TestMastersThatSkippedPartOfTheirAOFAreNotDurable(t *testing.T) {
+	t.Parallel()
+	m := startClosedMasters(t, "", persistent...)
+	login := []string{"--masters-username", "redlock", "--masters-password", "secret"}
+	p := startProxy(t, m, login...)
+	expect(t, dial(t, p.Addr), "+OK", acquire("held", "mine", "600000")...)
+	waitHeld(t, m, "held", "mine")
+	for _, r := range m {
+		c := dialOperator(t, r)
+		expect(t, c, "+OK", "ACL", "SETUSER", "default", "reset")
+		expect(t, c, "+OK", "ACL", "SAVE")
+	}
+	p.Kill()
+	restartAll(t, m)
+	if on(t, dialOperator(t, m[0]), "EXISTS", "held") == ":1" { // Redis 8 replays everything
+		expect(t, dial(t, startProxy(t, m, login...).Addr), "$-1", acquire("held", "other", lockTTL)...)
+		return
+	}
+	p = startUnreadyProxy(t, m.addrs(), login...)
+	driveUntilStatus(t, p, func() {
+		if got := do(t, p.Addr, acquire("held", "other", lockTTL)...); got == "+OK" {
+			t.Fatal("the lock has a second holder")
+		}
+	}, "REDLOCK ADMIT ALL FORCE")
+	admit(t, p.Addr, "ALL", "FORCE")
+	awaitFinding(t, p, wantedFinding{"aof_replay", "warning", "could not replay", "default user"})
+}
+
 // startClosedMasters starts masters with the guide's whole ACL file, and further rules for the proxies' user.
 func startClosedMasters(t *testing.T, moreRules string, extra ...string) (m masters) {
 	t.Helper()

@@ -8,6 +8,7 @@ const (
 	Database     = "database"
 	NonMembers   = "non_members"
 	Permissions  = "permissions"
+	AOFReplay    = "aof_replay"
 	Latency      = "latency"
 	Memory       = "memory"
 	Eviction     = "eviction"

@@ -1,0 +1,33 @@
+package masters
+
+import (
+	"strings"
+
+	"redlock-proxy/internal/finding"
+	"redlock-proxy/redlock/health"
+)
+
+// skippedWrites reports whether commands failed while the server replayed its AOF. It then starts
+// without their effects. Redis 7.0 and Valkey 9.1 replay transactions as the default user, so
+// "user default off" alone has that result. The counter also includes errors of replication.
+func skippedWrites(info map[string]string) bool {
+	failed := info["unexpected_error_replies"]
+	return info["aof_enabled"] == "1" && failed != "" && failed != "0" && !wasReplica(info)
+}
+
+func replayFinding(masters []*upstream) health.Finding {
+	var names []string
+	for _, u := range masters {
+		if conn := u.snapshot().conn; conn != nil && conn.facts.skipped {
+			names = append(names, u.Name())
+		}
+	}
+	if len(names) == 0 {
+		return health.Finding{}
+	}
+	return health.Finding{
+		Name: finding.AOFReplay, Severity: health.Warning,
+		Problem: strings.Join(names, ", ") + " could not replay the whole AOF, so a restart loses locks.",
+		Action:  "Give the default user ~* &* +@all, even if it is off. Then run BGREWRITEAOF, and restart one master at a time.",
+	}
+}

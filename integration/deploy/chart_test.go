@@ -101,7 +101,7 @@ func checkChartUpgrade(t *testing.T, release string) {
 	} {
 		want := render(t, released, values)
 		for _, object := range want {
-			if masters, ok := object.(*appsv1.StatefulSet); ok && release != harness.LastRelease {
+			if masters, ok := object.(*appsv1.StatefulSet); ok {
 				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
 			}
 		}

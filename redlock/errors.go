@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +16,9 @@ type NoQuorumError struct {
 	Need     int // the quorum, N/2+1
 	Answered int // votes received
 	Applied  int // of these, masters that did what was asked
+	// Responsive counts the other masters that are connected and did not time out. They replied
+	// without a vote, or were not waited for.
+	Responsive int
 	// TooSlow is set when the votes were there but could not be handed to the
 	// client in time; it is the time that had passed.
 	TooSlow time.Duration
@@ -35,10 +37,7 @@ func (e *NoQuorumError) Error() string {
 		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, too late to guarantee the TTL. Check master latency, or raise --op-timeout",
 			e.Applied, e.Masters, e.TooSlow.Round(time.Millisecond/10))
 	}
-	count := fmt.Sprintf("%d of %d masters voted and %d agreed", e.Answered, e.Masters, e.Applied)
-	if e.Masters-len(e.Missing) < e.Need { // the others may not have been waited for
-		blamed := len(slices.DeleteFunc(slices.Clone(e.Missing), abstain.IsWaiting))
-		count = fmt.Sprintf("%d of %d masters did not vote", max(blamed, e.Masters-e.Need+1), e.Masters)
-	}
-	return strings.TrimSuffix(fmt.Sprintf("%s, %d votes needed; the outcome is unknown; %s", count, e.Need, abstain.Summary(e.Missing)), "; ")
+	// The manual lets programs match the leading phrase.
+	return strings.TrimSuffix(fmt.Sprintf("%d of %d masters answered and %d agreed, %d needed; the outcome is unknown; %s",
+		e.Answered+e.Responsive, e.Masters, e.Applied, e.Need, abstain.Summary(e.Missing)), "; ")
 }

@@ -8,12 +8,12 @@ import (
 )
 
 func TestNoQuorumGivesEachReasonOnce(t *testing.T) {
-	const unknown, waiting = ", 2 votes needed; the outcome is unknown", "a:1: " + abstain.Waiting + ": why"
+	const unknown, waiting = ", 2 needed; the outcome is unknown", "a:1: " + abstain.Waiting + ": why"
 	for want, e := range map[string]NoQuorumError{
-		"2 of 3 masters did not vote" + unknown + "; b:1, c:1: it restarted": {Missing: []string{waiting, "b:1: it restarted", "c:1: it restarted"}},
-		"2 of 3 masters did not vote" + unknown + "; b:1: down; c:1: slow":   {Answered: 1, Applied: 1, Missing: []string{"b:1: down", "c:1: slow"}},
-		"2 of 3 masters voted and 1 agreed" + unknown + "; " + waiting:       {Answered: 2, Applied: 1, Missing: []string{waiting}},
-		"0 of 3 masters voted and 0 agreed" + unknown:                        {},
+		"3 of 3 masters answered and 0 agreed" + unknown + "; b:1, c:1: it restarted": {Responsive: 3, Missing: []string{waiting, "b:1: it restarted", "c:1: it restarted"}},
+		"1 of 3 masters answered and 1 agreed" + unknown + "; b:1: down; c:1: slow":   {Answered: 1, Applied: 1, Missing: []string{"b:1: down", "c:1: slow"}},
+		"2 of 3 masters answered and 1 agreed" + unknown + "; " + waiting:             {Answered: 2, Applied: 1, Missing: []string{waiting}},
+		"0 of 3 masters answered and 0 agreed" + unknown:                              {},
 	} {
 		if e.Masters, e.Need = 3, 2; e.Error() != want {
 			t.Errorf("got %q, want %q", e.Error(), want)
@@ -29,7 +29,7 @@ func wantErrorPrefix(t *testing.T, err error, want string) {
 }
 
 func TestEarlyNoQuorumDoesNotBlameThePendingMaster(t *testing.T) {
-	for _, status := range []Status{Failed, Unsent} {
+	for status, want := range map[Status]string{Failed: "3 of 3 masters answered", Unsent: "1 of 3 masters answered"} {
 		h := newHandDriven(t, 3)
 		op := h.start(acquireOf("a"))
 		for i := range 2 {
@@ -38,15 +38,15 @@ func TestEarlyNoQuorumDoesNotBlameThePendingMaster(t *testing.T) {
 		h.holds(2, "b") // after the round has failed
 		h.pass(handTimeout)
 		h.wantDone(1)
-		wantErrorPrefix(t, op.Outcome.Err, "2 of 3 masters did not vote")
+		wantErrorPrefix(t, op.Outcome.Err, want)
 	}
 }
 
 func TestNoQuorumOfAFencingRound(t *testing.T) {
 	abstains, holds := Numbered{Reason: "why"}, Numbered{Votes: true, Mine: true}
 	for want, answers := range map[string][]Numbered{
-		"2 of 3 masters did not vote":       {holds, abstains, abstains},
-		"2 of 3 masters voted and 1 agreed": {holds, {Votes: true}, abstains},
+		"3 of 3 masters answered and 1 agreed": {holds, abstains, abstains},
+		"2 of 3 masters answered and 1 agreed": {holds, {Votes: true}, {}},
 	} {
 		h := newHandDriven(t, 3)
 		for i, a := range answers {

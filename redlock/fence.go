@@ -217,6 +217,9 @@ func (f *fencing) noQuorum() error {
 			e.Missing = append(e.Missing, f.voters.Names[place]+": no answer in time")
 		default:
 			e.Missing = append(e.Missing, f.voters.Names[place]+": "+a.Reason)
+			if f.q.responsive(f.voters, place, nil, true) {
+				e.Responsive++
+			}
 		}
 	}
 	return e

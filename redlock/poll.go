@@ -95,8 +95,17 @@ func (p *Poll) Unavailable() error {
 		if p.q.down(p.voters, place) != "" {
 			e.Missing = append(e.Missing, p.Missing(place, nil))
 		}
+		if p.Responsive(place, nil, true) {
+			e.Responsive++
+		}
 	}
 	return e
+}
+
+// Responsive reports whether a member without a vote counts for [NoQuorumError.Responsive].
+// a is its answer, or nil. early says that the round did not wait for missing answers.
+func (p *Poll) Responsive(place int, a *Answer, early bool) bool {
+	return p.q.responsive(p.voters, place, a, early)
 }
 
 // Missing says in words why there is no vote from a place, as of a [NoQuorumError].

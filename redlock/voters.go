@@ -1,6 +1,9 @@
 package redlock
 
-import "redlock-proxy/redlock/membership"
+import (
+	"redlock-proxy/redlock/internal/optional"
+	"redlock-proxy/redlock/membership"
+)
 
 // allVote makes voters of all masters, in their order.
 func allVote(all []Master) *membership.Voters {
@@ -40,4 +43,15 @@ func (q *Quorum) down(v *membership.Voters, place int) string {
 		return m.Down()
 	}
 	return membership.ReasonUnknownMember
+}
+
+// responsive is [Poll.Responsive] for any round.
+func (q *Quorum) responsive(v *membership.Voters, place int, a *Answer, early bool) bool {
+	if a != nil {
+		return a.Status == Answered || a.Status == Failed
+	}
+	if m, ok := q.at(v, place).(optional.Connector); ok {
+		return early && m.Connected()
+	}
+	return early && q.down(v, place) == ""
 }

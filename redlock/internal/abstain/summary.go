@@ -8,8 +8,8 @@ import (
 // Waiting begins the reason of a master that lacks its vote only because others lack theirs.
 const Waiting = "healthy, waiting for other masters"
 
-// IsWaiting reports whether the reason in "master: reason" is [Waiting].
-func IsWaiting(line string) bool {
+// isWaiting reports whether the reason in "master: reason" is [Waiting].
+func isWaiting(line string) bool {
 	_, reason, _ := strings.Cut(line, ": ")
 	return strings.HasPrefix(reason, Waiting)
 }
@@ -29,7 +29,7 @@ func Summary(missing []string) string {
 	}
 	var causes, waiting []string
 	for _, reason := range reasons {
-		if line := strings.Join(masters[reason], ", ") + reason; IsWaiting(line) {
+		if line := strings.Join(masters[reason], ", ") + reason; isWaiting(line) {
 			waiting = append(waiting, line)
 		} else {
 			causes = append(causes, line)

@@ -21,3 +21,8 @@ type Starter interface {
 	// Starting reports whether nothing but connecting and bootstrap keeps the master from voting.
 	Starting() bool
 }
+
+// Connector is a master that can be connected although it has no vote.
+type Connector interface {
+	Connected() bool
+}

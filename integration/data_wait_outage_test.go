@@ -34,6 +34,7 @@ func TestWaitConfirmsOnlyReplicatedWrites(t *testing.T) {
 		"EVAL loadstring(ARGV[1])() 1 a redis.call('incr','a')",
 		"EVAL ({redis.call})[1]('incr',KEYS[1]) 1 a",
 		"EVAL KEYS[1]:gsub('.',function(k)redis.call('incr',k)end) 1 a",
+		"EVAL redis.call('xgroup','create',KEYS[1],'g','$','mkstream') 1 stream",
 		"DEL a lock:a",
 		"PUBLISH news m",
 	} {

@@ -80,7 +80,9 @@ func (m *monitor) watch(ctx context.Context) error {
 		}
 		m.setProblem(m.last.problem())
 	}
-	m.lostAt = time.Now()
+	if m.lostAt = time.Now(); m.last.runID == "" {
+		m.last.run.Replace() // a client may reach its successor first, and could not tell
+	}
 	return err
 }
 

@@ -15,10 +15,11 @@ const reportInterval = time.Second
 // its predecessor have been retired.
 func (r *Redis) Server() *replication.Server { return r.current.Load() }
 
-// MayReplicate reports whether a command may send anything to the backend's replicas.
+// MayReplicate reports whether a command may send anything to the backend's replicas. One whose
+// subcommand is missing, as in the analysis of a script, may.
 func (r *Redis) MayReplicate(args [][]byte) bool {
 	c := r.find(args)
-	return c == nil || c.write || c.hidden && !strings.HasSuffix(c.name, "_ro") || strings.HasSuffix(c.name, "publish")
+	return c == nil || c.write || c.container || c.hidden && !strings.HasSuffix(c.name, "_ro") || strings.HasSuffix(c.name, "publish")
 }
 
 // report updates the replica count, if that is due and the server allows INFO.

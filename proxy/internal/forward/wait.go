@@ -202,7 +202,7 @@ func (c *Conn) coverWrites(slot *pipeline.Slot, w wait, conn *data.Conn) bool {
 		return false
 	}
 	_, err := conn.Ask([]string{"SET", waitKey, "", "PX", "1000"}, []string{"DEL", waitKey})
-	if _, hasAOF := c.cfg.Redis.Describe([][]byte{[]byte("waitaof")}); err != nil && hasAOF { // 7.2 or later
+	if _, hasAOF := c.cfg.Redis.Describe([][]byte{[]byte("waitaof")}); err != nil && (hasAOF || c.cfg.Redis.AtLeast(7, 2, 0)) { // either may be hidden
 		slot.Fail(backendError(fmt.Errorf("%w (the proxy writes the key %s before it waits)", err, waitKey)))
 		return false
 	}

@@ -37,12 +37,14 @@ func runPlaced(t testing.TB, change ...func(*Config)) (s *Server, addr string, b
 		locks.Cluster = c.Locks.(*masters.Cluster)
 		c.Locks = locks
 	})...)
-	return s, addr, func(phase membership.Phase) {
-		locks.phase.Store(uint64(phase))
-		for range 2 { // it is heard of, and then gone by
-			locks.ahead.Add(int64(moving.Patience))
-			s.moves.Present()
-		}
+	return s, addr, func(phase membership.Phase) { locks.begin(s, phase) }
+}
+
+func (p *placed) begin(s *Server, phase membership.Phase) {
+	p.phase.Store(uint64(phase))
+	for range 2 { // it is heard of, and then gone by
+		p.ahead.Add(int64(moving.Patience))
+		s.moves.Present()
 	}
 }
 

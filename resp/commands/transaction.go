@@ -99,6 +99,9 @@ func (e *Env) Transaction(c *Command, commands [][][]byte, watched []Watched, db
 	return ""
 }
 
+// Listed reports whether a script or a transaction ran KEYS while it was parsed.
+func (c *Command) Listed() bool { return c.plan.listed != nil }
+
 // listAhead runs the KEYS of a transaction that needs the register, where it cannot run.
 func (c *Command) listAhead() (errText string) {
 	for _, args := range c.queue {

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"context"
 	"net"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 )
 
 const readyLine = "* Ready to accept connections\n"
@@ -63,5 +65,39 @@ func TestJSONLogHasNoReadyLine(t *testing.T) {
 	do(t, p.Addr, "PING")
 	if p.Kill(); strings.Contains(p.Log(), readyLine) {
 		t.Error("the output is not all JSON")
+	}
+}
+
+func TestProxyServesIfNobodyReadsTheReadyLine(t *testing.T) {
+	t.Parallel()
+	for name, spoil := range map[string]func(r, w *os.File){
+		"closed": func(r, _ *os.File) { _ = r.Close() },
+		"full": func(_, w *os.File) {
+			_ = w.SetWriteDeadline(time.Now().Add(200 * time.Millisecond))
+			_, _ = w.Write(make([]byte, 2<<20))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, w, err := os.Pipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			spoil(r, w)
+			addr := freeAddr(t)
+			cmd := exec.CommandContext(t.Context(), binary, "--listen", addr)
+			cmd.Stdout, cmd.Env = w, []string{}
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _, _, _ = cmd.Wait(), r.Close(), w.Close() })
+			eventually(t, soon, func() error {
+				conn, err := net.Dial("tcp", addr)
+				if err != nil {
+					return err
+				}
+				return conn.Close()
+			})
+			expectReplies(t, dial(t, addr), "SET a t NX PX 60000; DEL a", "OK :1")
+		})
 	}
 }

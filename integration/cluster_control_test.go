@@ -61,6 +61,14 @@ func TestClusterPortBehavesLikeRedisCluster(t *testing.T) {
 	for _, key := range []string{"lock:a", "data"} {
 		do(t, all[1].Addr, "SET", key, "t", "PX", "600000")
 		awaitReplyWith(t, c, "-MOVED", "SET", key, "rival", "NX", "PX", "600000")
+		for commands, want := range map[string]string{ // no write overtakes a redirected one
+			"SET KEY 1 | WATCH KEY | MULTI | SET KEY 2 | EXEC":                 "-MOVED OK OK -MOVED -EXECABORT",
+			"SET KEY 1 | WATCH KEY | SET KEY 2 | UNWATCH":                      "-MOVED OK -MOVED OK",
+			"WATCH KEY; UNWATCH | SET KEY 1 | WATCH KEY | SET KEY 2 | UNWATCH": "OK OK -MOVED OK -MOVED OK",
+			"WATCH KEY | GET KEY; MULTI | EXPIRE KEY 600 | EXEC":               `OK "t" OK QUEUED <:1>`,
+		} {
+			expectReplies(t, c, strings.ReplaceAll(commands, "KEY", key), want)
+		}
 		expectReplies(t, c, strings.ReplaceAll("WATCH KEY; GET KEY; MULTI | DEL KEY | EXEC", "KEY", key), `OK "t" OK QUEUED <:1>`)
 	}
 }

@@ -51,7 +51,9 @@ func (s *session) redirect(slot *pipeline.Slot, args [][]byte) bool {
 	if !ok || !s.Authed {
 		return false
 	}
-	moved := s.redirector.Moved(s.Cluster, key, s.position(args[0]))
+	at := s.position(args[0])
+	s.blindWatch = s.blindWatch || at == cluster.AtWatch
+	moved := s.redirector.Moved(s.Cluster, key, at)
 	if moved != "" {
 		s.tx.Fail(fault.None)
 		slot.Reject(fault.New(fault.None, moved))
@@ -67,12 +69,13 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 }
 
 func (s *session) position(name []byte) cluster.Position {
+	watching, isWatch := s.locks.Watching() || s.data.Watching(), bytes.EqualFold(name, []byte("watch"))
 	switch {
-	case s.locks.Watching() || s.data.Watching():
+	case watching && (!s.blindWatch || isWatch || descriptor.Named(name).In("read")):
 		return cluster.AfterWatch
-	case s.tx.Local() || s.tx.Remote():
+	case watching || s.tx.Local() || s.tx.Remote():
 		return cluster.InTransaction
-	case bytes.EqualFold(name, []byte("watch")):
+	case isWatch:
 		return cluster.AtWatch
 	case s.alone:
 		return cluster.Alone

@@ -50,6 +50,7 @@ type session struct {
 	// On the Cluster port.
 	redirector cluster.Redirector
 	alone      bool // the present batch is one command, and none is pending
+	blindWatch bool // the first WATCH is in the present batch, so the client has not read its reply
 
 	listening map[pubsub.Topic]*listener
 	patterns  int // of listening
@@ -119,6 +120,7 @@ func (s *session) serveAll(cmds []redcon.Command) bool {
 	}
 	s.beginBatch(len(cmds))
 	s.alone = s.Cluster != nil && len(cmds) == 1 && s.pipeline.State().Pending == 0
+	s.blindWatch = false
 	s.srv.journal.Received(len(cmds))
 	s.now = time.Now()
 	s.Touch(s.now)

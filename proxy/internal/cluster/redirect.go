@@ -14,6 +14,7 @@ import "fmt"
 //
 // A transaction with WATCH is exempt, because StackExchange.Redis takes a MOVED there for a failed
 // condition. Its client reads a reply before it writes, and so has seen every earlier MOVED.
+// A write that arrives together with its WATCH is not exempt.
 type Redirector struct {
 	version uint64   // of the map for which the connection was last redirected
 	slots   *slotSet // those that were redirected for it
@@ -25,7 +26,7 @@ type Position uint8
 const (
 	Alone         Position = iota // no other command is pending
 	InPipeline                    // many clients do not follow a MOVED there
-	InTransaction                 // after MULTI, without WATCH
+	InTransaction                 // after MULTI without WATCH, or a write that arrives with its WATCH
 	AtWatch                       // the WATCH that begins a transaction
 	AfterWatch
 )

@@ -14,7 +14,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// The tests in this file are docs/deployment.md#restarts.
+// The tests in this file are docs/operations.md#restarts.
 
 // persistent makes a master lose nothing by a restart.
 var persistent = []string{"--appendonly", "yes", "--appendfsync", "always"}

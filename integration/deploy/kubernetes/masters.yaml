@@ -84,7 +84,7 @@ spec:
             exec: {command: ["redis-cli", "-e", "ping"]}
             periodSeconds: 2
             failureThreshold: 150
-          readinessProbe: # see "Master readiness" in docs/deployment.md
+          readinessProbe: # see "Master readiness" in docs/platforms.md
             exec:
               command:
                 - redis-cli

@@ -125,7 +125,7 @@ func (f *fleet) wipe(t *testing.T, r *harness.Redis) {
 
 // removeOrphans checks that the contended locks are free, and deletes their minority copies.
 // A released proxy can stop before it has removed one from a lagging master, and resyncs of the
-// other masters would then spread it (docs/guarantees.md).
+// other masters would then spread it (docs/limits.md).
 func (f *fleet) removeOrphans(t *testing.T) {
 	t.Helper()
 	var rivals rivalry

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// An excuse is a known limit (docs/guarantees.md) that a check counts instead of reporting.
+// An excuse is a known limit (docs/limits.md) that a check counts instead of reporting.
 // The check must find evidence for it in the schedule, and each has a ceiling.
 type excuse int
 

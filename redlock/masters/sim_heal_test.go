@@ -168,7 +168,7 @@ func releasedBeforeRestart(s *sim) {
 	for _, m := range s.masters {
 		m.set("k", []byte("a"), lastTTL)
 	}
-	// The resend arrives in time. Without it, repair races with the resync: see docs/guarantees.md.
+	// The resend arrives in time. Without it, repair races with the resync: see docs/limits.md.
 	s.releaseMissedBy(1, 100*time.Millisecond, millis(s.lateMs()))
 	s.AfterFunc(s.between(102, 150), func() { s.masters[2].lose(s.masters[2].restartEmpty) })
 }

@@ -73,7 +73,7 @@ func (l *simLink) resolve() {
 // settle ends the old server: its name leads everybody to the new one. That is
 // so before locks are waited for that peers can not tell: a proxy that reaches
 // the old server and just those peers would go on taking them, and no rule can
-// know (docs/guarantees.md).
+// know (docs/limits.md).
 func (m *simMaster) settle() {
 	m.moved = m.s.now
 	if m.before == nil {

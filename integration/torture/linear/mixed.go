@@ -38,7 +38,7 @@ type Command struct {
 	Disturbed       bool  // a master may have been slow or silent
 }
 
-// Limit is a deviation from a single Redis that docs/guarantees.md lists.
+// Limit is a deviation from a single Redis that docs/limits.md lists.
 type Limit int
 
 // The limits. A check allows each one together with those before it.

@@ -15,7 +15,7 @@ type Reason struct {
 	spare   int     // allowed in addition, because a short run has few cases
 }
 
-// The reasons. docs/guarantees.md lists the known limits behind them.
+// The reasons. docs/limits.md lists the known limits behind them.
 var (
 	Undecided         = Reason{"undecided", 1, 0}
 	DeniedByAttempt   = Reason{"denied by another attempt", 15, 5}

@@ -393,17 +393,16 @@ func TestReadmeListsEveryFlag(t *testing.T) {
 func readmeTable() string {
 	var b strings.Builder
 	for _, group := range groups {
-		b.WriteString("\n### " + group + "\n\n| Flag | Variable | Default | Description |\n|---|---|---|---|\n")
+		b.WriteString("\n### " + group + "\n\n| Flag | Default | Description |\n|---|---|---|\n")
 		for _, o := range inGroup(options(&parser{}), group) {
-			flag, env, def := "`--"+o.name+"`", "", ""
+			flag, def := "`--"+o.name+"`", ""
 			if !o.isSwitch() {
 				flag = "`--" + o.name + " " + strings.ReplaceAll(o.arg, "|", `\|`) + "`"
-				env = "`" + variable(o.name) + "`"
 			}
 			if o.def != "" {
 				def = "`" + o.def + "`"
 			}
-			b.WriteString("| " + flag + " | " + env + " | " + def + " | " + strings.ReplaceAll(o.usage, "|", `\|`) + " |\n")
+			b.WriteString("| " + flag + " | " + def + " | " + strings.ReplaceAll(o.usage, "|", `\|`) + " |\n")
 		}
 	}
 	return b.String() + "\n"

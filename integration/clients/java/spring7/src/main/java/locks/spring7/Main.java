@@ -19,6 +19,6 @@ public final class Main {
                 SpringProvider.shedLock(Connections.LETTUCE, true),
                 SpringProvider.shedLock(Connections.LETTUCE, false),
                 SpringProvider.shedLock(Connections.JEDIS, true),
-                new Missing("ShedLock (Lettuce provider)", "7", "no version of shedlock-provider-redis-lettuce was in the registry")));
+                new Missing("ShedLock (Lettuce provider)", "7", "missing from the suite")));
     }
 }

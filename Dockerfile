@@ -14,7 +14,7 @@ RUN mkdir /links && ln -s /redlock-proxy /links/redis-server && ln -s /redlock-p
 
 # No shell, no package manager, nothing to update but the program itself.
 FROM scratch
-ARG VERSION=0.4.0
+ARG VERSION=0.5.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="redlock-proxy" \
       org.opencontainers.image.description="Redlock over several Redis masters for unchanged single-instance lock clients" \

@@ -79,8 +79,8 @@ func TestChartIsThePlainManifests(t *testing.T) {
 	runIn(t, ".", "helm", "lint", "--strict", "helm")
 }
 
-// An upgrade changes only the default tag, the proxies' disruption budget and the readiness
-// probes: names, selectors and volume claims stay the same.
+// An upgrade changes only the default tag, the proxies' disruption budget, the readiness probes
+// and one comment: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	for _, release := range []string{harness.Format3Release, harness.Format4Release, harness.LastRelease} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
@@ -101,8 +101,12 @@ func checkChartUpgrade(t *testing.T, release string) {
 	} {
 		want := render(t, released, values)
 		for _, object := range want {
-			if masters, ok := object.(*appsv1.StatefulSet); ok {
-				masters.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
+			switch o := object.(type) {
+			case *appsv1.StatefulSet:
+				o.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
+			case *corev1.ConfigMap:
+				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "With these a master votes at once after a restart.",
+					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)
 			}
 		}
 		proxy := &proxyPod(t, want).Containers[0]

@@ -7,7 +7,7 @@ metadata:
   labels: {app: redlock-redis}
 data:
   redis.conf: |
-    # With these a master votes at once after a restart.
+    # These make a master durable. If it restarts alone, it is still resynchronized before it votes.
     save ""
     appendonly yes
     appendfsync always

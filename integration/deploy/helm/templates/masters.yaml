@@ -12,7 +12,7 @@ metadata:
   {{- include "redlock.metadata" (list . $name) | nindent 2 }}
 data:
   redis.conf: |
-    # With these a master votes at once after a restart.
+    # These make a master durable. If it restarts alone, it is still resynchronized before it votes.
     save ""
     appendonly yes
     appendfsync always

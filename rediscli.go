@@ -52,8 +52,13 @@ func (c *redisCLI) flags() *pflag.FlagSet {
 func runRedisCLI(ctx context.Context, args []string) error {
 	var c redisCLI
 	set := c.flags()
-	if err := set.Parse(args); err != nil || set.NArg() == 0 {
-		return errors.Join(redact.FlagError(err), fmt.Errorf("this redis-cli sends a single command: redis-cli [flags] COMMAND [ARG...]\n%s", strings.TrimRight(set.FlagUsages(), "\n")))
+	usage := "this redis-cli sends a single command: redis-cli [flags] COMMAND [ARG...]\n" + strings.TrimRight(set.FlagUsages(), "\n")
+	switch err := set.Parse(args); {
+	case errors.Is(err, pflag.ErrHelp):
+		_, err = fmt.Println(usage)
+		return err
+	case err != nil || set.NArg() == 0:
+		return errors.Join(redact.FlagError(err), errors.New(usage))
 	}
 	if redact.Suspect(c.host) && net.ParseIP(c.host) == nil || redact.Suspect(c.port) {
 		return errors.New("-h takes a host and -p a port; give a password with -a or REDISCLI_AUTH")

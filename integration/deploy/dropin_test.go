@@ -27,7 +27,7 @@ func testImageWithoutEngine(t *testing.T, archive string) {
 }
 
 func (r *rootfs) testComposeService(t *testing.T) {
-	_, text, _ := strings.Cut(readFile(t, "../../docs/platforms.md"), "# After\n")
+	_, text, _ := strings.Cut(readFile(t, "../../docs/platforms.md"), "# compose.yaml\n")
 	text, _, _ = strings.Cut(text, "```")
 	var file composeFile
 	must(t, yaml.Unmarshal([]byte(text), &file))

@@ -14,7 +14,7 @@ type Severity uint8
 // The severities. Those from Warning on need an action, and only Outage makes a proxy unready.
 const (
 	OK         Severity = iota
-	Recovering          // it ends without an operator
+	recovering          // it ends without an operator
 	Warning             // locks work
 	Unsafe              // a lock can have two holders
 	NoNewLocks          // held locks can still be extended and released
@@ -100,7 +100,7 @@ func (s Summary) Finding() Finding {
 	f := Finding{Name: finding.Quorum, Severity: Outage, Headline: s.Sentence, Quiet: true}
 	f.Action = strings.TrimSpace(strings.TrimPrefix(s.Step, nothingToDo))
 	if s.Ready {
-		f.Severity = [...]Severity{Works: OK, Heals: Recovering, Act: Warning, NoLocks: NoNewLocks}[min(s.Tone, NoLocks)]
+		f.Severity = [...]Severity{Works: OK, Heals: recovering, Act: Warning, NoLocks: NoNewLocks}[min(s.Tone, NoLocks)]
 	}
 	return f
 }

@@ -63,7 +63,7 @@ func Judge(masters []Master, size, need int) Finding {
 	case len(a.guilty)+a.unlisted() > 0:
 		f.Severity = Warning
 	case len(a.healing) > 0:
-		f.Severity = Recovering
+		f.Severity = recovering
 	}
 	return f
 }

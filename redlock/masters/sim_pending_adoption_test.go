@@ -44,23 +44,29 @@ func readDuringAdoption(key string) func(*episode) {
 	}
 }
 
+func withOldReads(scene func(*episode)) keyspaceSchedule {
+	return keyspaceScene(func(e *episode) {
+		e.cfg.oldReads = true
+		scene(e)
+	})
+}
+
 func TestReadWaitsForAPendingAdoption(t *testing.T) {
 	for _, key := range []string{"k", "{t}k"} {
-		run := keyspaceScene(readDuringAdoption(key))
-		checkSeeds(t, 4, run)
-		firstViolation(t, func(seed uint64) *sim { return run(seed, rules.Off{Adopting: true}) })
+		scene := readDuringAdoption(key)
+		checkSeeds(t, 4, keyspaceScene(scene))
+		firstViolation(t, func(seed uint64) *sim { return withOldReads(scene)(seed, rules.Off{}) })
 	}
 }
 
 // A read through release 0.4.0 can miss a pending adoption. That must not give a token a second winner.
 func TestClaimsDuringAnAdoption(t *testing.T) {
-	run := keyspaceScene(func(e *episode) {
+	scene := func(e *episode) {
 		e.on(0).issueToken(func(k *oneTimeToken) {
 			e.duringAdoption(func() { k.release(func() {}) }, func() { k.watch(func() {}) })
 			k.del(func() {})
 		})
-	})
-	for _, off := range []bool{false, true} {
-		report(t, 1, run(1, rules.Off{Adopting: off}))
 	}
+	report(t, 1, keyspaceScene(scene)(1, rules.Off{}))
+	report(t, 1, withOldReads(scene)(1, rules.Off{}))
 }

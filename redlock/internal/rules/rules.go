@@ -75,7 +75,6 @@ type Off struct {
 	Traceable bool // a write is repeated only while its record would still show it
 	Direct    bool // on two masters, respect a lock that a direct client holds on one
 	Thawed    bool // do not rely on the freezes of an old promise
-	Adopting  bool // a master refuses a read that misses a copy which its unused promise was shown
 
 	// Of package queue.
 	Elsewhere bool // let those go first that have waited longer at another proxy

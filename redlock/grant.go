@@ -1,6 +1,9 @@
 package redlock
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"slices"
+)
 
 // GrantID identifies one attempt to acquire a lock. Redlock needs a value that is unique
 // per attempt, and a client's token may be a constant, so a copy of a lock is a token plus
@@ -31,6 +34,9 @@ func (id GrantID) only() GrantID { return max(id, anonymous) }
 // nextID returns the ID of the operation's next attempt.
 func (o *operation) nextID() GrantID {
 	const last = 1<<attemptBits - 1
+	if o.id&last == last {
+		o.spentIDs = append(o.spentIDs, o.id>>attemptBits)
+	}
 	switch s := &o.op.Swap; {
 	case o.id != 0 && o.id&last != last:
 		o.id++
@@ -63,7 +69,7 @@ func (q *Quorum) sharedID(key []byte) GrantID {
 
 // issued reports whether an attempt of this operation used the ID.
 func (o *operation) issued(id GrantID) bool {
-	return id != 0 && id>>attemptBits == o.id>>attemptBits
+	return id != 0 && (id>>attemptBits == o.id>>attemptBits || slices.Contains(o.spentIDs, id>>attemptBits))
 }
 
 // stamp adds grant IDs to the round's table: a new one to each key that it creates, and a

@@ -34,6 +34,7 @@ type lateGrant struct {
 	outcome Outcome
 	wanted  time.Duration // the least validity of the next term
 	tries   int
+	lost    bool // the answer to a renewal was lost, so a rollback may miss that copy
 }
 
 // isLate reports whether the current round has a grant that must not be delivered as it is.

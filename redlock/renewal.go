@@ -142,6 +142,8 @@ func (t *renewalTry) count(k, place int, c *Call, a *Answer, do *actions) {
 		do.dirty = key.Key
 	}
 	switch left := key.left(t.old, t.poll.q.clock.Now()); {
+	case a.Status == Lost:
+		t.r.o.late.lost = true
 	case a.Status != Answered || !a.Votes:
 	case a.Before.Kind == WrongType:
 		t.refused = true

@@ -18,12 +18,15 @@ type lateAcquire struct {
 	redlock.Op
 	replies int
 	granted bool
+	denied  bool
 }
 
 func (e *episode) acquireLate(ttl int64, pause int) *lateAcquire {
 	p := e.proxies[0]
 	a := &lateAcquire{Op: redlock.Op{Swap: lockSwap(e.key, "a"), Unified: p.unified()}}
-	reply := func(out redlock.Outcome) { a.replies, a.granted = a.replies+1, out.Applied }
+	reply := func(out redlock.Outcome) {
+		a.replies, a.granted, a.denied = a.replies+1, out.Applied, !out.Applied && out.Err == nil
+	}
 	a.Swap.Absent.TTL = ttl
 	a.Done = func(op *redlock.Op) {
 		if !p.quorum.Claim(op) {

@@ -21,6 +21,9 @@ type simEnd struct {
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 	tipped   map[string]*simProxy // the same, if that copy completed the majority
 
+	lostRenewals []*simMessage           // whose connection broke before the answer
+	raised       map[string][]*simMaster // by token, where a resync postponed its expiry
+
 	resynced map[string]bool   // keys that a resync has written
 	lostVote map[string]bool   // by key that got a placeholder, whether a master that got one had lost data
 	voided   map[string]excuse // by such a key, why a master got one without that
@@ -32,7 +35,7 @@ func newSimEnd() simEnd {
 	return simEnd{
 		dead: map[string]bool{}, excused: map[string]excuse{}, spread: map[string]bool{},
 		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{},
-		repaired: map[string]*simProxy{}, tipped: map[string]*simProxy{},
+		repaired: map[string]*simProxy{}, tipped: map[string]*simProxy{}, raised: map[string][]*simMaster{},
 		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
 	}
 }
@@ -112,6 +115,27 @@ func (e *simEnd) adopted(token string) {
 	if e.tipped[token] != nil {
 		e.mayStay(token, excuseLateCopy)
 	} else if e.failed[token] {
+		e.mayStay(token, excuseAbandoned)
+	}
+}
+
+// missedRenewals notes an acquire with an unknown outcome whose rollback could not name the expiry
+// on a majority. One of these masters applied a renewal whose answer was lost. The others did so
+// too, or a resync postponed their copies.
+func (e *simEnd) missedRenewals(s *sim, key, token string) {
+	missed := map[*simMaster]bool{}
+	for _, g := range e.lostRenewals {
+		if t := g.call.Table; g.answer.Applied && string(t.Key) == key && string(t.Token) == token {
+			missed[g.link.master] = true
+		}
+	}
+	if len(missed) == 0 || !e.failed[token] {
+		return
+	}
+	for _, m := range e.raised[token] {
+		missed[m] = true
+	}
+	if len(missed) > len(s.members())/2 {
 		e.mayStay(token, excuseAbandoned)
 	}
 }
@@ -261,6 +285,7 @@ func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 	if members[0].groupOf(key).Keys.LifeOf([]byte(key)) > 0 {
 		e.adopted(string(token))
 	}
+	e.missedRenewals(s, key, string(token))
 	switch why, excused := e.excused[string(token)]; {
 	case holder != "" && string(token) != holder:
 		s.fault("%s is held with %q, but the masters have %q", key, holder, token)

@@ -3,6 +3,8 @@ package masters
 import (
 	"fmt"
 	"redlock-proxy/internal/timing"
+	"redlock-proxy/redlock/membership"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -180,7 +182,7 @@ func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*
 					longest = max(longest, out)
 				}
 				if longest > most && noted == 0 && !s.cfg.registers {
-					noted = s.awaitNote()
+					noted = max(s.awaitNote(), s.leasedAt-slices.Min(since))
 				}
 				s.AfterFunc(every, look)
 			}
@@ -191,6 +193,21 @@ func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*
 		s.fault("a proxy had no quorum for %v, want at most %v", longest, most+noted)
 	}
 	return s
+}
+
+// noteLease notes when the scrub's lease raised the watermark, if its proxy had seen no clock step.
+// An idle proxy can request it after the others have lost their quorum. The delayed restart must
+// cover that lease, and so ends later by the difference.
+func (g *simMessage) noteLease() {
+	p := g.link.proxy
+	if string(g.call.Table.Key) != membership.OwnKey(simQuorum, "scrub") {
+		return
+	}
+	if !slices.ContainsFunc(p.links, func(l *simLink) bool {
+		return l.u.check.steps > 0 || l.u.check.movement.open && l.u.check.movement.since < g.sent
+	}) {
+		p.s.leasedAt = g.at
+	}
 }
 
 // awaitNote returns by how much an adoption note on the last master can prolong a delayed restart,

@@ -11,4 +11,6 @@ var regressionSeeds = map[string][]uint64{
 
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359},
+
+	"TestSimulationOfClocks/two_of_three_do_at_once_by_1h0m0s/format_3": {145485164},
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -54,9 +55,21 @@ func (c *Conn) roundsOf(cmds ...[][]byte) (n int) {
 		return 1 // its arguments are the elements of one key
 	}
 	for _, args := range cmds {
-		n += max(1, len(args)-options)
+		n += max(leadingGroups(args), len(args)-options)
 	}
 	return max(n, 1)
+}
+
+// leadingGroups counts the groups of a command's first keys, as its task will be counted.
+func leadingGroups(args [][]byte) int {
+	keys := make([][]byte, 0, 16)
+	for key := range descriptor.For(args).KeysIn(args) {
+		if keys = append(keys, key); len(keys) == cap(keys) {
+			break
+		}
+	}
+	_, n := groupsOf(keys)
+	return n
 }
 
 func (c *Conn) tryReserve(gate *admission.Gate, n int) bool {

@@ -26,13 +26,17 @@ func comparisonTable(title string, rows []comparison) table {
 		of := func(contestant string) *result { return find(row.results, contestant, ours.Masters, ours.Callers) }
 		driver, _, _ := strings.Cut(ours.Contestant, "redlock-proxy")
 		theirs, one := of(rivals[ours.Contestant]), of(driver+"one Redis")
-		times := "–"
-		if theirs != nil {
-			times = fmt.Sprintf("%.2f×", ratio(ours, theirs, cyclesOf))
-		}
-		t.rows = append(t.rows, []string{row.what, perSecond(ours), perSecond(theirs), times, perSecond(one), slowest(ours), slowest(theirs), errorCounts(ours, theirs, one)})
+		t.rows = append(t.rows, []string{row.what, perSecond(ours), perSecond(theirs), times(ours, theirs, cyclesOf), perSecond(one), slowest(ours), slowest(theirs), errorCounts(ours, theirs, one)})
 	}
 	return t
+}
+
+// times formats the ratio of a number of two results, with a dash if b is nil.
+func times(a, b *result, number func(sample) float64) string {
+	if b == nil {
+		return "–"
+	}
+	return fmt.Sprintf("%.2f×", ratio(a, b, number))
 }
 
 func perSecond(r *result) string {

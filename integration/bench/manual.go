@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	manualPartNames = "cycles,baseline,overload,background,stores,redisson,transactions,pollers,stopped,idle,growth,delay"
+	manualPartNames = "overview,memory,idle,resync,cycles,baseline,overload,background,pollers,stopped,growth,delay"
 
 	resultsBegin = "<!-- results:begin -->\n"
 	resultsEnd   = "<!-- results:end -->"
@@ -25,18 +25,19 @@ func manualParts(parts []part) []part {
 		narrowed[i] = part{p.name, p.title, func(b *bench) (section, error) {
 			short := *b
 			short.quick = true
-			if p.name == "cycles" {
-				short.rounds = 2*b.rounds - 1 // the README quotes these
-			} else {
+			if p.name != "cycles" {
 				short.masters, short.callers = []int{3}, []int{64}
 			}
-			if p.name == "pollers" || p.name == "stopped" {
+			switch p.name {
+			case "resync":
+				short.rounds = 1
+			case "pollers", "stopped":
 				short.only = "rueidis"
 			}
 			s, err := p.run(&short)
-			for i, t := range s.tables {
-				if repeatsStringRate(p.name, t) {
-					s.tables[i] = t.without("cycles/s")
+			for i := range s.tables {
+				for _, heading := range repeatedColumns(p.name) {
+					s.tables[i] = s.tables[i].without(heading)
 				}
 			}
 			return s, err
@@ -45,14 +46,18 @@ func manualParts(parts []part) []part {
 	return narrowed
 }
 
-// repeatsStringRate reports whether a table's reference row measures the string lock again.
-// The manual states that rate once, in the part cycles, and keeps the other tables' ratios.
-func repeatsStringRate(part string, t table) bool {
+// repeatedColumns lists the columns in which a part measures a load of the overview again.
+// The manual states those figures once, and keeps the other tables' ratios.
+func repeatedColumns(part string) (headings []string) {
 	switch part {
-	case "stores", "redisson", "transactions", "stopped", "growth":
-		return true
+	case "cycles":
+		return []string{"redlock-proxy", "redsync", oneRedis, "proxy p99, ms", "redsync p99, ms"}
+	case "stopped", "growth":
+		for _, c := range timesAndCPU {
+			headings = append(headings, c.head)
+		}
 	}
-	return part == "baseline" && strings.HasPrefix(t.title, "String locks") && !strings.Contains(t.title, "pooled")
+	return headings
 }
 
 // without returns the table without the column that has this heading.
@@ -88,7 +93,7 @@ func (r *report) updateManual(dir string) error {
 			s.notes = slices.Concat([]string{"![" + overloadTitle + "](benchmarks.svg)"}, s.notes)
 		}
 		switch s.name {
-		case "cycles", "stores", "redisson", "transactions", "idle":
+		case "overview", "memory", "idle", "resync":
 			manual.Sections = append(manual.Sections, s)
 		default:
 			readme.Sections = append(readme.Sections, s)

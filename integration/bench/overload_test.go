@@ -52,14 +52,14 @@ func TestManualShowsOverloadWithItsErrors(t *testing.T) {
 	r := report{Sections: []section{
 		{name: "overload", tables: []table{c.table()}, targets: []target{c.target()}, plot: svg},
 		{name: "delay", title: "Distant", plot: "bars"},
-		{name: "cycles", title: "Distinct"},
+		{name: "overview", title: "Throughput"},
 	}}
 	if err := r.updateManual(filepath.Join(dir, "docs")); err != nil {
 		t.Fatal(err)
 	}
 	for want, file := range map[string]string{
 		"| 0.95 | ≥ 0.9 | no | 7 |": readme, "| 0, 0, 0, 0, 7 |": readme, "](benchmarks.svg)": readme,
-		svg: "integration/bench/benchmarks.svg", "### Distant": readme, "bars": "docs/latency.svg", "### Distinct": manual,
+		svg: "integration/bench/benchmarks.svg", "### Distant": readme, "bars": "docs/latency.svg", "### Throughput": manual,
 	} {
 		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v\n%s", file, want, err, text)

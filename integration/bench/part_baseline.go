@@ -3,9 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -15,12 +13,9 @@ const baselineMasters = 3
 
 // Names of rows.
 const (
-	currentBuild = "current"
+	currentBuild = "redlock-proxy"
 	oneRedis     = "one Redis"
 )
-
-// registerCallers are the numbers of callers for workloads that use the register.
-var registerCallers = []int{1, 64}
 
 // variant is a build of the proxy with its flags, on masters of its own.
 type variant struct {
@@ -36,7 +31,7 @@ func (b *bench) runBaseline() (s section, err error) {
 	if err != nil {
 		return s, err
 	}
-	if b.targets {
+	if b.targets || b.quick {
 		variants = variants[:2]
 	}
 	for _, v := range variants {
@@ -45,7 +40,7 @@ func (b *bench) runBaseline() (s section, err error) {
 		}
 		defer v.field.close()
 	}
-	if b.targets {
+	if b.targets || b.quick {
 		err = b.compareVariants(&s, variants, slices.Concat(b.stringWorkloads(), registerWorkloads()))
 		return s, err
 	}
@@ -55,11 +50,6 @@ func (b *bench) runBaseline() (s section, err error) {
 	if err := b.compareVariants(&s, variants, b.stringWorkloads()); err != nil {
 		return s, err
 	}
-	memory, err := b.memoryTable(variants[:3]) // before Redisson leaves records that expire meanwhile
-	if err != nil {
-		return s, err
-	}
-	s.tables = append(s.tables, memory)
 	err = b.compareVariants(&s, variants[:2], registerWorkloads())
 	return s, err
 }
@@ -145,7 +135,7 @@ func (b *bench) compareVariants(s *section, variants []*variant, workloads []wor
 		for _, v := range variants {
 			entries = append(entries, v.field.entries(w.load, w.callers, []contestant{{name: v.name, open: w.open}})...)
 		}
-		if !b.targets {
+		if !b.targets && !b.quick {
 			entries = append(entries, variants[len(variants)-1].field.entries(w.load, w.callers, w.direct())...)
 		}
 		results, err := short.contest(w.name, baselineMasters, w.callers, entries)
@@ -156,58 +146,28 @@ func (b *bench) compareVariants(s *section, variants []*variant, workloads []wor
 			s.targets = append(s.targets, goal.measured(&results[1], &results[0]))
 		}
 		title := fmt.Sprintf("%s, %d masters, callers: %d, %d rounds", w.name, baselineMasters, w.callers, short.rounds)
-		s.Results, s.tables = append(s.Results, results...), append(s.tables, relativeTable(title, results))
+		if s.Results = append(s.Results, results...); b.quick {
+			s.summarize(w, results)
+		} else {
+			s.tables = append(s.tables, relativeTable(title, results))
+		}
 	}
 	return nil
 }
 
+// summarize adds a row with the current build's ratios to the section's only table.
+func (s *section) summarize(w workload, results []result) {
+	baseline, current := &results[0], &results[1]
+	if s.tables == nil {
+		s.tables = []table{{head: []string{"", "callers", "throughput ÷ " + baseline.Contestant, "proxy CPU ÷ " + baseline.Contestant, "errors"}}}
+	}
+	s.tables[0].rows = append(s.tables[0].rows, []string{
+		w.name, fmt.Sprint(w.callers), times(current, baseline, cyclesOf), times(current, baseline, proxyOf), errorCounts(current),
+	})
+}
+
 // relativeTable shows each result's throughput as a ratio to that of the first.
 func relativeTable(title string, results []result) table {
-	relative := column{"÷ first row", func(r *result) string { return fmt.Sprintf("%.2f×", ratio(r, &results[0], cyclesOf)) }}
+	relative := column{"÷ first row", func(r *result) string { return times(r, &results[0], cyclesOf) }}
 	return tableOf(title, results, slices.Concat([]column{relative}, timesAndCPU)...)
-}
-
-func (b *bench) memoryTable(variants []*variant) (table, error) {
-	locks := 50_000
-	if b.smoke {
-		locks = 2000
-	}
-	t := table{title: fmt.Sprintf("Memory of one master with %d locks (10-byte keys, 24-byte tokens)", locks), head: []string{"", "bytes per lock"}}
-	for _, v := range variants {
-		bytes, err := v.field.masterMemoryFor(locks)
-		if err != nil {
-			return t, fmt.Errorf("%s: %w", v.name, err)
-		}
-		t.rows = append(t.rows, []string{v.name, strconv.Itoa(bytes / locks)})
-	}
-	return t, nil
-}
-
-// masterMemoryFor acquires locks and returns by how many bytes one master grew.
-func (f *field) masterMemoryFor(locks int) (int, error) {
-	p, err := openPipeline(f.front)
-	if err != nil {
-		return 0, err
-	}
-	defer p.Close()
-	before, err := infoField(f.masters[0], "used_memory")
-	if err != nil {
-		return 0, err
-	}
-	if err := p.fill(locks); err != nil {
-		return 0, err
-	}
-	time.Sleep(200 * time.Millisecond) // the master may lag behind the quorum, or be rehashing
-	after, err := infoField(f.masters[0], "used_memory")
-	return after - before, err
-}
-
-func infoField(r *harness.Redis, name string) (n int, err error) {
-	info, err := harness.Do(r.Addr(), "INFO")
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(info, name+":")
-	_, err = fmt.Sscanf(rest, "%d", &n)
-	return n, err
 }

@@ -39,7 +39,7 @@ func (b *bench) runCycles() (s section, err error) {
 			s.Results = append(s.Results, results...)
 			s.tables = append(s.tables, cyclesTable(results, n, b.callers[i]))
 		}
-		overview = append(overview, comparisonTable(fmt.Sprintf("Cycles per second, %d masters, %d rounds", n, b.rounds), overviewRows(byCallers)))
+		overview = append(overview, comparisonTable(fmt.Sprintf("Throughput, %d masters", n), overviewRows(byCallers)))
 	}
 	if b.quick {
 		s.tables = nil
@@ -92,11 +92,7 @@ func overviewRows(byCallers [][]result) []comparison {
 
 func cyclesTable(results []result, masters, callers int) table {
 	against := column{"against redsync", func(r *result) string {
-		rival := find(results, rivals[r.Contestant], masters, callers)
-		if rival == nil {
-			return "–"
-		}
-		return fmt.Sprintf("%.2f×", ratio(r, rival, cyclesOf))
+		return times(r, find(results, rivals[r.Contestant], masters, callers), cyclesOf)
 	}}
 	return tableOf(fmt.Sprintf("%d masters, callers: %d", masters, callers), results, slices.Concat(timesAndCPU, []column{against})...)
 }

@@ -34,6 +34,13 @@ func (b *bench) runResync() (s section, err error) {
 	if err != nil {
 		return s, err
 	}
+	if b.quick {
+		snapshot := *variants[1]
+		variants[1].name, snapshot.name = "empty", "from a snapshot"
+		t, err := b.resyncTable(fmt.Sprintf("One of %d masters restarts with %d locks held; one round", baselineMasters, locks),
+			[]resyncCase{{variants[1], locks, false}, {&snapshot, locks, true}})
+		return section{tables: []table{t.without("speed ÷ first row")}}, err
+	}
 	fewer := *variants[1] // shows whether memory grows with the keys
 	fewer.name += fmt.Sprintf(", only %d locks", locks/4)
 	for _, part := range []struct {
@@ -57,7 +64,7 @@ func (b *bench) runResync() (s section, err error) {
 
 // resyncTable lets the cases take turns, because a shared machine's speed changes within minutes.
 func (b *bench) resyncTable(title string, cases []resyncCase) (table, error) {
-	t := table{title: title, head: []string{"", "speed ÷ first row", "seconds", "proxy CPU, s", "seconds until OK to stop", "most extra proxy memory, MB"}}
+	t := table{title: title, head: []string{"", "speed ÷ first row", "seconds until it votes", "proxy CPU, s", "seconds until OK to stop", "most extra proxy memory, MB"}}
 	costs := make([][]resyncCost, len(cases))
 	for range min(b.rounds, 3) {
 		for i, c := range cases {

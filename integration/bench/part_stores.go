@@ -21,15 +21,11 @@ var (
 
 // runStores compares with servers that keep locks by consensus.
 func (b *bench) runStores() (s section, err error) {
-	if lacks := missing(); len(lacks) > 0 {
-		if os.Getenv("CI") != "" {
-			return s, fmt.Errorf("not installed: %s", strings.Join(lacks, ", "))
-		}
-		s.notes = []string{"Skipped; not installed: " + strings.Join(lacks, ", ") + "."}
-		return s, nil
+	if s.notes, err = requireStores(); s.notes != nil || err != nil {
+		return s, err
 	}
 	for _, medium := range []struct{ name, dir string }{{"disk", b.dir}, {"tmpfs", b.memory}} {
-		if (b.smoke || b.quick) && medium.dir == b.memory {
+		if b.smoke && medium.dir == b.memory {
 			continue // the same servers, and they take seconds to start
 		}
 		results, err := b.stores(medium.name, medium.dir)
@@ -45,48 +41,73 @@ func (b *bench) runStores() (s section, err error) {
 	return s, nil
 }
 
+// requireStores returns a note if etcd or ZooKeeper is not installed. In CI that is an error.
+func requireStores() (notes []string, err error) {
+	lacks := strings.Join(missing(), ", ")
+	switch {
+	case lacks == "":
+		return nil, nil
+	case os.Getenv("CI") != "":
+		return nil, fmt.Errorf("not installed: %s", lacks)
+	}
+	return []string{"Skipped; not installed: " + lacks + "."}, nil
+}
+
 // stores measures everybody with data in dir.
-func (b *bench) stores(medium, dir string) ([]result, error) {
-	say("starting etcd and ZooKeeper, data on %s", medium)
+func (b *bench) stores(medium, dir string) (all []result, err error) {
+	err = b.withStores(dir, func(on storeServers) error {
+		for _, callers := range b.callers {
+			strictly := on.durable.entries(distinctKeys, callers, viaProxy[:1])
+			strictly[0].name += persistent
+			entries := slices.Concat([]entry{on.etcd.entry(etcdContestant, callers), on.zoo.entry(zooContestant, callers)},
+				strictly, on.plain.entries(distinctKeys, callers, viaProxy[:1]))
+			results, err := b.contest("data on "+medium, nodeCount, callers, entries)
+			if err != nil {
+				return err
+			}
+			all = append(all, results...)
+		}
+		return nil
+	})
+	return all, err
+}
+
+// storeServers are masters with and without persistence, beside etcd and ZooKeeper.
+type storeServers struct {
+	plain, durable *field
+	etcd, zoo      *cluster
+}
+
+// withStores calls use while the servers run with their data in dir.
+func (b *bench) withStores(dir string, use func(storeServers) error) error {
+	say("starting etcd and ZooKeeper")
 	inDir := *b
 	inDir.dir = dir
 	plain, err := inDir.startField(nodeCount)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer plain.close()
 	strict, err := inDir.startField(nodeCount, "--appendonly", "yes", "--appendfsync", "always")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer strict.close()
 	etcd, err := startEtcd(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer etcd.close()
 	zoo, err := startZooKeeper(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer zoo.close()
-	say("warming up ZooKeeper, data on %s", medium)
+	say("warming up ZooKeeper")
 	if _, err := zoo.entry(zooContestant, slices.Max(b.callers)).sample(3 * b.seconds); err != nil { // its compiler takes a while
-		return nil, err
+		return err
 	}
-	var all []result
-	for _, callers := range b.callers {
-		strictly := strict.entries(distinctKeys, callers, viaProxy[:1])
-		strictly[0].name += persistent
-		entries := slices.Concat([]entry{etcd.entry(etcdContestant, callers), zoo.entry(zooContestant, callers)},
-			strictly, plain.entries(distinctKeys, callers, viaProxy[:1]))
-		results, err := b.contest("data on "+medium, nodeCount, callers, entries)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, results...)
-	}
-	return all, nil
+	return use(storeServers{plain, strict, etcd, zoo})
 }
 
 // entry is a client of the cluster, with callers on keys of their own.

@@ -17,6 +17,7 @@ type part struct {
 
 func allParts() []part {
 	return []part{
+		{"overview", "Throughput and latency", (*bench).runOverview},
 		{"cycles", "Distinct keys", (*bench).runCycles},
 		{"baseline", "Against the last release", (*bench).runBaseline},
 		{"overload", "Overload", (*bench).runOverload},
@@ -24,12 +25,12 @@ func allParts() []part {
 		{"delay", "Distant masters", (*bench).runDelay},
 		{"more", "Other operations and conditions", (*bench).runMore},
 		{"redisson", "Redisson's lock", (*bench).runRedisson},
-		{"transactions", "Transactions", (*bench).runTransactions},
 		{"stores", "Against etcd and ZooKeeper", (*bench).runStores},
 		{"pollers", "1,000 pollers of one key", (*bench).runPollers},
 		{"hot", "64 callers over 8 hot keys", (*bench).runHot},
 		{"queue", "Waiting for one lock", (*bench).runQueue},
 		{"stopped", "One master stopped", (*bench).runStopped},
+		{"memory", "Memory per lock", (*bench).runMemory},
 		{"idle", "Idle connections", (*bench).runIdle},
 		{"growth", "Many live locks", (*bench).runGrowth},
 		{"resync", "Resync", (*bench).runResync},

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // report is everything that was measured.
@@ -22,7 +21,6 @@ type report struct {
 type section struct {
 	Results     []result
 	name, title string
-	took        time.Duration
 	targets     []target
 	tables      []table
 	notes       []string
@@ -37,19 +35,12 @@ type table struct {
 }
 
 func (r *report) writeMarkdown(w io.Writer) {
-	var took time.Duration
-	for _, s := range r.Sections {
-		took += s.took
-	}
 	flags := "default flags"
 	if len(r.flags) > 0 {
 		flags = "`" + strings.Join(r.flags, " ") + "`"
 	}
-	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s, with the range in parentheses. Total time: %s.\n\n",
-		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds, took.Round(time.Second))
-	if others := r.disturbance(); others > quiet {
-		fmt.Fprintf(w, "Other programs used up to %.1f CPUs meanwhile: measure again when the machine is quiet.\n\n", others)
-	}
+	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s.\n\n",
+		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds)
 	if t := targetTable(r.Sections); len(t.rows) > 0 {
 		fmt.Fprint(w, "### Targets\n\n")
 		t.write(w)
@@ -62,15 +53,16 @@ func (r *report) writeMarkdown(w io.Writer) {
 		for _, n := range append(s.notes, failures(s.Results)...) {
 			fmt.Fprintf(w, "%s\n\n", n)
 		}
+		if others := s.disturbance(); others > quiet {
+			fmt.Fprintf(w, "Other processes, including the servers of other rows, used up to %.1f CPUs in a round.\n\n", others)
+		}
 	}
 }
 
 // disturbance is the most that others used while something was measured, in CPUs.
-func (r *report) disturbance() (most float64) {
-	for _, s := range r.Sections {
-		for _, result := range s.Results {
-			most = max(most, disturbance(result.Samples))
-		}
+func (s section) disturbance() (most float64) {
+	for _, result := range s.Results {
+		most = max(most, disturbance(result.Samples))
 	}
 	return most
 }

@@ -85,10 +85,16 @@ func TestOKToStopIsShownEverywhere(t *testing.T) {
 	}
 	shows("OK to stop one master.", 1)
 	m[1].Kill()
-	shows("Not OK to stop a master: "+m[1].Addr()+" is down", 0)
-	if code, output := healthcheckOKToStop(t, p, "0"); code != 1 || !strings.Contains(output, m[1].Addr()+" is down") {
-		t.Errorf("healthcheck: got exit code %d and %q, want 1 and the reason", code, output)
-	}
+	shows("Not OK to stop a master.", 0)
+	shows(m[1].Addr()+" is down", 0)
+	eventually(t, soon, func() error { // the first reason is that a master has just lost its vote
+		if code, output := healthcheckOKToStop(t, p, "0"); code != 1 {
+			t.Fatalf("healthcheck: got exit code %d and %q, want 1", code, output)
+		} else if !strings.Contains(output, m[1].Addr()+" is down") {
+			return fmt.Errorf("healthcheck does not name the master: %s", output)
+		}
+		return nil
+	})
 	if err := m[1].Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -155,7 +155,7 @@ func TestHowLongThereIsNoQuorumIsSaid(t *testing.T) {
 	taken := time.Now()
 	expect(t, c, "+OK", acquire("held", "mine", strconv.FormatInt(ttl.Milliseconds(), 10))...)
 	restartAll(t, m[:2])
-	until := awaitUntil(t, c)
+	until := awaitUntil(t, c, m[:2])
 	if min, max := taken.Add(ttl), time.Now().Add(ttl+ttl/4+2*time.Second); until.Before(min) || until.After(max) {
 		t.Errorf("until %v, want it between %v and %v", until, min, max)
 	}
@@ -166,7 +166,7 @@ func TestHowLongThereIsNoQuorumIsSaid(t *testing.T) {
 		"a release":      on(t, c, release("held", "mine")...),
 		"an extend":      on(t, c, extend("held", "mine", lockTTL)...),
 	} {
-		if n := strings.Count(text, said); n < 2 {
+		if n := strings.Count(text, said); n < 2 && !delayedRestartOf(m, until.Format(time.RFC3339)).MatchString(text) {
 			t.Errorf("%s: %q is there %d times, want it for two masters:\n%s", where, said, n, text)
 		}
 	}
@@ -208,16 +208,22 @@ func restartAll(t *testing.T, m masters) {
 	}
 }
 
-// awaitUntil waits until an acquire says how long there will be no quorum.
-func awaitUntil(t *testing.T, c *harness.Conn) (until time.Time) {
+// delayedRestartOf matches a reason that two masters share.
+func delayedRestartOf(both masters, until string) *regexp.Regexp {
+	const pattern = `(?:%[1]s(?:,| and) %[2]s|%[2]s(?:,| and) %[1]s)\D*delayed restart until %[3]s`
+	return regexp.MustCompile(fmt.Sprintf(pattern, both[0].Addr(), both[1].Addr(), until))
+}
+
+// awaitUntil waits until an acquire says how long there will be no quorum, for both masters.
+func awaitUntil(t *testing.T, c *harness.Conn, both masters) (until time.Time) {
 	t.Helper()
 	eventually(t, soon, func() error {
 		got := on(t, c, acquire("free", "mine", lockTTL)...)
 		if !orNoQuorum(got) {
 			t.Fatalf("acquire: %s", got)
 		}
-		m := regexp.MustCompile(`delayed restart until (\S+Z) at the latest.*delayed restart until (\S+Z) at the latest`).FindStringSubmatch(got)
-		if m == nil || m[1] != m[2] {
+		m := delayedRestartOf(both, `(\S+Z) at the latest`).FindStringSubmatch(got)
+		if m == nil {
 			return fmt.Errorf("acquire: %s", got)
 		}
 		at, err := time.Parse(time.RFC3339, m[1])

@@ -39,14 +39,12 @@ var notRun = map[string]string{
 	"user ops on":                       "no command: a file that TestUsersOfTheReadme reads",
 	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",
-	"sequenceDiagram":                   "a picture",
 	"cd integration":                    "run by integration/run.sh",
 	`{"language":`:                      "no command: a line of results.json",
 	"lock clients ──":                   "a picture",
 	"client := redis.NewClient":         "Go: clients/go",
 	"const redlock = new Redlock":       "JavaScript: clients/node",
 	"r = redis.Redis":                   "Python: clients/python",
-	"RELEASE = <<~LUA":                  "Ruby: clients/ruby",
 }
 
 // documents are the manual and the pages for contributors.

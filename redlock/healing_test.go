@@ -429,3 +429,17 @@ func TestHowLongSomethingIsOwed(t *testing.T) {
 		t.Errorf("%d are owed at the end", owed)
 	}
 }
+
+// An old proxy has removed a lock's grant ID from a majority, so a release leaves the last copy.
+func TestReleaseHandsACopyThatKeptItsIDToRepair(t *testing.T) {
+	for tagged := range 3 {
+		h := newHandDriven(t, 3)
+		h.start(releaseOf("a"))
+		h.mine((tagged+1)%3, 30_000, true)
+		h.mine((tagged+2)%3, 30_000, true)
+		h.hasGrant(tagged, 1<<20)
+		if h.wantDone(1); !h.looked() {
+			t.Errorf("the copy on m%d is not repaired", tagged)
+		}
+	}
+}

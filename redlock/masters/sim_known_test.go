@@ -4,6 +4,7 @@ package masters
 // A change to the engine's timing gives a seed another schedule, so a fix also needs a scene.
 var regressionSeeds = map[string][]uint64{
 	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464},
+	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
 	"TestSimulationOfRegisters": {876},

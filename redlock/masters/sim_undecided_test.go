@@ -61,3 +61,24 @@ func TestSimulatedRecoveryLimitKeepsLocksInAnUndecidedChange(t *testing.T) {
 		})
 	})
 }
+
+// A restore undoes an undecided change. The proxy must still know the stamps of the earlier set.
+func TestSimulatedRestoreIsNoticedInAnUndecidedChange(t *testing.T) {
+	duringChange := func(s *sim, restore func()) {
+		s.proxies[1].die()
+		p := s.proxies[0]
+		s.block(0, 1, 50)
+		s.at(10, func() { s.masters[1].away(time.Second) })
+		p.Start(func() {
+			if _, err := p.reconciler.change(simContext, SetChange{Remove: "m2"}); err == nil {
+				s.fault("the change was decided")
+			}
+			s.at(1, restore)
+		})
+	}
+	for name, how := range map[string]func(simImage, time.Duration){"restored": simImage.restore, "reverted": simImage.revert} {
+		t.Run(name, func(t *testing.T) {
+			play(t, 2, durableScene(goBack(4, how, duringChange), func(c *simConfig) { c.masters = 4 }))
+		})
+	}
+}

@@ -15,8 +15,14 @@ const reasonWentBack = "its data went back to an earlier state (restored from a 
 
 // stampWatch is a reconciler's state for stamps, guarded by its mutex.
 type stampWatch struct {
+	setStamps
+	earlier []setStamps // an undecided change can be lost, or lose to a rival
+}
+
+// setStamps has the stamps of one set of masters. Sets share the entries of their common members.
+type setStamps struct {
 	set     string
-	members []memberStamps // by member index in that set
+	members []*memberStamps // by member index
 }
 
 // memberStamps is what a proxy knows of one member's stamp.
@@ -43,13 +49,17 @@ func (w *stampWatch) follow(set *membership.Record) {
 	if name == w.set && len(w.members) == len(set.Admitted) {
 		return
 	}
-	members := make([]memberStamps, len(set.Admitted))
+	known, members := append(w.earlier, w.setStamps), make([]*memberStamps, len(set.Admitted))
 	for i := range members {
-		if was, ok := stamp.Renumber(set, i, w.set); ok && was < len(w.members) {
-			members[i] = w.members[was]
+		members[i] = new(memberStamps)
+		for _, k := range known {
+			if was, ok := stamp.Renumber(set, i, k.set); ok && was < len(k.members) {
+				members[i] = k.members[was]
+			}
 		}
 	}
-	w.set, w.members = name, members
+	w.setStamps = setStamps{name, members}
+	w.earlier = slices.DeleteFunc(known, func(k setStamps) bool { return k.set == name })
 }
 
 // learn takes the stamps that one member lists for the others.
@@ -222,7 +232,7 @@ func (s *reconciler) noteStamp(q stampRequest, got stamp.Stamp) (back bool) {
 		return false
 	}
 	q.u.lowered.until.CompareAndSwap(int64(q.lowered), 0)
-	m := &s.stamps.members[member]
+	m := s.stamps.members[member]
 	m.read = sighting{got, now}
 	if !got.Before(m.newest.Stamp) {
 		m.newest = m.read

@@ -13,7 +13,11 @@ import (
 
 // runScripted injects the faults that random ones rarely time well enough to test anything.
 func (t *trial) runScripted() error {
-	for _, script := range []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority} {
+	scripts := []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority}
+	if t.anyLoss {
+		scripts = []func() error{t.flushAll}
+	}
+	for _, script := range scripts {
 		if err := script(); err != nil || len(t.ledger.Violations()) > 0 {
 			return err
 		}
@@ -64,6 +68,19 @@ func (t *trial) stepUnderBareMajority() error {
 		err = errors.Join(err, setMaxMemory(full, "0"))
 	})
 	t.check("votes", votesWithin, func() error { return stepped.Readmitted(since) })
+	return err
+}
+
+// flushAll uses a TTL that outlasts the wait for old rounds, so only the watermark protects the lock.
+func (t *trial) flushAll() (err error) {
+	t.event("all masters lose a held lock")
+	t.crew.Contest("scripted:flush", 2*time.Second+4*t.timeout(), func() {
+		for _, m := range t.stage.Masters {
+			if reply, failure := harness.Do(m.Server().Addr(), "FLUSHALL"); reply != "+OK" {
+				err = errors.Join(err, fmt.Errorf("FLUSHALL on master %d answered %q", m.Place+1, reply), failure)
+			}
+		}
+	})
 	return err
 }
 

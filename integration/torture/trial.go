@@ -64,7 +64,7 @@ func (t *trial) run() (_ *result, err error) {
 	if err := t.useHealthyMasters(); err != nil {
 		return nil, err
 	}
-	if t.runs(caller.Scripted) && t.masters > 2 {
+	if (t.runs(caller.Scripted) || t.anyLoss && t.workload == "") && t.masters > 2 {
 		if err := t.runScripted(); err != nil {
 			return nil, err
 		}

@@ -21,3 +21,20 @@ func TestSlowSplitVoteGetsAFullRound(t *testing.T) {
 		t.Errorf("got %+v, want a denial", op.Outcome)
 	}
 }
+
+func TestAcquireBlockedByItsLeftoversFailsOnceAllHaveVoted(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(shortAcquireOf("a"))
+	id := h.masters[0].calls[0].Table.Absent.ID
+	h.pass(2 * handSlack)
+	h.all(h.created)
+	op.Follow() // so that the second attempt is the last
+	for i := range 2 {
+		h.wantUndo(i)
+		h.hasGrant(i, id)
+	}
+	h.hasGrant(2, id)
+	if h.wantDone(1); op.Outcome.Err == nil {
+		t.Errorf("got %+v, want an error", op.Outcome)
+	}
+}

@@ -52,8 +52,8 @@ type masterConn struct {
 	uploads    atomic.Int64 // the extra time of large exchanges in flight, which delay all later requests
 	replies    arrivals
 	reader     sync.WaitGroup
-	record     []byte // as last read, which nobody modifies; of the reader alone
-	sequence   uint64 // requests answered; of the reader alone
+	record     []byte        // as last read, which nobody modifies; of the reader alone
+	sequence   atomic.Uint64 // requests answered
 
 	ending []byte // of a batch, see suffix
 	stats  []byte // ending, with the eviction counter

@@ -113,8 +113,7 @@ func (c *masterConn) readNext() error {
 		ending := dial.Skip(replies, r.commands)
 		replies = replies[:len(replies)-len(ending)]
 		end, err = c.readEnd(ending, r.whole)
-		c.sequence++
-		end.sequence = c.sequence
+		end.sequence = c.sequence.Add(1)
 	}
 	if err != nil {
 		c.lose(dial.WhyLost(err))
@@ -129,8 +128,9 @@ func (c *masterConn) readNext() error {
 func (c *masterConn) exchange(commands []byte, n int, whole bool) (replies string, end suffix, err error) {
 	upload := int64(timing.Upload(len(commands)))
 	defer c.uploads.Add(-upload)
-	timeout := time.AfterFunc(dial.Timeout+time.Duration(c.uploads.Add(upload)), func() { c.lose("no answer in time") })
-	defer timeout.Stop()
+	finished := make(chan struct{})
+	defer close(finished)
+	go c.expectProgress(dial.Timeout+time.Duration(c.uploads.Add(upload)), finished)
 	done := make(chan struct{})
 	c.writing.Lock()
 	sent := c.send(slices.Concat(commands, c.suffix(whole)), request{n, whole, func(r string, e suffix, failure error) {

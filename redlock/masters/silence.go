@@ -21,6 +21,22 @@ func isSilent(waited, quiet time.Duration) bool {
 	return min(waited, quiet) > dial.AnswerTimeout || waited > longestLag
 }
 
+// expectProgress gives the connection up if a period passes in which no request is answered.
+func (c *masterConn) expectProgress(period time.Duration, until <-chan struct{}) {
+	for {
+		answered := c.sequence.Load()
+		select {
+		case <-until:
+			return
+		case <-time.After(period):
+		}
+		if c.sequence.Load() == answered {
+			c.lose("no answer in time")
+			return
+		}
+	}
+}
+
 // arrivals is a socket that notes incoming bytes, so that part of a batch's replies counts.
 type arrivals struct {
 	net.Conn

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,5 +46,32 @@ func TestOverdueBatchDoesNotHoldUpTheNext(t *testing.T) {
 	}
 	if want := (maxOverdue - 1) * overdue; w.count != maxOverdue || w.latest() != want {
 		t.Errorf("sent %d batches by %v, want %d by %v", w.count, w.latest(), maxOverdue, want)
+	}
+}
+
+func TestExchangeWaitsWhileEarlierRequestsAreAnswered(t *testing.T) {
+	const ahead, ending = 4, "*2\r\n$1\r\n1\r\n$1\r\n0\r\n$-1\r\n"
+	for answered := range ahead + 2 {
+		synctest.Test(t, func(t *testing.T) {
+			socket, master := net.Pipe()
+			conn := &masterConn{facts: &facts{}, Conn: dial.Conn{Conn: socket}, gone: make(chan struct{})}
+			defer conn.lose(closedReason)
+			for range ahead {
+				conn.pending.push(request{done: func(string, suffix, error) {}})
+			}
+			go conn.readReplies()
+			var serving sync.WaitGroup
+			defer serving.Wait()
+			serving.Go(func() {
+				_, _ = master.Read(make([]byte, 1))
+				for range answered {
+					time.Sleep(900 * time.Millisecond)
+					_, _ = master.Write([]byte(ending)) // the exchange reports a failure
+				}
+			})
+			if _, _, err := conn.exchange(nil, 0, false); (err == nil) != (answered > ahead) {
+				t.Errorf("with %d of %d requests answered: got error %v", answered, ahead+1, err)
+			}
+		})
 	}
 }

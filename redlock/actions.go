@@ -17,6 +17,7 @@ type actions struct {
 	again      *round  // to be followed by a new round …
 	more       *round  // … or sent once more to masters that were in the way
 	delay      time.Duration
+	unanswered bool              // again lacked a quorum of votes
 	forget     *round            // answered everywhere
 	doubt      *round            // masters may differ in its keys …
 	missed     membership.Bitset // … only because those at these places did not answer
@@ -82,7 +83,7 @@ func (a *actions) run(o *operation) {
 		a.renewal.send()
 	}
 	if a.again != nil || a.more != nil {
-		o.later(a.again, a.more, a.delay)
+		o.later(a.again, a.more, a.delay, a.unanswered)
 	}
 	if a.done != nil {
 		a.done.Done(a.done)
@@ -117,10 +118,12 @@ const drainPeriod = 5 * time.Millisecond
 
 // later starts a new round in the place of again, or sends more to the masters
 // in its way, after delay.
-func (o *operation) later(again, more *round, delay time.Duration) {
+func (o *operation) later(again, more *round, delay time.Duration, unanswered bool) {
 	switch {
 	case again != nil && delay == 0:
 		o.restart(again)
+	case again != nil && unanswered:
+		o.q.clock.AfterFunc(delay, o.q.gate.Serialize(func() { o.restart(again) }))
 	case again != nil:
 		o.q.clock.AfterFunc(delay, func() { o.restart(again) })
 	default:

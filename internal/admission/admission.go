@@ -19,6 +19,7 @@
 package admission
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +38,7 @@ type Gate struct {
 	limit    limit
 	queue    queue
 	tasks    tasks
+	retrying sync.Mutex
 }
 
 // New returns a gate. reachable reports false while a majority is known to be down.
@@ -84,6 +86,16 @@ func (g *Gate) TryReserve(n int) bool {
 func (g *Gate) Unreserve(n int) {
 	g.reserved.Add(-int64(n))
 	g.dispatch()
+}
+
+// Serialize wraps the retry of a round that no quorum answered, so that such retries run one at a
+// time. Thousands at once would starve the goroutines that restore the connections.
+func (g *Gate) Serialize(retry func()) func() {
+	return func() {
+		g.retrying.Lock()
+		defer g.retrying.Unlock()
+		retry()
+	}
 }
 
 // Wait blocks until there is room, and reserves nothing. It is part of the released API.

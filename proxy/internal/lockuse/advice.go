@@ -76,8 +76,20 @@ func (j *judge) settle(of rank) []Finding {
 		j.widen(families)
 	}
 	findings := j.findings(families)
+	j.mergeRejections(findings)
 	j.reportRejected(families, findings)
 	return findings
+}
+
+// mergeRejections turns a higher rank's rejection of an accepted pattern into a caveat.
+func (j *judge) mergeRejections(accepted []Finding) {
+	j.advice.Inseparable = slices.DeleteFunc(j.advice.Inseparable, func(rejected Finding) bool {
+		i, found := slices.BinarySearchFunc(accepted, rejected, byPattern)
+		if found {
+			accepted[i].Reason += "; " + rejected.Reason
+		}
+		return found
+	})
 }
 
 func (j *judge) limit(families []*family) []*family {

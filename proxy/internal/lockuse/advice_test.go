@@ -74,6 +74,7 @@ func TestAdvice(t *testing.T) {
 		{"IDs that are words", lock("user:alice:lock") + ";" + lock("user:bob:lock") + "; stored user:eve:lock", "user:*:lock"},
 		{"siblings beside data", lock("lock:a") + ";" + lock("lock:b") + "; HINCRBY lock:stats n 1", "lock:a, lock:b, leave lock:stats"},
 		{"siblings beside idle data", lock("lock:a") + ";" + lock("lock:b") + "; endless lock:stats", "lock:a, lock:b, unverified lock:stats"},
+		{"a pattern is not both proposed and left", lock("lock:1") + "; endless lock:n; stored lock:held", "unverified lock:*"},
 		{"a pattern that matches idle data", lock("user:7") + "; stored user:7:name", "leave user:*"},
 		{"data in another database", lock("job:7") + "; b@3 SET job:8:state v", "leave job:*"},
 		{"only an ID", lock("12345"), "leave *"},

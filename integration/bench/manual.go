@@ -25,10 +25,10 @@ func manualParts(parts []part) []part {
 		narrowed[i] = part{p.name, p.title, func(b *bench) (section, error) {
 			short := *b
 			short.quick = true
-			if p.name != "cycles" {
-				short.masters, short.callers = []int{3}, []int{64}
-			}
+			short.masters, short.callers = []int{3}, []int{64}
 			switch p.name {
+			case "cycles":
+				short.masters, short.callers = []int{3, 5}, b.callers
 			case "resync":
 				short.rounds = 1
 			case "pollers", "stopped":
@@ -39,6 +39,9 @@ func manualParts(parts []part) []part {
 				for _, heading := range repeatedColumns(p.name) {
 					s.tables[i] = s.tables[i].without(heading)
 				}
+			}
+			if p.name == "cycles" && err == nil {
+				s.tables[0].rows = slices.DeleteFunc(s.tables[0].rows, inOverview)
 			}
 			return s, err
 		}}
@@ -59,6 +62,9 @@ func repeatedColumns(part string) (headings []string) {
 	}
 	return headings
 }
+
+// inOverview reports whether a row for three masters has a load of the overview.
+func inOverview(row []string) bool { return row[0] == "callers: 1" || row[0] == "callers: 64" }
 
 // without returns the table without the column that has this heading.
 func (t table) without(heading string) table {

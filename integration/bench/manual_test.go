@@ -2,15 +2,19 @@ package main
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 )
 
 func TestManualStatesAbsoluteFiguresOnce(t *testing.T) {
-	full := table{head: []string{"", "÷", "cycles/s", "p99 µs"}, rows: [][]string{{"a", "1.00×", "900", "7"}}}
-	measure := func(*bench) (section, error) { return section{tables: []table{full}}, nil }
+	full := table{head: []string{"", "÷", "cycles/s", "p99 µs"}, rows: [][]string{{"callers: 64", "1.00×", "900", "7"}}}
+	measure := func(*bench) (section, error) {
+		return section{tables: []table{{head: full.head, rows: slices.Clone(full.rows)}}}, nil
+	}
 	for name, want := range map[string]table{
 		"overview": full,
-		"growth":   {head: []string{"", "÷"}, rows: [][]string{{"a", "1.00×"}}},
+		"growth":   {head: []string{"", "÷"}, rows: [][]string{{"callers: 64", "1.00×"}}},
+		"cycles":   {head: full.head, rows: [][]string{}},
 	} {
 		s, err := manualParts([]part{{name: name, run: measure}})[0].run(&bench{})
 		if err != nil || !reflect.DeepEqual(s.tables[0], want) {

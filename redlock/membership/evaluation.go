@@ -262,5 +262,5 @@ func (m *evaluation) outside(k int) string {
 	case m.found[k] != nil:
 		return fmt.Sprintf("it has the membership record of another master (member %d)", m.found[k].Place)
 	}
-	return fmt.Sprintf("not a member of the quorum: run REDLOCK MASTERS ADD %s, or remove it from --masters", m.all[k].Name)
+	return fmt.Sprintf("not a member of the quorum: run REDLOCK MASTERS ADD %s, REPLACE a dead member with it, or remove it from --masters", m.all[k].Name)
 }

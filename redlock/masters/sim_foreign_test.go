@@ -40,7 +40,8 @@ func (s *sim) excusesForeign(members []*simMaster, name string) bool {
 		return false
 	}
 	copies := []replica.Copy{members[0].held(name), members[1].held(name)}
-	foreign := replica.OriginOf(name, copies, s.proxies[0].reconciler.isForeign) == replica.Stranded
+	newest := s.proxies[len(s.proxies)-1]
+	foreign := replica.OriginOf(name, copies, newest.reconciler.isForeign) == replica.Stranded
 	if foreign {
 		s.excuse(excuseForeign, name)
 	}
@@ -208,4 +209,15 @@ func TestSimulationOfDifferingUniqueTokens(t *testing.T) {
 		c.format, c.tokens, c.unique, c.differing, c.legacy, c.proxies = format4, uniqueTokens, true, true, false, max(c.proxies, 2)
 		c.converges = false // they stay until they expire
 	})
+}
+
+func TestSimulatedLegacyScrubRemovesALeftoverWithAnID(t *testing.T) {
+	wantViolation(t, format3.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			s.masters[1].plant("a")
+			s.masters[1].tagLeftover(string(simKey))
+			s.cfg.converges = true
+		})
+		c.masters, c.proxies, c.legacy, c.unique = 2, 1, true, false
+	}), "")
 }

@@ -190,3 +190,37 @@ func (s *sim) bootstrapped() {
 		}
 	}
 }
+
+// lostWitnesses follows a master's data loss. It gives up the locks that no survivor can know of.
+func (s *sim) lostWitnesses() {
+	for _, b := range s.bystanders {
+		if b.token != "" && s.unwitnessed([]byte(b.key), b.token, b.until-millis(lastTTL), b.until) {
+			s.excuse(excuseForgotten, b.key)
+			b.token = ""
+		}
+	}
+	for _, c := range s.clients {
+		if key := c.over(readSwap(c.token)).Key; c.holds() && s.unwitnessed(key, string(c.token), c.since, c.until) {
+			s.excuse(excuseForgotten, string(key))
+			c.until = s.now
+		}
+	}
+}
+
+// unwitnessed reports whether all proxies and a majority have lost a lock, and no proxy has reached
+// the surviving masters since its grant. If no master survives, see bootstrapped.
+func (s *sim) unwitnessed(key []byte, token string, granted, until time.Duration) bool {
+	if slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return !p.dead }) || s.copiesOf(key, token) > 0 {
+		return false
+	}
+	survivors := 0
+	for _, m := range s.masters {
+		if s.now+millis(int(m.horizonTTL())) >= until || !m.lacksData && m.reached >= granted {
+			return false
+		}
+		if !m.lacksData {
+			survivors++
+		}
+	}
+	return survivors > 0 && survivors <= len(s.masters)/2
+}

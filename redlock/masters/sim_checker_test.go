@@ -77,6 +77,43 @@ func TestSimulatedDeathExcusesOnlyWhatTheProxyLeft(t *testing.T) {
 	}), "which nobody holds")
 }
 
+func TestSimulatedLostLockIsExcusedOnlyWithoutAWitness(t *testing.T) {
+	for name, witness := range map[string]func(*sim){
+		"none":      nil,
+		"proxy":     func(s *sim) { s.proxies[0].dead = false },
+		"contact":   func(s *sim) { s.masters[0].reached = s.now },
+		"copy":      func(s *sim) { s.masters[1].set(string(simKey), []byte("a"), lastTTL) },
+		"watermark": func(s *sim) { s.masters[1].raiseHorizon(2 * lastTTL) },
+		"majority":  func(s *sim) { s.masters[1].lacksData = false },
+	} {
+		s := runChecked(func(*sim) {})
+		s.now += time.Second
+		s.withoutProxies(func() { s.masters[1].lacksData, s.masters[2].lacksData = true, true })
+		if witness != nil {
+			witness(s)
+		}
+		if got, want := s.unwitnessed(simKey, "a", s.now, s.now+millis(lastTTL)), witness == nil; got != want {
+			t.Errorf("witness %s: got excused %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestSimulatedLateHalfIsExcusedOnlyAfterARemoval(t *testing.T) {
+	s := runSeed(1, func(c *simConfig) { c.stage(func(*sim) {}); c.masters = 4 })
+	s.withoutProxies(func() {}) // the members are now s.masters
+	s.masters[0].plant("a")
+	s.masters[1].plant("a")
+	s.end.release("a")
+	s.end.arrivedLate(s, simKey, "a")
+	all := s.masters
+	for name, members := range map[string][]*simMaster{"nobody": all, "a holder": all[1:], "another": all[:3]} {
+		s.masters = members
+		if got, want := s.end.shrankToMajority(s, simKey, "a"), name == "another"; got != want {
+			t.Errorf("%s removed: got excused %v, want %v", name, got, want)
+		}
+	}
+}
+
 func TestSimulatedFencingRecognizesAContinuedHolding(t *testing.T) {
 	// run has clients hold the lock in turn, each with its own token and fencing token.
 	run := func(holders ...int) *sim {

@@ -21,6 +21,8 @@ type simEnd struct {
 	repaired map[string]*simProxy // by released token, the proxy that must take back its copy
 	tipped   map[string]*simProxy // the same, if that copy completed the majority
 
+	halves map[string][]*simMaster // by released token without an ID, who had it when a late acquire gave it half of the members
+
 	lostRenewals []*simMessage           // whose connection broke before the answer
 	raised       map[string][]*simMaster // by token, where a resync postponed its expiry
 
@@ -37,6 +39,7 @@ func newSimEnd() simEnd {
 		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{},
 		repaired: map[string]*simProxy{}, tipped: map[string]*simProxy{}, raised: map[string][]*simMaster{},
 		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
+		halves: map[string][]*simMaster{},
 	}
 }
 
@@ -78,6 +81,25 @@ func (e *simEnd) arrivedLate(s *sim, key []byte, token string) {
 	if e.released[token] && s.copiesOf(key, token) > len(s.members())/2 {
 		e.mayReturn(token, excuseLateCopy)
 	}
+	holders := slices.DeleteFunc(slices.Clone(s.members()), func(m *simMaster) bool {
+		held, _ := m.lockAt(key)
+		return string(held) != token || m.tagOf(string(key)).ID != 0
+	})
+	if e.released[token] && 2*len(holders) == len(s.members()) {
+		e.halves[token] = holders
+	}
+}
+
+// shrankToMajority reports whether the removal of a master has made a majority of the copies
+// that a late acquire left. A held lock that the removed master had granted looks the same.
+func (e *simEnd) shrankToMajority(s *sim, key []byte, token string) bool {
+	n, members := 0, s.members()
+	for _, m := range e.halves[token] {
+		if held, _ := m.lockAt(key); string(held) == token && slices.Contains(members, m) {
+			n++
+		}
+	}
+	return n > len(members)/2
 }
 
 // repairedLate notes a copy from repair that gives a released token a majority again. Only the
@@ -89,7 +111,7 @@ func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
 		return
 	}
 	e.repaired[token] = p
-	if first := e.tipped[token]; first != nil && first != p {
+	if first := e.tipped[token]; first != nil && first != p || e.shrankToMajority(s, key, token) {
 		e.mayStay(token, excuseLateCopy)
 	}
 	if surplus > 0 {

@@ -141,6 +141,7 @@ func (m *simMaster) lose(how func()) {
 	if !reflect.DeepEqual(before, m.liveEntries()) {
 		m.noteDataLoss()
 		s.end.lostRollbacks(m, before)
+		s.lostWitnesses()
 	}
 }
 

@@ -79,6 +79,19 @@ func breakTie(choices []*Record) *Record {
 	return &winner
 }
 
+// removalCannotLose reports whether a removal lacks its majority only because a remaining master
+// has lost its record, and wins whichever change that master took. Half of the old members must have
+// it, so that neither the old set nor a rival has a majority, and every lock is on one of them.
+// The first old member must be among them, because breakTie follows its choice.
+func (m *evaluation) removalCannotLose() bool {
+	set := &m.merged
+	if !set.hasOrigins() || len(set.Admitted) >= set.Before || set.From[0] != 1 || m.records[0] == nil {
+		return false
+	}
+	emptied := slices.ContainsFunc(m.views, func(v View) bool { return v.Open && v.Record == nil })
+	return emptied && 2*countOf(m.records, set.SameSet) >= set.Before
+}
+
 // undoLosers treats the masters that took a losing change as if they had taken none. Nobody has
 // voted in that set, so they have lost nothing.
 func (m *evaluation) undoLosers() {

@@ -58,11 +58,15 @@ func TestRivalChangesEndWithAllRemainingMembersVoting(t *testing.T) {
 	})
 }
 
-// A proxy may miss any masters, or still see their records from before the changes.
+// A proxy may miss any masters, find them empty, or still see their records from before the changes.
 func TestAllProxiesDecideForTheSameRival(t *testing.T) {
 	eachRivalry(t, func(name string, views []View) {
 		n, winners := len(views)-1, map[string]bool{}
-		for _, missed := range [][]View{quorumAndSpare(n), slices.Repeat([]View{{Reason: "refused"}}, n)} {
+		emptied := quorumAndSpare(n)
+		for k := range emptied {
+			emptied[k].Record = nil
+		}
+		for _, missed := range [][]View{emptied, quorumAndSpare(n), slices.Repeat([]View{{Reason: "refused"}}, n)} {
 			for hidden := range Bitset(1) << n {
 				part := slices.Clone(views)
 				for k := range n {
@@ -79,6 +83,32 @@ func TestAllProxiesDecideForTheSameRival(t *testing.T) {
 			t.Fatalf("split %s: got the winners %v, want one", name, winners)
 		}
 	})
+}
+
+func TestRemovalThatHalfOfTheMastersHave(t *testing.T) {
+	for name, c := range map[string]struct {
+		leaver, third, votes int
+		reachable            bool
+	}{
+		"the third is empty":                      {leaver: 3, third: 1, reachable: true, votes: 2},
+		"the third may still have its old record": {leaver: 3, third: 1},
+		"the third may have won a tie":            {leaver: 3, third: 0, reachable: true},
+		"the leaver may win a tie":                {leaver: 0, third: 2, reachable: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			views := quorumAndSpare(4)
+			next := proposed(t, views, "", c.leaver)
+			for place, from := range next.From {
+				views[from-1].Record = next.at(place)
+			}
+			if views[c.third].Record = nil; !c.reachable {
+				views[c.third].Open, views[c.third].Reason = false, "refused"
+			}
+			if plan := obey(t, fourMasters, views, fourMasters.Evaluate(views, nil)); plan.Votes() != c.votes {
+				t.Errorf("got %+v, want %d votes", plan.Statuses, c.votes)
+			}
+		})
+	}
 }
 
 func TestRivalReplacementsOfADeadMaster(t *testing.T) {

@@ -20,6 +20,7 @@ func (e Config) Evaluate(views []View, orders []Order) Plan {
 	m.excludeDuplicates()
 	m.chooseSet()
 	m.findPlaces()
+	m.merged.Decided = m.merged.Decided || m.removalCannotLose()
 	m.checkOrders()
 	first := false
 	switch {

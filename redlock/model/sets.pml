@@ -212,6 +212,11 @@ c_decl {
 #define ISDECIDED(x,vis) (PRE(x)==7 || HAVE(x,vis)>=CNT(MEM(PRE(x)))/2+1 || (DECIDED && \
   (SEENSETTLED(0,x,vis) || SEENSETTLED(1,x,vis) || SEENSETTLED(2,x,vis) || SEENSETTLED(3,x,vis) || SEENSETTLED(4,x,vis))))
 
+/* removalCannotLose: half of the old set has a removal, the first master among them, and one that stays is empty. */
+#define EMPTY(m,x,vis) (m<M && BIT((vis)&MEM(x),m) && rec[(m)%M]==NONE)
+#define CANNOTLOSE(x,vis) (PRE(x)!=7 && STAY(x)==MEM(x) && IN(0,x,vis) && 2*HAVE(x,vis)>=CNT(MEM(PRE(x))) && \
+  (EMPTY(1,x,vis) || EMPTY(2,x,vis) || EMPTY(3,x,vis) || EMPTY(4,x,vis)))
+
 /* setInForce: the newest set in sight is s. */
 inline choose(p,vis) {
   known=0; conflict=0; s=pset[p]; e=0;
@@ -286,12 +291,16 @@ inline stand(p,vis) {
 #define HAS(m,c) (m<M && val[(m)%M]==(c)+1)
 #define HOLD(c) (HAS(0,c)|(HAS(1,c)<<1)|(HAS(2,c)<<2)|(HAS(3,c)<<3)|(HAS(4,c)<<4))
 
+inline halfdecides(vis) {
+  if :: DECIDED && !conflict && !SETTLED(mg) && CANNOTLOSE(s,vis) -> mg=mg|(1<<27); c_code { REACH(6, "a removal decided by half") } :: else fi }
+
 /* A look of p at the masters in sight: t is a change that it begins, or 7. */
 inline look(p,vis,t,ord,w) {
   choose(p,vis);
   if :: t!=7 && known && !conflict && PRE(t)==s -> s=t :: else fi;
   gather(vis);
   if :: DECIDED && (ISDECIDED(s,vis) || (MEMORY && s==mem[p])) -> mg=mg|(1<<27) :: else fi;
+  halfdecides(vis);
   if :: known && !conflict -> consider(p,vis,ord,w) :: else -> out=31; fresh=0; n=0 fi;
   stand(p,vis);
   lost[p]=n; restored[p]=(s==pset[p] -> restored[p]&n : 0); pset[p]=s; n=0;

@@ -95,6 +95,8 @@ func (l *simLink) excuseWait() bool {
 	long := time.Duration(u.votesAt.Load())-u.clock.Now() > s.recoveryBound()
 	unknown := !l.proxy.reconciler.config.Seen || u.barred == membership.Uncertain
 	switch {
+	case l.up() && long && s.hasCounters() && l.proxy.rivalMayBeLost():
+		s.excuse(excuseLostRival, "")
 	case !l.up() || !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData || m.revoked() }):
 		return false
 	case !s.noQuorumWithout(func(m *simMaster) bool { return m.lost || m.lacksData }):

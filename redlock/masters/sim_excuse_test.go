@@ -29,13 +29,14 @@ const (
 	excuseUnproven                  // a resync gave a leftover or placeholder to a master that could not be known to be intact
 	excuseNoOverlap                 // or to an intact one, whose restart did not overlap that of the leftover's master
 	excuseRevoked                   // an intact master without a vote turned a minority's loss into an hour's delayed restart
+	excuseLostRival                 // half of the masters lost their data in an undecided removal, and may have formed another set
 	excuses
 )
 
 var excuseNames = [excuses]string{
 	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
 	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder", "foreign",
-	"revived in an outage", "unproven", "no overlap", "revoked",
+	"revived in an outage", "unproven", "no overlap", "revoked", "lost rival",
 }
 
 // excuseCounts has a number of keys for each excuse.
@@ -53,7 +54,7 @@ var usualRates = excuseCounts{
 // beside them is endless, and leaves up to four workloads unverified.
 var higherRates = map[string]excuseCounts{
 	"TestSimulationOfChanges":                         {excuseUndecidable: 30, excuseOperator: 50, excuseWatermark: 20},
-	"TestSimulationOfDistantProxies/registers":        {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseRevoked: 10, excuseDisputed: 2},
+	"TestSimulationOfDistantProxies/registers":        {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseRevoked: 10, excuseLostRival: 1, excuseDisputed: 2},
 	"TestSimulationOfHorizons":                        {excuseWatermark: 120},
 	"TestSimulationOfKeyspace/counter/losses":         {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/exchange/losses":        {excuseUndecidable: 200, excuseDisputed: 200},
@@ -63,7 +64,7 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfKeyspace/transfer/losses":        {excuseUndecidable: 50, excuseDisputed: 50},
 	"TestSimulationOfLooseLocks/GETSET":               {excuseNotHolder: 20},
 	"TestSimulationOfMoves":                           {excuseWatermark: 20},
-	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseUnverified: 650, excuseRevoked: 8, excuseDisputed: 2},
+	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseUnverified: 650, excuseRevoked: 8, excuseLostRival: 1, excuseDisputed: 2},
 	"TestSimulationOfTwoMasters":                      {excuseForeign: 5},
 	"TestSimulationOfOverlappingRestarts/with_faults": {excuseRevivedLate: 130, excuseUnproven: 40, excuseNoOverlap: 12, excuseUndecidable: 25, excuseOperator: 20},
 	"TestSimulationOfRestores/with_faults":            {excuseRevivedLate: 50, excuseOperator: 45, excuseWatermark: 10},

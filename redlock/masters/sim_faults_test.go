@@ -220,6 +220,7 @@ func (m *simMaster) restartBehind() {
 func (m *simMaster) restart() {
 	m.newLife()
 	m.restarts, m.restartedAt = m.restarts+1, m.s.now
+	m.overruled = m.admissionOverruled()
 	m.stopped, m.replica = m.s.now, false
 	m.broken()
 }

@@ -48,7 +48,18 @@ func (l *simLink) noteOutage() {
 func (m *simMaster) revoked() bool {
 	s := m.s
 	forgotten := m.restarts == 1 && slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return p.startedAt > m.restartedAt })
-	return !m.admitted().Admits() && (m.restarts > 1 || forgotten || m.restarts == 1 && m.promoted || s.cfg.changes || s.count.stops > 0 || m.before != nil)
+	return !m.admitted().Admits() && (m.restarts > 1 || forgotten || m.restarts == 1 && (m.promoted || m.overruled) || s.cfg.changes || s.count.stops > 0 || m.before != nil)
+}
+
+// admissionOverruled reports whether another member's record cancels the admission in the master's own.
+// One proxy can readmit a master from disk while another claims it for a resync, and the claim wins.
+func (m *simMaster) admissionOverruled() bool {
+	config := membership.Config{Name: simQuorum, Parsed: &m.s.parsed}
+	own, err := config.Parse(m.record())
+	return err == nil && slices.ContainsFunc(m.s.members(), func(o *simMaster) bool {
+		r, err := config.Parse(o.record())
+		return err == nil && r.SameSet(own) && r.Deposes(own.Admitted, own.Place-1)
+	})
 }
 
 // bothAbstain reports whether the only two masters are not durable, and have a placeholder at a key.

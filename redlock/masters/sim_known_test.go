@@ -7,9 +7,10 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
-	"TestSimulationOfRegisters": {876},
+	"TestSimulationOfRegisters": {876, 85000526, 227079734, 230002818, 230004184},
 	"TestSimulationOfStalls":    {86},
 
+	"TestSimulationOfDistantProxies/registers":      {230000401},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359},
 

@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"slices"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -12,7 +13,7 @@ import (
 // write any key before the grace ends: "if no writer exists, add a reader" would admit a reader
 // beside the writer.
 
-// inGrace voids a run that wrote too early. It is the milliseconds until the grace ends.
+// inGrace voids a run that came too early. It is the whole milliseconds to wait.
 type inGrace int64
 
 func (inGrace) Error() string { return "a key is about to expire" }
@@ -31,6 +32,11 @@ func (w *workspace) runHidingExpired(r *run, t *Task) error {
 	r.Reply, r.hides = t.Run(w.keys), false
 	if ms := w.keys.Unhide(); ms > 0 && w.keys.Changed() && !w.s.r.Off.Grace {
 		return inGrace(ms)
+	}
+	// A TTL counts from the start of the millisecond in which it was set, so with 0 left it may not
+	// have ended. A client that has slept for the TTL must not find the key either.
+	if slices.ContainsFunc(r.Accessed, func(a Access) bool { return a.Hidden && a.left == 0 }) {
+		return inGrace(0)
 	}
 	return nil
 }

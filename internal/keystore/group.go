@@ -134,7 +134,10 @@ func (g *group) lacking(keys [][]byte) [][]byte {
 // runTask is the step of a task on one group. Its reply is a *run, or the *intent in the way.
 func (g *group) runTask(t *Task) register.Result {
 	if g.meta.Intent != nil && !g.s.r.Off.Intent {
-		return unchanged(g.meta.Intent)
+		if t.ReadOnly {
+			return unchanged(g.meta.Intent)
+		}
+		return g.blocked()
 	}
 	g.decideForDelete(t)
 	w := workspace{s: g.s, keys: g.Keys, notes: g.meta.Notes, excluded: g.excluded, loaded: g.shows, unified: g.view.Unified}

@@ -33,6 +33,17 @@ var errAborted = errors.New("the transaction was aborted")
 
 func (g *group) reservedFor(id uint64) bool { return g.meta.Intent != nil && g.meta.Intent.ID == id }
 
+// blocked is a step that replies with the group's *intent, and asks its proxy to yield afterwards.
+// A writer does so at once, because it has the promise for which a poll would have to compete.
+func (g *group) blocked() register.Result {
+	in := *g.meta.Intent
+	if in.Wanted || g.s.runs(&in) {
+		return unchanged(&in)
+	}
+	in.Wanted, g.meta.Intent = true, &in
+	return changed(&in)
+}
+
 // reserve is a step that stores an intent, or widens it if again is set. It replies with a
 // *snapshot of its keys, or with the *intent in the way.
 func (g *group) reserve(in intent, again bool) register.Result {
@@ -42,7 +53,7 @@ func (g *group) reserve(in intent, again bool) register.Result {
 	case again:
 		in.Wanted = g.meta.Intent.Wanted
 	case g.meta.Intent != nil:
-		return unchanged(g.meta.Intent)
+		return g.blocked()
 	}
 	g.meta.Intent = &in
 	for _, key := range in.Keys {

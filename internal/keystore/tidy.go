@@ -1,8 +1,10 @@
 package keystore
 
 import (
+	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
@@ -12,7 +14,7 @@ import (
 // untidy is the backlog of [Store.Tidy]. The scrub finds what does not fit or fails.
 type untidy struct {
 	mu      sync.Mutex
-	keys    map[string]struct{}
+	keys    map[string]time.Duration // see queueTidy
 	running bool
 }
 
@@ -25,7 +27,17 @@ const (
 
 // Tidy cleans up around a key in the background. It adopts or discards the copies there, cuts
 // its freeze and notes to what is needed, and resolves a stalled transaction in its group.
-func (s *Store) Tidy(key []byte) {
+func (s *Store) Tidy(key []byte) { s.queueTidy(key, s.now()) }
+
+// TidySoon is Tidy for a caller that waits for the result, such as a resync. It ignores tidyAfter.
+func (s *Store) TidySoon(key []byte) { s.queueTidy(key, math.MinInt64) }
+
+// tidyAfter is how many write latencies a cleanup waits, unless the backlog is half full. Its
+// writes would compete with the transactions that caused it.
+const tidyAfter = 32
+
+// queueTidy adds a key to the backlog. Its wait counts from the earliest time given.
+func (s *Store) queueTidy(key []byte, since time.Duration) {
 	u := &s.untidy
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -33,9 +45,12 @@ func (s *Store) Tidy(key []byte) {
 		return
 	}
 	if u.keys == nil {
-		u.keys = map[string]struct{}{}
+		u.keys = map[string]time.Duration{}
 	}
-	if u.keys[string(key)] = struct{}{}; !u.running {
+	if earlier, queued := u.keys[string(key)]; queued {
+		since = min(since, earlier)
+	}
+	if u.keys[string(key)] = since; !u.running {
 		u.running = true
 		s.r.Clock.AfterFunc(s.times.TwoRounds(), s.tidyBacklog)
 	}
@@ -47,11 +62,15 @@ func (s *Store) tidyBacklog() {
 	names := u.keys
 	u.keys, u.running = nil, len(names) > 0
 	u.mu.Unlock()
-	keys := keyMap{}
-	for name := range names {
-		keys.add([]byte(name))
+	keys, due := keyMap{}, s.now()-tidyAfter*s.writes.Get()
+	for name, since := range names {
+		if since > due && len(names) < maxUntidy/2 {
+			s.queueTidy([]byte(name), since)
+		} else {
+			keys.add([]byte(name))
+		}
 	}
-	if len(keys) > 0 {
+	if len(names) > 0 {
 		s.tidyGroups(keys, keys.groups())
 	}
 }

@@ -137,9 +137,9 @@ func (i Intervals) Step() time.Duration { return i.pace / 16 }
 func (i Intervals) UsualRound(latency time.Duration) time.Duration { return max(2*latency, i.pace/2) }
 
 // Hold is how long a promise keeps rivals out, given the latency of rounds. Its owner must
-// receive it and send an Accept.
+// receive it and send an Accept, which on a busy master takes two fsyncs.
 func (i Intervals) Hold(latency time.Duration) time.Duration {
-	return min(max(i.pace/40, latency*3/2), i.timeout/2)
+	return min(max(i.pace/40, latency*3/2), i.timeout/2+(i.timeout-i.pace)/4)
 }
 
 // Backoff is the longest pause after a conflict. It must let a rival finish two rounds.

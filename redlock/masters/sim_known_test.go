@@ -12,7 +12,9 @@ var regressionSeeds = map[string][]uint64{
 
 	"TestSimulationOfDistantProxies/registers":      {230000401},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
-	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359},
+	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
+	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},
+	"TestSimulationOfSlowness/pairs/disks":          {63000111},
 
 	"TestSimulationOfClocks/two_of_three_do_at_once_by_1h0m0s/format_3": {145485164},
 }

@@ -73,3 +73,16 @@ func TestSettlingDoesNotExtendTTLs(t *testing.T) {
 		t.Errorf("a value written at the start is %v old after %v", age, now)
 	}
 }
+
+func TestPeekLeavesTheWritersPromise(t *testing.T) {
+	s, seen := newWritten(stallOne), ""
+	r := s.registers[1]
+	r.Do(&Op{Group: []byte("key"), ReadOnly: true, Peeks: true, Done: func(Result, error) {}, Run: func(value []byte, _ time.Duration) Result {
+		seen = string(value)
+		return Result{}
+	}})
+	s.run(s.now + 20*time.Millisecond)
+	if rounds := r.Stats.Rounds.Load(); seen != "x" || rounds != 1 {
+		t.Errorf("got %q in %d rounds, want x in 1", seen, rounds)
+	}
+}

@@ -225,7 +225,7 @@ func (c *comparison) repair(k key, s suspect) (round bool) {
 	switch {
 	case k.locksAgree(s):
 	case k.hasRecord():
-		c.Store.Tidy(name)
+		c.Store.TidySoon(name)
 	default:
 		c.Directory.Quorum.Heal(name)
 	}

@@ -3,14 +3,15 @@ package masters
 // regressionSeeds have failed in the past, and run with their test whatever seeds it is given.
 // A change to the engine's timing gives a seed another schedule, so a fix also needs a scene.
 var regressionSeeds = map[string][]uint64{
-	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464},
+	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 230001737},
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
-	"TestSimulationOfRegisters": {876, 85000526, 227079734, 230002818, 230004184},
+	"TestSimulationOfRegisters": {876, 85000526, 227079734, 230002818, 230004184, 230004761},
 	"TestSimulationOfStalls":    {86},
 
-	"TestSimulationOfDistantProxies/registers":      {230000401},
+	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
+	"TestSimulationOfTwoMasters":                    {230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},

@@ -106,7 +106,7 @@ func (e *simEnd) shrankToMajority(s *sim, key []byte, token string) bool {
 // proxy that sent it can take it back, and only until another proxy's repair builds on it.
 func (e *simEnd) repairedLate(p *simProxy, key []byte, token string) {
 	s, given := p.s, p.s.now
-	surplus := s.copiesOf(key, token) - (len(s.members())/2 + 1)
+	surplus := copiesOn(p.servers(), key, token) - (len(s.members())/2 + 1)
 	if !e.released[token] || surplus < 0 {
 		return
 	}
@@ -174,8 +174,18 @@ func (e *simEnd) lostRollbacks(m *simMaster, before map[string]entry) {
 	}
 }
 
-func (s *sim) copiesOf(key []byte, token string) (n int) {
-	for _, m := range s.members() {
+// servers are the members as the proxy reaches them: an address that has moved may still lead to the old server.
+func (p *simProxy) servers() (servers []*simMaster) {
+	for _, m := range p.s.members() {
+		servers = append(servers, p.links[m.index].master)
+	}
+	return servers
+}
+
+func (s *sim) copiesOf(key []byte, token string) int { return copiesOn(s.members(), key, token) }
+
+func copiesOn(masters []*simMaster, key []byte, token string) (n int) {
+	for _, m := range masters {
 		if held, _ := m.lockAt(key); string(held) == token {
 			n++
 		}

@@ -12,6 +12,7 @@ var regressionSeeds = map[string][]uint64{
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
 	"TestSimulationOfSeveralKeys":                   {240000919},
+	"TestSimulationOfLooseLocks/transaction":        {240002230},
 	"TestSimulationOfTwoMasters":                    {230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},

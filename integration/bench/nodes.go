@@ -84,6 +84,10 @@ func freeAddrs(n int) ([]string, error) {
 
 // startEtcd starts nodes that keep their data in dir.
 func startEtcd(dir string) (*cluster, error) {
+	dir, err := os.MkdirTemp(dir, "etcd") // an earlier part's data names other peers
+	if err != nil {
+		return nil, err
+	}
 	clients, err := freeAddrs(nodeCount)
 	if err != nil {
 		return nil, err
@@ -116,6 +120,10 @@ func startEtcd(dir string) (*cluster, error) {
 
 // startZooKeeper starts nodes that keep their data in dir.
 func startZooKeeper(dir string) (*cluster, error) {
+	dir, err := os.MkdirTemp(dir, "zookeeper")
+	if err != nil {
+		return nil, err
+	}
 	addrs, err := freeAddrs(3 * nodeCount)
 	if err != nil {
 		return nil, err

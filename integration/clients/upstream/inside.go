@@ -39,6 +39,10 @@ func runInside(server string, command []string) error {
 	if err := exec.Command("ip", "link", "set", "lo", "up").Run(); err != nil {
 		return fmt.Errorf("ip link set lo up: %w", err)
 	}
+	// redsync's servers listen on these ports, which this namespace could also give to a client.
+	if err := os.WriteFile("/proc/sys/net/ipv4/ip_local_reserved_ports", []byte("51200-51299"), 0); err != nil {
+		fmt.Fprintln(os.Stderr, "warning: a server may find its port in use:", err)
+	}
 	dir, err := os.MkdirTemp("", "redlock-upstream")
 	if err != nil {
 		return err

@@ -166,7 +166,7 @@ func TestSimulationOfClocks(t *testing.T) {
 func checkOutage(seed uint64, format simFormat, most time.Duration, scene func(*sim)) *sim {
 	var out, longest, noted time.Duration
 	s := runSeed(seed, func(c *simConfig) {
-		*c = simConfig{masters: 3, proxies: 3, clients: 3, length: 12 * time.Second, calm: true, format: format}
+		*c = simConfig{masters: 3, proxies: 3, clients: 3, length: 12 * time.Second, calm: true, format: format, settles: quickSettle}
 		c.registers = most < 6*time.Second // counters have no end, and a majority that forgets waits for that
 		c.scene = func(s *sim) {
 			scene(s)

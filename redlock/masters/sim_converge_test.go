@@ -3,6 +3,8 @@ package masters
 import (
 	"fmt"
 	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/stage"
+	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/membership"
 	"slices"
 	"strings"
@@ -16,7 +18,15 @@ import (
 // Every random schedule ends with a convergence check. Without help from clients, all masters
 // must vote again and hold the same keys, and those keys must agree with what clients were told.
 
-const convergePoll = 250 * time.Millisecond
+const (
+	convergePoll = 250 * time.Millisecond
+
+	// thinPoll is how often proxies poll in a long delayed restart. Two periods are within the
+	// minute for which they extend their markers.
+	thinPoll = 25 * time.Second
+	// longestWait bounds that restart: the hour of a key without a TTL, and a margin for each resync.
+	longestWait = time.Duration(codec.ForeverHolds) * time.Millisecond * 2
+)
 
 // recoveryBound is how long a delayed restart can take if every key has a TTL. It also waits for
 // the note of an adopted lock.
@@ -63,32 +73,80 @@ func (s *sim) runFor(d time.Duration) {
 	s.run(s.now + d)
 }
 
-// awaitVotes waits until every member votes at every proxy, unless that is hopeless.
+// awaitVotes waits until every member votes at every proxy, and reports whether they do in time.
 func (s *sim) awaitVotes() bool {
-	endless := false
-	voted := s.await(s.recoveryBound(), func() string {
-		for _, m := range s.members() {
-			i := slices.IndexFunc(s.proxies, func(p *simProxy) bool { return !p.reaches(m) })
-			if i < 0 {
-				continue
-			}
-			l := s.proxies[i].links[m.index]
-			if endless = slices.ContainsFunc(s.proxies[i].links, (*simLink).excuseWait); endless {
-				break
-			}
-			for _, each := range s.proxies[i].links {
+	limit := s.now + longestWait
+	for deadline := s.now + s.recoveryBound(); len(s.faults) == 0; s.runFor(convergePoll) {
+		l := s.withoutVote()
+		switch {
+		case l == nil:
+			return true
+		case s.now < limit && slices.ContainsFunc(l.proxy.links, (*simLink).excuseWait):
+			l.proxy.endUnknownWait()
+			s.passLongWait()
+			deadline = s.now + s.recoveryBound() + thinPoll
+		case s.now >= deadline:
+			s.fault("after the faults, m%d does not vote at p%d: %s", l.index, l.proxy.slot, l.Down())
+		default:
+			for _, each := range l.proxy.links {
 				if each == l || each.master.resumed || each.u.taken && l.u.barred == membership.Waits { // l may be waiting for that one
 					each.followAdvice()
 				}
 			}
-			return fmt.Sprintf("m%d does not vote at p%d: %s", m.index, i, l.Down())
+		}
+	}
+	return false
+}
+
+// withoutVote returns a link to a member whose votes the proxy does not count, or nil.
+func (s *sim) withoutVote() *simLink {
+	for _, m := range s.members() {
+		for _, p := range s.proxies {
+			if !p.reaches(m) {
+				return p.links[m.index]
+			}
+		}
+	}
+	return nil
+}
+
+// awaitWorkloads waits for the masters and the upgrade, so that the final reads of the register's
+// workloads must succeed.
+func (s *sim) awaitWorkloads() {
+	if !s.cfg.converges || !s.cfg.registers || !s.awaitVotes() || s.cfg.format != upgrading {
+		return
+	}
+	s.await(s.recoveryBound(), func() string {
+		if s.proxies[0].register.Stage() != stage.Unified {
+			return "the upgrade has not finished"
 		}
 		return ""
 	})
-	return voted && !endless
 }
 
-// excuseWait reports whether a delayed restart is too long to wait for, and counts its cause.
+// endUnknownWait is REDLOCK ADMIT with FORCE, which a delayed restart without a known end needs.
+// The operator first waits until every lock has expired.
+func (p *simProxy) endUnknownWait() {
+	if p.s.now < p.s.cfg.length+p.s.recoveryBound()+millis(hourMillis) {
+		return
+	}
+	for _, l := range p.links {
+		if l.u.barred == membership.Uncertain || l.u.barred == membership.HoldsKeys {
+			p.Start(func() { p.reconciler.give(l.index, membership.Force) })
+		}
+	}
+}
+
+// passLongWait runs a part of a long delayed restart, in which the proxies poll only once.
+func (s *sim) passLongWait() {
+	s.thinUntil = s.now + thinPoll
+	s.runFor(thinPoll)
+}
+
+// thinned returns the length of a proxy's pause between two polls.
+func (s *sim) thinned(d time.Duration) time.Duration { return d + max(s.thinUntil-s.now, 0) }
+
+// excuseWait reports whether a delayed restart may outlast recoveryBound, and counts its cause.
 // Every quorum must include a master that may have lost data, as far as a proxy can tell.
 func (l *simLink) excuseWait() bool {
 	u, s := l.u, l.s

@@ -21,7 +21,6 @@ const (
 	excuseWatermark                 // it outlasts every TTL because of a record or an adoption note
 	excuseOperator                  // a master needed an operator to vote again
 	excuseForgotten                 // a lock, a counter or a fencing token was lost with a majority
-	excuseUnverified                // the final read of a key found no quorum
 	excuseLateRelease               // a release of a shared token was still in flight at the next grant
 	excuseNotHolder                 // a release answered 0 after its token was reused or overwritten
 	excuseForeign                   // the leftover of a proxy without grant IDs stayed on one of two masters
@@ -35,7 +34,7 @@ const (
 
 var excuseNames = [excuses]string{
 	"revived", "late copy", "abandoned", "undecidable", "disputed", "prolonged",
-	"endless", "watermark", "operator", "forgotten", "unverified", "late release", "not holder", "foreign",
+	"endless", "watermark", "operator", "forgotten", "late release", "not holder", "foreign",
 	"revived in an outage", "unproven", "no overlap", "revoked", "lost rival",
 }
 
@@ -51,10 +50,10 @@ var usualRates = excuseCounts{
 }
 
 // higherRates are for tests that provoke a limit. Counters have no TTL, so every delayed restart
-// beside them is endless, and leaves up to four workloads unverified.
+// beside them is endless.
 var higherRates = map[string]excuseCounts{
 	"TestSimulationOfChanges":                         {excuseUndecidable: 30, excuseOperator: 50, excuseWatermark: 20},
-	"TestSimulationOfDistantProxies/registers":        {excuseRevived: 90, excuseEndless: 250, excuseUnverified: 800, excuseRevoked: 10, excuseLostRival: 1, excuseDisputed: 2},
+	"TestSimulationOfDistantProxies/registers":        {excuseRevived: 90, excuseEndless: 250, excuseRevoked: 10, excuseLostRival: 1, excuseDisputed: 2},
 	"TestSimulationOfHorizons":                        {excuseWatermark: 120},
 	"TestSimulationOfKeyspace/counter/losses":         {excuseUndecidable: 200, excuseDisputed: 200},
 	"TestSimulationOfKeyspace/exchange/losses":        {excuseUndecidable: 200, excuseDisputed: 200},
@@ -64,7 +63,7 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfKeyspace/transfer/losses":        {excuseUndecidable: 50, excuseDisputed: 50},
 	"TestSimulationOfLooseLocks/GETSET":               {excuseNotHolder: 20},
 	"TestSimulationOfMoves":                           {excuseWatermark: 20},
-	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseUnverified: 650, excuseRevoked: 8, excuseLostRival: 1, excuseDisputed: 2},
+	"TestSimulationOfRegisters":                       {excuseEndless: 210, excuseRevoked: 8, excuseLostRival: 1, excuseDisputed: 2},
 	"TestSimulationOfTwoMasters":                      {excuseForeign: 5},
 	"TestSimulationOfOverlappingRestarts/with_faults": {excuseRevivedLate: 130, excuseUnproven: 40, excuseNoOverlap: 12, excuseUndecidable: 25, excuseOperator: 20},
 	"TestSimulationOfRestores/with_faults":            {excuseRevivedLate: 50, excuseOperator: 45, excuseWatermark: 10},

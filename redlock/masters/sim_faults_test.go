@@ -120,10 +120,7 @@ func (s *sim) revive(slot int) {
 	})
 }
 
-// lose has a master lose something. If a majority has lost what it had, the
-// masters can not tell any more how long to wait: then the proxies remember,
-// from the last time they read the horizons, less than a moment ago. What was
-// granted since, for longer than anything before it, is beyond what is promised.
+// lose has a master lose something.
 func (m *simMaster) lose(how func()) {
 	s := m.s
 	m.forgot = max(m.forgot, s.now+time.Duration(m.horizonTTL())*time.Millisecond)
@@ -131,11 +128,6 @@ func (m *simMaster) lose(how func()) {
 		m.lostSerial = m.admitted().Serial
 	}
 	m.lost, m.changed = true, s.now
-	if s.majorityLost() {
-		for _, p := range s.proxies {
-			p.remember()
-		}
-	}
 	before := m.liveEntries()
 	how()
 	if !reflect.DeepEqual(before, m.liveEntries()) {

@@ -2,6 +2,8 @@ package masters
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"redlock-proxy/internal/stage"
@@ -94,7 +96,11 @@ func counterWorkload(e *episode) {
 	e.verify = func() {
 		e.get(e.key, func(value string) {
 			n, _ := strconv.Atoi(value)
-			valid := n%100 >= len(counts) && n%100 <= len(counts)+e.unknown
+			denied := len(created) == bases && !slices.Contains(slices.Collect(maps.Values(created)), true)
+			if value == "" && !denied && e.mayHaveExpired(lockSwap("", "").Absent.TTL) {
+				return // INCR keeps the TTL of SETNX
+			}
+			valid := (n%100 >= len(counts) || e.countersExpired) && n%100 <= len(counts)+e.unknown
 			for base, won := range created {
 				why, excused := e.end.excused[strconv.Itoa(100*base)]
 				if !won && base == n/100 && excused && why == excuseRevived && e.end.resynced[e.key] {
@@ -149,6 +155,9 @@ func exchangeWorkload(e *episode) {
 					lost++
 				}
 			}
+			if last == "" && e.mayHaveExpired(lockSwap("", "").Absent.TTL) {
+				lost--
+			}
 			if lost > e.unknown {
 				e.fault("%s lost values: stored %v, handed out %v", e.key, stored, taken)
 			}
@@ -173,7 +182,7 @@ type bank struct {
 func transferWorkload(e *episode) {
 	b := &bank{episode: e, accounts: []string{e.key, fmt.Sprint("a", len(e.episodes)), fmt.Sprintf("{z%d}z", len(e.episodes))}}
 	open := lockSwap(e.key, "1000")
-	open.Absent.TTL = 3_600_000 // the account must outlast the schedule
+	open.Absent.TTL = hourMillis // only a long delayed restart outlasts the account
 	e.swap("SETNX", open, func(out redlock.Outcome, ok bool) {
 		if ok && out.Applied {
 			b.deposits++
@@ -210,7 +219,8 @@ func (b *bank) audit(next func()) {
 			n, _ := strconv.Atoi(string(r.Text))
 			sum += n
 		}
-		if ok && (sum%1000 != 0 || sum/1000 < before || sum/1000 > b.deposits+b.unknown+b.pending) {
+		complete := !b.mayHaveExpired(hourMillis)
+		if ok && (complete && (sum%1000 != 0 || sum/1000 < before) || sum/1000 > b.deposits+b.unknown+b.pending) {
 			b.fault("%s: the sum is %d after %d to %d deposits and %d errors", b.key, sum, before, b.deposits, b.unknown)
 		}
 		next()
@@ -232,12 +242,12 @@ func upgradeWorkload(e *episode) {
 	}
 	e.verify = func() {
 		if e.on(0).via.register.Stage() != stage.Unified {
-			e.excuse(excuseUnverified, e.key)
+			e.fault("the upgrade has not finished")
 			return
 		}
 		for _, key := range created {
 			e.get(key, func(value string) {
-				if value != "1" {
+				if value != "1" && (value != "" || !e.countersExpired) {
 					e.fault("%s is %q after the upgrade", key, value)
 				}
 			})

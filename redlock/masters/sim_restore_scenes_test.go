@@ -110,7 +110,7 @@ func goBack(n int, how func(simImage, time.Duration), around func(*sim, func()))
 		for _, l := range s.proxies[0].links {
 			l.master.raiseHorizon(3 * lastTTL) // a new longest TTL would have every proxy write
 		}
-		s.at(1400, func() { s.proxies[1].links[0].u.longest.raise(millis(3 * lastTTL)) })
+		s.at(1400, func() { s.masters[0].raiseHorizon(3 * lastTTL) })
 		s.at(4000, func() {
 			for _, m := range s.masters[:n] {
 				images = append(images, m.image())

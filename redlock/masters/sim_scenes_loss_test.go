@@ -144,7 +144,7 @@ func acquireOnOldServer(s *sim) {
 	s.try(10, 1, lockSwap("earlier", "a"))
 	s.at(20, func() {
 		for _, l := range s.proxies[0].links {
-			l.lastAt, l.horizonAt = s.cfg.length, s.cfg.length // no probe tells it of the move
+			l.lastAt, l.u.horizonAt = s.cfg.length, s.cfg.length // no probe tells it of the move
 		}
 		m.moveAddress(func(l *simLink) bool { return l.proxy.slot == 0 })
 		s.once(func() bool { return len(m.names()) > 0 }, func() {

@@ -10,6 +10,8 @@ import (
 const (
 	// shortTimeout is below most delays and faults, so it reaches the failure paths most often.
 	shortTimeout = 50 * time.Millisecond
+	// quickSettle replaces horizonSettles in scenes that time an outage. Their proxies reconnect within it.
+	quickSettle = 500 * time.Millisecond
 	// legacyTimeout is the default up to 0.4.0.
 	legacyTimeout = 200 * time.Millisecond
 )

@@ -70,10 +70,14 @@ var higherRates = map[string]excuseCounts{
 	"TestSimulationOfSeveralKeys":                     {excuseRevived: 60, excuseLateRelease: 1},
 }
 
-// ceiling returns the limit for n schedules. It allows four standard deviations of a Poisson
-// distribution, and two more keys because one fault can affect several.
 func (e excuse) ceiling(test string, n int) int {
-	mean := float64(n*max(usualRates[e], higherRates[test][e])) / 1000
+	return ceilingOf(max(usualRates[e], higherRates[test][e]), n)
+}
+
+// ceilingOf returns the limit for n schedules at a rate per 1,000. It allows four standard deviations
+// of a Poisson distribution, and two more keys because one fault can affect several.
+func ceilingOf(rate, n int) int {
+	mean := float64(n*rate) / 1000
 	if mean == 0 {
 		return 0
 	}

@@ -49,7 +49,10 @@ func runSchedules(t *testing.T, n int, run schedule) simCount {
 	if total.excused != (excuseCounts{}) {
 		t.Logf("excused in %d schedules: %v", n, total.excused)
 	}
-	for _, excess := range total.excused.overCeiling(t.Name(), n) {
+	if len(total.failures) > 0 {
+		t.Logf("expected failures in %d schedules: %v", n, total.failures)
+	}
+	for _, excess := range append(total.excused.overCeiling(t.Name(), n), total.failures.overCeiling(n)...) {
 		t.Errorf("%s\nreplay: %s -sim.first=%d -sim.schedules=%d -sim.keyspace=%d", excess, replayCommand(t.Name()), *simFirst, *simSchedules, *simKeyspace)
 	}
 	return total

@@ -1,0 +1,151 @@
+package masters
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+)
+
+// This file recognizes expected failures by their causes, and has a scene for each that must fail.
+
+// failureCounts has a number of findings for each expected failure.
+type failureCounts map[expected.Failure]int
+
+func (c *failureCounts) add(f expected.Failure, n int) {
+	if *c == nil {
+		*c = failureCounts{}
+	}
+	(*c)[f] += n
+}
+
+// overCeiling describes the rare failures that n schedules found more often than one in 1,000.
+func (c *failureCounts) overCeiling(n int) (excess []string) {
+	for _, f := range []expected.Failure{expected.ForgottenExpiry, expected.OvertakenAcquire} {
+		if got, most := (*c)[f], ceilingOf(1, n); got > most {
+			excess = append(excess, fmt.Sprintf("%d schedules found %q %d times, want at most %d", n, f, got, most))
+		}
+	}
+	return excess
+}
+
+// expectFailure counts a finding whose cause the caller has established.
+func (s *sim) expectFailure(f expected.Failure, key string) {
+	s.note("EXPECTED FAILURE, %s: %s", f, key)
+	s.count.failures.add(f, 1)
+}
+
+// noteWatermark records a watermark, in milliseconds, that the proxy has read or raised.
+func (p *simProxy) noteWatermark(ttl int64) {
+	p.watermark = max(p.watermark, p.s.now+millis(int(ttl)))
+}
+
+// endForgottenLocks follows a delayed restart, and gives up the locks lost to [expected.ForgottenExpiry].
+func (s *sim) endForgottenLocks() {
+	for _, b := range s.bystanders {
+		if b.token != "" && s.expiryForgotten([]byte(b.key), b.token, b.until) {
+			s.expectFailure(expected.ForgottenExpiry, b.key)
+			b.token = ""
+		}
+	}
+	for _, c := range s.clients {
+		if key := c.over(readSwap(c.token)).Key; s.expiryForgotten(key, string(c.token), c.until) {
+			s.expectFailure(expected.ForgottenExpiry, string(key))
+			c.until = s.now
+		}
+	}
+}
+
+// expiryForgotten reports whether all masters have lost a held lock and the watermark that covered
+// it, and no living proxy has received that watermark.
+func (s *sim) expiryForgotten(key []byte, token string, until time.Duration) bool {
+	covered := func(m *simMaster) bool { return m.forgot >= until }
+	kept := func(m *simMaster) bool { return !m.lacksData || s.now+millis(int(m.horizonTTL())) >= until }
+	received := func(p *simProxy) bool { return !p.dead && p.watermark >= until }
+	return s.now < until && s.copiesOf(key, token) == 0 && slices.ContainsFunc(s.members(), covered) &&
+		!slices.ContainsFunc(s.members(), kept) && !slices.ContainsFunc(s.proxies, received)
+}
+
+// tokenAt is a token at one key of one master.
+type tokenAt struct {
+	master     *simMaster
+	key, token string
+}
+
+// noteOvertaking follows a call on a master, and collects the evidence for [expected.OvertakenAcquire].
+func (e *simEnd) noteOvertaking(m *simMaster, c *redlock.Call, v *verdict) {
+	t := c.Table
+	switch _, round := c.Round(); {
+	case !round:
+	case t.Mine.Effect == redlock.Delete && e.released[string(t.Token)]:
+		e.metRival[tokenAt{m, string(t.Key), string(t.Token)}] = v.before.Kind == redlock.Text && string(v.before.Value) != string(t.Token)
+	case v.applied && e.metRival[tokenAt{m, string(t.Key), string(t.Absent.Value)}]:
+		if token := string(t.Absent.Value); m.s.copiesOf(t.Key, token) == len(m.s.members())/2+1 {
+			e.overtaken[token] = true
+		}
+	}
+}
+
+// loseAllAfterGrant empties all masters and kills the granting proxy, some milliseconds after a grant.
+// A rival later asks the surviving proxy for the lock.
+func loseAllAfterGrant(ms int, granted func()) func(*sim) {
+	return func(s *sim) {
+		holder := newSimClient(s, 0)
+		holder.token, s.clients = []byte("a"), []*simClient{holder}
+		s.lasts(20_000)
+		s.try(2500, 0, s.acquireForLong("a"), func() {
+			holder.entitle(s.now, s.now, lastTTL, "acquire")
+			s.at(ms, func() {
+				s.proxies[0].die()
+				for _, m := range s.masters {
+					m.lose(m.restartEmpty)
+				}
+			})
+		})
+		s.try(20_000, 1, s.acquire("rival"), granted)
+	}
+}
+
+func TestSimulatedForgottenExpiry(t *testing.T) {
+	inBothFormats(t, func(t *testing.T, format simFormat) {
+		for ms, want := range map[int]failureCounts{50: {expected.ForgottenExpiry: 1}, 1500: nil} {
+			granted := false
+			s := format.run(1, func(c *simConfig) { c.stage(loseAllAfterGrant(ms, func() { granted = true })) })
+			if report(t, 1, s); granted != (want != nil) || !maps.Equal(s.count.failures, want) {
+				t.Errorf("loss after %d ms: got a second holder %v and %v, want %v; delete the entry if it is fixed", ms, granted, s.count.failures, want)
+			}
+		}
+	})
+}
+
+// releaseMeetsRival has a release miss m2, and reach m1 before the acquire, while a rival's copy is there.
+func releaseMeetsRival(s *sim) {
+	s.cfg.converges = true
+	s.lasts(10_000)
+	s.masters[1].set(string(simKey), []byte("rival"), 150)
+	s.block(0, 1, 180)
+	s.proxies[1].links[2].fail()
+	s.block(1, 2, 8000)
+	s.try(0, 0, s.acquireForLong("a"), func() {
+		s.end.release("a")
+		s.ask(0, 1, s.release("a"), func(out *redlock.Outcome) {
+			if !out.Applied {
+				s.end.revive("a")
+			}
+		})
+	})
+}
+
+func TestSimulatedOvertakenAcquire(t *testing.T) {
+	inBothFormats(t, func(t *testing.T, format simFormat) {
+		s := format.run(1, func(c *simConfig) { c.stage(releaseMeetsRival) })
+		report(t, 1, s)
+		if want := (failureCounts{expected.OvertakenAcquire: 1}); !maps.Equal(s.count.failures, want) {
+			t.Errorf("got %v, want %v; delete the entry if it is fixed", s.count.failures, want)
+		}
+	})
+}

@@ -42,9 +42,10 @@ step_race() { # the unit tests that use several goroutines, with the race detect
 	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
 }
 
-step_simulation() { # fixed seeds, and seeds that once failed
+step_simulation() { # fixed seeds, and seeds that once failed; UPDATE_EXCUSES=1 regenerates their excuse counts
 	# The step "unit" has run the skipped tests, which have scenes instead of random schedules.
-	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=400 -sim.keyspace=5
+	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=400 -sim.keyspace=5 \
+		-sim.counts=testdata/excuses.txt -sim.update="${UPDATE_EXCUSES:-0}"
 }
 
 step_integration() { # scripted tests with real servers and clients, and a fixed property seed

@@ -15,5 +15,5 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		log.Fatal(err)
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(countedTests{m})
 }

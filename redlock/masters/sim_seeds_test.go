@@ -125,9 +125,10 @@ func (s *sim) fingerprint() string {
 	return fmt.Sprintf("%d events until %v, next random number %x, %q, %+v", s.seq, s.now, s.rand.Uint64(), s.faults, s.count)
 }
 
-// report fails the test if the schedule has a violation.
+// report records the counts, and fails the test if the schedule has a violation.
 func report(t *testing.T, seed uint64, s *sim) {
 	t.Helper()
+	runCounts.add(t.Name(), &s.count)
 	if seed == *simSeed && s.verbose {
 		t.Log(strings.Join(s.log, "\n"))
 	}

@@ -7,7 +7,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
-	"TestSimulationOfRegisters": {876, 85000526, 227079734, 230002818, 230004184, 230004761},
+	"TestSimulationOfRegisters": {876, 76000487, 76000607, 85000526, 227079734, 230002818, 230004184, 230004761},
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},

@@ -75,6 +75,7 @@ func offeredBy(t *testing.T, program string) offered {
 	useEveryOperation(t, dial(t, p.Addr))
 	o.addCommands(t, p)
 	o.addRoutes(t, p)
+	awaitTextInReply(t, p.Addr, "db0:", "INFO", "keyspace") // the keys are counted in the background
 	o.addInfo(t, p)
 	o.addMetrics(t, p)
 

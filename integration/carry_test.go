@@ -165,8 +165,7 @@ func TestCarryOnSlowDisks(t *testing.T) {
 }
 
 func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
-	const release040 = "a00fa44"
-	s, program := startCarrySite(t, startMasters(t, 3).addrs(), 5000), releasedBinary(t, release040)
+	s, program := startCarrySite(t, startMasters(t, 3).addrs(), 5000), releasedBinary(t, harness.UnstampedRelease)
 	refused := func(reason string, command ...string) {
 		t.Helper()
 		if reply := do(t, s.a.Addr, command...); !strings.HasPrefix(reply, "-ERR") || !strings.Contains(reply, reason) {

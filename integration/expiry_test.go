@@ -85,7 +85,11 @@ func TestMixedOpTimeoutsHideNoLockEarly(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
-	for _, commit := range []string{harness.Format4Release, harness.LastRelease} {
+	checkNoEarlyGrantBeside(t, harness.LastRelease)
+}
+
+func TestNoGrantComesEarlyBesideOlderReleases(t *testing.T) {
+	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease} {
 		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
 	}
 }

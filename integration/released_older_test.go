@@ -13,7 +13,11 @@ import (
 // forEachRollbackTarget runs a test for each older release to which a rollback is supported.
 // kinds is the state that the release can store on masters that it has bootstrapped.
 func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
-	for release, kinds := range map[string][]storedState{harness.Format3Release: format3State(), harness.Format4Release: format4State()} {
+	for release, kinds := range map[string][]storedState{
+		harness.Format3Release:   format3State(),
+		harness.Format4Release:   format4State(),
+		harness.UnstampedRelease: format4State(),
+	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, releasedBinary(t, release), kinds)
@@ -38,8 +42,26 @@ func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
 		"placeholders":          keepPlaceholders,
 		"transactions":          finishInterruptedTransactions,
 	} {
-		t.Run(name, func(t *testing.T) { forUpgradeAndRollback(t, harness.Format4Release, test) })
+		for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease} {
+			t.Run(commit+"/"+name, func(t *testing.T) { forUpgradeAndRollback(t, commit, test) })
+		}
 	}
+}
+
+func TestOlderReleasesShareBookkeeping(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]func(t *testing.T, writer, reader string){
+		"fence queue":  keepFenceQueue,
+		"repair marks": keepRepairMarks,
+		"stop notes":   keepStopNotes,
+	} {
+		t.Run(name, func(t *testing.T) { forUpgradeAndRollback(t, harness.UnstampedRelease, test) })
+	}
+}
+
+func TestOlderReleasesShareTokens(t *testing.T) {
+	t.Parallel()
+	checkTokensBeside(t, harness.UnstampedRelease)
 }
 
 func TestUpgradeFromFirstRelease(t *testing.T) {
@@ -67,7 +89,7 @@ func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 	pinFormat3(t, m)
 	current := startReady(t, binary, m)
 	first := releasedBinary(t, harness.FirstRelease)
-	old := startReady(t, first, m, flagsUnderLoad(first)...)
+	old := startReady(t, first, m, flagsUnderLoad(t, first)...)
 	load := contend(2, current.Addr, old.Addr) // every batch reads the record
 	defer load.finish(t)
 	waitRecords(t, m, `{"quorum":`)
@@ -84,6 +106,7 @@ func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 
 func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
 	t.Parallel()
+	first := releasedBinary(t, harness.FirstRelease) // a build can outlast the lock
 	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
 	pinFormat3(t, m)
 	mover := startReady(t, binary, m, flags...)
@@ -93,7 +116,7 @@ func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
 	expect(t, dial(t, mover.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
 	mover.Kill()
 	p := startReady(t, binary, m, flags...) // knows the phase only from the records
-	old := startProgram(t, releasedBinary(t, harness.FirstRelease), m.addrs())
+	old := startProgram(t, first, m.addrs())
 	awaitFinding(t, p, wantedFinding{"phase_removed", "unsafe", "release 0.1.0", "Stop that proxy"})
 	p.Signal(syscall.SIGSTOP)
 	waitRecords(t, m, `{"quorum":`) // no master has the phase now

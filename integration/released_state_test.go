@@ -67,7 +67,11 @@ func format3State() []storedState {
 	)
 }
 
-func format4State() []storedState { return append(format3State(), adoptedState()...) }
+func format4State() []storedState {
+	token := storedValue("token", 0, []string{"SET @ once EX 600 -> +OK"}, `GET @ -> "once"`, "ttl-within @ 300 610 -> :1")
+	claimed := storedState{name: "claimed", store: []string{"SET @ once EX 600 -> +OK", "DEL @ -> :1"}, verify: []string{"GETDEL @ -> $-1"}}
+	return append(append(format3State(), adoptedState()...), token, claimed)
+}
 
 // run sends steps to a proxy. Each generation has its own key.
 func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps ...string) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -36,17 +37,10 @@ func finishInterruptedTransactions(t *testing.T, writer, reader string) {
 // the masters stored its commit record.
 func killAtCommit(t *testing.T, program string, m masters, committed bool, primary, secondary string) {
 	t.Helper()
-	startReady(t, program, m).Kill() // bootstraps under the masters' own addresses
-	network := &commitBreaker{delivers: committed}
-	var addrs []string
-	for _, r := range m {
-		addrs = append(addrs, network.listen(t, r.Addr()))
-	}
-	p := startProgram(t, program, addrs)
+	const intent, commitRecord = `\"intent\":`, `\"commits\":`
+	network := &breaker{trigger: `"commits":`, delivers: committed}
+	p := network.startProxy(t, program, m)
 	defer p.Kill()
-	if err := p.WaitReady(soon); err != nil {
-		t.Fatal(err)
-	}
 	c := dial(t, p.Addr)
 	c.Queue("MSET", primary, "set", secondary, "set")
 	if err := c.Flush(); err != nil {
@@ -55,7 +49,7 @@ func killAtCommit(t *testing.T, program string, m masters, committed bool, prima
 	quorum := len(m)/2 + 1
 	eventually(t, soon, func() error {
 		sent := network.sent.Load()
-		intents, commits := min(m.storing(t, primary, "intent"), m.storing(t, secondary, "intent")), m.storing(t, primary, "commits")
+		intents, commits := min(m.storing(t, primary, intent), m.storing(t, secondary, intent)), m.storing(t, primary, commitRecord)
 		if !sent || intents < quorum || committed && commits < quorum || !committed && commits > 0 {
 			return fmt.Errorf("commit sent: %v; %d masters have the intents and %d the commit record", sent, intents, commits)
 		}
@@ -63,24 +57,45 @@ func killAtCommit(t *testing.T, program string, m masters, committed bool, prima
 	})
 }
 
-// storing returns on how many masters the value of a group has a field of a transaction.
-func (m masters) storing(t *testing.T, group, field string) (n int) {
+// storing returns on how many masters the value of a group contains all parts, in quoted form.
+func (m masters) storing(t *testing.T, group string, parts ...string) (n int) {
 	for _, r := range m {
-		if strings.Contains(do(t, r.Addr(), "HGET", group, "value"), `\"`+field+`\":`) {
+		value := do(t, r.Addr(), "HGET", group, "value")
+		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(value, part) }) {
 			n++
 		}
 	}
 	return n
 }
 
-// commitBreaker is a network in which a master falls silent when it is sent a commit record.
-type commitBreaker struct {
-	delivers bool // the master still gets the record
+// breaker is a network in which a server falls silent when it is sent the trigger.
+type breaker struct {
+	trigger  string
+	delivers bool // the server still gets that request
 	sent     atomic.Bool
 }
 
-// listen returns an address that leads to a master.
-func (b *commitBreaker) listen(t *testing.T, master string) string {
+// startProxy starts a proxy that reaches the masters through the breaker.
+func (b *breaker) startProxy(t *testing.T, program string, m masters) *harness.Proxy {
+	t.Helper()
+	startReady(t, program, m).Kill() // bootstraps under the masters' own addresses
+	var addrs []string
+	for _, r := range m {
+		addrs = append(addrs, b.listen(t, r.Addr()))
+	}
+	p := startProgram(t, program, addrs)
+	noError(t, p.WaitReady(soon))
+	return p
+}
+
+// wait waits until a server has been sent the trigger.
+func (b *breaker) wait(t *testing.T) {
+	t.Helper()
+	eventually(t, soon, func() error { return errorUnless(b.sent.Load(), fmt.Sprintf("no request contains %q", b.trigger)) })
+}
+
+// listen returns an address that leads to a server.
+func (b *breaker) listen(t *testing.T, master string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +114,7 @@ func (b *commitBreaker) listen(t *testing.T, master string) string {
 	return listener.Addr().String()
 }
 
-func (b *commitBreaker) serve(proxy net.Conn, addr string, silent *atomic.Bool) {
+func (b *breaker) serve(proxy net.Conn, addr string, silent *atomic.Bool) {
 	master, err := net.Dial("tcp", addr)
 	if err != nil {
 		_ = proxy.Close()
@@ -108,7 +123,7 @@ func (b *commitBreaker) serve(proxy net.Conn, addr string, silent *atomic.Bool) 
 	go copyIf(proxy, master, func([]byte) bool { return !silent.Load() })
 	var requests []byte
 	copyIf(master, proxy, func(data []byte) bool {
-		if requests = append(requests, data...); bytes.Contains(requests, []byte(`"commits":`)) {
+		if requests = append(requests, data...); bytes.Contains(requests, []byte(b.trigger)) {
 			silent.Store(true)
 			b.sent.Store(true)
 		}

@@ -45,7 +45,8 @@ func TestHonestRestartsAreNoRestores(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T){
 		"rollback and second upgrade": rebootAroundRollback,
-		"beside the last release":     rebootBesideRelease,
+		"beside release 0.4.0":        rebootBesideRelease,
+		"beside the last release":     func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
 		"membership changes":          rebootAfterChanges,
 		"swapped addresses":           rebootWithSwappedAddresses,
 		"ADMIT FORCE":                 rebootAfterForce,
@@ -67,7 +68,7 @@ func refillWithoutStamp(t *testing.T, m masters, old *harness.Proxy) {
 }
 
 func rebootAroundRollback(t *testing.T) {
-	release, m := releasedBinary(t, harness.LastRelease), startMasters(t, 3, persistent...)
+	release, m := releasedBinary(t, harness.UnstampedRelease), startMasters(t, 3, persistent...)
 	startHonest(t, m, m.addrs()).Kill()
 	old := startReady(t, release, m)
 	refillWithoutStamp(t, m, old)
@@ -79,7 +80,7 @@ func rebootAroundRollback(t *testing.T) {
 
 func rebootBesideRelease(t *testing.T) {
 	m := startMasters(t, 3, persistent...)
-	old, p := startReady(t, releasedBinary(t, harness.LastRelease), m), startHonest(t, m, m.addrs())
+	old, p := startReady(t, releasedBinary(t, harness.UnstampedRelease), m), startHonest(t, m, m.addrs())
 	awaitStamps(t, m, 0, 3) // although the old proxy keeps the offsets fresh
 	reboot(t, m, p, old)
 	p.Signal(syscall.SIGSTOP)

@@ -30,24 +30,36 @@ func besideEachPeer(t *testing.T, test func(t *testing.T, s *slowSite, peer *har
 
 // The masters apply each write before the stall, and the client gets its reply after it.
 func TestDelayedGrantExcludesForItsWholeTTL(t *testing.T) {
+	besideEachPeer(t, checkDelayedGrant)
+}
+
+// besideOlderRelease runs a test with release 0.4.0, which has a shorter default timeout.
+func besideOlderRelease(t *testing.T, test func(t *testing.T, s *slowSite, peer *harness.Proxy)) {
+	old, s := releasedBinary(t, harness.UnstampedRelease), startSlowSite(t)
+	test(t, s, s.addProxy(t, old))
+}
+
+func TestDelayedGrantExcludesAnOlderRelease(t *testing.T) {
+	besideOlderRelease(t, checkDelayedGrant)
+}
+
+func checkDelayedGrant(t *testing.T, s *slowSite, peer *harness.Proxy) {
 	const ttl = 2 * time.Second
-	besideEachPeer(t, func(t *testing.T, s *slowSite, peer *harness.Proxy) {
-		clients := s.prepare(t, "delayed", ttl, "acquire", "extend", "acquire-get", "acquire-acquire", "extend-get",
-			"watch-pexpire", "watch-set", "hash-acquire", "hash-reenter", "fenced")
-		earliestEnd := time.Now().Add(shortStall + ttl)
-		proxyStalls(shortStall).around(t, s, func() { clients.send(t) })
-		clients.check(t)
-		rival := dial(t, peer.Addr)
-		eventually(t, soon, func() error {
-			clients = slices.DeleteFunc(clients, func(c *kindClient) bool {
-				granted := on(t, rival, acquire(c.key, "rival", millisOf(ttl))...) == "+OK"
-				if early := time.Until(earliestEnd); granted && early > clockSlop {
-					t.Errorf("%s was granted again %v early", c.key, early)
-				}
-				return granted
-			})
-			return errorUnless(len(clients) == 0, "some locks have not expired")
+	clients := s.prepare(t, "delayed", ttl, "acquire", "extend", "acquire-get", "acquire-acquire", "extend-get",
+		"watch-pexpire", "watch-set", "hash-acquire", "hash-reenter", "fenced")
+	earliestEnd := time.Now().Add(shortStall + ttl)
+	proxyStalls(shortStall).around(t, s, func() { clients.send(t) })
+	clients.check(t)
+	rival := dial(t, peer.Addr)
+	eventually(t, soon, func() error {
+		clients = slices.DeleteFunc(clients, func(c *kindClient) bool {
+			granted := on(t, rival, acquire(c.key, "rival", millisOf(ttl))...) == "+OK"
+			if early := time.Until(earliestEnd); granted && early > clockSlop {
+				t.Errorf("%s was granted again %v early", c.key, early)
+			}
+			return granted
 		})
+		return errorUnless(len(clients) == 0, "some locks have not expired")
 	})
 }
 
@@ -95,28 +107,31 @@ func (l *lapsingLock) check(t *testing.T) {
 }
 
 func TestOneHolderWhileSlow(t *testing.T) {
+	besideEachPeer(t, checkGrantsWhileSlow)
+	t.Run("older release", func(t *testing.T) { besideOlderRelease(t, checkGrantsWhileSlow) })
+}
+
+func checkGrantsWhileSlow(t *testing.T, s *slowSite, peer *harness.Proxy) {
 	const short, long = 100 * time.Millisecond, 400 * time.Millisecond
-	besideEachPeer(t, func(t *testing.T, s *slowSite, peer *harness.Proxy) {
-		locks := []*lapsingLock{{ttl: short}, {ttl: long}, {hash: true, ttl: short}, {hash: true, ttl: long}}
-		var contenders []func(string) error
-		for _, l := range locks {
-			for _, p := range []*harness.Proxy{s.proxy, peer, s.proxy, peer} {
-				contenders = append(contenders, l.contender(t, p.Addr))
-			}
+	locks := []*lapsingLock{{ttl: short}, {ttl: long}, {hash: true, ttl: short}, {hash: true, ttl: long}}
+	var contenders []func(string) error
+	for _, l := range locks {
+		for _, p := range []*harness.Proxy{s.proxy, peer, s.proxy, peer} {
+			contenders = append(contenders, l.contender(t, p.Addr))
 		}
-		repeatDuring(t, len(contenders), func(client, round int) error {
-			time.Sleep(time.Duration((client*7+round*13)%40) * time.Millisecond)
-			return contenders[client](fmt.Sprint(client, ":", round))
-		}, func() {
-			for _, slow := range []slowdown{mastersStall(2, shortStall), fsyncTakes(60 * time.Millisecond), mastersStall(3, longestStall), jitterUpTo(100 * time.Millisecond)} {
-				t.Run(slow.name, func(t *testing.T) {
-					slow.around(t, s, func() {})
-					time.Sleep(2 * time.Second)
-				})
-			}
-		})
-		for _, l := range locks {
-			l.check(t)
+	}
+	repeatDuring(t, len(contenders), func(client, round int) error {
+		time.Sleep(time.Duration((client*7+round*13)%40) * time.Millisecond)
+		return contenders[client](fmt.Sprint(client, ":", round))
+	}, func() {
+		for _, slow := range []slowdown{mastersStall(2, shortStall), fsyncTakes(60 * time.Millisecond), mastersStall(3, longestStall), jitterUpTo(100 * time.Millisecond)} {
+			t.Run(slow.name, func(t *testing.T) {
+				slow.around(t, s, func() {})
+				time.Sleep(2 * time.Second)
+			})
 		}
 	})
+	for _, l := range locks {
+		l.check(t)
+	}
 }

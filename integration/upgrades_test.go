@@ -413,7 +413,7 @@ func TestMovingOverFromTheVersionBefore(t *testing.T) {
 func rollProxies(t *testing.T, first string, next ...string) {
 	m := startMasters(t, 3)
 	start := func(program string) *harness.Proxy {
-		p := startProgram(t, program, m.addrs(), flagsUnderLoad(program)...)
+		p := startProgram(t, program, m.addrs(), flagsUnderLoad(t, program)...)
 		if err := p.WaitReady(soon); err != nil {
 			t.Fatal(err)
 		}

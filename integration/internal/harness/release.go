@@ -10,14 +10,15 @@ import (
 
 // Commits of the releases that the current build must stay compatible with.
 const (
-	FirstRelease   = "9b7504e"
-	Format3Release = "e2ac49e" // the last without record format 4
-	Format4Release = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
-	LastRelease    = "a00fa44"
+	FirstRelease     = "9b7504e"
+	Format3Release   = "e2ac49e" // the last without record format 4
+	Format4Release   = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
+	UnstampedRelease = "a00fa44" // 0.4.0, the last without stamps, carry markers and the foreign note
+	LastRelease      = "392c36d"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.4.0"
+const LastVersion = "0.5.0"
 
 // BuildRelease builds a commit of the git repository at root, without PGO, and returns the
 // path of the binary. The binary is kept in the user's cache directory and shared between

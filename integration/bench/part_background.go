@@ -52,9 +52,12 @@ func (b *bench) runBackground() (s section, err error) {
 	for i, c := range costs {
 		t.rows = append(t.rows, []string{variants[i].name, fmt.Sprintf("%.0f", c.commands), fmt.Sprintf("%.0f", c.aofBytes)})
 	}
-	s.tables, s.targets = []table{t}, []target{
-		{what: "Idle commands ÷ " + variants[0].name, got: costs[1].commands / costs[0].commands, want: 0.25, atMost: true},
-		{what: "Idle AOF bytes ÷ " + variants[0].name, got: costs[1].aofBytes / costs[0].aofBytes, want: 0.25, atMost: true},
+	s.tables = []table{t}
+	if b.targets {
+		s.targets = []target{
+			{what: "Idle commands ÷ " + variants[0].name, got: costs[1].commands / costs[0].commands, want: 0.25, atMost: true},
+			{what: "Idle AOF bytes ÷ " + variants[0].name, got: costs[1].aofBytes / costs[0].aofBytes, want: 0.25, atMost: true},
+		}
 	}
 	return s, errors.Join(errs[:]...)
 }

@@ -98,15 +98,19 @@ func (b *bench) start(v *variant, redisArgs ...string) (err error) {
 }
 
 // variants returns the baseline, the current build twice, and the relay. The baseline is -other,
-// or else the last release.
+// or else the last release. The targets are ratios to release 0.4.0, so -targets uses that.
 func (b *bench) variants() (_ []*variant, err error) {
 	baseline, build := &variant{name: "-other", binary: b.other}, harness.BuildReleaseWithPGO
 	if b.smoke {
 		build = harness.BuildRelease // other tests have cached it
 	}
 	if b.other == "" {
-		baseline.name = "release " + harness.LastVersion
-		if baseline.binary, err = build("..", harness.LastRelease); err != nil {
+		commit, version := harness.LastRelease, harness.LastVersion
+		if b.targets {
+			commit, version = harness.UnstampedRelease, "0.4.0"
+		}
+		baseline.name = "release " + version
+		if baseline.binary, err = build("..", commit); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +146,7 @@ func (b *bench) compareVariants(s *section, variants []*variant, workloads []wor
 		if err != nil {
 			return err
 		}
-		if hasGoal {
+		if b.targets {
 			s.targets = append(s.targets, goal.measured(&results[1], &results[0]))
 		}
 		title := fmt.Sprintf("%s, %d masters, callers: %d, %d rounds", w.name, baselineMasters, w.callers, short.rounds)

@@ -80,7 +80,7 @@ func (s *servers) checkSyntaxIsComplete(t *testing.T) {
 		name, options := keywords(form)
 		generated[name] = append(generated[name], options...)
 	}
-	for name := range dataCommands(dial(t, s.proxyAddr)) {
+	for name := range dataCommands(dial(t, s.proxyAddrs[0])) {
 		if _, ok := generated[name]; !ok {
 			t.Errorf("%s is missing from the syntax table", name)
 		}

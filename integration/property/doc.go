@@ -1,5 +1,6 @@
-// Package property sends random command sequences to the built proxy with three
-// masters and to a plain Redis, and compares the replies and the stored data.
+// Package property sends random command sequences to two proxies on the same three
+// masters and to one plain Redis, and compares the replies and the stored data.
+// Each proxy has one client, and the clients take turns at random.
 // A failing sequence is shrunk before it is reported.
 //
 // The default seed is fixed. To search further:

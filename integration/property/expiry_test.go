@@ -12,11 +12,11 @@ import (
 // the key absent, so it meets the padding that the masters still keep.
 const expiry mode = "expiry"
 
-// The proxy has one master here. The copies of several end at slightly different times, which
+// The proxies have one master here. The copies of several end at slightly different times, which
 // the simulation covers.
 func TestSameRepliesAfterAKeyExpires(t *testing.T) {
 	t.Parallel()
-	s := newServers(t, startProxyOn(t, startRedis(t)))
+	s := newServers(t, startProxiesOn(t, startRedis(t)))
 	generic := slices.DeleteFunc(s.forms("generic"), func(form string) bool { return tokens(form)[0] == "WATCH" })
 	for _, tt := range []struct {
 		layout layout
@@ -58,5 +58,5 @@ func (r *run) expire(key string) {
 			}
 		}
 	}
-	r.t.Logf("%s has expired", key)
+	r.logf("%s has expired", key)
 }

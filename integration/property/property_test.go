@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/internal/testenv/expected"
 )
 
 func TestMain(m *testing.M) {
@@ -52,7 +53,7 @@ var (
 
 func TestSameRepliesAsRedis(t *testing.T) {
 	t.Parallel()
-	newServers(t, startProxy(t)).check(t, slices.Sorted(maps.Keys(syntax)))
+	newServers(t, startProxies(t)).check(t, slices.Sorted(maps.Keys(syntax)))
 }
 
 // Record format 3 matches Redis only for keys that are all string locks.
@@ -60,8 +61,8 @@ func TestSameRepliesInFormat3(t *testing.T) {
 	t.Parallel()
 	first := startRedis(t)
 	expect(t, dial(t, first).do("CLIENT", "SETNAME", "redlock-proxy"), "+OK") // as an older proxy does
-	s := newServers(t, startProxyOn(t, first, startRedis(t), startRedis(t)))
-	if info := dial(t, s.proxyAddr).do("INFO", "redlock"); !strings.Contains(info.text, "upgrade:available") {
+	s := newServers(t, startProxiesOn(t, first, startRedis(t), startRedis(t)))
+	if info := dial(t, s.proxyAddrs[0]).do("INFO", "redlock"); !strings.Contains(info.text, "upgrade:available") {
 		t.Fatalf("the masters are not in format 3: %v", info)
 	}
 	s.checkLayouts(t, lockLayouts, []string{"lock"})
@@ -76,9 +77,9 @@ func TestSameRepliesAsRedis8(t *testing.T) {
 		}
 		t.Skip("set TEST_REDIS8_SERVER to a redis-server binary of version 8.4 or newer")
 	}
-	proxy := startProxy(t)
+	proxies := startProxies(t)
 	t.Setenv("PATH", filepath.Dir(server))
-	newServers(t, proxy).check(t, []string{"lock"})
+	newServers(t, proxies).check(t, []string{"lock"})
 }
 
 func (s *servers) check(t *testing.T, types []string) {
@@ -110,29 +111,40 @@ func (s *servers) property(l layout, draw func(*rapid.T) sequence) func(*rapid.T
 	return func(t *rapid.T) {
 		steps := rapid.Custom(draw).Draw(t, "steps")
 		r := s.newRun(t, l, rapid.SampledFrom([]string{"2", "3"}).Draw(t, "RESP"))
-		for _, step := range steps {
-			r.step(step)
+		for i, via := range drawRoutes(t, len(steps)) {
+			r.step(steps[i], via)
 		}
-		r.compareContents(r.keys)
+		r.compareEverywhere()
 	}
 }
 
-// servers are the proxy and the reference, with what has been run on them.
+// servers are the proxies and the reference, with what has been run on them.
 type servers struct {
-	proxyAddr, redisAddr string
-	options              map[string][]string // of each command of the reference
-	exactErrors          bool                // the reference words its errors as Redis 7.0 does
-	runs                 int
-	writes               map[string]bool // whether a command may change its keys
-	succeeded            map[usage]bool
+	deployment
+	redisAddr    string
+	sent         [proxyCount]int     // generated commands
+	options      map[string][]string // of each command of the reference
+	exactErrors  bool                // the reference words its errors as Redis 7.0 does
+	runs         int
+	writes       map[string]bool // whether a command may change its keys
+	succeeded    map[usage]bool
+	firstFailure string // its log
+	attributed   map[expected.Failure]int
 }
 
 // newServers starts the reference. Its high --hz makes blocking commands time out promptly.
-func newServers(t *testing.T, proxyAddr string) *servers {
-	s := &servers{proxyAddr: proxyAddr, redisAddr: startRedis(t, "--hz", "500"), succeeded: map[usage]bool{}}
+func newServers(t *testing.T, d deployment) *servers {
+	s := &servers{deployment: d, attributed: map[expected.Failure]int{}, redisAddr: startRedis(t, "--hz", "500"), succeeded: map[usage]bool{}}
 	redis := dial(t, s.redisAddr)
 	s.exactErrors = strings.HasPrefix(redis.do("HELLO").field("version").text, "7.0.")
 	s.options, s.writes = documentedOptions(redis), dataCommands(redis)
+	t.Cleanup(func() {
+		if s.firstFailure != "" {
+			t.Logf("the first failure, before shrinking:\n%s", s.firstFailure)
+		}
+		t.Logf("expected failures: %v", s.attributed)
+		s.checkSpread(t)
+	})
 	return s
 }
 
@@ -145,18 +157,37 @@ func startRedis(t *testing.T, flags ...string) (addr string) {
 	return r.Addr()
 }
 
-func startProxy(t *testing.T) (addr string) {
-	return startProxyOn(t, startRedis(t), startRedis(t), startRedis(t))
+// deployment is two proxies on the same masters.
+type deployment struct {
+	proxyAddrs  [proxyCount]string
+	masterAddrs []string
 }
 
-func startProxyOn(t *testing.T, masters ...string) (addr string) {
-	binary := os.Getenv("TEST_PROXY_BINARY")
-	if binary == "" {
-		var err error
-		if binary, err = harness.Build("../..", t.TempDir()); err != nil {
-			t.Fatal(err)
-		}
+func startProxies(t *testing.T) deployment {
+	return startProxiesOn(t, startRedis(t), startRedis(t), startRedis(t))
+}
+
+func startProxiesOn(t *testing.T, masters ...string) deployment {
+	d, binary := deployment{masterAddrs: masters}, proxyBinary(t)
+	for i := range d.proxyAddrs {
+		d.proxyAddrs[i] = startProxy(t, binary, masters)
 	}
+	return d
+}
+
+func proxyBinary(t *testing.T) string {
+	if binary := os.Getenv("TEST_PROXY_BINARY"); binary != "" {
+		return binary
+	}
+	binary, err := harness.Build("../..", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return binary
+}
+
+// startProxy uses the default flags, except that it permits FLUSHDB and FLUSHALL.
+func startProxy(t *testing.T, binary string, masters []string) (addr string) {
 	p, err := harness.StartProxy(binary, masters, "--allow-flush=true")
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"redlock-proxy/internal/testenv/expected"
 )
 
 // Expiries start at an hour and lie 5 % apart, and a sequence uses each at most
@@ -19,30 +21,55 @@ const (
 	expiryTolerance = 0.02
 )
 
-// run is one sequence on both servers.
+// run is one sequence on the proxies and the reference.
 type run struct {
 	*servers
+	*session     // the current one
+	sessions     [proxyCount]*session
 	t            *rapid.T
-	proxy, redis *client
 	keys         []string
 	usedExpiries map[int]bool
-	watches      watches
+	log          []string
+	extensions   extensions
 }
 
 // newRun uses new key names, so that no earlier sequence can affect this one.
 func (s *servers) newRun(t *rapid.T, l layout, protocol string) *run {
-	r := &run{servers: s, t: t, proxy: dial(t, s.proxyAddr), redis: dial(t, s.redisAddr), usedExpiries: map[int]bool{}}
+	r := &run{servers: s, t: t, usedExpiries: map[int]bool{}, extensions: extensions{}}
 	s.runs++
 	for i := range keyCount {
 		r.keys = append(r.keys, fmt.Sprintf(l.keys[i], s.runs))
 	}
-	for _, c := range []*client{r.proxy, r.redis} {
+	connect := func(addr string) *client {
+		c := dial(t, addr)
 		if hello := c.do("HELLO", protocol); hello.failed() {
 			t.Fatalf("HELLO: %v", hello)
 		}
+		return c
+	}
+	for i, addr := range s.proxyAddrs {
+		r.sessions[i] = &session{index: i, proxy: connect(addr), redis: connect(s.redisAddr)}
+	}
+	r.use(0)
+	for _, c := range []*client{r.proxy, r.redis} {
 		t.Cleanup(func() { c.do(append([]string{"DEL"}, r.keys...)...) })
 	}
 	return r
+}
+
+func (r *run) logf(format string, args ...any) {
+	r.t.Helper()
+	r.t.Logf(format, args...)
+	r.log = append(r.log, fmt.Sprintf(format, args...))
+}
+
+// fail keeps the log of the first failure. rapid prints only that of a replay, which passes if
+// the difference depends on timing.
+func (r *run) fail(reason string) {
+	if r.firstFailure == "" {
+		r.firstFailure = strings.Join(r.log, "\n")
+	}
+	r.t.Fatal(reason)
 }
 
 func (r *run) text(w word) string {
@@ -76,7 +103,8 @@ func (r *run) render(commands []command) [][]string {
 	return all
 }
 
-func (r *run) step(s step) {
+func (r *run) step(s step, via route) {
+	r.use(via.sender)
 	switch s.mode {
 	case pipeline:
 		r.pipeline(s)
@@ -87,6 +115,7 @@ func (r *run) step(s step) {
 	case script:
 		r.atomic(s, [][]string{r.script(s)})
 	}
+	r.use(via.reader)
 	r.compareContents(r.writtenKeys(s))
 }
 
@@ -103,15 +132,17 @@ func (r *run) writtenKeys(s step) (keys []string) {
 func (r *run) onRedis(commands ...[]string) []reply {
 	replies := r.redis.pipeline(commands)
 	r.watches.observe(r.redis, commands[len(commands)-1])
+	r.sessions[other(r.index)].watches.refresh(r.redis)
+	r.extensions.observe(r.redis, r.index, r.keys)
 	return replies
 }
 
 func (r *run) pipeline(s step) {
 	commands := r.render(s.commands)
-	replies := r.proxy.pipeline(commands)
-	r.t.Logf("%q -> %v", commands, replies)
+	replies := r.send(commands)
+	r.logf("proxy %d: %q -> %v", r.index, commands, replies)
 	for i, got := range replies {
-		r.compare(commands[i][0], got, r.onRedis(commands[i])[0])
+		r.compareCommand(s.commands[i], got, r.onRedis(commands[i])[0])
 		r.count(s.commands[i], pipeline, got)
 	}
 }
@@ -119,10 +150,16 @@ func (r *run) pipeline(s step) {
 // atomic sends a transaction or a script. The last reply holds those of the step's commands.
 func (r *run) atomic(s step, commands [][]string) {
 	last := len(commands) - 1
-	got := r.proxy.pipeline(commands)
-	r.t.Logf("%q -> %v", commands, got[last])
-	if s.mode == transaction && got[last].items != nil && !r.watches.changed {
-		r.onRedis([]string{"UNWATCH"}) // see watches
+	got := r.send(commands)
+	r.logf("proxy %d: %q -> %v", r.index, commands, got[last])
+	if s.mode == transaction && got[last].items != nil {
+		switch {
+		case !r.watches.changed:
+			r.onRedis([]string{"UNWATCH"}) // see watches
+		case r.watches.revertedElsewhere():
+			r.attribute(expected.RevertedWatch)
+			r.onRedis([]string{"UNWATCH"})
+		}
 	}
 	r.compareAtomic(s, commands, got, r.onRedis(commands...))
 }
@@ -141,7 +178,7 @@ func (r *run) compareAtomic(s step, commands [][]string, got, want []reply) {
 		return
 	}
 	for i, c := range s.commands {
-		r.compare(c.name(), gotEach[i], wantEach[i])
+		r.compareCommand(c, gotEach[i], wantEach[i])
 		r.count(c, s.mode, gotEach[i])
 	}
 }
@@ -175,7 +212,7 @@ func (r *run) script(s step) []string {
 		body = "if " + s.call + "('GET',KEYS[1]) == 'a' then " + body + " end return {err='SKIPPED by the guard'}"
 	}
 	if strings.HasPrefix(s.eval, "EVALSHA") {
-		r.t.Logf("SCRIPT LOAD %q", body)
+		r.logf("SCRIPT LOAD %q", body)
 		sha := r.redis.do("SCRIPT", "LOAD", body)
 		r.compare("SCRIPT", r.proxy.do("SCRIPT", "LOAD", body), sha)
 		body = sha.text
@@ -183,10 +220,18 @@ func (r *run) script(s step) []string {
 	return slices.Concat([]string{s.eval, body, strconv.Itoa(len(keys))}, keys, argv)
 }
 
+func (r *run) compareCommand(c command, got, want reply) {
+	if !r.same(c.name(), got, want) && len(c) == 2 && r.extensions.explain(r.index, c.name(), r.text(c[1]), got, want) {
+		r.attribute(expected.StaleTTL)
+		return
+	}
+	r.compare(c.name(), got, want)
+}
+
 func (r *run) compare(name string, got, want reply) {
 	if !r.same(name, got, want) {
-		r.t.Logf("%s: the proxy replied %v, Redis %v", name, got, want)
-		r.t.Fatal("the replies differ") // rapid shrinks only while this text stays the same
+		r.logf("%s: the proxy replied %v, Redis %v", name, got, want)
+		r.fail("the replies differ") // rapid shrinks only while this text stays the same
 	}
 }
 
@@ -211,9 +256,13 @@ func (r *run) compareContents(keys []string) {
 	}
 	got, want := r.proxy.pipeline(reads), r.redis.pipeline(reads)
 	for i, args := range reads {
-		if !r.same(args[0], got[i], want[i]) {
-			r.t.Logf("%q afterwards: the proxy has %v, Redis %v", args, got[i], want[i])
-			r.t.Fatal("the contents differ")
+		switch {
+		case r.same(args[0], got[i], want[i]):
+		case r.extensions.explain(r.index, args[0], args[1], got[i], want[i]) && r.causedByLag(args[1], got[i]):
+			r.attribute(expected.StaleTTL)
+		default:
+			r.logf("%q afterwards: proxy %d has %v, Redis %v", args, r.index, got[i], want[i])
+			r.fail("the contents differ")
 		}
 	}
 }

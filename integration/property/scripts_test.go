@@ -7,7 +7,7 @@ import (
 
 // Script behavior that the generator does not produce.
 func TestScripts(t *testing.T) {
-	addr := startProxy(t)
+	addr := startProxies(t).proxyAddrs[0]
 	t.Run("the key is derived from KEYS", func(t *testing.T) { // as in MediaWiki's lock manager
 		c := dial(t, addr)
 		const acquire = `local mode, name = KEYS[1]:match('(%u+):(%w+)$') return redis.call('hsetnx', name, mode, ARGV[1])`

@@ -58,6 +58,9 @@ func (r *run) compareEverywhere() {
 	}
 }
 
+// minSpreadRuns is the default of -rapid.checks. A replay of fewer sequences can favor one proxy.
+const minSpreadRuns = 20
+
 // checkSpread fails unless each proxy got a tenth of the generated commands, and has counted them.
 func (s *servers) checkSpread(t *testing.T) {
 	if t.Failed() { // shrinking favors the first proxy
@@ -71,7 +74,7 @@ func (s *servers) checkSpread(t *testing.T) {
 		}
 		total := s.sent[i] + s.sent[other(i)]
 		t.Logf("proxy %d got %d of %d generated commands, and processed %d in all", i, s.sent[i], total, processed)
-		if 10*s.sent[i] < total || processed < s.sent[i] {
+		if s.runs >= minSpreadRuns && 10*s.sent[i] < total || processed < s.sent[i] {
 			t.Errorf("proxy %d was used too little", i)
 		}
 	}

@@ -55,3 +55,8 @@ require (
 	sigs.k8s.io/randfill v1.0.0 // indirect
 	sigs.k8s.io/structured-merge-diff/v6 v6.4.2 // indirect
 )
+
+// Only for the list of expected failures, which the simulation and the torture run share.
+require redlock-proxy v0.0.0
+
+replace redlock-proxy => ..

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -24,7 +25,7 @@ func (l *Ledger) Note(name string, op Op) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := l.key(name)
-	if len(k.ops) == kept {
+	if len(k.ops) == kept && !l.strict {
 		k.ops = slices.Delete(k.ops, 0, kept/4)
 	}
 	k.ops = append(k.ops, op)
@@ -46,3 +47,19 @@ func (l *Ledger) WriteHistory(w io.Writer, name string) {
 		fmt.Fprintf(w, "  %v\n", h)
 	}
 }
+
+// History returns the remembered operations of a key, in the order in which they ended.
+func (l *Ledger) History(name string) []Op {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.key(name).ops)
+}
+
+// Interrupted stands for the reply to a command that was in flight on a failing proxy.
+const Interrupted = "unknown: the proxy failed"
+
+// Failed reports whether the reply is an error, or the result of EXEC that begins with one.
+func (op Op) Failed() bool { return strings.HasPrefix(strings.TrimPrefix(op.Reply, "["), "-") }
+
+// Answered reports whether the command neither failed nor was interrupted.
+func (op Op) Answered() bool { return !op.Failed() && op.Reply != Interrupted }

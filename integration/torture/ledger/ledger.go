@@ -39,10 +39,12 @@ type Ledger struct {
 
 	start  time.Time
 	stalls stalls
+	strict bool
 
 	mu         sync.Mutex
 	keys       map[string]*key
 	violations []Violation
+	findings   []Finding
 	grants     int
 }
 
@@ -69,6 +71,12 @@ func New() *Ledger {
 	l := &Ledger{start: time.Now(), keys: make(map[string]*key)}
 	go l.stalls.watch(l)
 	return l
+}
+
+// NewStrict begins a ledger that keeps every operation as evidence, and counts each TTL from the
+// request, as Redis promises. A stall of the machine therefore excuses nothing.
+func NewStrict() *Ledger {
+	return &Ledger{start: time.Now(), keys: make(map[string]*key), strict: true}
 }
 
 // Now is the present time.
@@ -100,7 +108,7 @@ func (h *Hold) end() time.Duration { return min(h.until, h.gone) }
 // Grant notes a lock that a client was given, and checks it against all others.
 func (l *Ledger) Grant(client, name, token string, ttl time.Duration, sent, arrived time.Duration) *Hold {
 	h := &Hold{l: l, Key: name, Token: token, Client: client, From: arrived, sent: sent, visible: sent + ttl, gone: forEver}
-	h.until, h.promised = l.until(ttl, sent, arrived), promise(ttl, sent, arrived)
+	h.until, h.promised = l.until(ttl, sent, arrived), l.promise(ttl, sent, arrived)
 	l.Excuses.Count(holds)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,10 +158,13 @@ func (l *Ledger) until(ttl, sent, arrived time.Duration) time.Duration {
 	if l.stalls.during(sent, arrived) {
 		return sent + ttl
 	}
-	return promise(ttl, sent, arrived)
+	return l.promise(ttl, sent, arrived)
 }
 
-func promise(ttl, sent, arrived time.Duration) time.Duration {
+func (l *Ledger) promise(ttl, sent, arrived time.Duration) time.Duration {
+	if l.strict {
+		return sent + ttl
+	}
 	return max(sent, arrived-Tolerance) + ttl
 }
 
@@ -180,7 +191,7 @@ func (h *Hold) Extended(ttl, sent, arrived time.Duration) {
 	defer h.l.mu.Unlock()
 	h.l.grants++
 	h.until, h.visible = max(h.until, until), max(h.visible, sent+ttl)
-	h.promised = max(h.promised, promise(ttl, sent, arrived))
+	h.promised = max(h.promised, h.l.promise(ttl, sent, arrived))
 	k := h.l.key(h.Key)
 	for _, s := range k.erased {
 		h.erase(s)

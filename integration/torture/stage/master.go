@@ -14,7 +14,8 @@ import (
 // found. Faults of the server itself are for one goroutine at a time.
 type Master struct {
 	Place   int
-	Durable bool // persists every write
+	Durable bool     // persists every write
+	Gateway *Gateway // nil without Config.RoundTrips
 	stage   *Stage
 
 	mu     sync.Mutex

@@ -22,6 +22,9 @@ type monitor struct {
 	copies []executed // the lines that store a lock or a placeholder, which are thus kept for longer
 	ended  bool
 
+	keepWrites bool
+	writes     []string // never trimmed
+
 	resyncing bool // the running script is one of recovery
 }
 
@@ -64,6 +67,9 @@ func (m *monitor) note(line string) {
 	e := executed{time.Now(), line}
 	m.lines = remember(m.lines, e)
 	client, command, _ := strings.Cut(line, "] ")
+	if m.keepWrites && isWrite(command) {
+		m.writes = append(m.writes, line)
+	}
 	if !strings.HasSuffix(client, " lua") {
 		m.resyncing = strings.HasPrefix(command, `"EVAL" `) && strings.Contains(command, `"`+recordKey+`"`)
 	}

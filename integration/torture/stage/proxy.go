@@ -32,7 +32,8 @@ type Proxy struct {
 	logs    []string // of those that were killed
 }
 
-func (s *Stage) newProxy(number int) (p *Proxy, err error) {
+// newProxy starts a proxy that lists so many of the masters.
+func (s *Stage) newProxy(number, masters int) (p *Proxy, err error) {
 	p = &Proxy{Number: number}
 	defer func() {
 		if err != nil {
@@ -46,7 +47,7 @@ func (s *Stage) newProxy(number int) (p *Proxy, err error) {
 		}
 		here, inside = p.Namespace.Host, p.Namespace.Inside
 	}
-	var addrs []string
+	var addrs, flags []string
 	for _, m := range s.Masters {
 		r, err := harness.StartRelayOn(here, m.Server().Addr())
 		if err != nil {
@@ -55,7 +56,10 @@ func (s *Stage) newProxy(number int) (p *Proxy, err error) {
 		p.Networks = append(p.Networks, r)
 		addrs = append(addrs, r.Addr())
 	}
-	return p, p.launch(s.cfg.Binary, inside, addrs, s.cfg.Flags)
+	if s.cfg.RoundTrips != nil {
+		addrs, flags = s.enterZone(p)
+	}
+	return p, p.launch(s.cfg.Binary, inside, addrs[:masters], append(flags, s.cfg.Flags...))
 }
 
 // launch starts the proxy for the first time.

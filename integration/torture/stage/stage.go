@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -23,6 +24,11 @@ type Config struct {
 	SlowDisk         bool                 // masters use Stage.Disk instead of their own clocks
 	Monitor          bool                 // record what the masters execute, which slows them down
 	Namespaces       bool                 // each proxy has a network of its own
+	KeepWrites       bool                 // with Monitor: keep every write for [Master.Writes]
+
+	// RoundTrips, by proxy and master, places the servers in zones and gives each master a [Gateway].
+	RoundTrips [][]time.Duration
+	Joining    int // with RoundTrips: how many of the last masters are not members yet
 }
 
 // Stage is what runs.
@@ -67,9 +73,23 @@ func (s *Stage) start() (err error) {
 			return err
 		}
 		s.Masters = append(s.Masters, m)
+		if s.cfg.RoundTrips != nil {
+			if m.Gateway, err = newGateway(); err != nil {
+				return err
+			}
+		}
+	}
+	return s.startProxies()
+}
+
+func (s *Stage) startProxies() error {
+	if s.cfg.Joining > 0 {
+		if err := s.bootstrap(s.cfg.Masters - s.cfg.Joining); err != nil {
+			return err
+		}
 	}
 	for i := range s.cfg.Proxies {
-		p, err := s.newProxy(i)
+		p, err := s.newProxy(i, s.cfg.Masters)
 		if err != nil {
 			return err
 		}
@@ -104,7 +124,7 @@ func (s *Stage) Spare(durable bool) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	server := &Server{Redis: redis, Clock: clock, dir: dir, monitor: &monitor{}}
+	server := &Server{Redis: redis, Clock: clock, dir: dir, monitor: &monitor{keepWrites: s.cfg.KeepWrites}}
 	if s.cfg.Monitor {
 		go server.monitor.run(redis.Addr())
 	}
@@ -119,6 +139,11 @@ func (s *Stage) Close() error {
 	var failed []error
 	for _, p := range s.Proxies {
 		failed = append(failed, p.close())
+	}
+	for _, m := range s.Masters {
+		if m.Gateway != nil {
+			m.Gateway.Refuse()
+		}
 	}
 	for _, server := range s.spares {
 		server.End()

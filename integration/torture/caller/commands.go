@@ -28,7 +28,9 @@ return 1`
 var names = map[string]string{
 	releaseScript: "release", extendScript: "extend", renewScript: "acquire-or-renew",
 	replaceScript: "compare-and-set", incrementScript: "increment", auditScript: "audit",
-	hashLockScript: "hash-lock",
+	hashLockScript: "hash-lock", windowScript: "count",
+	reentrantAcquireScript: "hash-acquire", reentrantExtendScript: "hash-extend", reentrantReleaseScript: "hash-release",
+	pairAcquireScript: "pair-acquire", pairExtendScript: "pair-extend", pairReleaseScript: "pair-release",
 }
 
 func millis(ttl time.Duration) string { return strconv.FormatInt(ttl.Milliseconds(), 10) }

@@ -1,0 +1,117 @@
+//go:build linux
+
+package caller
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"redlock-proxy/integration/torture/ledger"
+)
+
+const (
+	leaders         = 6
+	idleConnections = 16 // to each proxy, at the start
+	leastJobs       = 3  // of each workload
+)
+
+// Paced is the light load that must not notice a single fault. It records what it does notice
+// as findings. Only commands in flight on a failing proxy have an unknown outcome.
+type Paced struct {
+	*pool
+	crew    *Crew
+	bursts  *rand.Rand
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	started  int
+	finished map[string]int // jobs by workload
+	totals   Totals
+}
+
+// Totals summarizes the commands of a [Paced] load.
+type Totals struct {
+	Commands int
+	Unknown  int           // in flight on a failing proxy
+	Worst    time.Duration // the longest wait for a reply
+}
+
+// NewPaced returns a load on the crew's two proxies.
+func NewPaced(c *Crew) *Paced {
+	return &Paced{pool: newPool(c.Proxies), crew: c, bursts: rand.New(rand.NewPCG(c.Seed, 0)), finished: map[string]int{}}
+}
+
+// During starts jobs while a function runs, and then waits for them. It returns an error if a
+// workload hardly ran.
+func (p *Paced) During(run func()) (Totals, error) {
+	defer p.close()
+	p.fill(idleConnections)
+	ctx, stop := context.WithCancel(context.Background())
+	for range leaders {
+		p.start(workload{name: "leader", run: func(j *job) { j.lead(ctx) }})
+	}
+	p.running.Go(func() { p.pace(ctx) })
+	run()
+	stop()
+	p.running.Wait()
+	for _, w := range workloads {
+		if n := p.finished[w.name]; n < leastJobs {
+			return p.totals, fmt.Errorf("workload %s ran only %d times", w.name, n)
+		}
+	}
+	return p.totals, nil
+}
+
+// pace starts each workload at its rate, in random order.
+func (p *Paced) pace(ctx context.Context) {
+	var second []workload
+	for _, w := range workloads {
+		second = append(second, slices.Repeat([]workload{w}, w.perSecond)...)
+	}
+	random, ticks := rand.New(rand.NewPCG(p.crew.Seed, 1)), time.Tick(time.Second/time.Duration(len(second)))
+	for {
+		for _, i := range random.Perm(len(second)) {
+			select {
+			case <-ticks:
+				p.start(second[i])
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// Burst starts every workload, and returns while their first commands are in flight.
+func (p *Paced) Burst() {
+	for _, w := range workloads {
+		p.start(w)
+	}
+	time.Sleep(between(p.bursts, time.Millisecond, 3*time.Millisecond))
+}
+
+func (p *Paced) start(w workload) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.started++
+	j := &job{p.crew.newCallers(w.name, 1)[0], p, fmt.Sprintf("%s:%d", w.name, p.started), p.started}
+	p.running.Go(func() {
+		w.run(j)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.finished[w.name]++
+	})
+}
+
+func (p *Paced) count(op ledger.Op) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.totals.Commands++
+	p.totals.Worst = max(p.totals.Worst, op.Arrived-op.Sent)
+	if op.Reply == ledger.Interrupted {
+		p.totals.Unknown++
+	}
+}

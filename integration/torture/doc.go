@@ -6,6 +6,8 @@
 //	go run ./torture -seconds 600 -masters 5 -proxies 3
 //	go run ./torture -seconds 300 -any-loss   # a majority may lose its memory
 //	go run ./torture -maintenance             # rolling restarts as the manual describes them
+//	go run ./torture -one-fault               # clients must not notice any single fault
+//	go run ./torture -one-fault -cells host,kill -repeat 5
 //	go run ./torture -slow-only               # slowness must cause no errors
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything
@@ -28,13 +30,26 @@
 //     be had, no key is left for ever, and the proxies are no larger than before.
 //
 // With -maintenance there are no faults. Masters and proxies restart in turn, while clients
-// use locks with a TTL of an hour. No lock may be lost or revived, without any exemption.
+// use locks with a TTL of an hour. No command may fail, and no lock may be lost or revived.
+//
+// With -one-fault, two proxies and three masters run in zones that are 1 to 2 ms apart. The
+// proxies have default flags, except for credentials by which the network tells them apart.
+// Each cell starts new servers and injects one fault or maintenance operation (fault.Cells), under
+// a light load of contended locks, counters and one-time tokens with 5-second leases. An error, a
+// lost or stuck lock, a wrong reply, a second holder or a wait of over half a lease fails the cell.
+// Only commands in flight on a failing proxy have an unknown outcome. Two cells test the checker:
+// "redis", one plain Redis, must be clean, and "two-redises", which share nothing, must be caught.
+// A fault meets a race in flight only by chance, so repeat a cell before you trust it.
+//
+// -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an open bug
+// (package expected) only if the masters' writes show its cause on that key (package cause), and
+// print the counts. Any other finding fails the run, and is printed with the history of its key.
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.
 //
-// Every excused outcome needs evidence and has a ceiling (package excuse). A history whose
-// check times out is undecided, and at most 1% of a workload's histories may be.
+// In the other modes, every excused outcome needs evidence and has a ceiling (package excuse).
+// A history whose check times out is undecided, and at most 1% of a workload's histories may be.
 //
 // The first line of output is the seed, which -seed sets.
 // It decides the faults and their lengths. Processes run as they please, so a seed

@@ -6,12 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
+	"os"
 	"sync"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/caller"
+	"redlock-proxy/integration/torture/ledger"
 	"redlock-proxy/integration/torture/stage"
 )
 
@@ -35,6 +36,7 @@ type maintenance struct {
 	kinds    []persistence // repeated over the masters
 	load     *caller.Maintenance
 	restarts map[string]int
+	absences []ledger.Outage
 }
 
 // maintainEachKind runs one trial for each kind of master, also after a violation.
@@ -46,8 +48,8 @@ func (o options) maintain(kinds ...persistence) error {
 	if o.proxies < 2 || o.anyLoss {
 		return errors.New("-maintenance needs at least two proxies, and excludes -any-loss")
 	}
-	m := &maintenance{trial: &trial{options: o}, kinds: kinds, restarts: map[string]int{}}
-	if err := m.start(stage.Config{Monitor: o.verbose, Durable: func(place int) bool { return m.kind(place) == durable }}); err != nil {
+	m := &maintenance{trial: &trial{options: o, ledger: ledger.NewStrict()}, kinds: kinds, restarts: map[string]int{}}
+	if err := m.start(stage.Config{Monitor: true, KeepWrites: true, Durable: func(place int) bool { return m.kind(place) == durable }}); err != nil {
 		return err
 	}
 	defer func() { _ = m.stage.Close() }()
@@ -79,7 +81,10 @@ func (m *maintenance) run() (*result, error) {
 	for _, p := range m.stage.Proxies {
 		m.check("proxies", 0, func() error { return bounded(p.Process()) })
 	}
+	found := m.attribute(m.ledger.Findings(), ledger.Timeline{Outages: m.absences})
+	m.reject(os.Stdout, found.unexplained)
 	r := m.result(m.restarts)
+	r.expected = found.summary()
 	r.errorRate = fmt.Sprintf("%d of %d commands under load, %.4f%%", failed, sent, 100*float64(failed)/float64(sent))
 	if r.failed() {
 		return r, m.writeReport(r)
@@ -99,7 +104,10 @@ func (m *maintenance) roll() error {
 	end := m.ledger.Now() + m.length
 	for step := 0; step <= m.masters || m.ledger.Now() < end; step++ {
 		master, proxy := m.stage.Masters[step%m.masters], m.stage.Proxies[step/2%m.proxies]
-		if err := m.restart(master, proxy, step%2 == 1); err != nil || len(m.ledger.Violations()) > 0 {
+		from := m.ledger.Now()
+		err := m.restart(master, proxy, step%2 == 1)
+		m.absences = append(m.absences, ledger.Outage{Master: master.Place, From: from, To: m.ledger.Now()})
+		if err != nil || len(m.ledger.Violations()) > 0 {
 			return err
 		}
 	}
@@ -149,9 +157,5 @@ func (m *maintenance) awaitOKToStop(proxy *stage.Proxy) error {
 	if m.hasty {
 		return harness.Eventually(votesWithin, m.allVote)
 	}
-	out, err := exec.Command(m.binary, "healthcheck", "--ok-to-stop", "--ok-to-stop-timeout", votesWithin.String(), "--listen", proxy.Addr).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("healthcheck --ok-to-stop on proxy %d: %w\n%s", proxy.Number+1, err, out)
-	}
-	return nil
+	return m.stage.AwaitOKToStop(proxy)
 }

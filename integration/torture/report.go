@@ -23,6 +23,7 @@ type result struct {
 	replies    map[string]map[string]int
 	checked    map[string]int
 	violations []ledger.Violation
+	expected   []string // open bugs
 	excused    []string
 	exceeded   []string // ceilings; no violations, so they never count as finding a planted bug
 	notRun     string
@@ -70,7 +71,7 @@ func (r *result) print(w io.Writer) {
 	for _, what := range slices.Sorted(maps.Keys(r.checked)) {
 		fmt.Fprintf(w, "  %5d %s\n", r.checked[what], what)
 	}
-	for _, line := range r.excused {
+	for _, line := range slices.Concat(r.expected, r.excused) {
 		fmt.Fprintln(w, "not passed:", line)
 	}
 	for _, line := range r.exceeded {

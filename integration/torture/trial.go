@@ -95,7 +95,9 @@ func (t *trial) start(cfg stage.Config) (err error) {
 	if t.stage, err = stage.Start(cfg); err != nil {
 		return err
 	}
-	t.ledger = ledger.New()
+	if t.ledger == nil {
+		t.ledger = ledger.New()
+	}
 	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.timeout(), Slack: t.slack(),
 		SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied}
 	for _, p := range t.stage.Proxies {

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/integration/torture/internal/excuse"
+	"redlock-proxy/integration/torture/ledger"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 )
 
 // Maintenance is the load during rolling restarts. Each key belongs to one caller, who therefore
-// knows the only right reply. Nothing is exempt: errors have a ceiling, and any other reply is a violation.
+// knows the only right reply. Nothing is exempt: an error is a finding, and any other reply is a violation.
 type Maintenance struct {
 	crew         *Crew
 	owners       []*owner
@@ -123,9 +123,9 @@ func (o *owner) send(key string, args []string) reply {
 		o.hangUp(proxy)
 	}
 	r := o.do(proxy, key, args...)
-	o.crew.Ledger.Excuses.Count("commands")
 	if o.m.sent.Add(1); !r.known() {
-		o.crew.Ledger.Excuses.Excuse("commands", excuse.RestartError)
+		op := ledger.Op{Client: o.name, Proxy: proxy, Command: brief(args), Sent: r.sent, Arrived: r.arrived, Reply: r.text}
+		o.crew.Ledger.Find(ledger.Error, key, op, "the command fails")
 		o.m.failed.Add(1)
 	}
 	return r

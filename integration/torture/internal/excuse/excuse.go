@@ -27,7 +27,6 @@ var (
 	LateRelease       = Reason{"freed by a release that outlasted its lock", 0.1, 3}
 	StalledGrant      = Reason{"reply delayed by a stall of the machine", 0.1, 3}
 	StalledServer     = Reason{"error while a server was stalled", 2, 100} // a stall fails all fifty contenders
-	RestartError      = Reason{"error during a rolling restart", 2, 0}
 )
 
 // Tally counts by population, such as one workload's histories. The zero value is ready for

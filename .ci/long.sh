@@ -76,6 +76,16 @@ step_torture() { # fault injection, and slowness that must cause no errors
 	return "$status"
 }
 
+step_one_fault() { # clients of two proxies and three masters must not notice any single fault
+	enter_integration
+	go run ./torture -one-fault -seed "$seed" -binary "$TEST_PROXY_BINARY"
+}
+
+step_maintenance() { # rolling restarts must cause no errors
+	enter_integration
+	go run ./torture -maintenance -proxies 2 -seed "$seed" -binary "$TEST_PROXY_BINARY"
+}
+
 step_planted() { # the torture run must find each planted bug
 	go -C integration run ./torture -planted -seed "$seed"
 }

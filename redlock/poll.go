@@ -35,6 +35,25 @@ func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answe
 	p.send(&Swap{Key: group}, s, deadline, answer)
 }
 
+// readHeld passes on what one master holds now. A late or non-voting master is not heard.
+func (p *Poll) readHeld(key []byte, place int, then func(held)) {
+	q, now, master := p.q, p.q.clock.Now(), p.voters.Masters[place]
+	if master == membership.Nobody {
+		then(held{})
+		return
+	}
+	c := &Call{Table: &Swap{Key: key}, Begun: now, Deadline: now + q.times.Timeout(), index: int32(master)}
+	c.side = func(a Answer) {
+		if a.Status != Answered || !a.Votes || q.clock.Now() > c.Deadline || now < q.stood() {
+			then(held{})
+			return
+		}
+		b := &a.Before
+		then(held{heard: true, kind: b.Kind, token: string(b.Value), id: b.ID, end: a.End, until: now.Milliseconds() + b.TTL})
+	}
+	q.sendSide(c)
+}
+
 // question is one step at all masters, in one allocation.
 type question struct {
 	poll   *Poll

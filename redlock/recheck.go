@@ -1,0 +1,71 @@
+package redlock
+
+import "time"
+
+// While one master is silent, the others must agree. They often disagree only for a moment, because
+// an acquire, a release, a completion or a handoff has reached one of them first. A round therefore
+// asks them again instead of waiting for the silent master. Where a call has changed nothing,
+// repeating it is the same as delaying it.
+
+// scheduleRecheck handles a round that a quorum has answered, and that waits for further votes.
+func (r *round) scheduleRecheck(t *tally) {
+	if t.answered < t.need || r.rechecking || !r.gainsByRecheck(t) {
+		return
+	}
+	if pause, fits := r.recheckPause(); fits {
+		r.rechecking = true
+		r.o.q.clock.AfterFunc(pause, r.recheck)
+	}
+}
+
+func (r *round) gainsByRecheck(t *tally) bool {
+	switch off := &r.o.q.off; {
+	case off.Recheck:
+		return false
+	case r.onlyRead(t):
+		return true
+	case r.class == classDelete: // the acquire, sent by another proxy, may still be on its way
+		return t.applied > 0 && !r.followsAcquire() && !r.table.timed() && !off.Released
+	default:
+		return t.applied > 0 && r.repeatable() && r.table.Other.Effect != Set
+	}
+}
+
+// recheckPause returns the pause before masters are asked again, and whether the round has time
+// for their answers. The pause outlasts an offer: see complete.go.
+func (r *round) recheckPause() (pause time.Duration, fits bool) {
+	q := r.o.q
+	pause = q.times.Offer(q.latency.Get())
+	return pause, q.clock.Now()+pause+q.times.Offer(q.latency.Slowest()) < r.voteBy
+}
+
+func (r *round) recheck() {
+	r.o.mu.Lock()
+	r.rechecking = false
+	due := r.phase == voting && !r.resending
+	r.o.mu.Unlock()
+	if due {
+		r.resend()
+	}
+}
+
+// awaitOffer repeats a release once before its reply if it has deleted only a minority, and reports
+// whether it does. Another proxy's last offer would have a quorum with the silent master's copy.
+func (r *round) awaitOffer(t *tally, do *actions) bool {
+	if r.class != classDelete || t.applied >= t.need || r.repeated || r.retried || r.o.q.off.Repeated {
+		return false
+	}
+	pause, fits := r.recheckPause()
+	if own := r.followsAcquire() || r.o.hint != 0 && r.table.ID == r.o.hint; own || !fits {
+		return false
+	}
+	r.repeated, r.resending = true, true
+	do.resend(r, pause)
+	return true
+}
+
+// awaitsCompletion reports whether an undecided read or renewal may lack only a copy that is on its way.
+func (r *round) awaitsCompletion() bool {
+	renews := r.class != classAcquire || r.table.HasToken && r.table.Mine.writes() && r.countVotes(r.sawExpected) > 0
+	return renews && r.countVotes(r.counts) < len(r.votes) && !r.o.q.off.Patient
+}

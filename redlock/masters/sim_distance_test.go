@@ -10,7 +10,7 @@ import (
 // distance is the least one-way delay of a link. Each proxy is farther away than the one
 // before it, and each master a little farther than the last.
 func (l *simLink) distance() time.Duration {
-	return l.detour + l.s.cfg.distance*time.Duration(l.proxy.slot*(8+l.index%3))/20
+	return l.detour + l.s.one.distanceOf(l) + l.s.cfg.distance*time.Duration(l.proxy.slot*(8+l.index%3))/20
 }
 
 // RoundTrip is the real measurement. A released proxy has none.

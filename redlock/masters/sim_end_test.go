@@ -3,8 +3,6 @@ package masters
 import (
 	"maps"
 	"slices"
-
-	"redlock-proxy/internal/testenv/expected"
 )
 
 // lastTTL is the TTL of locks that outlive the convergence check, in milliseconds.
@@ -25,9 +23,6 @@ type simEnd struct {
 
 	halves map[string][]*simMaster // by released token without an ID, who had it when a late acquire gave it half of the members
 
-	metRival  map[tokenAt]bool // whether the last release there found another token
-	overtaken map[string]bool  // tokens whose acquire then restored their majority
-
 	lostRenewals []*simMessage           // whose connection broke before the answer
 	raised       map[string][]*simMaster // by token, where a resync postponed its expiry
 
@@ -44,7 +39,7 @@ func newSimEnd() simEnd {
 		attempts: map[string]*simProxy{}, failed: map[string]bool{}, released: map[string]bool{},
 		repaired: map[string]*simProxy{}, tipped: map[string]*simProxy{}, raised: map[string][]*simMaster{},
 		resynced: map[string]bool{}, lostVote: map[string]bool{}, voided: map[string]excuse{},
-		halves: map[string][]*simMaster{}, metRival: map[tokenAt]bool{}, overtaken: map[string]bool{},
+		halves: map[string][]*simMaster{},
 	}
 }
 
@@ -333,8 +328,6 @@ func (e *simEnd) checkKey(s *sim, key, holder string) bool {
 		s.excuse(why, key)
 	case e.spread[string(token)]:
 		s.fault("a resync revived %q at %s on a master that had lost no data", token, key)
-	case e.overtaken[string(token)] && !s.cfg.maintenance():
-		s.expectFailure(expected.OvertakenAcquire, key)
 	default:
 		s.fault("%s keeps %q, which nobody holds", key, token)
 	}

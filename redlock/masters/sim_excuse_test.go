@@ -110,9 +110,11 @@ type excusedKey struct {
 	key string // empty for the whole quorum
 }
 
-// excuse counts an outcome, once for each key.
+// excuse counts an outcome, once for each key. The single-fault simulation accepts none.
 func (s *sim) excuse(e excuse, key string) {
-	if k := (excusedKey{e, key}); !s.excused[k] {
+	if s.one != nil {
+		s.one.find(symptom{key: key, text: fmt.Sprintf("%s is %s", key, excuseNames[e])})
+	} else if k := (excusedKey{e, key}); !s.excused[k] {
 		s.note("EXCUSED as %s: %s", excuseNames[e], key)
 		s.excused[k] = true
 		s.count.excused[e]++

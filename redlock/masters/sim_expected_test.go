@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv/expected"
-	"redlock-proxy/redlock"
 )
 
 // This file recognizes expected failures by their causes, and has a scene for each that must fail.
@@ -25,7 +24,7 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 
 // overCeiling describes the rare failures that n schedules found more often than one in 1,000.
 func (c *failureCounts) overCeiling(n int) (excess []string) {
-	for _, f := range []expected.Failure{expected.ForgottenExpiry, expected.OvertakenAcquire} {
+	for _, f := range []expected.Failure{expected.ForgottenExpiry} {
 		if got, most := (*c)[f], ceilingOf(1, n); got > most {
 			excess = append(excess, fmt.Sprintf("%d schedules found %q %d times, want at most %d", n, f, got, most))
 		}
@@ -70,26 +69,6 @@ func (s *sim) expiryForgotten(key []byte, token string, until time.Duration) boo
 		!slices.ContainsFunc(s.members(), kept) && !slices.ContainsFunc(s.proxies, received)
 }
 
-// tokenAt is a token at one key of one master.
-type tokenAt struct {
-	master     *simMaster
-	key, token string
-}
-
-// noteOvertaking follows a call on a master, and collects the evidence for [expected.OvertakenAcquire].
-func (e *simEnd) noteOvertaking(m *simMaster, c *redlock.Call, v *verdict) {
-	t := c.Table
-	switch _, round := c.Round(); {
-	case !round:
-	case t.Mine.Effect == redlock.Delete && e.released[string(t.Token)]:
-		e.metRival[tokenAt{m, string(t.Key), string(t.Token)}] = v.before.Kind == redlock.Text && string(v.before.Value) != string(t.Token)
-	case v.applied && e.metRival[tokenAt{m, string(t.Key), string(t.Absent.Value)}]:
-		if token := string(t.Absent.Value); m.s.copiesOf(t.Key, token) == len(m.s.members())/2+1 {
-			e.overtaken[token] = true
-		}
-	}
-}
-
 // loseAllAfterGrant empties all masters and kills the granting proxy, some milliseconds after a grant.
 // A rival later asks the surviving proxy for the lock.
 func loseAllAfterGrant(ms int, granted func()) func(*sim) {
@@ -118,34 +97,6 @@ func TestSimulatedForgottenExpiry(t *testing.T) {
 			if report(t, 1, s); granted != (want != nil) || !maps.Equal(s.count.failures, want) {
 				t.Errorf("loss after %d ms: got a second holder %v and %v, want %v; delete the entry if it is fixed", ms, granted, s.count.failures, want)
 			}
-		}
-	})
-}
-
-// releaseMeetsRival has a release miss m2, and reach m1 before the acquire, while a rival's copy is there.
-func releaseMeetsRival(s *sim) {
-	s.cfg.converges = true
-	s.lasts(10_000)
-	s.masters[1].set(string(simKey), []byte("rival"), 150)
-	s.block(0, 1, 180)
-	s.proxies[1].links[2].fail()
-	s.block(1, 2, 8000)
-	s.try(0, 0, s.acquireForLong("a"), func() {
-		s.end.release("a")
-		s.ask(0, 1, s.release("a"), func(out *redlock.Outcome) {
-			if !out.Applied {
-				s.end.revive("a")
-			}
-		})
-	})
-}
-
-func TestSimulatedOvertakenAcquire(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, format simFormat) {
-		s := format.run(1, func(c *simConfig) { c.stage(releaseMeetsRival) })
-		report(t, 1, s)
-		if want := (failureCounts{expected.OvertakenAcquire: 1}); !maps.Equal(s.count.failures, want) {
-			t.Errorf("got %v, want %v; delete the entry if it is fixed", s.count.failures, want)
 		}
 	})
 }

@@ -47,7 +47,7 @@ type episode struct {
 // request picks a proxy for a command. The returned function takes the command's result.
 // then is called once, also if the proxy dies. The proxy is nil if it refuses the connection.
 func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(reply any, err error)) {
-	p, over := cmp.Or(e.via, e.proxies[e.rand.IntN(len(e.proxies))]), false
+	p, over := cmp.Or(e.via, e.pick()), false
 	if p.away() {
 		e.refused++
 		e.AfterFunc(0, func() { then(false) })
@@ -63,7 +63,10 @@ func (e *episode) request(what string, then func(ok bool)) (*simProxy, func(repl
 		}
 		over = true
 		e.note("client's %s on %s at p%d: %+v, %v", what, e.key, p.slot, reply, err)
-		if err != nil {
+		if err != nil && e.one != nil {
+			e.unknown++
+			e.one.commandFailed(e, p, what, sent, err)
+		} else if err != nil {
 			p.checkPatience(e.key+": "+what, sent, err)
 			e.failed(what, err)
 		}
@@ -94,26 +97,36 @@ func (e *episode) failed(what string, err error) {
 func (e *episode) mayHaveExpired(ttl int64) bool { return e.now >= visibleUntil(e.began, ttl) }
 
 // swap runs a command that begins in Redlock, as the proxy routes it.
-func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Outcome, ok bool)) {
+func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Outcome, ok bool)) *redlock.Op {
 	var out redlock.Outcome
 	p, done := e.request(what, func(ok bool) { then(out, ok) })
 	if p == nil {
-		return
+		return nil
 	}
-	p.quorum.Start(&redlock.Op{Swap: swap, Unified: p.unified(), Done: func(op *redlock.Op) {
+	return p.run(swap, func(result redlock.Outcome) {
+		out = result
+		done(out, out.Err)
+	})
+}
+
+// run starts a swap, and repeats it or continues it in the register as a connection does.
+func (p *simProxy) run(swap redlock.Swap, done func(redlock.Outcome)) *redlock.Op {
+	op := &redlock.Op{Swap: swap, Unified: p.unified(), Done: func(op *redlock.Op) {
 		if p.dead || !p.quorum.Claim(op) {
 			return
 		}
-		out = op.Outcome
-		if p.quorum.Settle(op); out.Handover == nil {
-			done(out, out.Err)
-			return
+		out := op.Outcome
+		switch p.quorum.Settle(op); {
+		case out.Interrupted:
+			p.run(swap, done)
+		case out.Handover != nil:
+			p.handOver(swap, out.Handover, done)
+		default:
+			done(out)
 		}
-		p.handOver(swap, out.Handover, func(result redlock.Outcome) {
-			out = result
-			done(out, out.Err)
-		})
-	}}, 0)
+	}}
+	p.quorum.Start(op, 0)
+	return op
 }
 
 // get reads a key, and calls then unless that fails. An absent key is empty.

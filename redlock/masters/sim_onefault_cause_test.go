@@ -1,0 +1,137 @@
+package masters
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
+)
+
+// This file attributes the findings of the single-fault simulation, by what the masters executed.
+
+// attemptLog is the history of one grant ID at one key.
+type attemptLog struct {
+	key, token string
+	id         redlock.GrantID
+	proxy      *simProxy
+	need       int // the quorum when it began
+
+	stored  membership.Bitset // masters that have had a copy
+	granted membership.Bitset // of those, by the acquire itself
+	rivals  membership.Bitset // masters that refused it because of another copy
+	frozen  membership.Bitset // masters that refused it or its completion because of a freeze
+	deleted membership.Bitset // masters that executed its release
+
+	releasedBy *simProxy
+	rolledBack bool
+	messages   []*simMessage // that created its copies
+}
+
+// observe follows a call on a master. f may be nil.
+func (f *oneFault) observe(g *simMessage, v *verdict) {
+	if f == nil {
+		return
+	}
+	_, round := g.call.Round()
+	master := g.link.index
+	for k, saw := range append([]redlock.State{v.before}, v.and...) {
+		part := g.call.Table.Part(k)
+		switch {
+		case part.Absent.ID != 0:
+			f.attemptAt(g, part.Key, part.Absent.Value, part.Absent.ID).offered(g, saw.Kind, v)
+		case part.Mine.Effect != redlock.Delete || !v.applied:
+		case round:
+			a := f.attemptAt(g, part.Key, part.Token, part.ID)
+			a.releasedBy = g.link.proxy
+			a.deleted.Set(master)
+		default:
+			a := f.attemptAt(g, part.Key, part.Token, part.ID)
+			a.rolledBack = a.rolledBack || a.deleted == 0 && g.call.End != 0 && !g.call.Table.Provisional
+		}
+	}
+}
+
+func (f *oneFault) attemptAt(g *simMessage, key, token []byte, id redlock.GrantID) *attemptLog {
+	name := string(key)
+	for _, a := range slices.Backward(f.attempts[name]) {
+		if a.id == id {
+			return a
+		}
+	}
+	a := &attemptLog{key: name, token: string(token), id: id, proxy: g.link.proxy, need: len(f.masters[:f.cfg.masters])/2 + 1}
+	f.attempts[name] = append(f.attempts[name], a)
+	return a
+}
+
+// offered records an acquire or a copy that has reached a master.
+func (a *attemptLog) offered(g *simMessage, found redlock.Kind, v *verdict) {
+	master := g.link.index
+	switch _, round := g.call.Round(); {
+	case v.applied && found == redlock.Absent:
+		if a.stored.Set(master); round {
+			a.granted.Set(master)
+			a.messages = append(a.messages, g)
+		}
+	case found == redlock.WrongType:
+		a.frozen.Set(master)
+	case !v.applied:
+		a.rivals.Set(master)
+	}
+}
+
+// causeOf returns the expected failure that explains a finding when it is made, or nothing.
+func (f *oneFault) causeOf(s *symptom) expected.Failure {
+	if errors.Is(s.err, keystore.ErrTooLate) && f.shortLeases[s.key] {
+		return expected.ShortLease
+	}
+	for _, a := range slices.Concat(f.attempts[s.key], f.attempts[s.key+"b"]) {
+		switch {
+		case s.undecided() && f.orphaned(a):
+			return expected.OrphanedAttempt
+		case s.undecided() && f.frozenBare(a):
+			return expected.FrozenMajority
+		}
+	}
+	return ""
+}
+
+// undecided reports whether the finding is a key that a quorum of votes could not decide.
+func (s *symptom) undecided() bool {
+	if e, ok := errors.AsType[*redlock.NoQuorumError](s.err); ok {
+		return e.TooSlow == 0
+	}
+	return strings.Contains(s.text, "too few masters show the key's lock") || strings.HasSuffix(s.text, excuseNames[excuseUndecidable])
+}
+
+// dependsOnFault reports whether the copies of an attempt need the vote that the fault took away.
+func (f *oneFault) dependsOnFault(a *attemptLog) bool {
+	copies := a.stored &^ a.deleted &^ (1 << f.cfg.masters) // a joining master has no vote
+	if f.adds {
+		return countOf(copies) == a.need
+	}
+	return countOf(copies&^(1<<f.master.index)) == a.need-1
+}
+
+// orphaned recognizes [expected.OrphanedAttempt].
+func (f *oneFault) orphaned(a *attemptLog) bool {
+	return f.master.lostData && (a.proxy.dead && a.deleted == 0 || a.releasedBy != nil && a.releasedBy.dead) && f.dependsOnFault(a)
+}
+
+// frozenBare recognizes [expected.FrozenMajority].
+func (f *oneFault) frozenBare(a *attemptLog) bool {
+	frozen := slices.ContainsFunc(f.masters[:f.cfg.masters], func(m *simMaster) bool {
+		return !a.stored.Has(m.index) && m.recordAt(a.key) != nil
+	})
+	return countOf(a.granted) >= a.need && !a.rolledBack && (frozen || a.frozen&^a.stored != 0) && f.dependsOnFault(a)
+}
+
+func countOf(b membership.Bitset) (n int) {
+	for ; b != 0; b &= b - 1 {
+		n++
+	}
+	return n
+}

@@ -1,0 +1,159 @@
+package masters
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock/internal/rules"
+)
+
+// The single-fault simulation runs the recommended deployment: default flags, two or three proxies,
+// and three or five masters in three zones. Clients contend, and exactly one thing fails. Nothing is
+// excused. Only a command in flight on a failing proxy may fail, and any other finding must have the
+// cause of an expected failure.
+
+const (
+	simZones = 3
+	// faultRecovery is how long workloads keep starting after a fault has ended. It covers a resync.
+	faultRecovery = 4 * time.Second
+)
+
+// oneFault is the state of such a schedule.
+type oneFault struct {
+	*keyspaceSim
+	apart   [simZones]time.Duration // one way, between the two other zones
+	master  *simMaster              // that the fault may hit
+	proxy   *simProxy               // in its zone
+	begins  time.Duration
+	length  time.Duration
+	failing *simProxy // it gets no new commands
+	adds    bool      // the fault raises the quorum, and takes no master away
+
+	attempts    map[string][]*attemptLog // by key
+	shortLeases map[string]bool          // keys with TTLs of at most 120 ms
+	counted     map[string]bool          // expected failures, with their keys
+}
+
+// symptom is something that a client of one healthy Redis would not have seen.
+type symptom struct {
+	key  string
+	err  error // nil for a wrong result
+	text string
+}
+
+// oneFaultSchedule returns a schedule that starts workloads around a fault, most of them very close to it.
+func oneFaultSchedule(fault func(*oneFault), workloads ...func(*episode)) keyspaceSchedule {
+	const episodes = 24
+	return func(seed uint64, off rules.Off) *sim {
+		f := newOneFault(seed, off)
+		f.AfterFunc(f.begins-f.now, func() { fault(f) })
+		for range episodes {
+			workload := workloads[f.rand.IntN(len(workloads))]
+			f.AfterFunc(f.drawStart()-f.now, func() { f.begin(workload) })
+		}
+		f.runFor(f.begins - f.now) // the fault may lengthen the schedule
+		f.finish(f.cfg.length + 2*longestHold + f.calmDown())
+		return f.sim
+	}
+}
+
+func newOneFault(seed uint64, off rules.Off) *oneFault {
+	cfg := simConfig{masters: []int{3, 3, 5, 3}[seed%4], proxies: 2 + int(seed%3)/2, changes: true, calm: true, converges: true, off: off}
+	f := &oneFault{keyspaceSim: newKeyspaceSim(seed, cfg), attempts: map[string][]*attemptLog{}, shortLeases: map[string]bool{}, counted: map[string]bool{}}
+	f.one = f
+	farthest := []float64{1, 1, 2, 8}[f.rand.IntN(4)]
+	for zone := range f.apart {
+		f.apart[zone] = f.between(0.1, farthest)
+	}
+	f.master = f.masters[f.rand.IntN(cfg.masters)]
+	f.proxy = f.proxies[f.master.index%simZones%cfg.proxies]
+	f.begins, f.length = f.now+f.between(2000, 3000), f.between(20, []float64{300, 1500, 6000}[f.rand.IntN(3)])
+	f.cfg.length = f.begins + f.length + faultRecovery
+	return f
+}
+
+func (f *oneFault) drawStart() time.Duration {
+	switch f.rand.IntN(6) {
+	case 0, 1:
+		return f.begins + f.between(-15, 5)
+	case 2:
+		return f.begins + f.between(-200, 200)
+	case 3:
+		return f.begins - f.between(0, 2000)
+	}
+	return f.begins + time.Duration(f.rand.Int64N(int64(f.length+faultRecovery)))
+}
+
+// distanceOf returns the one-way delay between the zones of a link. f may be nil.
+func (f *oneFault) distanceOf(l *simLink) time.Duration {
+	from, to := l.proxy.slot, l.index%simZones
+	if f == nil || from == to {
+		return 0
+	}
+	return f.apart[simZones-from-to]
+}
+
+// pick returns a proxy for a command. A load balancer keeps new commands away from a failing one.
+func (s *keyspaceSim) pick() *simProxy {
+	slot := s.rand.IntN(len(s.proxies))
+	if s.one != nil && s.proxies[slot] == s.one.failing {
+		slot = (slot + 1) % len(s.proxies)
+	}
+	return s.proxies[slot]
+}
+
+// find counts an expected failure once for a key, and reports any other finding.
+func (f *oneFault) find(found symptom) {
+	f.note("FINDING %s", found.text)
+	switch cause := f.causeOf(&found); {
+	case cause == "":
+		f.fault("with a fault at %v for %v: %s", f.begins, f.length, found.text)
+	case !f.counted[string(cause)+found.key]:
+		f.counted[string(cause)+found.key] = true
+		f.expectFailure(cause, found.key)
+	}
+}
+
+// fault records a wrong result of the episode's keys.
+func (e *episode) fault(format string, args ...any) {
+	if e.one == nil {
+		e.sim.fault(format, args...)
+		return
+	}
+	e.one.find(symptom{key: e.key, text: fmt.Sprintf(format, args...)})
+}
+
+// commandFailed records an error, unless the command was in flight when its proxy failed.
+func (f *oneFault) commandFailed(e *episode, p *simProxy, what string, sent time.Duration, err error) {
+	if p.failedAt == 0 || sent > p.failedAt {
+		f.find(symptom{key: e.key, err: err, text: fmt.Sprintf("%s: %s failed after %v: %v", e.key, what, f.now-sent, err)})
+	}
+}
+
+// contendedWorkloads has the races twice, because plain locks are the most common use.
+var contendedWorkloads = []func(*episode){
+	raceWorkload, pipelinedRace, renewingRace, impatientRace, pairRace, raceWorkload, impatientRace,
+	lockWorkload, pairWorkload, shortLeases, counterWorkload, exchangeWorkload, transferWorkload, tokenWorkload,
+}
+
+func shortLeases(e *episode) {
+	e.one.shortLeases[e.key] = true
+	leaseWorkload(e)
+}
+
+func TestSimulationOfOneFault(t *testing.T) {
+	for i, name := range slices.Sorted(maps.Keys(singleFaults)) {
+		t.Run(name, func(t *testing.T) {
+			run := oneFaultSchedule(singleFaults[name], contendedWorkloads...)
+			n := cmp.Or(*simSchedules/50, 1)
+			c := runSchedules(t, n, func(seed uint64) *sim { return run(seed+uint64(i)<<48, rules.Off{}) })
+			if *simSeed == 0 && !t.Failed() && (c.grants < 3*n || c.checked < n) {
+				t.Errorf("too little happened in %d schedules: %+v", n, c)
+			}
+		})
+	}
+}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	SameMargin = 2000 // milliseconds added to a copy that already exists, see merged_end.lua
+	SameMargin = 2000 // milliseconds added to an existing copy that may be another attempt's, see merged_end.lua
 	CopyMargin = 2    // milliseconds that a TTL may have lost while it was read
 )
 

@@ -16,7 +16,8 @@ import (
 
 // One master may be stopped if, in every database, all members vote and hold the same locks.
 // Repair backlogs cannot prove that, because they overflow and end with their proxy. So the
-// masters are compared after every admission, and whenever a proxy has missed one of them.
+// masters are compared after every admission, and whenever a proxy has missed one of them or has
+// vanished (stop_proxies.go).
 //
 // stop_note.go has the protocol between proxies, and stop_ready.go the mark for Kubernetes.
 

@@ -40,6 +40,9 @@ func (v *verifier) compare(ctx context.Context, r roster, texts []string) {
 	a.note = note{State: noteComparing, Admissions: r.fingerprint(), Attempt: rand.Text()}
 	err := a.renew(ctx, converge.Progress{})
 	if err == nil {
+		err = a.listProxies(ctx)
+	}
+	if err == nil {
 		err = replica.WithScanners(ctx, r.peers, func(masters []replica.Scanner) error { return a.run(ctx, masters) })
 	}
 	if err != nil && ctx.Err() == nil {
@@ -111,7 +114,7 @@ func (a *attempt) finish(ctx context.Context, disputed []string) error {
 	if err := replica.VouchAll(a.peers); err != nil {
 		return err
 	}
-	a.note = note{State: noteVerified, Admissions: a.note.Admissions, Attempt: a.note.Attempt, Disputed: len(disputed)}
+	a.note = note{State: noteVerified, Admissions: a.note.Admissions, Attempt: a.note.Attempt, Proxies: a.note.Proxies, Disputed: len(disputed)}
 	for _, key := range disputed[:min(len(disputed), exampleKeys)] {
 		a.note.Examples = append(a.note.Examples, example(key))
 	}

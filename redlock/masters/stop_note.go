@@ -13,7 +13,7 @@ import (
 //
 //	missing    A proxy does not get every write to some member. It repeats the note while that
 //	           lasts, over any other note. That aborts a comparison, and voids a finished one.
-//	           It also ends the lease of a comparison that has failed.
+//	           It also ends the lease of a comparison that has failed, and reports a vanished proxy.
 //	comparing  One proxy compares the masters. The note is its lease.
 //	verified   That comparison has ended. Only the note "comparing" is replaced by this one.
 //
@@ -28,6 +28,7 @@ type note struct {
 	Wait       int64             `json:"wait_ms,omitempty"`
 	Disputed   int               `json:"disputed,omitempty"`
 	Examples   []string          `json:"examples,omitempty"` // of disputed keys, quoted
+	Proxies    []string          `json:"proxies,omitempty"`  // their client IDs on the first member
 }
 
 const (

@@ -23,14 +23,16 @@ type verifier struct {
 	*database
 	host string // of this proxy
 
-	finding   atomic.Pointer[stopFinding] // of the last check
-	comparing atomic.Bool
-	failed    atomic.Pointer[string] // the [note.Attempt] of the last comparison that ended early
+	finding    atomic.Pointer[stopFinding] // of the last check
+	comparing  atomic.Bool
+	failed     atomic.Pointer[string]     // the [note.Attempt] of the last comparison that ended early
+	listDenied atomic.Pointer[masterConn] // the last connection that denied CLIENT LIST
 
 	// Only run uses these.
 	admitted    []membership.Admission // at the last check
 	missed      membership.Bitset      // the members that were missing then
 	steadySince time.Duration          // Clock time since which none was
+	proxiesDue  time.Duration          // Clock time of the next check for vanished proxies
 }
 
 // stopFinding is the answer for one database.
@@ -99,6 +101,9 @@ func (v *verifier) check(ctx context.Context) stopFinding {
 		return r.findingOf(n)
 	}
 	texts, n := v.read(ctx, r)
+	if n.State == noteVerified {
+		n = v.watchProxies(ctx, r, texts[0], n)
+	}
 	if id := v.failed.Load(); id != nil && n.State == noteComparing && n.Attempt == *id { // its lease is long on slow masters
 		n = note{State: noteMissing, Proxy: v.host, Reason: "the comparison of the masters was interrupted"}
 		v.report(ctx, r, n)
@@ -114,7 +119,7 @@ func (v *verifier) check(ctx context.Context) stopFinding {
 }
 
 // confirm asks the masters whether a finding of OK still holds. It fails if a master has
-// restarted or lost its vote, even if this proxy had not noticed.
+// restarted or lost its vote, or a proxy has vanished, even if this proxy had not noticed.
 func (v *verifier) confirm(ctx context.Context) health.Stop {
 	s, changed := v.reconciler, health.Stop{Reason: "a master has just lost its vote"}
 	if last := v.finding.Load(); !last.OK {
@@ -129,7 +134,14 @@ func (v *verifier) confirm(ctx context.Context) health.Stop {
 		n.Reason = cmp.Or(n.Reason, "the masters have not been compared yet")
 		return r.findingOf(n).Stop
 	}
-	errs := s.eachPeer(ctx, r.peers, func(_ context.Context, i int) error { return r.peers[i].IO().Vouch() })
+	errs := make([]error, len(r.peers))
+	s.tasks.All(len(r.peers)+1, func(i int) {
+		if i < len(r.peers) {
+			errs[i] = r.peers[i].IO().Vouch()
+		} else {
+			n = v.checkProxies(ctx, r, n)
+		}
+	})
 	if now := s.roster(); cmp.Or(errs...) != nil || !slices.Equal(now.peers, r.peers) || now.fingerprint() != r.fingerprint() {
 		return changed
 	}

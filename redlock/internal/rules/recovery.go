@@ -12,6 +12,8 @@ type Recovery struct {
 	Orphans  bool // remove a copy only if no source holds it
 	Compare  bool // compare the masters before one may be stopped
 	Missing  bool // tell the other proxies about a member that this one does not reach
+	Vanished bool // compare the masters again after a proxy has vanished
+	Joined   bool // also one that started after the last comparison
 	Outwait  bool // wait for the max-expiry watermark
 
 	Sweep     bool // remove the leftovers that the master had before its resync

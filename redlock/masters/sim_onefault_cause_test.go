@@ -43,6 +43,8 @@ func (f *oneFault) observe(g *simMessage, v *verdict) {
 		switch {
 		case part.Absent.ID != 0:
 			f.attemptAt(g, part.Key, part.Absent.Value, part.Absent.ID).offered(g, saw.Kind, v)
+		case part.Mine.Effect == redlock.Delete && round && !v.applied:
+			f.noteRelease(g, &part, &saw)
 		case part.Mine.Effect != redlock.Delete || !v.applied:
 		case round:
 			a := f.attemptAt(g, part.Key, part.Token, part.ID)
@@ -88,6 +90,12 @@ func (f *oneFault) causeOf(s *symptom) expected.Failure {
 	if errors.Is(s.err, keystore.ErrTooLate) && f.shortLeases[s.key] {
 		return expected.ShortLease
 	}
+	if s.metChange() {
+		return expected.DeleteInChange
+	}
+	if f.ambiguous(s) {
+		return expected.AmbiguousRelease
+	}
 	for _, a := range slices.Concat(f.attempts[s.key], f.attempts[s.key+"b"]) {
 		switch {
 		case s.undecided() && f.orphaned(a):
@@ -105,6 +113,36 @@ func (s *symptom) undecided() bool {
 		return e.TooSlow == 0
 	}
 	return strings.Contains(s.text, "too few masters show the key's lock") || strings.HasSuffix(s.text, excuseNames[excuseUndecidable])
+}
+
+// metChange recognizes [expected.DeleteInChange].
+func (s *symptom) metChange() bool {
+	e, ok := errors.AsType[*redlock.NoQuorumError](s.err)
+	return ok && s.deletes() && s.duringChange && e.Answered < e.Need
+}
+
+func (s *symptom) deletes() bool {
+	return slices.Contains([]string{"release", "DEL", "EXEC", "script"}, s.command)
+}
+
+// ambiguous recognizes [expected.AmbiguousRelease].
+func (f *oneFault) ambiguous(s *symptom) bool {
+	if s.command != "release" || f.now < f.begins || !s.undecided() && !strings.Contains(s.text, "a concurrent command changed the key") {
+		return false
+	}
+	return slices.ContainsFunc(f.unclear[s.key], func(g *simMessage) bool { return g.link.proxy == s.proxy && g.at >= s.sent })
+}
+
+// noteRelease records a release that names a grant of a shared token, but meets another or a freeze.
+func (f *oneFault) noteRelease(g *simMessage, part *redlock.Part, saw *redlock.State) {
+	key := string(part.Key)
+	named := slices.ContainsFunc(f.attempts[key], func(a *attemptLog) bool { return a.id == part.ID })
+	shared := slices.ContainsFunc(f.attempts[key], func(a *attemptLog) bool {
+		return a.token == string(part.Token) && a.id>>6 != part.ID>>6 && (saw.ID == a.id || saw.Kind == redlock.WrongType)
+	})
+	if named && shared {
+		f.unclear[key] = append(f.unclear[key], g)
+	}
 }
 
 // dependsOnFault reports whether the copies of an attempt need the vote that the fault took away.

@@ -86,7 +86,7 @@ func (f *oneFault) change(changes ...SetChange) {
 	var watch func()
 	watch = func() {
 		f.poll(time.Millisecond, func() bool { return f.proxy.quorum.Voters() != voters }, func() {
-			voters = f.proxy.quorum.Voters()
+			voters, f.switched = f.proxy.quorum.Voters(), f.now
 			f.begin(pipelinedRace)
 			watch()
 		})
@@ -96,6 +96,7 @@ func (f *oneFault) change(changes ...SetChange) {
 }
 
 func (f *oneFault) runChanges(changes []SetChange) {
+	f.switched = f.now
 	f.proxy.Start(func() {
 		if _, err := f.proxy.reconciler.change(simContext, changes[0]); err != nil {
 			f.fault("the change %+v failed: %v", changes[0], err)

@@ -25,14 +25,16 @@ const (
 // oneFault is the state of such a schedule.
 type oneFault struct {
 	*keyspaceSim
-	apart   [simZones]time.Duration // one way, between the two other zones
-	master  *simMaster              // that the fault may hit
-	proxy   *simProxy               // in its zone
-	begins  time.Duration
-	length  time.Duration
-	failing *simProxy // it gets no new commands
-	adds    bool      // the fault raises the quorum, and takes no master away
+	apart    [simZones]time.Duration // one way, between the two other zones
+	master   *simMaster              // that the fault may hit
+	proxy    *simProxy               // in its zone
+	begins   time.Duration
+	length   time.Duration
+	failing  *simProxy     // it gets no new commands
+	adds     bool          // the fault raises the quorum, and takes no master away
+	switched time.Duration // when the set of masters last changed
 
+	unclear     map[string][]*simMessage // see noteRelease
 	attempts    map[string][]*attemptLog // by key
 	shortLeases map[string]bool          // keys with TTLs of at most 120 ms
 	counted     map[string]bool          // expected failures, with their keys
@@ -40,9 +42,14 @@ type oneFault struct {
 
 // symptom is something that a client of one healthy Redis would not have seen.
 type symptom struct {
-	key  string
-	err  error // nil for a wrong result
-	text string
+	key, text string
+
+	// Of an error.
+	err          error
+	command      string
+	proxy        *simProxy
+	sent         time.Duration
+	duringChange bool // a proxy switched to another set of masters during the command, or just before
 }
 
 // oneFaultSchedule returns a schedule that starts workloads around a fault, most of them very close to it.
@@ -63,7 +70,7 @@ func oneFaultSchedule(fault func(*oneFault), workloads ...func(*episode)) keyspa
 
 func newOneFault(seed uint64, off rules.Off) *oneFault {
 	cfg := simConfig{masters: []int{3, 3, 5, 3}[seed%4], proxies: 2 + int(seed%3)/2, changes: true, calm: true, converges: true, off: off}
-	f := &oneFault{keyspaceSim: newKeyspaceSim(seed, cfg), attempts: map[string][]*attemptLog{}, shortLeases: map[string]bool{}, counted: map[string]bool{}}
+	f := &oneFault{keyspaceSim: newKeyspaceSim(seed, cfg), unclear: map[string][]*simMessage{}, attempts: map[string][]*attemptLog{}, shortLeases: map[string]bool{}, counted: map[string]bool{}}
 	f.one = f
 	farthest := []float64{1, 1, 2, 8}[f.rand.IntN(4)]
 	for zone := range f.apart {
@@ -129,9 +136,13 @@ func (e *episode) fault(format string, args ...any) {
 
 // commandFailed records an error, unless the command was in flight when its proxy failed.
 func (f *oneFault) commandFailed(e *episode, p *simProxy, what string, sent time.Duration, err error) {
-	if p.failedAt == 0 || sent > p.failedAt {
-		f.find(symptom{key: e.key, err: err, text: fmt.Sprintf("%s: %s failed after %v: %v", e.key, what, f.now-sent, err)})
+	if sent <= p.failedAt {
+		return
 	}
+	f.find(symptom{
+		key: e.key, text: fmt.Sprintf("%s: %s failed after %v: %v", e.key, what, f.now-sent, err),
+		err: err, command: what, proxy: p, sent: sent, duringChange: f.switched > 0 && sent < f.switched+f.cfg.times().MembershipChange(),
+	})
 }
 
 // contendedWorkloads has the races twice, because plain locks are the most common use.

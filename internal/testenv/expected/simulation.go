@@ -6,3 +6,5 @@ const OvertakenAcquire Failure = "overtaken acquire"
 
 const ShortLease Failure = "short lease"
 const FrozenMajority Failure = "frozen majority"
+const DeleteInChange Failure = "delete in a membership change"
+const AmbiguousRelease Failure = "ambiguous release"

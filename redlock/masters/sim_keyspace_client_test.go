@@ -32,7 +32,6 @@ func (s *keyspaceSim) startProxy(slot int) *simProxy {
 type episode struct {
 	*keyspaceSim
 	key     string
-	began   time.Duration
 	via     *simProxy // nil for a random proxy per command
 	last    *simProxy // of the last command
 	pending int       // commands without a reply
@@ -89,9 +88,6 @@ func (e *episode) failed(what string, err error) {
 		e.fault("%s: the final %s failed: %v", e.key, what, err)
 	}
 }
-
-// mayHaveExpired reports whether the episode began more than a TTL ago, in milliseconds.
-func (e *episode) mayHaveExpired(ttl int64) bool { return e.now >= visibleUntil(e.began, ttl) }
 
 // swap runs a command that begins in Redlock, as the proxy routes it.
 func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Outcome, ok bool)) {
@@ -177,7 +173,7 @@ func (e *episode) clients(n, steps int, step func(next func())) {
 // begin starts a workload on a fresh key. Every other key has a hash tag, shared by two.
 func (s *keyspaceSim) begin(workload func(*episode)) {
 	n := len(s.episodes)
-	e := &episode{keyspaceSim: s, key: fmt.Sprintf("k%02d", n), began: s.now, defers: n%5 == 4, verify: func() {}}
+	e := &episode{keyspaceSim: s, key: fmt.Sprintf("k%02d", n), defers: n%5 == 4, verify: func() {}}
 	if n%2 == 1 {
 		e.key = fmt.Sprintf("{t%02d}%s", n/4, e.key)
 	}

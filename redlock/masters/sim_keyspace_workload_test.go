@@ -2,9 +2,8 @@ package masters
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
+	"time"
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
@@ -66,16 +65,37 @@ func (e *episode) checkFree(key string) {
 	})
 }
 
+// keyLife follows the writes of a key, to tell its expiry from a loss.
+type keyLife struct {
+	written time.Duration // when the last acknowledged write was sent
+	expiry  time.Duration // the earliest possible one; 0 if the key has no TTL
+}
+
+func (l *keyLife) noteWrite(sent time.Duration) { l.written = max(l.written, sent) }
+
+// noteTTL follows a command that sets a TTL, which is the same for all commands on a key.
+// Without ok, its outcome is unknown.
+func (l *keyLife) noteTTL(sent time.Duration, ttl int64, ok, applied bool) {
+	if ok && applied || !ok && l.expiry == 0 {
+		l.expiry = max(l.expiry, visibleUntil(sent, ttl))
+	}
+}
+
+func (l *keyLife) mayHaveExpired(now time.Duration) bool { return l.expiry != 0 && now >= l.expiry }
+
 // counterWorkload races SETNX with INCR. Each SETNX has its own multiple of 100.
 func counterWorkload(e *episode) {
 	counts, created, bases := map[int64]bool{}, map[int]bool{}, 0
+	var life keyLife
 	incr := func(next func()) {
+		sent := e.now
 		e.script([]string{"INCR " + e.key}, func(r []keyspace.Reply, ok bool) {
 			if ok {
 				if counts[r[0].Int%100] {
 					e.fault("%s: INCR repeated a count with %d", e.key, r[0].Int)
 				}
 				counts[r[0].Int%100] = true
+				life.noteWrite(sent)
 			}
 			next()
 		})
@@ -83,8 +103,9 @@ func counterWorkload(e *episode) {
 	e.clients(1, 2, incr)
 	e.clients(3, 1, func(next func()) {
 		bases++
-		base := bases
-		e.swap("SETNX", lockSwap(e.key, strconv.Itoa(100*base)), func(out redlock.Outcome, ok bool) {
+		base, sent, swap := bases, e.now, lockSwap(e.key, strconv.Itoa(100*bases))
+		e.swap("SETNX", swap, func(out redlock.Outcome, ok bool) {
+			life.noteTTL(sent, swap.Absent.TTL, ok, out.Applied)
 			if ok {
 				if created[base] = out.Applied; !out.Applied {
 					e.end.kill(strconv.Itoa(100 * base))
@@ -96,11 +117,10 @@ func counterWorkload(e *episode) {
 	e.verify = func() {
 		e.get(e.key, func(value string) {
 			n, _ := strconv.Atoi(value)
-			denied := len(created) == bases && !slices.Contains(slices.Collect(maps.Values(created)), true)
-			if value == "" && !denied && e.mayHaveExpired(lockSwap("", "").Absent.TTL) {
+			if value == "" && life.mayHaveExpired(e.now) {
 				return // INCR keeps the TTL of SETNX
 			}
-			valid := (n%100 >= len(counts) || e.countersExpired) && n%100 <= len(counts)+e.unknown
+			valid := (n%100 >= len(counts) || e.waitedOut(life.written)) && n%100 <= len(counts)+e.unknown
 			for base, won := range created {
 				why, excused := e.end.excused[strconv.Itoa(100*base)]
 				if !won && base == n/100 && excused && why == excuseRevived && e.end.resynced[e.key] {
@@ -119,6 +139,7 @@ func counterWorkload(e *episode) {
 // exchangeWorkload stores unique values with SETNX and GETSET, and takes them with GETSET and GETDEL.
 func exchangeWorkload(e *episode) {
 	stored, taken, values := map[string]bool{}, map[string]int{}, 0
+	var life keyLife
 	e.clients(3, 3, func(next func()) {
 		values++
 		value := fmt.Sprint(e.key, ":", values)
@@ -129,7 +150,11 @@ func exchangeWorkload(e *episode) {
 		case 1:
 			what, swap = "GETDEL", redlock.Swap{Key: swap.Key, Other: redlock.Leaf{Effect: redlock.Delete}, Shows: true}
 		}
+		sent := e.now
 		e.swap(what+" "+value, swap, func(out redlock.Outcome, ok bool) {
+			if what != "GETDEL" {
+				life.noteTTL(sent, swap.Absent.TTL, ok, out.Applied)
+			}
 			if ok {
 				if stored[value] = out.Applied && what != "GETDEL"; swap.Shows {
 					taken[string(out.State.Value)]++
@@ -155,7 +180,7 @@ func exchangeWorkload(e *episode) {
 					lost++
 				}
 			}
-			if last == "" && e.mayHaveExpired(lockSwap("", "").Absent.TTL) {
+			if last == "" && life.mayHaveExpired(e.now) {
 				lost--
 			}
 			if lost > e.unknown {
@@ -174,33 +199,64 @@ func (e *episode) revivedAfterLoss(value string) bool {
 // bank is three accounts in different groups. Their sum is a multiple of 1000.
 type bank struct {
 	*episode
-	accounts []string
+	accounts []*account
 	deposits int
+}
+
+type account struct {
+	keyLife
+	name        string
+	least, most int // the balance, depending on the commands that were not acknowledged
+}
+
+// booking adds an amount to an account.
+type booking struct {
+	*account
+	amount int
+}
+
+func (n booking) send() (command string) {
+	n.least, n.most = n.least+min(n.amount, 0), n.most+max(n.amount, 0)
+	return fmt.Sprint("INCRBY ", n.name, " ", n.amount)
+}
+
+func (n booking) acknowledge(sent time.Duration) {
+	n.least, n.most = n.least+max(n.amount, 0), n.most+min(n.amount, 0)
+	n.noteWrite(sent)
 }
 
 // transferWorkload moves amounts between groups, beside readers and deposits to one group.
 func transferWorkload(e *episode) {
-	b := &bank{episode: e, accounts: []string{e.key, fmt.Sprint("a", len(e.episodes)), fmt.Sprintf("{z%d}z", len(e.episodes))}}
-	open := lockSwap(e.key, "1000")
+	first := &account{name: e.key, most: 1000}
+	b := &bank{episode: e, accounts: []*account{first, {name: fmt.Sprint("a", len(e.episodes))}, {name: fmt.Sprintf("{z%d}z", len(e.episodes))}}}
+	open, sent := lockSwap(e.key, "1000"), e.now
 	open.Absent.TTL = hourMillis // only a long delayed restart outlasts the account
 	e.swap("SETNX", open, func(out redlock.Outcome, ok bool) {
-		if ok && out.Applied {
+		if first.noteTTL(sent, hourMillis, ok, out.Applied); ok && out.Applied {
+			booking{first, 1000}.acknowledge(sent)
 			b.deposits++
 		}
 	})
 	e.clients(2, 2, func(next func()) {
 		order := e.rand.Perm(3)
-		b.deposit(next, "DECRBY "+b.accounts[order[0]]+" 7", "INCRBY "+b.accounts[order[1]]+" 1007")
+		b.deposit(next, booking{b.accounts[order[0]], -7}, booking{b.accounts[order[1]], 1007})
 	})
-	e.clients(1, 3, func(next func()) { b.deposit(next, "INCRBY "+b.accounts[e.rand.IntN(3)]+" 1000") })
+	e.clients(1, 3, func(next func()) { b.deposit(next, booking{b.accounts[e.rand.IntN(3)], 1000}) })
 	e.clients(1, 3, b.audit)
 	e.verify = func() { b.audit(func() {}) }
 }
 
-func (b *bank) deposit(next func(), commands ...string) {
+func (b *bank) deposit(next func(), entries ...booking) {
+	sent, commands := b.now, make([]string, len(entries))
+	for i, n := range entries {
+		commands[i] = n.send()
+	}
 	b.script(commands, func(_ []keyspace.Reply, ok bool) {
 		if ok {
 			b.deposits++
+			for _, n := range entries {
+				n.acknowledge(sent)
+			}
 		}
 		next()
 	})
@@ -208,31 +264,47 @@ func (b *bank) deposit(next func(), commands ...string) {
 
 // audit reads all accounts, and sets the TTLs of some.
 func (b *bank) audit(next func()) {
-	before := b.deposits
-	commands := []string{"GET " + b.accounts[0], "GET " + b.accounts[1], "GET " + b.accounts[2]}
-	for _, account := range b.accounts[:b.rand.IntN(4)] {
-		commands = append(commands, "EXPIRE "+account+" 3600")
+	before, sent, expiring := b.deposits, b.now, b.accounts[:b.rand.IntN(4)]
+	commands := []string{"GET " + b.accounts[0].name, "GET " + b.accounts[1].name, "GET " + b.accounts[2].name}
+	for _, a := range expiring {
+		commands = append(commands, "EXPIRE "+a.name+" 3600")
 	}
 	b.script(commands, func(replies []keyspace.Reply, ok bool) {
-		sum := 0
-		for _, r := range replies {
-			n, _ := strconv.Atoi(string(r.Text))
-			sum += n
+		if ok {
+			b.checkBalances(replies, before)
 		}
-		complete := !b.mayHaveExpired(hourMillis)
-		if ok && (complete && (sum%1000 != 0 || sum/1000 < before) || sum/1000 > b.deposits+b.unknown+b.pending) {
-			b.fault("%s: the sum is %d after %d to %d deposits and %d errors", b.key, sum, before, b.deposits, b.unknown)
+		for i, a := range expiring {
+			a.noteTTL(sent, hourMillis, ok, ok && replies[len(b.accounts)+i].Int == 1)
 		}
 		next()
 	})
 }
 
+// checkBalances checks the sum. The final audit also checks each account that has not expired.
+func (b *bank) checkBalances(replies []keyspace.Reply, before int) {
+	sum, complete := 0, true
+	for i, a := range b.accounts {
+		n, _ := strconv.Atoi(string(replies[i].Text))
+		switch sum += n; {
+		case len(replies[i].Text) == 0 && a.mayHaveExpired(b.now), b.waitedOut(a.written):
+			complete = false
+		case b.verifying && (n < a.least || n > a.most):
+			b.fault("%s has %d, want %d to %d", a.name, n, a.least, a.most)
+		}
+	}
+	if complete && (sum%1000 != 0 || sum/1000 < before) || sum/1000 > b.deposits+b.unknown+b.pending {
+		b.fault("%s: the sum is %d after %d to %d deposits and %d errors", b.key, sum, before, b.deposits, b.unknown)
+	}
+}
+
 // upgradeWorkload creates tagged counters throughout an upgrade. Afterwards Redlock must see each.
 func upgradeWorkload(e *episode) {
 	var created []string
+	sent := map[string]time.Duration{}
 	for i := range 24 {
 		key := fmt.Sprintf("{u%d}%d", i%4, i)
 		e.AfterFunc(e.stretched(0, 3000), func() {
+			sent[key] = e.now
 			e.script([]string{"INCR " + key}, func(_ []keyspace.Reply, ok bool) {
 				if ok {
 					created = append(created, key)
@@ -247,7 +319,7 @@ func upgradeWorkload(e *episode) {
 		}
 		for _, key := range created {
 			e.get(key, func(value string) {
-				if value != "1" && (value != "" || !e.countersExpired) {
+				if value != "1" && (value != "" || !e.waitedOut(sent[key])) {
 					e.fault("%s is %q after the upgrade", key, value)
 				}
 			})

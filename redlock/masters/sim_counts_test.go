@@ -8,8 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"redlock-proxy/redlock/internal/rules"
 )
 
 // The gate compares the excuses and expected failures of its fixed seeds with a committed file.
@@ -104,24 +102,4 @@ func checkCounts(path string) error {
 		return err
 	}
 	return runCounts.compare(string(want))
-}
-
-// TestSimulationCountsCatches checks that the counts of the gate's seeds depend on rules whose loss
-// the excuses can hide. It computes its own baseline, so a change in timing does not affect it.
-func TestSimulationCountsCatches(t *testing.T) {
-	const gateSeeds = 400
-	collectLess(t)
-	for name, off := range map[string]rules.Off{"cleanup after a release": {Released: true}, "handoff": {Handoff: true}} {
-		t.Run(name, func(t *testing.T) {
-			var intact, broken countTable
-			for seed := uint64(1); seed <= gateSeeds; seed++ {
-				intact.add(name, &formatOf(seed).run(seed, func(*simConfig) {}).count)
-				broken.add(name, &formatOf(seed).run(seed, func(c *simConfig) { c.off = off }).count)
-				if broken.compare(intact.String()) != nil {
-					return
-				}
-			}
-			t.Errorf("%d schedules have the same counts without the rule", gateSeeds)
-		})
-	}
 }

@@ -35,28 +35,33 @@ func TestOlderReleasesRollBackDuringMigration(t *testing.T) {
 	forEachRollbackTarget(t, func(t *testing.T, old string, _ []storedState) { upgradeAndRollBackDuringMigration(t, old) })
 }
 
-func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]func(t *testing.T, writer, reader string){
-		"grant IDs and freezes": keepGrantIDsAndFreezes,
-		"placeholders":          keepPlaceholders,
-		"transactions":          finishInterruptedTransactions,
-	} {
-		for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease} {
+// stateTests are named tests in which one version acts on what another has stored.
+type stateTests map[string]func(t *testing.T, writer, reader string)
+
+func (tests stateTests) runBeside(t *testing.T, releases ...string) {
+	for name, test := range tests {
+		for _, commit := range releases {
 			t.Run(commit+"/"+name, func(t *testing.T) { forUpgradeAndRollback(t, commit, test) })
 		}
 	}
 }
 
+func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
+	t.Parallel()
+	stateTests{
+		"grant IDs and freezes": keepGrantIDsAndFreezes,
+		"placeholders":          keepPlaceholders,
+		"transactions":          finishInterruptedTransactions,
+	}.runBeside(t, harness.Format4Release, harness.UnstampedRelease)
+}
+
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]func(t *testing.T, writer, reader string){
+	stateTests{
 		"fence queue":  keepFenceQueue,
 		"repair marks": keepRepairMarks,
 		"stop notes":   keepStopNotes,
-	} {
-		t.Run(name, func(t *testing.T) { forUpgradeAndRollback(t, harness.UnstampedRelease, test) })
-	}
+	}.runBeside(t, harness.UnstampedRelease)
 }
 
 func TestOlderReleasesShareTokens(t *testing.T) {

@@ -42,8 +42,9 @@
 // A fault meets a race in flight only by chance, so repeat a cell before you trust it.
 //
 // -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an open bug
-// (package expected) only if the masters' writes show its cause on that key (package cause), and
-// print the counts. Any other finding fails the run, and is printed with the history of its key.
+// (package expected) only with evidence of its cause on that key (package cause), and print the
+// counts. The evidence is the masters' writes, or an error's text and time in a membership change.
+// Any other finding fails the run, and is printed with the history of its key.
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.

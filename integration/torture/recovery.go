@@ -11,11 +11,12 @@ import (
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/caller"
+	"redlock-proxy/integration/torture/stage"
 )
 
 // When everything is repaired …
 const (
-	votesWithin = 45 * time.Second // … all masters vote again, and
+	votesWithin = stage.VotesWithin // … all masters vote again, and
 	// every lock can be had: a clock that was set back by half a minute keeps
 	// keys for so much longer.
 	locksWithin = caller.LongestTTL + 45*time.Second

@@ -10,11 +10,12 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-const okToStopTimeout = 45 * time.Second
+// VotesWithin is how long the masters may take to vote and agree again after a fault has ended.
+const VotesWithin = 45 * time.Second
 
 // AwaitOKToStop waits until a proxy allows a master to be stopped, as the manual describes.
 func (s *Stage) AwaitOKToStop(p *Proxy) error {
-	out, err := exec.Command(s.cfg.Binary, "healthcheck", "--ok-to-stop", "--ok-to-stop-timeout", okToStopTimeout.String(), "--listen", p.Addr).CombinedOutput()
+	out, err := exec.Command(s.cfg.Binary, "healthcheck", "--ok-to-stop", "--ok-to-stop-timeout", VotesWithin.String(), "--listen", p.Addr).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("healthcheck --ok-to-stop on proxy %d: %w\n%s", p.Number+1, err, out)
 	}

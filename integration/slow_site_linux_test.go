@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -82,12 +81,14 @@ func mastersStall(n int, length time.Duration) slowdown {
 
 // proxyStalls holds the masters' replies until the proxy has stopped, so that rounds are in flight.
 func proxyStalls(length time.Duration) slowdown {
-	return slowdown{name: fmt.Sprint("the proxy stalls for ", length), around: func(_ *testing.T, s *slowSite, send func()) {
+	return slowdown{name: fmt.Sprint("the proxy stalls for ", length), around: func(t *testing.T, s *slowSite, send func()) {
 		over := time.After(length)
 		s.masters.whileFrozen(func() {
 			send()
 			time.Sleep(30 * time.Millisecond)
-			s.proxy.Signal(syscall.SIGSTOP)
+			if err := s.proxy.Suspend(); err != nil {
+				t.Error(err)
+			}
 		})
 		<-over
 		s.proxy.Thaw()

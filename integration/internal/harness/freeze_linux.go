@@ -8,6 +8,19 @@ import (
 	"time"
 )
 
+// Suspend stops a process with SIGSTOP and waits until it has stopped. The signal alone is not
+// enough: the other threads run on until the one that receives it is scheduled.
+func (p *Process) Suspend() error {
+	p.Signal(syscall.SIGSTOP)
+	return Eventually(time.Minute, func() error {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+		if err == nil && !strings.Contains(string(status), "State:\tT") {
+			err = fmt.Errorf("process %d has not stopped", p.PID())
+		}
+		return err
+	})
+}
+
 // FreezeIdle stops a process with SIGSTOP at a moment when all of its threads
 // are waiting for something. No program can look at its watch and speak at the
 // same instant: stopped just between the two it would say what has ceased to be

@@ -121,33 +121,37 @@ func (s *servers) checkRemainingForms(t *testing.T, types []string) {
 	for _, kind := range types {
 		for _, form := range s.forms(kind) {
 			for _, m := range []mode{pipeline, transaction, script} {
-				if len(s.uncovered(form, m)) > 0 {
-					s.checkForm(t, kind, form, m)
+				for _, keyword := range s.uncovered(form, m) {
+					s.checkKeyword(t, kind, form, keyword, m)
 				}
 			}
 		}
 	}
 }
 
-// minFocusedRuns is how many sequences a form gets even if the first one covers it.
+// minFocusedRuns is how many sequences a keyword gets even if the first one covers it.
 const minFocusedRuns = 4
 
-func (s *servers) checkForm(t *testing.T, kind, form string, m mode) {
+func (s *servers) checkKeyword(t *testing.T, kind, form, keyword string, m mode) {
 	name, _ := keywords(form)
+	covered := func() bool { return s.succeeded[usage{name, keyword, m}] }
+	if covered() {
+		return
+	}
 	if !slices.Contains(allTypes, kind) {
 		kind = "hash"
 	}
-	t.Run(name+"/"+string(m), func(t *testing.T) {
-		property, started, passed := s.property(mixed, focusOn(syntax[kind][0], form, m)), 0, 0
+	t.Run(name+"/"+keyword+"/"+string(m), func(t *testing.T) {
+		property, started, passed := s.property(mixed, focusOn(syntax[kind][0], form, keyword, m)), 0, 0
 		rapid.Check(t, func(t *rapid.T) {
-			if shrinking := started > passed; shrinking || passed < minFocusedRuns || len(s.uncovered(form, m)) > 0 {
+			if shrinking := started > passed; shrinking || passed < minFocusedRuns || !covered() {
 				started++
 				property(t)
 				passed++
 			}
 		})
-		if missing := s.uncovered(form, m); len(missing) > 0 {
-			t.Errorf("%v never succeeded; raise -rapid.checks", missing)
+		if !covered() {
+			t.Errorf("%v never succeeded; raise -rapid.checks", keyword)
 		}
 	})
 }

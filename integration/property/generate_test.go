@@ -77,10 +77,10 @@ func (g generator) sequence(t *rapid.T) sequence {
 	return all
 }
 
-// focusOn draws short sequences that fill a key and use one form in one mode.
-func focusOn(fill, form string, m mode) func(*rapid.T) sequence {
+// focusOn draws short sequences that fill a key and use one form in one mode, first with a keyword.
+func focusOn(fill, form, keyword string, m mode) func(*rapid.T) sequence {
 	return func(t *rapid.T) sequence {
-		commands := slices.Concat(drawForm(t, form), drawForm(t, form), drawForm(t, form))
+		commands := slices.Concat(drawFormWith(t, form, keyword), drawForm(t, form), drawForm(t, form))
 		return sequence{
 			{mode: pipeline, commands: drawForm(t, fill)},
 			{mode: m, commands: commands, eval: "EVAL", call: "redis.pcall"},
@@ -128,6 +128,15 @@ func drawForm(t *rapid.T, form string) (all []command) {
 		all = append(all, c)
 	}
 	return all
+}
+
+// drawFormWith draws a form whose last command has a keyword.
+func drawFormWith(t *rapid.T, form, keyword string) []command {
+	for {
+		if all := drawForm(t, form); slices.Contains(all[len(all)-1], word{text: keyword}) {
+			return all
+		}
+	}
 }
 
 func drawWord(t *rapid.T, placeholder string, key word) word {

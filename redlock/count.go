@@ -1,7 +1,5 @@
 package redlock
 
-import "slices"
-
 // count tallies the votes. With over, masters that have not answered are
 // unknown instead of pending.
 func (r *round) count(over bool) tally {
@@ -287,30 +285,17 @@ func (r *round) stateOf(i, k, need int) State {
 		return State{}
 	}
 	var room [spareMasters]int64
-	ttls, exact := room[:0], 0
-	for j := range r.votes {
-		if !r.counts(j) || !r.sameAt(i, j, k) {
-			continue
-		}
-		if r.saw(j, k).ID != 0 {
-			exact++
-		}
-		ttl := r.saw(j, k).TTL
-		if ttl == NoTTL {
-			ttl = 1<<63 - 1
-		}
-		ttls = append(ttls, ttl)
-	}
-	slices.Sort(ttls)
+	ttls := r.sortedTTLs(room[:0], i, k)
+	exact := r.countVotes(func(j int) bool { return r.counts(j) && r.saw(j, k).ID != 0 && r.sameAt(i, j, k) })
 	ttl := ttls[max(len(ttls)-need, 0)]
 	s := State{Kind: r.saw(i, k).Kind, Value: r.valueAt(i, k), TTL: NoTTL}
 	if exact >= need {
 		s.ID = r.saw(i, k).ID
 	}
-	if ttl != 1<<63-1 {
+	if ttl != endless {
 		s.TTL = r.o.q.pad.unpad(max(ttl-endMargin, 0))
 	}
-	if longest := ttls[len(ttls)-1]; longest != 1<<63-1 {
+	if longest := ttls[len(ttls)-1]; longest != endless {
 		s.Longest = max(longest, 1)
 	}
 	return s

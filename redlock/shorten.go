@@ -41,7 +41,8 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 			continue
 		}
 		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, ID: found.ID, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
-		if found.Longest > given.TTL+timing.ClockError {
+		shortened := out.Case == CaseMine && r.table.Part(k).TTLAtMost > 0 // masters do so at once if they compare the TTL
+		if found.Longest > given.TTL+timing.ClockError && !shortened {
 			key.TTLAtMost, ok = found.Longest, true
 		}
 		keys = append(keys, key)

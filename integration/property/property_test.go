@@ -159,8 +159,7 @@ func startRedis(t *testing.T, flags ...string) (addr string) {
 
 // deployment is two proxies on the same masters.
 type deployment struct {
-	proxyAddrs  [proxyCount]string
-	masterAddrs []string
+	proxyAddrs [proxyCount]string
 }
 
 func startProxies(t *testing.T) deployment {
@@ -168,7 +167,7 @@ func startProxies(t *testing.T) deployment {
 }
 
 func startProxiesOn(t *testing.T, masters ...string) deployment {
-	d, binary := deployment{masterAddrs: masters}, proxyBinary(t)
+	d, binary := deployment{}, proxyBinary(t)
 	for i := range d.proxyAddrs {
 		d.proxyAddrs[i] = startProxy(t, binary, masters)
 	}

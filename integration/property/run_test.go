@@ -30,12 +30,11 @@ type run struct {
 	keys         []string
 	usedExpiries map[int]bool
 	log          []string
-	extensions   extensions
 }
 
 // newRun uses new key names, so that no earlier sequence can affect this one.
 func (s *servers) newRun(t *rapid.T, l layout, protocol string) *run {
-	r := &run{servers: s, t: t, usedExpiries: map[int]bool{}, extensions: extensions{}}
+	r := &run{servers: s, t: t, usedExpiries: map[int]bool{}}
 	s.runs++
 	for i := range keyCount {
 		r.keys = append(r.keys, fmt.Sprintf(l.keys[i], s.runs))
@@ -133,7 +132,6 @@ func (r *run) onRedis(commands ...[]string) []reply {
 	replies := r.redis.pipeline(commands)
 	r.watches.observe(r.redis, commands[len(commands)-1])
 	r.sessions[other(r.index)].watches.refresh(r.redis)
-	r.extensions.observe(r.redis, r.index, r.keys)
 	return replies
 }
 
@@ -142,7 +140,7 @@ func (r *run) pipeline(s step) {
 	replies := r.send(commands)
 	r.logf("proxy %d: %q -> %v", r.index, commands, replies)
 	for i, got := range replies {
-		r.compareCommand(s.commands[i], got, r.onRedis(commands[i])[0])
+		r.compare(s.commands[i].name(), got, r.onRedis(commands[i])[0])
 		r.count(s.commands[i], pipeline, got)
 	}
 }
@@ -178,7 +176,7 @@ func (r *run) compareAtomic(s step, commands [][]string, got, want []reply) {
 		return
 	}
 	for i, c := range s.commands {
-		r.compareCommand(c, gotEach[i], wantEach[i])
+		r.compare(c.name(), gotEach[i], wantEach[i])
 		r.count(c, s.mode, gotEach[i])
 	}
 }
@@ -220,14 +218,6 @@ func (r *run) script(s step) []string {
 	return slices.Concat([]string{s.eval, body, strconv.Itoa(len(keys))}, keys, argv)
 }
 
-func (r *run) compareCommand(c command, got, want reply) {
-	if !r.same(c.name(), got, want) && len(c) == 2 && r.extensions.explain(r.index, c.name(), r.text(c[1]), got, want) {
-		r.attribute(expected.StaleTTL)
-		return
-	}
-	r.compare(c.name(), got, want)
-}
-
 func (r *run) compare(name string, got, want reply) {
 	if !r.same(name, got, want) {
 		r.logf("%s: the proxy replied %v, Redis %v", name, got, want)
@@ -256,11 +246,7 @@ func (r *run) compareContents(keys []string) {
 	}
 	got, want := r.proxy.pipeline(reads), r.redis.pipeline(reads)
 	for i, args := range reads {
-		switch {
-		case r.same(args[0], got[i], want[i]):
-		case r.extensions.explain(r.index, args[0], args[1], got[i], want[i]) && r.causedByLag(args[1], got[i]):
-			r.attribute(expected.StaleTTL)
-		default:
+		if !r.same(args[0], got[i], want[i]) {
 			r.logf("%q afterwards: proxy %d has %v, Redis %v", args, r.index, got[i], want[i])
 			r.fail("the contents differ")
 		}

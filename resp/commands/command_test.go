@@ -362,3 +362,18 @@ func TestForgetDropsTheArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsSayWhetherTheyUseTheTTL(t *testing.T) {
+	for name, want := range map[string]bool{"TTL": true, "PTTL": true, "EXPIRETIME": true, "PEXPIRETIME": true, "WATCH": true, "GET": false, "EXISTS": false} {
+		c, parse := new(Command), testEnv().Parse
+		if name == "WATCH" {
+			parse = testEnv().Watch
+		}
+		if errText := parse(c, words([]string{name, "k"}), 0); errText != "" {
+			t.Fatal(errText)
+		}
+		if got := c.Swaps[0].Timed; got != want {
+			t.Errorf("%s: got Timed %v, want %v", name, got, want)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func (e *Env) typeOf(c *Command, args [][]byte) (errText string) {
 // timeAs is TTL and its like.
 func timeAs(a answer) fill {
 	return func(_ *Env, c *Command, args [][]byte) (errText string) {
-		c.one(args[1], perCase(answerMinusTwo, a, a, a))
+		c.one(args[1], perCase(answerMinusTwo, a, a, a)).Timed = true
 		return ""
 	}
 }

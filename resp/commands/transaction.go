@@ -53,6 +53,9 @@ func (e *Env) Watch(c *Command, args [][]byte, db int) (errText string) {
 	if errText = c.many(args[1:], answers{}, shapeOK, redlock.Leaf{}); errText != "" {
 		return errText
 	}
+	for i := range c.Swaps {
+		c.Swaps[i].Timed = true
+	}
 	c.MayLearn = true // what the client reads next must not be older
 	return e.reservedKey(c)
 }

@@ -58,7 +58,7 @@ func (j *job) metLock() {
 	case errText != "", errors.Is(j.stored.err, keystore.ErrTaggedLock):
 		j.slot.Fail(errLockAndMore)
 	default:
-		j.run(inspecting, &redlock.Swap{Key: group})
+		j.run(inspecting, &redlock.Swap{Key: group, Timed: true})
 	}
 }
 

@@ -24,14 +24,6 @@ type reply struct {
 
 func (r reply) failed() bool { return r.kind == '-' }
 
-// integer is 0 for a reply of another type.
-func (r reply) integer() (n int64) {
-	if r.kind == ':' {
-		n, _ = strconv.ParseInt(r.text, 10, 64)
-	}
-	return n
-}
-
 func (r reply) String() string {
 	switch {
 	case r.null:

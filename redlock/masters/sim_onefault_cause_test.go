@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
@@ -18,7 +19,7 @@ type attemptLog struct {
 	key, token string
 	id         redlock.GrantID
 	proxy      *simProxy
-	need       int // the quorum when it began
+	need       int // the quorum of the first set of masters
 
 	stored  membership.Bitset // masters that have had a copy
 	granted membership.Bitset // of those, by the acquire itself
@@ -28,6 +29,8 @@ type attemptLog struct {
 
 	releasedBy *simProxy
 	rolledBack bool
+	unheard    bool          // its proxy had not counted a quorum of its copies by then
+	seen       bool          // an impatient client has read it
 	messages   []*simMessage // that created its copies
 }
 
@@ -52,7 +55,7 @@ func (f *oneFault) observe(g *simMessage, v *verdict) {
 			a.deleted.Set(master)
 		default:
 			a := f.attemptAt(g, part.Key, part.Token, part.ID)
-			a.rolledBack = a.rolledBack || a.deleted == 0 && g.call.End != 0 && !g.call.Table.Provisional
+			a.removed(g)
 		}
 	}
 }
@@ -64,7 +67,7 @@ func (f *oneFault) attemptAt(g *simMessage, key, token []byte, id redlock.GrantI
 			return a
 		}
 	}
-	a := &attemptLog{key: name, token: string(token), id: id, proxy: g.link.proxy, need: len(f.masters[:f.cfg.masters])/2 + 1}
+	a := &attemptLog{key: name, token: string(token), id: id, proxy: g.link.proxy, need: f.cfg.masters/2 + 1}
 	f.attempts[name] = append(f.attempts[name], a)
 	return a
 }
@@ -85,6 +88,35 @@ func (a *attemptLog) offered(g *simMessage, found redlock.Kind, v *verdict) {
 	}
 }
 
+// removed records the first rollback of a copy.
+func (a *attemptLog) removed(g *simMessage) {
+	if a.rolledBack || a.deleted != 0 || g.call.End == 0 || g.call.Table.Provisional || g.link.proxy != a.proxy {
+		return
+	}
+	counted := 0
+	for _, m := range a.messages {
+		if m.answer.Votes && m.heardAt > 0 && m.heardAt <= g.call.Deadline-undoTimeout {
+			counted++
+		}
+	}
+	a.rolledBack, a.unheard = true, counted < a.need
+}
+
+// undoTimeout is the time from the decision to roll a copy back to the deadline of that call.
+const undoTimeout = 30 * time.Second
+
+// noteSeen records that a client has read a token.
+func (f *oneFault) noteSeen(key, token string) {
+	for _, a := range f.attempts[key] {
+		a.seen = a.seen || a.token == token
+	}
+}
+
+// gaveWayUnheard recognizes [expected.RolledBackGrant].
+func (a *attemptLog) gaveWayUnheard() bool {
+	return countOf(a.granted) >= a.need && a.rolledBack && a.unheard && a.rivals != 0
+}
+
 // causeOf returns the expected failure that explains a finding when it is made, or nothing.
 func (f *oneFault) causeOf(s *symptom) expected.Failure {
 	if errors.Is(s.err, keystore.ErrTooLate) && f.shortLeases[s.key] {
@@ -93,16 +125,18 @@ func (f *oneFault) causeOf(s *symptom) expected.Failure {
 	if s.metChange() {
 		return expected.DeleteInChange
 	}
-	if f.ambiguous(s) {
-		return expected.AmbiguousRelease
-	}
 	for _, a := range slices.Concat(f.attempts[s.key], f.attempts[s.key+"b"]) {
 		switch {
 		case s.undecided() && f.orphaned(a):
 			return expected.OrphanedAttempt
 		case s.undecided() && f.frozenBare(a):
 			return expected.FrozenMajority
+		case s.err == nil && a.seen && a.gaveWayUnheard():
+			return expected.RolledBackGrant
 		}
+	}
+	if f.ambiguous(s) {
+		return expected.AmbiguousRelease
 	}
 	return ""
 }

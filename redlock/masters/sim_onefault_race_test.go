@@ -13,6 +13,7 @@ const longestHold = 3 * time.Second
 // the lock while another client may poll it, and then releases it.
 type race struct {
 	*episode
+	began   time.Duration
 	widen   func(redlock.Swap) redlock.Swap
 	renews  bool   // clients send "set, or extend if mine"
 	trying  int    // acquires without an outcome
@@ -21,7 +22,7 @@ type race struct {
 }
 
 func newRace(e *episode) *race {
-	return &race{episode: e, widen: func(s redlock.Swap) redlock.Swap { return s }}
+	return &race{episode: e, began: e.now, widen: func(s redlock.Swap) redlock.Swap { return s }}
 }
 
 func raceWorkload(e *episode)  { newRace(e).start((*race).try) }
@@ -163,6 +164,7 @@ func (r *race) tryImpatiently(token string) {
 	look := func() {
 		r.trying++
 		r.swap("GET "+token, redlock.Swap{Key: []byte(r.key), Shows: true}, func(out redlock.Outcome, _ bool) {
+			r.one.noteSeen(r.key, string(out.State.Value))
 			r.tried(token, string(out.State.Value) == token)
 		})
 	}

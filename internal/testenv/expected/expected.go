@@ -10,14 +10,33 @@ type Failure string
 
 // The expected failures. docs/limits.md describes their effects.
 const (
-	// BareMajority: a master refused a grant because it still had a rival's copy, and one of the
-	// granting masters failed before the missing copy was added.
-	BareMajority Failure = "bare majority"
+	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
+	// its release was in flight. Only that master's vote could decide the key.
+	OrphanedAttempt Failure = "orphaned attempt"
 
-	// UnfinishedSplit: contenders split the vote, and each rolled back and reported the lock as held.
-	UnfinishedSplit Failure = "unfinished split vote"
+	// FrozenMajority: the register froze a key before its grant was completed, and one of the
+	// granting masters was missing, or a joining master had raised the quorum.
+	FrozenMajority Failure = "frozen majority"
+
+	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
+	// whose vote it had not received. Another proxy may have shown the lock as held meanwhile.
+	RolledBackGrant Failure = "rolled-back grant"
+
+	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
+	// while a master was missing. It cannot tell which grant held the lock.
+	AmbiguousRelease Failure = "ambiguous release"
+
+	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
+	DeleteInChange Failure = "delete in a membership change"
+
+	// ShortLease: a contended write in the register took longer than its TTL.
+	ShortLease Failure = "short lease"
 
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had not read the
 	// expiry of a held lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
+
+	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
+	// transaction because the key was as WATCH had read it.
+	RevertedWatch Failure = "reverted watched key"
 )

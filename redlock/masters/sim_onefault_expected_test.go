@@ -1,0 +1,72 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+)
+
+// stagedFault returns a single-fault schedule on three nearby masters, in which a scene takes m2 away.
+func stagedFault(scene func(*episode)) keyspaceSchedule {
+	return func(seed uint64, off rules.Off) *sim {
+		f := newOneFault(4*seed, off)
+		f.master, f.begins = f.masters[2], f.now
+		clear(f.apart[:])
+		f.begin(scene)
+		return f.finish(f.cfg.length + 2*longestHold + f.calmDown())
+	}
+}
+
+// unheardWinner cuts a link just after m2 has granted the lock, while m1 keeps a rival's copy. The
+// client finds its token through the other proxy.
+func unheardWinner(e *episode) {
+	r := newRace(e)
+	e.plantOrphan(1, "rival")
+	e.on(0).swap("acquire a", r.acquireSwap("a"), func(redlock.Outcome, bool) {}).HangUp()
+	e.block(0, 2, 3000)
+	e.at(10, func() {
+		r.trying++ // so the holder keeps the lock
+		e.on(1).get(e.key, func(token string) {
+			e.one.noteSeen(e.key, token)
+			r.win(token)
+		})
+		e.at(3000, func() { r.trying-- })
+	})
+}
+
+// releaseBesideTwin releases a bare majority as m2 stops, while m1 has an attempt with the same token.
+func releaseBesideTwin(e *episode) {
+	e.block(1, 0, 50)
+	e.block(1, 2, 50)
+	e.on(1).swap("acquire", lockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
+	e.at(2, func() {
+		e.on(0).swap("acquire", lockSwap(e.key, "1"), func(redlock.Outcome, bool) {
+			e.masters[2].vanish()
+			e.swap("release", unlockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
+		})
+	})
+}
+
+// TestSimulationOfOneFaultCatches checks that each expected failure still occurs.
+func TestSimulationOfOneFaultCatches(t *testing.T) {
+	for failure, run := range map[expected.Failure]keyspaceSchedule{
+		expected.OrphanedAttempt:  oneFaultSchedule(singleFaults["host"], raceWorkload),
+		expected.FrozenMajority:   oneFaultSchedule(singleFaults["restart empty"], counterWorkload),
+		expected.DeleteInChange:   oneFaultSchedule(singleFaults["add"], tokenWorkload),
+		expected.ShortLease:       oneFaultSchedule(singleFaults["none"], shortLeases),
+		expected.RolledBackGrant:  stagedFault(unheardWinner),
+		expected.AmbiguousRelease: stagedFault(releaseBesideTwin),
+	} {
+		t.Run(string(failure), func(t *testing.T) {
+			for seed := range uint64(2 * catchSeeds) {
+				s := run(seed, rules.Off{})
+				if report(t, seed, s); s.count.failures[failure] > 0 || t.Failed() {
+					return
+				}
+			}
+			t.Error("it no longer occurs; delete the entry if it is fixed")
+		})
+	}
+}

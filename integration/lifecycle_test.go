@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"syscall"
 	"testing"
@@ -123,43 +122,4 @@ func TestAnotherProxyServesTheSameLocks(t *testing.T) {
 		})
 	}
 	m.waitEmpty(t, soon)
-}
-
-// TestAClientThatLeavesWithoutItsReplyHoldsNothing: the connection is reset
-// while an acquire is on its way, so its lock is released. (One that is closed
-// in order looks the same as a client that has only said all it had to say;
-// Redis, too, would execute the command.)
-func TestAClientThatLeavesWithoutItsReplyHoldsNothing(t *testing.T) {
-	m := startMasters(t, 3)
-	p := startProxy(t, m)
-	conns := dialAccepted(t, p.Addr, 20)
-	m[0].Freeze()
-	m[1].Freeze()
-	sendAcquires(t, conns)
-	for i, c := range conns {
-		if i%2 == 0 {
-			reset(t, c)
-		}
-	}
-	time.Sleep(10 * time.Millisecond)
-	m[0].Thaw()
-	m[1].Thaw()
-	eventually(t, soon, func() error {
-		for i := 0; i < 20; i += 2 {
-			key := fmt.Sprint("shutdown:", i)
-			if got := do(t, p.Addr, "GET", key); got != "$-1" {
-				return fmt.Errorf("%s, whose client left: %s", key, got)
-			}
-		}
-		return nil
-	})
-}
-
-// reset ends a connection with a RST.
-func reset(t *testing.T, c *harness.Conn) {
-	t.Helper()
-	if err := c.Conn.(*net.TCPConn).SetLinger(0); err != nil {
-		t.Fatal(err)
-	}
-	c.Close()
 }

@@ -7,8 +7,7 @@
 //   - internal/exec runs commands on a [redlock.Quorum] or a [register.Register].
 //   - internal/forward passes non-lock commands through to the data backend.
 //   - admin answers connection, server and operator commands.
-//   - internal/pipeline orders commands, writes their replies, and rolls back the grants
-//     of a client that disconnects or does not read.
+//   - internal/pipeline orders commands and writes their replies.
 //
 // Only redcon's accept loop and parser are used, both behind the guard of
 // package resp; a connection leaves redcon at its first command.

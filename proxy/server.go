@@ -335,7 +335,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.cancel()
 	<-s.idle
-	return fmt.Errorf("shutdown: %d connections were closed with commands in flight, whose grants were rolled back: %w", len(left), ctx.Err())
+	return fmt.Errorf("shutdown: %d connections were closed with commands in flight, whose outcome is unknown: %w", len(left), ctx.Err())
 }
 
 func (s *Server) isClosing() bool {

@@ -73,6 +73,14 @@ func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Net: "pipe", Name:
 // resettingConn reports its peer's close as a reset.
 type resettingConn struct{ net.Conn }
 
+func (c resettingConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err == io.ErrClosedPipe {
+		err = syscall.EPIPE
+	}
+	return n, err
+}
+
 func (c resettingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err == io.EOF {

@@ -53,7 +53,7 @@ func (s *Slot) overtakes() bool {
 			return false
 		}
 		earlier := *s.p.at(key.previous)
-		return !earlier.listed && !earlier.ready
+		return !earlier.listed && (!earlier.ready || s.undecidedBefore(key) != nil)
 	})
 }
 

@@ -5,11 +5,12 @@
 //
 //   - Reply order. Replies are written in command order, however the jobs finish.
 //   - Key order. Jobs that share a key take effect in command order, also if they share a
-//     round (chain.go) or an acquire is repeated (repeat.go).
+//     round (chain.go) or one is repeated (repeat.go). A write waits until the reads and
+//     acquires before it are decided (role.go).
 //   - Claim before write. A job is claimed just before its reply is written, and validated
 //     again whenever a full socket has delayed the reply.
-//   - Rollback. If the connection dies, every started job with an undelivered reply is
-//     abandoned, exactly once.
+//   - Completion. Jobs finish even if the client closes or resets the connection. If the proxy
+//     kills it, every started job with an undelivered reply is abandoned, exactly once.
 //   - Backpressure. The reader waits while too many commands or bytes are in flight.
 //
 // # Goroutines

@@ -9,7 +9,7 @@ import (
 )
 
 // A panic while parsing a command or building its reply is contained: the connection is
-// closed and its undelivered grants are rolled back. A panic in the engine or the writer may
+// closed and its unanswered jobs are abandoned. A panic in the engine or the writer may
 // leave mutexes locked, so it ends the process, which masters and clients tolerate.
 
 // RecoverReader must be deferred by the reader. It contains a panic if that is safe.
@@ -38,7 +38,7 @@ func (p *Pipeline) RecoverReply() {
 
 // LogPanic counts and logs a contained panic.
 func (p *Pipeline) LogPanic(err *resp.PanicError) {
-	p.cfg.Journal.CutOff(p.owner, status.CutPanic, "panic while serving a command; closed the connection and rolled back its undelivered grants; please report this bug", err)
+	p.cfg.Journal.CutOff(p.owner, status.CutPanic, "panic while serving a command; closed the connection; please report this bug", err)
 }
 
 // lockWithin locks the mutex, unless the panicking goroutine seems to hold it.

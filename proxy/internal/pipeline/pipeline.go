@@ -104,7 +104,7 @@ type Pipeline struct {
 	midReply  bool // a fragment has been written, so push messages must wait
 	stalled   bool // the reader has a further command and waits in awaitHead
 	monitored bool // the reader is waiting for the client to disconnect
-	gone      bool // it saw the client disconnect, or the server drain
+	gone      bool // the client has disconnected, or was blocked when the server drained
 	ended     bool // the reader will append nothing more
 	dead      bool // nothing more can be written
 	finished  bool // the owner has been told
@@ -217,6 +217,7 @@ func (p *Pipeline) Load() (empty bool, replySize int) {
 type State struct {
 	Pending int  // committed slots whose replies are undelivered
 	Closing bool // the reader has ended or is about to
+	Gone    bool // the client has closed or reset its side
 	Dead    bool // no more replies can be delivered
 }
 
@@ -224,7 +225,7 @@ type State struct {
 func (p *Pipeline) State() State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return State{int(p.committed - p.head), p.ended || p.gone, p.dead}
+	return State{int(p.committed - p.head), p.ended || p.gone, p.gone, p.dead}
 }
 
 // Renews reports whether a pending slot has [Slot.Renews] set.

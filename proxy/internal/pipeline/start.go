@@ -29,7 +29,16 @@ func (s *Slot) Restart(start func()) {
 
 // RestartInRegister is Restart for a job that is rerouted to the register. It first waits
 // for earlier jobs on the same keys, which may be rerouted too, and later ones wait for it.
+// Reads that have followed an acquire are rewound, because the register may still grant it.
 func (s *Slot) RestartInRegister(start func()) {
+	if s.Role == Acquire && s.HoldLater() {
+		s.rewindLater(func() { s.enterRegister(start) })
+	} else {
+		s.enterRegister(start)
+	}
+}
+
+func (s *Slot) enterRegister(start func()) {
 	if !s.deferRestart(start) {
 		s.Restart(start)
 	}
@@ -44,7 +53,7 @@ func (s *Slot) deferRestart(resume func()) bool {
 		return false
 	}
 	s.resume, s.inRegister, s.barrier = resume, true, true
-	s.heldBy.wake()
+	s.wake()
 	for _, key := range s.keys {
 		for seq := key.previous; seq >= p.head; {
 			earlier := *p.at(seq)

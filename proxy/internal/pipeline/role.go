@@ -66,8 +66,8 @@ func (s *Slot) undecidedBefore(key slotKey) *Slot {
 		switch {
 		case earlier.Role != Other && !earlier.ready:
 			return earlier
-		case earlier.Role == Other, earlier.inRegister: // it has waited for those before it
-			return nil
+		case earlier.Role == Other, earlier.inRegister, earlier.Role == Acquire && s.Role == Acquire && !s.inRegister:
+			return nil // it has waited for all that s needs
 		}
 		seq = earlier.previousOn(key.hash)
 	}

@@ -28,6 +28,7 @@ func allParts() []part {
 		{"stores", "Against etcd and ZooKeeper", (*bench).runStores},
 		{"pollers", "1,000 pollers of one key", (*bench).runPollers},
 		{"hot", "64 callers over 8 hot keys", (*bench).runHot},
+		{"race", "Contended locks through two proxies", (*bench).runRace},
 		{"queue", "Waiting for one lock", (*bench).runQueue},
 		{"stopped", "One master stopped", (*bench).runStopped},
 		{"memory", "Memory per lock", (*bench).runMemory},

@@ -9,7 +9,19 @@
  *    A grant takes place within a tick of sending, and a release is executed within one: the slack and the deadlines of a round.
  *  - A copy is known by its token and its end: here by the attempt that made it.  Copies that are given have the number of a look.
  *  - Copies do not expire and no lock ends by itself; resync.pml has the time of locks.  A tick may happen at any moment.
+ *
+ * COMPLETE=1 checks the completion of a bare majority instead: see completion.pml.
  */
+c_decl {
+  extern int printf(const char *, ...);
+  static int seen_[16];
+  #define REACH(k, what) if (!seen_[k]) { seen_[k] = 1; printf("reached: %s\n", what); }
+}
+
+#if COMPLETE
+#include "completion.pml"
+#else
+
 #ifndef AGAIN
 #define AGAIN 0        /* client 0 tries once more with its token, when the first attempt has failed */
 #endif
@@ -60,12 +72,6 @@ byte k, c;
 #define MADE(o) ((M(o,0)==2)+(M(o,1)==2)+(M(o,2)==2))
 #define COUNT(v) ((val[0]==(v))+(val[1]==(v))+(val[2]==(v)))
 #define SEEN(h,v) ((sawV[(h)*3]==(v))+(sawV[(h)*3+1]==(v))+(sawV[(h)*3+2]==(v)))
-
-c_decl {
-  extern int printf(const char *, ...);
-  static int seen_[16];
-  #define REACH(k, what) if (!seen_[k]) { seen_[k] = 1; printf("reached: %s\n", what); }
-}
 
 inline safe() { assert(!(holds[0] && holds[1]) && (!holds[0] || COUNT(1)>=Q) && (!holds[1] || COUNT(2)>=Q)) }
 inline clear(m) { val[m]=0; id[m]=0; safe() }
@@ -130,3 +136,4 @@ active proctype Run() {
   :: d_step { now<END -> now++; printf("ACT tick %d: masters hold %d %d %d\n",now,val[0],val[1],val[2]) }
   od
 }
+#endif

@@ -12,7 +12,7 @@ func (r *round) scheduleRecheck(t *tally) {
 	if t.answered < t.need || r.rechecking || !r.gainsByRecheck(t) {
 		return
 	}
-	if pause, fits := r.recheckPause(); fits {
+	if pause := r.o.q.times.Recheck(r.o.q.latency.Get()); r.hasTimeFor(pause) {
 		r.rechecking = true
 		r.o.q.clock.AfterFunc(pause, r.recheck)
 	}
@@ -31,12 +31,10 @@ func (r *round) gainsByRecheck(t *tally) bool {
 	}
 }
 
-// recheckPause returns the pause before masters are asked again, and whether the round has time
-// for their answers. The pause outlasts an offer: see complete.go.
-func (r *round) recheckPause() (pause time.Duration, fits bool) {
+// hasTimeFor reports whether masters that are asked again after a pause can answer in time.
+func (r *round) hasTimeFor(pause time.Duration) bool {
 	q := r.o.q
-	pause = q.times.Offer(q.latency.Get())
-	return pause, q.clock.Now()+pause+q.times.Offer(q.latency.Slowest()) < r.voteBy
+	return q.clock.Now()+pause+q.times.Recheck(q.latency.Slowest()) < r.voteBy
 }
 
 func (r *round) recheck() {
@@ -52,14 +50,18 @@ func (r *round) recheck() {
 // awaitOffer repeats a release once before its reply if it has deleted only a minority, and reports
 // whether it does. Another proxy's last offer would have a quorum with the silent master's copy.
 func (r *round) awaitOffer(t *tally, do *actions) bool {
-	if r.class != classDelete || t.applied >= t.need || r.repeated || r.retried || r.o.q.off.Repeated {
+	if r.class != classDelete || t.applied >= t.need || r.retried || r.o.q.off.Repeated {
 		return false
 	}
-	pause, fits := r.recheckPause()
-	if own := r.followsAcquire() || r.o.hint != 0 && r.table.ID == r.o.hint; own || !fits {
+	if r.repeated {
+		return r.resending
+	}
+	pause := r.o.q.times.Offer() + r.o.q.times.Resend()
+	if own := r.followsAcquire() || r.o.hint != 0 && r.table.ID == r.o.hint; own || !r.hasTimeFor(pause) {
 		return false
 	}
 	r.repeated, r.resending = true, true
+	r.o.repeats.Store(true)
 	do.resend(r, pause)
 	return true
 }

@@ -23,7 +23,9 @@ func stagedFault(scene func(*episode)) keyspaceSchedule {
 // client finds its token through the other proxy.
 func unheardWinner(e *episode) {
 	r := newRace(e)
-	e.plantOrphan(1, "rival")
+	e.masters[1].set(e.key, []byte("rival"), 900)
+	e.masters[1].tagLeftover(e.key)
+	e.at(820, func() { e.on(1).swap("acquire b", r.acquireSwap("b"), func(redlock.Outcome, bool) {}) })
 	e.on(0).swap("acquire a", r.acquireSwap("a"), func(redlock.Outcome, bool) {}).HangUp()
 	e.block(0, 2, 3000)
 	e.at(10, func() {

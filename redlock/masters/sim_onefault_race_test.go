@@ -35,6 +35,18 @@ func renewingRace(e *episode) {
 	r.start((*race).try)
 }
 
+// transactionRace locks with SETNX and PEXPIRE in a transaction, so losers extend the winner's lock.
+func transactionRace(e *episode) {
+	r := newRace(e)
+	r.widen = func(s redlock.Swap) redlock.Swap {
+		if s.Absent.Effect == redlock.Set {
+			s.Other = redlock.Leaf{Effect: redlock.Expire, TTL: s.Absent.TTL}
+		}
+		return s
+	}
+	r.start((*race).try)
+}
+
 func pairRace(e *episode) {
 	r := newRace(e)
 	r.widen = e.onPair
@@ -61,7 +73,7 @@ func (r *race) acquireSwap(token string) redlock.Swap {
 }
 
 func (r *race) try(token string) {
-	r.swap("acquire "+token, r.acquireSwap(token), func(out redlock.Outcome, _ bool) { r.tried(token, out.Applied) })
+	r.swap("acquire "+token, r.acquireSwap(token), func(out redlock.Outcome, _ bool) { r.tried(token, got(&out)) })
 }
 
 // tried ends a client's attempt.
@@ -96,7 +108,7 @@ func (r *race) pollLock(until time.Duration, tries int, pause float64) {
 	token := r.freshToken()
 	r.trying++
 	r.swap("poll "+token, r.acquireSwap(token), func(out redlock.Outcome, _ bool) {
-		r.tried(token, out.Applied)
+		r.tried(token, got(&out))
 		r.AfterFunc(r.between(0, pause), func() { r.pollLock(until, tries-1, pause) })
 	})
 }
@@ -173,7 +185,7 @@ func (r *race) tryImpatiently(token string) {
 		if ended = true; !ok {
 			look()
 		}
-		r.tried(token, out.Applied)
+		r.tried(token, got(&out))
 	})
 	r.AfterFunc(r.between(0, []float64{12, 120, 1200}[r.rand.IntN(3)]), func() {
 		if !ended {

@@ -145,9 +145,8 @@ func (f *oneFault) commandFailed(e *episode, p *simProxy, what string, sent time
 	})
 }
 
-// contendedWorkloads has the races twice, because plain locks are the most common use.
 var contendedWorkloads = []func(*episode){
-	raceWorkload, pipelinedRace, renewingRace, impatientRace, pairRace, raceWorkload, impatientRace,
+	raceWorkload, pipelinedRace, renewingRace, impatientRace, pairRace, transactionRace,
 	lockWorkload, pairWorkload, shortLeases, counterWorkload, exchangeWorkload, transferWorkload, tokenWorkload,
 }
 

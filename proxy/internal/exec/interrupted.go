@@ -19,7 +19,7 @@ func (j *job) repeatInterrupted() bool {
 		return false
 	}
 	j.limitRepeats()
-	// A release from another connection also interrupts an acquire, which must then stay undone.
+	// A disconnect also interrupts an acquire, which must then stay undone.
 	pipelined := j.slot.HoldLater() || j.slot.Role == pipeline.Read
 	if !pipelined || !j.hasTimeToRepeat() || !j.slot.Repeat(0, j.repeatInTime, j.keepOutcome) {
 		j.keepOutcome()

@@ -21,13 +21,7 @@ var recognizers = []struct {
 	failure expected.Failure
 	matches func(ledger.Finding, *history) bool
 }{
-	{expected.BareMajority, bareMajority},
-	{expected.BareMajority, outwaitedBareMajority},
-	{expected.UnfinishedSplit, unfinishedSplit},
-	{expected.UnfinishedSplit, deniedBeforeTheGrant},
-	{expected.ReadInSplit, readInSplit},
 	{expected.OrphanedAttempt, orphanedAttempt},
-	{expected.AcquireInChange, acquireInChange},
 }
 
 // Of returns the expected failure that explains a finding, if there is one.

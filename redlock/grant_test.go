@@ -89,20 +89,39 @@ func TestOnlyTheGrantingProxyKeepsAHint(t *testing.T) {
 	}
 }
 
-func TestReleaseNamesAnUnansweredAcquire(t *testing.T) {
+// In the next two tests a client gives up on an acquire, and releases over another connection.
+func TestReleaseFindsTheGrantOfAnUnansweredAcquire(t *testing.T) {
+	h := newHandDriven(t, 3)
+	h.start(acquireOf("a")).HangUp()
+	id := h.masters[0].calls[0].Table.Absent.ID
+	release := h.start(releaseOf("a"))
+	h.all(h.created)
+	h.all(func(i int) { h.hasGrant(i, id) })
+	h.pass(0)
+	for i := range h.masters {
+		if !h.hasGrant(i, id) {
+			t.Errorf("the release left the copy on m%d", i)
+		}
+	}
+	if !release.Outcome.Applied {
+		t.Errorf("got %+v, want a release", release.Outcome)
+	}
+}
+
+func TestAcquireDoesNotWinASplitVoteAfterItsRelease(t *testing.T) {
 	h := newHandDriven(t, 3)
 	acquire := h.start(acquireOf("a"))
 	id := h.masters[0].calls[0].Table.Absent.ID
+	acquire.HangUp()
 	h.start(releaseOf("a"))
 	h.created(0)
-	if !h.hasGrant(0, id) {
-		t.Error("the release left the attempt's copy")
-	}
+	h.hasGrant(0, id)
 	for i, other := range []string{"b", "c"} {
 		h.holds(i+1, other)
 		h.holds(i+1, other)
 	}
-	h.wantDone(2) // it must not break the tie with a copy that is gone
+	h.wantUndo(0)
+	h.wantDone(2)
 	if acquire.Outcome.Applied {
 		t.Errorf("got %+v", acquire.Outcome)
 	}
@@ -190,9 +209,14 @@ func TestContentionInAnEarlierAttemptDeniesAnAcquire(t *testing.T) {
 	h.hasGrant(1, grantY)
 	h.pass(10 * time.Millisecond) // it gives way and retries
 	h.created(2)
-	h.created(0)
-	h.hasGrant(2, id)
-	h.pass(handTimeout)
+	h.serve(func(i int) {
+		switch i {
+		case 0:
+			h.created(0)
+		case 2:
+			h.hasGrant(2, id)
+		}
+	})
 	h.wantDone(1)
 	if out := op.Outcome; out.Err != nil || out.Applied {
 		t.Errorf("got %+v, want a denial", out)

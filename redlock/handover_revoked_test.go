@@ -23,6 +23,7 @@ func TestCopiesOfSeveralAttemptsAreRevokedTogether(t *testing.T) {
 		op.Follow() // so there is no third attempt
 		h.created(0)
 		h.take(0).Deliver(answer)
+		h.pass(handTimeout / 2) // it makes room, and its rollbacks stay unanswered
 		h.wantDone(1)
 		if got := op.Outcome.Handover; got == nil || len(got.Revoked) == 0 {
 			t.Errorf("%s: got %+v, want a handover that revokes the token", name, op.Outcome)

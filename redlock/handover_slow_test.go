@@ -12,16 +12,13 @@ func frozenAnswer(applied bool) Answer {
 	return Answer{Status: Answered, Votes: true, Applied: applied, Before: State{Kind: WrongType}}
 }
 
-// The release names a contender's attempt with the same token, which has a copy only on m0.
-// Only m2 can show that this attempt was not the lock.
+// The release has a stale hint. It names an earlier grant of the token, which has a copy only on m0.
+// Only m2 can show that this grant was not the lock.
 func TestReleaseOfFrozenKeyWaitsForTheDecidingVote(t *testing.T) {
 	for answers, wantDeleted := range map[bool]int{true: 0, false: 1} {
 		h := newHandDriven(t, 3)
-		h.startUnified(acquireOf("1"))
-		op := h.startUnified(releaseOf("1"))
-		for i := range h.masters {
-			h.take(i)
-		}
+		h.grant()
+		op := h.startUnified(releaseOf("a"))
 		h.take(0).Deliver(frozenAnswer(true))
 		h.take(1).Deliver(frozenAnswer(false))
 		if h.pass(handTimeout / 2); answers {

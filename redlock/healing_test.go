@@ -154,9 +154,12 @@ func (h *handDriven) grantedAtTwo() {
 // connection was given up and the acquire failed (pitfalls 14 and 15). But if another
 // client uses the same token, and asked in the same millisecond, that is its lock.
 func TestCopiesOfAFailedAcquireAreRemovedThoughAMajorityHasThem(t *testing.T) {
-	for first, want := range map[string]string{"": "1-a30 2-a30", "a": "0+a"} {
+	for first, want := range map[string]string{"": fmt.Sprintf("1-a%d 2-a%[1]d", Forever/1000), "a": "0+a"} {
 		h := newHandDriven(t, 3)
-		h.start(acquireOf("a"))
+		h.start(endlessAcquireOf("a"))
+		call := h.masters[0].calls[0]
+		end := call.EndOf(call.Table.Absent.TTL)
+		h.pass(handTimeout - 22*time.Millisecond) // too late to learn the outcome
 		if first == "" {
 			h.take(0).Deliver(Answer{Status: Answered, Votes: true})
 		} else {
@@ -175,7 +178,7 @@ func TestCopiesOfAFailedAcquireAreRemovedThoughAMajorityHasThem(t *testing.T) {
 			}
 			h.absent(0)
 			for i := 1; i < 3; i++ {
-				h.take(i).Deliver(Answer{Status: Answered, Votes: true, End: 1 + 30_063, Before: State{Kind: Text, Value: []byte("a"), TTL: 30_000}})
+				h.take(i).Deliver(Answer{Status: Answered, Votes: true, End: end, Before: State{Kind: Text, Value: []byte("a"), TTL: 30_000}})
 			}
 			if got = h.changes(); got != "" {
 				break

@@ -65,8 +65,11 @@ func TestOutcomeOfAFollowedLateGrant(t *testing.T) {
 			h, op := stalledGrant(t, tt.ttl)
 			h.pass(tt.delay)
 			h.all(func(i int) { h.take(i).Deliver(tt.answer) })
-			if !tt.granted {
+			if expired := (handStall + tt.delay).Milliseconds() >= tt.ttl; expired {
 				h.all(func(i int) { h.wantUndo(i).Deliver(Answer{Status: Answered}) })
+			} else {
+				h.serve(func(i int) { h.take(i).Deliver(tt.answer) })
+				h.wantNoUndo()
 			}
 			h.wantDone(1)
 			if out := op.Outcome; out.Applied != tt.granted || (out.Err == nil) != tt.granted || !h.q.Claim(op) {
@@ -78,11 +81,14 @@ func TestOutcomeOfAFollowedLateGrant(t *testing.T) {
 }
 
 func TestRollbackFollowsARenewalButNoOtherExtend(t *testing.T) {
-	const granted, renewed = 1 + 30_000 + Padding, 901 + 30_150 + Padding
-	h, op := stalledGrant(t, 30_000)
-	h.take(0).Deliver(renewedFrom(granted))
-	h.take(1).Deliver(renewedFrom(granted + 1))
-	h.q.Abandon(op)
+	const granted, renewed = 1 + 1000 + Padding, 901 + 1150 + Padding
+	h, _ := stalledGrant(t, 1000)
+	h.pass(100 * time.Millisecond) // the TTL is over, so a failed renewal is rolled back
+	for i, end := range []int64{granted, granted + 1} {
+		answer := renewedFrom(end)
+		answer.Votes = false
+		h.take(i).Deliver(answer)
+	}
 	h.take(2).Deliver(renewedFrom(granted))
 	h.wantUndo(2) // sent before the renewal was answered
 	for i, want := range []int64{renewed, granted, renewed} {
@@ -112,12 +118,16 @@ func TestSplitVoteEndsEarlyOnlyIfTheMissingMasterIsDown(t *testing.T) {
 		h := newDefaultHandDriven(t)
 		h.masters[2].down = down
 		op := h.start(acquireOf("a"))
-		for h.created(0); h.done == 0 && h.now < time.Minute; h.pass(time.Millisecond) {
-			if len(h.masters[1].calls) > 0 {
+		h.serve(func(i int) {
+			switch i {
+			case 0:
+				h.created(0)
+			case 1:
 				h.holds(1, "b")
 			}
-		}
-		if out := op.Outcome; out.Case != CaseOther || down != "" && h.now > 180*time.Millisecond || down == "" && h.now < handStall {
+		})
+		const early = (180 + 113) * time.Millisecond // its patience, and the pause that makes room
+		if out := op.Outcome; out.Case != CaseOther || down != "" && h.now > early || down == "" && h.now < handStall {
 			t.Errorf("down %q: got %+v after %v", down, out, h.now)
 		}
 	}

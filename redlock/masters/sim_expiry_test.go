@@ -43,7 +43,7 @@ func (e *episode) lagBehind() {
 	lock, _ := m.store.find(m.wall(), []byte(e.key))
 	lock.expiry = m.wall() + redlock.Padding
 	m.store.put(m.wall(), []byte(e.key), lock)
-	e.block(0, 2, e.lateMs())
+	e.block(0, 2, never)
 }
 
 func readBesideLaggingCopy(e *episode) {

@@ -42,11 +42,15 @@ func revivedByRepair(delay int) func(*sim) {
 }
 
 // revivedByLateAcquire has the acquire reach m2 after the reply to a release that m1 has missed.
+// That is after its deadline, which release 0.5.0 does not send.
 func revivedByLateAcquire(s *sim) {
 	late := s.lateMs()
 	s.block(1, 2, late)
 	s.try(0, 1, s.acquire("a"))
 	s.at(5, func() {
+		for _, g := range s.proxies[1].links[2].waiting {
+			g.limit = 0
+		}
 		s.block(0, 1, late+20)
 		s.try(0, 0, s.release("a"))
 	})

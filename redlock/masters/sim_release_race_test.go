@@ -8,7 +8,8 @@ import (
 )
 
 // releaseDuringReconnect releases a unique token while master 1 is disconnected, and before the
-// acquire has reached master 0. Master 1 is back before the release is decided.
+// acquire has reached master 0. Master 1 is back before the release is decided, which
+// leaves no time to repeat it before the reply.
 func releaseDuringReconnect(e *episode) {
 	e.useUniqueTokens(true)
 	e.block(0, 0, 100)
@@ -16,7 +17,7 @@ func releaseDuringReconnect(e *episode) {
 	e.at(10, func() {
 		links := e.proxies[2].links
 		links[1].fail()
-		links[0].back = e.now + millis(300)
+		links[0].back = e.now + e.timeout() - e.cfg.times().Resend()
 		e.on(2).mustApply(0, unlockSwap(e.key, "1"))
 	})
 	e.verify = func() { e.checkFree(e.key) }

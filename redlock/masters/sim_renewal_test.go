@@ -103,14 +103,13 @@ func expiredBeforeRenewal(next string, unique bool) func(*episode) {
 	}
 }
 
-// abandonedDuringRenewal has the client hang up before the renewal is answered. The rollback must
-// remove the lock, unless the client has extended it through another proxy.
+// abandonedDuringRenewal has the client hang up before the renewal is answered. The lock must stay,
+// because the client may have found it through another proxy.
 func abandonedDuringRenewal(extended, answersLost bool) func(*episode) {
 	return func(e *episode) {
-		p, a, want := e.proxies[0], e.acquireLate(30_000, 300), ""
+		p, a := e.proxies[0], e.acquireLate(30_000, 300)
 		if extended {
 			e.extendAt(50, 30_000)
-			want = "a"
 		}
 		e.AfterFunc(millis(300)+1, func() {
 			e.isolate(0, 20)
@@ -122,27 +121,42 @@ func abandonedDuringRenewal(extended, answersLost bool) func(*episode) {
 			})
 		})
 		e.verify = func() {
-			if e.want(want); a.replies > 0 {
+			if e.want("a"); a.replies > 0 {
 				e.fault("an abandoned acquire got a reply")
 			}
 		}
 	}
 }
 
-// handoffDuringRenewal has m2 miss the acquire, and m0 lose its answer to the renewal. The rollback
-// cannot name m0's copy, so a handoff to m2 would leave a quorum.
+// pauseUntilFailure pauses proxy 0 again, until the acquire's time is over and no copy is provisional.
+func (e *episode) pauseUntilFailure(at time.Duration) {
+	p := e.proxies[0]
+	pause := max(e.cfg.times().Command(), p.quorum.Probation())
+	e.healthyFrom += pause
+	e.AfterFunc(at, func() { p.pause(pause) })
+}
+
+// failedAfterRenewal has a renewed lock without a TTL rolled back.
+func failedAfterRenewal(e *episode) {
+	e.wantOutcome(e.acquireLate(redlock.Forever, 300), false, "")
+	e.pauseUntilFailure(millis(300) + 1)
+}
+
+// failedButExtended has a grant rolled back after its TTL, which the client has extended.
+func failedButExtended(e *episode) {
+	e.wantOutcome(e.acquireLate(1000, 300), false, "a")
+	e.extendAt(50, 30_000)
+	e.pauseUntilFailure(millis(300) + 1)
+}
+
+// handoffDuringRenewal has m2 miss an acquire without a TTL, and m0 lose its answer to the renewal.
+// The rollback cannot reach m0's copy, so a handoff to m2 would leave a quorum.
 func handoffDuringRenewal(e *episode) {
-	p, a := e.proxies[0], e.acquireLate(30_000, 300)
+	e.wantOutcome(e.acquireLate(redlock.Forever, 300), false, "")
 	e.masters[2].set(e.key, []byte("orphan"), 100)
-	e.at(11, a.Follow)
 	e.AfterFunc(millis(300)+1, func() { e.block(0, 0, 50) })
-	e.at(320, p.links[0].fail)
-	e.at(340, func() {
-		if n := e.copiesOf([]byte(e.key), "a"); n > 1 {
-			e.fault("a failed acquire has left %d copies", n)
-		}
-	})
-	e.wantOutcome(a, false, "")
+	e.at(320, func() { e.cut(0, 0, never) })
+	e.pauseUntilFailure(millis(340))
 }
 
 // adoptedBeforeRenewal is the last resort: the grant can be neither renewed nor repeated.
@@ -200,8 +214,10 @@ func TestSimulatedRenewalRules(t *testing.T) {
 		"expired":                 {expiredBeforeRenewal("b", false), rules.Off{Superseded: true}},
 		"expired, same token":     {expiredBeforeRenewal("a", false), rules.Off{Superseded: true}},
 		"expired, no grant ID":    {expiredBeforeRenewal("a", true), rules.Off{Anonymous: true}},
-		"abandoned":               {abandonedDuringRenewal(false, false), rules.Off{Moved: true}},
-		"abandoned but extended":  {abandonedDuringRenewal(true, false), rules.Off{Extended: true}},
+		"abandoned":               {abandonedDuringRenewal(false, false), rules.Off{Spared: true}},
+		"failed":                  {failedAfterRenewal, rules.Off{Moved: true}},
+		"failed but extended":     {failedButExtended, rules.Off{Extended: true}},
+		"abandoned but extended":  {scene: abandonedDuringRenewal(true, false)},
 		"extended, answers lost":  {scene: abandonedDuringRenewal(true, true)},
 		"handoff":                 {handoffDuringRenewal, rules.Off{Undelivered: true}},
 		"adopted":                 {adoptedBeforeRenewal(patientTTL, true), rules.Off{Tolerated: true}},

@@ -172,8 +172,7 @@ func acquireBehindRemoval(s *sim, removal time.Duration, then func(resume func()
 			s.at(200, func() { s.order(1, membership.Force) })
 			s.at(250, func() {
 				m.miss()
-				s.masters[0].set(string(simKey), []byte("orphan"), 50)
-				s.try(0, 1, s.acquire("a"), func() { s.at(2, func() { then(resume) }) })
+				s.try(0, 1, s.acquire("a"), func() { s.at(2, func() { s.masters[0].miss(); then(resume) }) })
 			})
 		})
 	})
@@ -193,7 +192,6 @@ func removalAfterFlush(s *sim) {
 	s.loseRecord(0)
 	acquireBehindRemoval(s, s.cfg.times().Straggler(), func(resume func()) {
 		m := s.masters[2]
-		s.masters[0].miss()
 		m.lose(m.flush)
 		s.once(func() bool { return m.holds("a") }, resume)
 		m.afterResync(func() { s.wantQuorum(0, "a") })

@@ -12,8 +12,8 @@ func renewalFails(s *sim) {
 	s.try(50, 0, s.acquire("a"))
 	s.at(100, func() {
 		s.masters[2].miss()
-		s.block(0, 1, never)
-		s.block(0, 2, never)
+		s.cut(0, 1, never)
+		s.cut(0, 2, never)
 		s.try(0, 0, s.acquireOrRenew("a"))
 		s.rival(s.lateMs(), 1)
 	})
@@ -22,10 +22,10 @@ func renewalFails(s *sim) {
 // retryAdoptsCopy has a retry through another proxy count the only copy of a failing attempt.
 func retryAdoptsCopy(s *sim) {
 	s.at(100, func() {
-		s.block(0, 1, never)
-		s.block(0, 2, never)
+		s.block(0, 1, s.lateMs()) // m1's refusal rules out a quorum
+		s.cut(0, 2, never)
 		s.block(1, 2, never)
-		s.try(0, 0, s.acquireOrRenew("a"))
+		s.proxies[0].quorum.Abandon(s.sendUnread(s.acquireOrRenew("a")))
 		s.try(10, 1, s.acquireOrRenew("a"), func() { s.wantQuorum(s.lateMs(), "a") })
 	})
 }

@@ -113,6 +113,19 @@ func (s *sim) block(proxy, master, ms int) {
 	s.proxies[proxy].links[master].blocked = s.now + millis(ms)
 }
 
+// cut breaks the connection between a proxy and a master, and keeps it down.
+func (s *sim) cut(proxy, master, ms int) {
+	s.block(proxy, master, ms)
+	s.proxies[proxy].links[master].fail()
+}
+
+// delayAnswers holds up only the traffic from some masters to a proxy.
+func (s *sim) delayAnswers(proxy, ms int, masters ...int) {
+	for _, master := range masters {
+		s.proxies[proxy].links[master].back = s.now + millis(ms)
+	}
+}
+
 // onLock makes a swap act on the scene's lock, which has two keys if the configuration says so.
 func (s *sim) onLock(swap redlock.Swap) redlock.Swap {
 	swap.Key = simKey
@@ -120,6 +133,7 @@ func (s *sim) onLock(swap redlock.Swap) redlock.Swap {
 }
 
 func (s *sim) acquire(token string) redlock.Swap { return s.onLock(lockSwap("", token)) }
+func (s *sim) extend(token string) redlock.Swap  { return s.onLock(extendSwap("", token)) }
 func (s *sim) release(token string) redlock.Swap { return s.onLock(unlockSwap("", token)) }
 
 func (s *sim) acquireOrRenew(token string) redlock.Swap {
@@ -135,6 +149,32 @@ func (s *sim) try(ms, proxy int, swap redlock.Swap, then ...func()) {
 			then[i]()
 		}
 	})
+}
+
+// sendUnread sends a swap through proxy 0 for a client that will not read the reply.
+func (s *sim) sendUnread(swap redlock.Swap) *redlock.Op {
+	p := s.proxies[0]
+	op := &redlock.Op{Swap: swap, Unified: p.unified(), Done: func(op *redlock.Op) {
+		if p.quorum.Claim(op) {
+			p.quorum.Settle(op)
+		}
+	}}
+	p.quorum.Start(op, 0)
+	return op
+}
+
+// succeeds sends a swap through a proxy. It must be applied.
+func (s *sim) succeeds(ms, proxy int, what string, swap redlock.Swap) {
+	s.ask(millis(ms), proxy, swap, func(out *redlock.Outcome) {
+		if !out.Applied {
+			s.fault("%s failed: %+v", what, out)
+		}
+	})
+}
+
+// wantFree checks that the next client gets the scene's lock.
+func (s *sim) wantFree(ms, proxy int) {
+	s.succeeds(ms, proxy, "the acquire of a lock that nobody holds", s.acquire("next"))
 }
 
 // rival tries to take the scene's lock, which is held.

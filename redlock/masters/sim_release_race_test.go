@@ -3,7 +3,6 @@ package masters
 import (
 	"testing"
 
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 )
 
@@ -29,19 +28,17 @@ func TestReleaseReachesAMasterThatHasReconnected(t *testing.T) {
 	firstViolation(t, func(seed uint64) *sim { return run(seed, rules.Off{Overtaken: true}) })
 }
 
-// releaseAimedAtContender has a release follow a contender's attempt with the same token, and delete
-// its only copy, which is frozen. Only the slow master can show that this was not the lock.
-func releaseAimedAtContender(e *episode) {
-	e.on(0).mustApply(0, lockSwap(e.key, "1"))
-	e.at(10, func() {
-		e.masters[0].del(e.key)
-		e.proxies[1].links[2].back = e.now + millis(200)
-		e.on(1).swap("acquire", lockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
-	})
-	e.at(15, func() { e.freezeOn(0) })
-	e.mustApply(16, unlockSwap(e.key, "1"))
+// releaseAimedAtLeftover has a release with a stale hint delete the last copy of an earlier grant,
+// which is frozen. Only the slow master can show that this was not the lock.
+func releaseAimedAtLeftover(e *episode) {
+	e.succeeds(0, 1, "the first acquire", lockSwap(e.key, "1"))
+	e.at(5, func() { e.masters[1].miss(); e.masters[2].miss() })
+	e.succeeds(10, 0, "the second acquire", lockSwap(e.key, "1"))
+	e.at(15, func() { e.freezeOn(0); e.delayAnswers(1, 200, 2) })
+	e.on(1).mustApply(16, unlockSwap(e.key, "1"))
+	e.verify = func() { e.checkFree(e.key) }
 }
 
-func TestReleaseAimedAtAContenderWaitsForTheLastVote(t *testing.T) {
-	checkSeeds(t, 4, keyspaceScene(releaseAimedAtContender))
+func TestReleaseAimedAtALeftoverWaitsForTheLastVote(t *testing.T) {
+	checkSeeds(t, 4, keyspaceScene(releaseAimedAtLeftover))
 }

@@ -223,7 +223,7 @@ func copyAfterTakeover(s *sim) {
 			resume = s.proxies[0].links[2].hold()
 			s.at(2, func() { s.proxies[0].stop(s.cfg.length) })
 			s.try(200, 1, s.release("a"))
-			s.try(200, 1, lockSwap("later", "b"), m.miss)
+			s.try(200, 1, lockSwap("later", "b"), func() { s.at(2, m.miss) })
 			s.at(300, func() { s.once(func() bool { return len(m.names()) > 0 }, resume) })
 		})
 	})

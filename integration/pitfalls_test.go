@@ -69,7 +69,7 @@ var pitfalls = []pitfall{
 		"integration TestALostReplyIsUnknown TestALostGrantIsReleased"},
 	{14, "the SET that timed out was executed after all; here the release goes to every master that may have it, and again after a reconnect",
 		"redlock-rb #76, DistributedLock #191",
-		"integration TestAReleaseReachesAMasterThatWasAway TestALostReplyIsUnknown TestALostGrantIsReleased; redlock TestUnansweredAcquireIsAnErrorAtTheDeadlineAndUndoneWhenItAnswers TestMastersThatDifferAreHealed TestCopiesOfAFailedAcquireAreRemovedThoughAMajorityHasThem"},
+		"integration TestAReleaseReachesAMasterThatWasAway TestALostReplyIsUnknown TestALostGrantIsReleased; redlock TestUnansweredAcquireIsUndoneOnceAQuorumIsRuledOut TestMastersThatDifferAreHealed TestCopiesOfAFailedAcquireAreRemovedThoughAMajorityHasThem"},
 	{15, "SET and release on different connections leave orphans on a master that stalls; here no key is left",
 		"measured: 39 of 60 locks orphaned",
 		"integration TestNoOrphansAfterStops TestAcquireOfAClientThatHungUpIsGoneWithItsRelease; redlock TestWorkersKeepTheOrderOfAKey TestConnectionThatIsReplacedIsKilledFirst"},

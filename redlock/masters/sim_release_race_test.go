@@ -3,12 +3,12 @@ package masters
 import (
 	"testing"
 
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 )
 
 // releaseDuringReconnect releases a unique token while master 1 is disconnected, and before the
-// acquire has reached master 0. Master 1 is back before the release is decided.
+// acquire has reached master 0. Master 1 is back before the release is decided, which
+// leaves no time to repeat it before the reply.
 func releaseDuringReconnect(e *episode) {
 	e.useUniqueTokens(true)
 	e.block(0, 0, 100)
@@ -16,7 +16,7 @@ func releaseDuringReconnect(e *episode) {
 	e.at(10, func() {
 		links := e.proxies[2].links
 		links[1].fail()
-		links[0].back = e.now + millis(300)
+		links[0].back = e.now + e.timeout() - e.cfg.times().Resend()
 		e.on(2).mustApply(0, unlockSwap(e.key, "1"))
 	})
 	e.verify = func() { e.checkFree(e.key) }
@@ -28,19 +28,17 @@ func TestReleaseReachesAMasterThatHasReconnected(t *testing.T) {
 	firstViolation(t, func(seed uint64) *sim { return run(seed, rules.Off{Overtaken: true}) })
 }
 
-// releaseAimedAtContender has a release follow a contender's attempt with the same token, and delete
-// its only copy, which is frozen. Only the slow master can show that this was not the lock.
-func releaseAimedAtContender(e *episode) {
-	e.on(0).mustApply(0, lockSwap(e.key, "1"))
-	e.at(10, func() {
-		e.masters[0].del(e.key)
-		e.proxies[1].links[2].back = e.now + millis(200)
-		e.on(1).swap("acquire", lockSwap(e.key, "1"), func(redlock.Outcome, bool) {})
-	})
-	e.at(15, func() { e.freezeOn(0) })
-	e.mustApply(16, unlockSwap(e.key, "1"))
+// releaseAimedAtLeftover has a release with a stale hint delete the last copy of an earlier grant,
+// which is frozen. Only the slow master can show that this was not the lock.
+func releaseAimedAtLeftover(e *episode) {
+	e.succeeds(0, 1, "the first acquire", lockSwap(e.key, "1"))
+	e.at(5, func() { e.masters[1].miss(); e.masters[2].miss() })
+	e.succeeds(10, 0, "the second acquire", lockSwap(e.key, "1"))
+	e.at(15, func() { e.freezeOn(0); e.delayAnswers(1, 200, 2) })
+	e.on(1).mustApply(16, unlockSwap(e.key, "1"))
+	e.verify = func() { e.checkFree(e.key) }
 }
 
-func TestReleaseAimedAtAContenderWaitsForTheLastVote(t *testing.T) {
-	checkSeeds(t, 4, keyspaceScene(releaseAimedAtContender))
+func TestReleaseAimedAtALeftoverWaitsForTheLastVote(t *testing.T) {
+	checkSeeds(t, 4, keyspaceScene(releaseAimedAtLeftover))
 }

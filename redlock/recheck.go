@@ -57,6 +57,9 @@ func (r *round) awaitOffer(t *tally, do *actions) bool {
 		return r.resending
 	}
 	pause := r.o.q.times.Offer() + r.o.q.times.Resend()
+	if longer := r.o.q.times.Stalled(); r.hasTimeFor(longer) {
+		pause = longer // it also outlasts an acquire that is merely slow
+	}
 	if own := r.followsAcquire() || r.o.hint != 0 && r.table.ID == r.o.hint; own || !r.hasTimeFor(pause) {
 		return false
 	}

@@ -100,7 +100,7 @@ func TestBatchesAndControlCommandsDoNotWaitForReplies(t *testing.T) {
 func TestKeyOrderHoldsAcrossBatchesInFlight(t *testing.T) {
 	t.Parallel()
 	s := startDistant(t, 20*time.Millisecond)
-	c := openWithoutIDs(t, s.front)
+	c := openCluster(t, s.front)
 	awaitVoters(t, c, "1", "")
 	var swaps []redlock.Swap
 	for i := range batchLimit + 100 {

@@ -22,19 +22,16 @@ func stagedFault(scene func(*episode)) keyspaceSchedule {
 // unheardWinner cuts a link just after m2 has granted the lock, while m1 keeps a rival's copy. The
 // client finds its token through the other proxy.
 func unheardWinner(e *episode) {
-	r := newRace(e)
-	e.masters[1].set(e.key, []byte("rival"), 900)
-	e.masters[1].tagLeftover(e.key)
-	e.at(820, func() { e.on(1).swap("acquire b", r.acquireSwap("b"), func(redlock.Outcome, bool) {}) })
-	e.on(0).swap("acquire a", r.acquireSwap("a"), func(redlock.Outcome, bool) {}).HangUp()
+	e.masters[1].set(e.key, []byte("rival"), 5000)
+	e.on(0).swap("acquire", lockSwap(e.key, "a"), func(redlock.Outcome, bool) {}).HangUp()
 	e.block(0, 2, 3000)
-	e.at(10, func() {
-		r.trying++ // so the holder keeps the lock
-		e.on(1).get(e.key, func(token string) {
-			e.one.noteSeen(e.key, token)
-			r.win(token)
+	e.at(10, func() { e.on(1).get(e.key, func(token string) { e.one.noteSeen(e.key, token) }) })
+	e.at(6000, func() {
+		e.swap("acquire", lockSwap(e.key, "b"), func(out redlock.Outcome, _ bool) {
+			if out.Applied {
+				e.fault("%s has two holders", e.key)
+			}
 		})
-		e.at(3000, func() { r.trying-- })
 	})
 }
 

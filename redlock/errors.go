@@ -10,7 +10,7 @@ import (
 
 // NoQuorumError says that the votes did not decide an operation: whether the
 // key is held, free, extended or released is unknown. It is the Err of an
-// [Outcome]; what the attempt had created is undone or left to its TTL.
+// [Outcome]; what the attempt had created stays if it may have a quorum.
 type NoQuorumError struct {
 	Masters  int // N
 	Need     int // the quorum, N/2+1

@@ -43,7 +43,7 @@
 //
 // -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an open bug
 // (package expected) only with evidence of its cause on that key (package cause), and print the
-// counts. The evidence is the masters' writes, or an error's text and time in a membership change.
+// counts. The evidence is the masters' writes.
 // Any other finding fails the run, and is printed with the history of its key.
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at

@@ -22,10 +22,16 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 	(*c)[f] += n
 }
 
-// overCeiling describes the rare failures that n schedules found more often than one in 1,000.
+// failureRates are the accepted averages per 1,000 schedules, a little above those of the worst fault.
+var failureRates = failureCounts{
+	expected.OrphanedAttempt: 1000, expected.FrozenMajority: 400, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
+	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.ForgottenExpiry: 1,
+}
+
+// overCeiling describes the failures that n schedules found too often.
 func (c *failureCounts) overCeiling(n int) (excess []string) {
-	for _, f := range []expected.Failure{expected.ForgottenExpiry} {
-		if got, most := (*c)[f], ceilingOf(1, n); got > most {
+	for f, got := range *c {
+		if most := ceilingOf(failureRates[f], n); got > most {
 			excess = append(excess, fmt.Sprintf("%d schedules found %q %d times, want at most %d", n, f, got, most))
 		}
 	}

@@ -24,13 +24,15 @@ type attemptLog struct {
 	stored  membership.Bitset // masters that have had a copy
 	granted membership.Bitset // of those, by the acquire itself
 	rivals  membership.Bitset // masters that refused it because of another copy
+	shutOut membership.Bitset // of those, masters that also refused a timely offer
+	late    membership.Bitset // of those, masters that got a copy with probation
 	frozen  membership.Bitset // masters that refused it or its completion because of a freeze
 	deleted membership.Bitset // masters that executed its release
 
 	releasedBy *simProxy
 	rolledBack bool
 	unheard    bool          // its proxy had not counted a quorum of its copies by then
-	seen       bool          // an impatient client has read it
+	seen       bool          // a client has read it, or was denied by it
 	messages   []*simMessage // that created its copies
 }
 
@@ -80,11 +82,15 @@ func (a *attemptLog) offered(g *simMessage, found redlock.Kind, v *verdict) {
 		if a.stored.Set(master); round {
 			a.granted.Set(master)
 			a.messages = append(a.messages, g)
+		} else if !g.call.Exempt && a.shutOut.Has(master) {
+			a.late.Set(master)
 		}
 	case found == redlock.WrongType:
 		a.frozen.Set(master)
-	case !v.applied:
-		a.rivals.Set(master)
+	case found == redlock.Text:
+		if a.rivals.Set(master); g.call.Exempt {
+			a.shutOut.Set(master)
+		}
 	}
 }
 
@@ -131,6 +137,8 @@ func (f *oneFault) causeOf(s *symptom) expected.Failure {
 			return expected.OrphanedAttempt
 		case s.undecided() && f.frozenBare(a):
 			return expected.FrozenMajority
+		case s.undecided() && s.command == "renew" && strings.Contains(s.text, "abstains") && a.late != 0:
+			return expected.LateCompletion
 		case s.err == nil && a.seen && a.gaveWayUnheard():
 			return expected.RolledBackGrant
 		}

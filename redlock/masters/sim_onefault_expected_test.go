@@ -35,6 +35,16 @@ func unheardWinner(e *episode) {
 	})
 }
 
+// renewalAfterLateOffer stops m2 after a grant, while m1 keeps a rival's copy beyond the deadline.
+func renewalAfterLateOffer(e *episode) {
+	r := newRace(e)
+	r.renews = true
+	e.masters[1].set(e.key, []byte("rival"), 1100)
+	e.on(0).mustApply(0, r.acquireSwap("a"))
+	e.at(10, e.masters[2].vanish)
+	e.at(1200, func() { e.swap("renew", r.acquireSwap("a"), func(redlock.Outcome, bool) {}) })
+}
+
 // releaseBesideTwin releases a bare majority as m2 stops, while m1 has an attempt with the same token.
 func releaseBesideTwin(e *episode) {
 	e.block(1, 0, 50)
@@ -55,6 +65,7 @@ func TestSimulationOfOneFaultCatches(t *testing.T) {
 		expected.FrozenMajority:   oneFaultSchedule(singleFaults["restart empty"], counterWorkload),
 		expected.DeleteInChange:   oneFaultSchedule(singleFaults["add"], tokenWorkload),
 		expected.ShortLease:       oneFaultSchedule(singleFaults["none"], shortLeases),
+		expected.LateCompletion:   stagedFault(renewalAfterLateOffer),
 		expected.RolledBackGrant:  stagedFault(unheardWinner),
 		expected.AmbiguousRelease: stagedFault(releaseBesideTwin),
 	} {

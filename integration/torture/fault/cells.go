@@ -178,7 +178,7 @@ func restartInTurn(s *Site) error {
 }
 
 func addMaster(s *Site) error {
-	s.Outages = append(s.Outages, ledger.Outage{Master: newcomer, Joining: true, From: s.Ledger.Now()})
+	s.Outages = append(s.Outages, ledger.Outage{Master: newcomer, From: s.Ledger.Now()})
 	err := errors.Join(s.change("ADD", newcomer), s.Stage.AwaitVotes(len(s.Stage.Masters)))
 	s.endOutages()
 	time.Sleep(outageLength)

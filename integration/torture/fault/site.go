@@ -81,6 +81,7 @@ func (s *Site) start(m *stage.Master) error {
 // failProxy sends a signal to the first proxy.
 func (s *Site) failProxy(signal syscall.Signal) {
 	s.Events("proxy 1 is %v", signal)
+	s.FailedProxies = append(s.FailedProxies, 0)
 	s.Clients.FailOver(0, func() { s.Stage.Proxies[0].Process().Signal(signal) })
 }
 
@@ -122,9 +123,7 @@ func (s *Site) change(verb string, masters ...int) error {
 	for _, i := range masters {
 		args = append(args, s.Stage.Masters[i].Gateway.Addr)
 	}
-	s.ChangeFrom = s.Ledger.Now()
 	reply, err := harness.Do(s.Stage.Proxies[0].Addr, args...)
-	s.ChangeTo = s.Ledger.Now()
 	if err == nil && strings.HasPrefix(reply, "-") {
 		err = fmt.Errorf("REDLOCK MASTERS %s: %s", verb, reply)
 	}

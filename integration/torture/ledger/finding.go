@@ -53,14 +53,13 @@ type Write struct {
 // Outage is a time in which a master was out of service for at least one proxy.
 type Outage struct {
 	Master   int
-	Joining  bool // a new member that does not vote yet
 	From, To time.Duration
 }
 
-// Timeline is what happened to the masters.
+// Timeline is what happened to the servers.
 type Timeline struct {
-	Outages              []Outage
-	ChangeFrom, ChangeTo time.Duration // of the REDLOCK MASTERS command, if there was one
+	Outages       []Outage
+	FailedProxies []int
 }
 
 // Find records a finding.

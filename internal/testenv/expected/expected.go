@@ -18,6 +18,10 @@ const (
 	// granting masters was missing, or a joining master had raised the quorum.
 	FrozenMajority Failure = "frozen majority"
 
+	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
+	// acquire's deadline. Its copy is on probation, so "set, or extend if mine" cannot count it.
+	LateCompletion Failure = "late completion"
+
 	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
 	// whose vote it had not received. Another proxy may have shown the lock as held meanwhile.
 	RolledBackGrant Failure = "rolled-back grant"

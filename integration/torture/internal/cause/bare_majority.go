@@ -29,10 +29,10 @@ func outwaitedBareMajority(f ledger.Finding, h *history) bool {
 }
 
 // onBareMajority reports whether a command met a grant that one master had refused for another
-// copy and still lacked, while a granting master was absent or a joining one raised the quorum.
+// copy and still lacked, after its proxy had failed together with a granting master.
 func (h *history) onBareMajority(grant acquire, op ledger.Op) bool {
 	outage, absent := h.absentDuring(op)
-	if !absent {
+	if !absent || !slices.Contains(h.FailedProxies, grant.Proxy) {
 		return false
 	}
 	present := h.present(outage)
@@ -40,7 +40,7 @@ func (h *history) onBareMajority(grant acquire, op ledger.Op) bool {
 		c := holder.copyAt(max(op.Sent, grant.Arrived))
 		lacks := func(m master) bool { return m.refusedForRival(grant) && !m.stored(c.id, op.Sent) }
 		return c.token == grant.token && slices.ContainsFunc(present, lacks) &&
-			(outage.Joining || h.masters[outage.Master].stored(c.id, grant.Arrived))
+			h.masters[outage.Master].stored(c.id, grant.Arrived)
 	})
 }
 

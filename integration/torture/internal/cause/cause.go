@@ -1,7 +1,6 @@
 // Package cause attributes findings to the open bugs of package expected.
 //
-// Each bug has its recognizers in one file, which is deleted with the fix. A recognizer
-// requires both the bug's symptom and its cause, in the history of the same key.
+// A recognizer requires both the bug's symptom and its cause, in the history of the same key.
 package cause
 
 import (
@@ -22,6 +21,8 @@ var recognizers = []struct {
 	matches func(ledger.Finding, *history) bool
 }{
 	{expected.OrphanedAttempt, orphanedAttempt},
+	{expected.OrphanedAttempt, bareMajority},
+	{expected.OrphanedAttempt, outwaitedBareMajority},
 }
 
 // Of returns the expected failure that explains a finding, if there is one.

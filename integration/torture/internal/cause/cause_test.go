@@ -15,11 +15,9 @@ import (
 //	proxy NUMBER SENT ARRIVED COMMAND -> REPLY
 //	found NUMBER SENT ARRIVED COMMAND -> REPLY   (the command of the finding)
 //	master NUMBER TIME stores TOKEN [ID] | refuses TOKEN | COMMAND
-//	absent|joining NUMBER FROM TO
-//	change 0 FROM TO
+//	absent|failed NUMBER FROM TO                 (a master, or a proxy)
 type scene struct {
 	kind ledger.Kind
-	what string
 	text string
 }
 
@@ -32,17 +30,17 @@ func (s scene) with(oldAndNew ...string) scene {
 func (s scene) as(kind ledger.Kind) scene { return scene{kind: kind, text: s.text} }
 
 func (s scene) parse() (ledger.Finding, Evidence) {
-	f, e := ledger.Finding{Kind: s.kind, What: s.what}, Evidence{Key: "k", Writes: make([][]ledger.Write, 4)}
+	f, e := ledger.Finding{Kind: s.kind}, Evidence{Key: "k", Writes: make([][]ledger.Write, 4)}
 	for line := range strings.Lines(strings.TrimSpace(s.text)) {
 		words := strings.Fields(line)
 		index, from, to := number(words[1])-1, time.Duration(number(words[2])), time.Duration(number(words[3]))
 		switch words[0] {
 		case "master":
 			e.Writes[index] = append(e.Writes[index], parseWrites(from, words[3:])...)
-		case "absent", "joining":
-			e.Outages = append(e.Outages, ledger.Outage{Master: index, Joining: words[0] == "joining", From: from, To: to})
-		case "change":
-			e.ChangeFrom, e.ChangeTo = from, to
+		case "absent":
+			e.Outages = append(e.Outages, ledger.Outage{Master: index, From: from, To: to})
+		case "failed":
+			e.FailedProxies = append(e.FailedProxies, index)
 		default:
 			op := ledger.Op{Proxy: index, Sent: from, Arrived: to}
 			op.Command, op.Reply, _ = strings.Cut(strings.Join(words[4:], " "), " -> ")

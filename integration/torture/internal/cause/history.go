@@ -24,8 +24,6 @@ type acquire struct {
 
 func (a acquire) granted() bool { return a.Reply == "+OK" || a.Reply == ":1" }
 
-func (a acquire) denied() bool { return a.Reply == "$-1" || a.Reply == ":0" }
-
 func newHistory(e Evidence) *history {
 	h := &history{Evidence: e}
 	for _, writes := range e.Writes {
@@ -62,13 +60,6 @@ func (h *history) contenders(op ledger.Op) (own, rival acquire, ok bool) {
 		own, rival = rival, own
 	}
 	return own, rival, own.Sent == op.Sent
-}
-
-// rolledBack reports whether a copy of an acquire was removed before some time.
-func (h *history) rolledBack(a acquire, before time.Duration) bool {
-	return slices.ContainsFunc(h.masters, func(m master) bool {
-		return slices.ContainsFunc(m.copies, func(c lockCopy) bool { return c.token == a.token && c.to < before })
-	})
 }
 
 // absentDuring returns the master that was out of service during a command.

@@ -11,7 +11,7 @@ import (
 func TestSimulationOfCleanupCatches(t *testing.T) {
 	catches(t, map[string]func(*simConfig){
 		"cleanup after a release": func(c *simConfig) { c.stage(restartAfterOvertakingRelease); c.unique, c.off.Released = false, true },
-		"handoff":                 func(c *simConfig) { c.stage(rollingStalls(0, 30_000)); c.unique, c.off.Handoff = false, true },
+		"handoff":                 func(c *simConfig) { c.stage(heldAcrossStalls(0)); c.unique, c.off.Handoff = false, true },
 	})
 }
 

@@ -26,13 +26,15 @@ func (s *Slot) HoldLater() (followed bool) {
 
 // The mutex is held in all functions below.
 
+func (s *Slot) undecided() bool { return !s.ready && !s.taken }
+
 // startAfter records that s need not wait for the outcome of operation op of an earlier slot.
 func (s *Slot) startAfter(earlier *Slot, op int) {
 	if op < earlier.ops() {
 		earlier.followed = true
 		earlier.job.Follow(op)
 	}
-	if s.Role == Read && !s.inRegister && (earlier.speculative || earlier.Role == Acquire && !earlier.ready) {
+	if s.Role == Read && !s.inRegister && (earlier.speculative || earlier.Role == Acquire && earlier.undecided()) {
 		s.speculative = true
 	}
 }
@@ -64,7 +66,7 @@ func (s *Slot) undecidedBefore(key slotKey) *Slot {
 	for seq := key.previous; seq >= s.p.head && !s.p.dead; { // a dead pipeline reuses sequence numbers
 		earlier := *s.p.at(seq)
 		switch {
-		case earlier.Role != Other && !earlier.ready:
+		case earlier.Role != Other && earlier.undecided():
 			return earlier
 		case earlier.Role == Other, earlier.inRegister, earlier.Role == Acquire && s.Role == Acquire && !s.inRegister:
 			return nil // it has waited for all that s needs

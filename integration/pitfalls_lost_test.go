@@ -52,8 +52,8 @@ func countSets(t *testing.T, r *harness.Redis, prefix string) func() int {
 
 // TestALostReplyIsUnknown: of three masters one answers an acquire, one
 // executes it but its reply gets lost, and one never gets it. The client gets an
-// error, nothing is sent a second time, and what was created is given back as
-// soon as the masters can be reached (pitfalls 13 and 14).
+// error, nothing is sent a second time, and the locks, which have a majority, stay until
+// the client releases them (pitfalls 13 and 14).
 func TestALostReplyIsUnknown(t *testing.T) {
 	for _, cut := range []bool{false, true} {
 		t.Run(fmt.Sprintf("connections end: %v", cut), func(t *testing.T) {
@@ -82,18 +82,24 @@ func TestALostReplyIsUnknown(t *testing.T) {
 				relays[1].Cut()
 			}
 			<-failed
-			relays[0].LoseReplies(false)
-			relays[1].Lose(false)
-			m.waitEmpty(t, soon)
 			if n := first(); n > locks {
 				t.Errorf("the first master executed %d SETs for %d acquires", n, locks)
 			}
 			if n := second(); n > 0 {
 				t.Errorf("the second master executed %d SETs of acquires that had failed", n)
 			}
+			relays[0].LoseReplies(false)
+			relays[1].Lose(false)
 			for _, addr := range addrs {
 				waitVotes(t, p, addr, 1, soon)
 			}
+			expect(t, c, `"mine"`, "GET", "lost:0")
+			for i := range locks {
+				if got, err := c.Do(release(fmt.Sprint("lost:", i), "mine")...); err != nil || got != ":1" && got != ":0" {
+					t.Errorf("release %d: got %s, %v", i, got, err)
+				}
+			}
+			m.waitEmpty(t, soon)
 			expect(t, c, "+OK", acquire("after", "mine", lockTTL)...)
 			expect(t, c, ":1", release("after", "mine")...)
 		})

@@ -97,20 +97,17 @@ func TestHashLocksOutlastAStallBeyondTheTimeout(t *testing.T) {
 	}
 }
 
-func TestAcquiresThatFailInAStallKeepNoLock(t *testing.T) {
+func TestAcquiresOutlastAStallOfOverOneRound(t *testing.T) {
 	s := startSlowSite(t)
 	for _, r := range s.relays {
 		r.Delay(time.Millisecond) // so that the stall meets acquires in each of their rounds
 	}
 	conns := dialAccepted(t, s.proxy.Addr, 16)
-	failed := make([][]string, len(conns))
 	repeatDuring(t, len(conns), func(client, round int) error {
 		key := fmt.Sprint(client, ":", round)
 		take := takeAs(client%2 == 0, key, "mine", 10*time.Minute)
 		got, err := conns[client].Do(take.args...)
-		if orNoQuorum(got) {
-			failed[client] = append(failed[client], key)
-		} else if got != take.want {
+		if got != take.want {
 			return fmt.Errorf("%s: got %s, %v", key, got, err)
 		}
 		return nil
@@ -120,13 +117,6 @@ func TestAcquiresThatFailInAStallKeepNoLock(t *testing.T) {
 			mastersStall(2, 1100*time.Millisecond).around(t, s, func() {})
 		}
 	})
-	keys := slices.Concat(failed...)
-	if len(keys) == 0 {
-		t.Fatal("no acquire failed, although the stalls outlasted the timeout")
-	}
-	for _, key := range keys {
-		awaitReplyWith(t, conns[0], ":0", "EXISTS", key)
-	}
 }
 
 // takeAs is the successful acquire of a hash lock or a string lock.

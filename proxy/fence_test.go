@@ -54,8 +54,8 @@ func TestFencingNumberIsTheReply(t *testing.T) {
 	}
 }
 
-// Who gets an error must not have the lock.
-func TestALockWithoutANumberIsGivenBack(t *testing.T) {
+// A retry through another proxy may have found the lock, so it must not be released.
+func TestLockWithoutAFencingTokenStaysHeld(t *testing.T) {
 	for _, wait := range []string{"", " WAIT 60000"} {
 		t.Run(wait, func(t *testing.T) {
 			q := newFakeQuorum()
@@ -63,21 +63,16 @@ func TestALockWithoutANumberIsGivenBack(t *testing.T) {
 			c := talk(t, addr)
 			c.send("REDLOCK LOCK k unlucky 30000" + wait)
 			done(q.take(1)[0])
-			release := q.take(1)[0]
-			if s := release.Swap; string(s.Token) != "unlucky" || s.Mine.Effect != redlock.Delete {
-				t.Errorf("got %+v, want a release", s)
-			}
-			done(release) // which finds somebody else's
 			if got := c.read(); got != "-NOQUORUM nobody answers\r\n" {
 				t.Errorf("%q", got)
 			}
-			q.await(t, 2, 0)
+			q.await(t, 1, 0)
 		})
 	}
 }
 
 // While nobody answered it may have been held for too long to be promised, and is taken again.
-func TestALockThatIsTakenAgainIsNotKeptWithoutANumber(t *testing.T) {
+func TestRepeatedLockWithoutAFencingTokenFails(t *testing.T) {
 	q := newFakeQuorum()
 	late := true
 	q.claim = func(op *redlock.Op, _ bool) bool {
@@ -95,15 +90,8 @@ func TestALockThatIsTakenAgainIsNotKeptWithoutANumber(t *testing.T) {
 	c := talk(t, addr)
 	c.send("REDLOCK LOCK k unlucky 30000")
 	done(q.take(1)[0])
-	go func() {
-		release := q.take(1)[0]
-		if s := release.Swap; string(s.Token) != "unlucky" || s.Mine.Effect != redlock.Delete {
-			t.Errorf("got %+v, want a release", s)
-		}
-		done(release)
-	}()
 	if got := c.read(); got != "-NOQUORUM nobody answers\r\n" {
 		t.Errorf("%q", got)
 	}
-	q.await(t, 2, 0)
+	q.await(t, 1, 0)
 }

@@ -18,8 +18,6 @@ func (c *Conn) Fence(cmd *Command) {
 func (j *job) fence() bool {
 	switch token, wanted, held := j.cmd.Fenced(j.outs); {
 	case !wanted:
-	case j.state == revoking:
-		j.slot.SetError(fault.Undecided(j.fenceErr))
 	case !held:
 		j.slot.Reply = resp.AppendNull(j.slot.Reply[:0], j.slot.Proto)
 	case j.token != 0 && j.outs[0].Renewed:
@@ -47,18 +45,10 @@ func (j *job) requestFence(token []byte) {
 }
 
 // fenced replies with the fencing token, which is 0 if the lock is already lost. A new grant
-// that gets no token is released.
+// that gets no token stays held, because its client may have found it through another proxy.
 func (j *job) fenced(n int64, err error) {
 	j.token = n
-	switch swap := &j.ops[0].Swap; {
-	case err != nil && swap.Absent.Effect == redlock.Set:
-		release := redlock.Swap{Key: swap.Key, Token: swap.Absent.Value, HasToken: true, Mine: redlock.Leaf{Effect: redlock.Delete}}
-		j.restart(func() {
-			if j.replaceOps(&release) { // otherwise the acquire is retried, and fenced again
-				j.state, j.fenceErr = revoking, err
-				j.q.Start(&j.ops[0], j.deadline)
-			}
-		})
+	switch {
 	case err != nil:
 		j.slot.Fail(fault.Undecided(err))
 	case n == 0:

@@ -111,7 +111,11 @@ func TestThousandsInFlightWhenMastersHang(t *testing.T) {
 			if all.err != nil || all.granted+all.noQuorum != conns*each {
 				t.Errorf("%d granted, %d without a quorum, error %v, want %d answers", all.granted, all.noQuorum, all.err, conns*each)
 			}
-			if limit := opTimeout + late; all.slowest > limit {
+			limit := opTimeout + late
+			if hung == 2 {
+				limit += 2 * opTimeout // an acquire in flight waits for its outcome
+			}
+			if all.slowest > limit {
 				t.Errorf("an answer took %v, want at most %v", all.slowest, limit)
 			}
 			if hung == 1 && all.noQuorum > 0 || hung == 2 && all.noQuorum == 0 {

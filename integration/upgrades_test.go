@@ -568,7 +568,7 @@ func TestAllProxiesRestartWhileMastersLive(t *testing.T) {
 func TestAReleasedLockIsNotResurrectedByALateCopy(t *testing.T) {
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)
-	p := startProxyOn(t, addrs)
+	p := startProxyOn(t, addrs, "--unique-tokens", "*") // masters refuse a late acquire with a grant ID
 	c := dial(t, p.Addr)
 	relays[2].Delay(opTimeout + 50*time.Millisecond)
 	for i := range 20 {

@@ -50,7 +50,7 @@ func (f *oneFault) observe(g *simMessage, v *verdict) {
 			f.attemptAt(g, part.Key, part.Absent.Value, part.Absent.ID).offered(g, saw.Kind, v)
 		case part.Mine.Effect == redlock.Delete && round && !v.applied:
 			f.noteRelease(g, &part, &saw)
-		case part.Mine.Effect != redlock.Delete || !v.applied:
+		case part.Mine.Effect != redlock.Delete:
 		case round:
 			a := f.attemptAt(g, part.Key, part.Token, part.ID)
 			a.releasedBy = g.link.proxy
@@ -139,7 +139,7 @@ func (f *oneFault) causeOf(s *symptom) expected.Failure {
 			return expected.FrozenMajority
 		case s.undecided() && s.command == "renew" && strings.Contains(s.text, "abstains") && a.late != 0:
 			return expected.LateCompletion
-		case s.err == nil && a.seen && a.gaveWayUnheard():
+		case (s.err == nil || s.command == "acquire "+a.token) && a.seen && a.gaveWayUnheard():
 			return expected.RolledBackGrant
 		}
 	}

@@ -11,7 +11,7 @@ func (g *group) assertDecision(c invariant.Checker, grant *register.Grant, held 
 	c.Assert(!g.noted(grant), "a grant is decided once")
 	if held {
 		c.Assert(!grant.Placeholder, "a placeholder is never adopted")
-		c.Assert(grant.Held || grant.Presumed, "an adopted grant has a quorum, counting placeholders")
+		c.Assert(grant.Held || grant.Presumed, "an adopted grant has a quorum, or a presumed one")
 	} else {
 		c.Assert(!grant.Held || grant.Placeholder, "a grant with a quorum is never voided")
 	}

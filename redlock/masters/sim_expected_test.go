@@ -24,7 +24,7 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 
 // failureRates are the accepted averages per 1,000 schedules, a little above those of the worst fault.
 var failureRates = failureCounts{
-	expected.OrphanedAttempt: 1000, expected.FrozenMajority: 400, expected.DeleteInChange: 80, expected.AmbiguousRelease: 20,
+	expected.DividedZones: 1000, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 400, expected.DeleteInChange: 80, expected.AmbiguousRelease: 20,
 	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.ForgottenExpiry: 1,
 }
 
@@ -41,7 +41,9 @@ func (c *failureCounts) overCeiling(n int) (excess []string) {
 // expectFailure counts a finding whose cause the caller has established.
 func (s *sim) expectFailure(f expected.Failure, key string) {
 	s.note("EXPECTED FAILURE, %s: %s", f, key)
-	s.count.failures.add(f, 1)
+	if s.count.failures.add(f, 1); *simStrict {
+		s.fault("%s: %s", f, key)
+	}
 }
 
 // noteWatermark records a watermark, in milliseconds, that the proxy has read or raised.

@@ -21,6 +21,7 @@ var singleFaults = map[string]func(*oneFault){
 	"master cut off":  func(f *oneFault) { f.cut(f.master.links...) },
 
 	"link cut":   func(f *oneFault) { f.cut(f.pick().links[f.master.index]) },
+	"zones cut":  (*oneFault).cutZones,
 	"link reset": func(f *oneFault) { f.pick().links[f.master.index].fail() },
 
 	"proxy killed":  (*oneFault).killProxy,
@@ -50,6 +51,16 @@ func (f *oneFault) cut(links ...*simLink) {
 	for _, l := range links {
 		l.blocked = f.now + f.length - time.Duration(f.rand.Int64N(int64(f.length/2)))
 		f.note("m%d p%d cut until %v", l.index, l.proxy.slot, l.blocked)
+	}
+}
+
+// cutZones separates the first two zones, so their proxies reach different majorities.
+func (f *oneFault) cutZones() {
+	f.divides = true
+	for _, m := range f.masters[:f.cfg.masters] {
+		if zone := m.index % simZones; zone < 2 {
+			f.cut(f.proxies[1-zone].links[m.index])
+		}
 	}
 }
 

@@ -63,10 +63,28 @@ func uniquePairInRegister(e *episode) {
 	})
 }
 
+// pairReleasedWhileMasterHangs has one master skip the release and another apply it. The copies that
+// are left must not block the keys until the third answers.
+func pairReleasedWhileMasterHangs(e *episode) {
+	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(10, func() {
+		e.freezeOn(0)
+		e.stallMasters(millis(never), 2)
+		e.releasePair(0, false)
+	})
+	e.at(700, func() {
+		if e.pending > 0 {
+			e.fault("the release still waits for the silent master")
+		}
+		e.mustApply(0, e.onPair(lockSwap(e.key, "2")))
+	})
+}
+
 func TestPairReleaseBesideFreeze(t *testing.T) {
 	for name, scene := range map[string]func(*episode){
 		"frozen between its rounds": pairFrozenBetweenRounds,
 		"deleted by a slow master":  pairDeletedBySlowMaster,
+		"while a master hangs":      pairReleasedWhileMasterHangs,
 		"unique token":              uniquePairInRegister,
 	} {
 		t.Run(name, func(t *testing.T) { checkSeeds(t, 4, keyspaceScene(scene)) })

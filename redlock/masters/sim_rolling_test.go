@@ -135,3 +135,24 @@ func TestSimulatedStopOfAProxyWhoseReleaseOvertookTheAcquire(t *testing.T) {
 		return s.finish(5 * time.Second)
 	})
 }
+
+// acquireLongAfterRelease has an acquire reach m0 shortly before its deadline, after the release's
+// first repetition and its repair. Then m2 restarts, before the granting proxy has removed the copy.
+func acquireLongAfterRelease(e *episode) {
+	e.proxies[1].quorum.Heal([]byte("other")) // so that the next repair is due in 300 ms
+	e.at(700, func() {
+		e.block(0, 0, 800)
+		e.on(0).mustApply(0, lockSwap(e.key, "first"))
+		e.at(5, func() { e.on(1).mustApply(0, unlockSwap(e.key, "first")) })
+	})
+	e.at(3200, func() { restartsEmpty(e.masters[2], nil) })
+	e.at(7000, func() { e.on(2).mustApply(0, lockSwap(e.key, "second")) })
+}
+
+func TestSimulatedAcquireLongAfterItsRelease(t *testing.T) {
+	checkSeeds(t, 4, func(seed uint64, off rules.Off) *sim {
+		s := newKeyspaceSim(seed, simConfig{masters: 3, calm: true, off: off, skip: skips{scrub: true}})
+		s.begin(acquireLongAfterRelease)
+		return s.finish(8 * time.Second)
+	})
+}

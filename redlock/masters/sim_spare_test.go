@@ -91,6 +91,14 @@ func clientLeaves(s *sim) {
 	s.rival(200, 1)
 }
 
+// revokedAttempt has a migration void an acquire whose votes are on their way.
+func revokedAttempt(s *sim) {
+	s.delayAnswers(0, 100, 0, 1, 2)
+	op := s.sendUnread(s.acquire("a"))
+	s.at(20, func() { op.Revoke(); s.proxies[0].quorum.Abandon(op) })
+	s.wantFree(200, 1)
+}
+
 // linksReturnInTurn brings the cut links back one at a time, the first after some milliseconds.
 func linksReturnInTurn(first int) func(*sim) {
 	return func(s *sim) {
@@ -159,6 +167,7 @@ func TestSimulationOfUndecidedAcquiresCatches(t *testing.T) {
 		"rollback after a hang-up":     func(c *simConfig) { c.stage(hangUpInSplitVote); c.off.Spared = true },
 		"rollback with one link back":  func(c *simConfig) { c.stage(linksReturnInTurn(500)); c.off.Spared = true },
 		"rollback with all links cut":  func(c *simConfig) { c.stage(linksReturnInTurn(3200)); c.off.Spared = true },
+		"revoked attempt stays":        func(c *simConfig) { c.stage(revokedAttempt); c.off.Undo = true },
 		"late acquire accepted":        func(c *simConfig) { c.stage(majorityStalls); c.skip.deadline, c.unique = true, false },
 		"no TTL, and all links cut":    func(c *simConfig) { c.stage(endlessLockFails(3200, 3200, 3200)); c.off.Undo = true },
 		"no TTL, and two links cut":    func(c *simConfig) { c.stage(endlessLockFails(3200, 3200)); c.off.Undo = true },

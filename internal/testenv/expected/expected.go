@@ -30,6 +30,10 @@ const (
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release"
 
+	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
+	// A proxy in one zone needed the vote of the other.
+	DividedZones Failure = "divided zones"
+
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
 	DeleteInChange Failure = "delete in a membership change"
 

@@ -1,0 +1,67 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/resp/keyspace"
+)
+
+// These scenes are single faults that no client may notice.
+
+// releaseAsMasterJoins releases a bare majority, whose votes arrive after the quorum has grown. The
+// key is frozen by then, so the register finishes the release.
+func releaseAsMasterJoins(e *episode) {
+	e.on(0).mustApply(0, lockSwap(e.key, "a"))
+	e.at(10, func() {
+		e.masters[2].miss()
+		e.delayAnswers(0, 100, 0, 1, 2)
+		e.swap("release", unlockSwap(e.key, "a"), func(out redlock.Outcome, _ bool) {
+			if !out.Applied {
+				e.fault("the holder's release answered %+v", out)
+			}
+		})
+	})
+	e.at(15, func() { e.proxies[1].keys.Do(scriptTask("INCR " + e.key)) })
+	e.at(20, func() {
+		e.one.proxy = e.proxies[0]
+		e.one.runChanges([]SetChange{{Add: e.one.spare()}})
+	})
+}
+
+// rivalsWhileMasterHangs has two proxies split the promises of m0 and m1, while m2 is silent.
+func rivalsWhileMasterHangs(e *episode) {
+	e.stallMasters(millis(5000), 2)
+	for proxy := range 2 {
+		e.block(proxy, 1-proxy, 2)
+		e.on(proxy).script([]string{"INCR " + e.key}, func([]keyspace.Reply, bool) {})
+	}
+	e.at(700, func() {
+		if e.pending > 0 {
+			e.fault("%d writes still wait for the silent master", e.pending)
+		}
+	})
+}
+
+// rivalsKeepTwoMasters has two contenders give way late, because each waits for a silent master.
+func rivalsKeepTwoMasters(e *episode) {
+	e.masters[0].set(e.key, []byte("b"), 700)
+	e.masters[1].set(e.key, []byte("c"), 700)
+	e.mustApply(0, lockSwap(e.key, "a"))
+}
+
+func TestSimulatedSingleFaults(t *testing.T) {
+	for name, scene := range map[string]func(*episode){
+		"release as a master joins":   releaseAsMasterJoins,
+		"rivals keep two masters":     rivalsKeepTwoMasters,
+		"rivals while a master hangs": rivalsWhileMasterHangs,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := runSchedules(t, 2, func(seed uint64) *sim { return stagedFault(scene)(seed, rules.Off{}) })
+			if len(c.failures) > 0 {
+				t.Errorf("got %v, want no failure", c.failures)
+			}
+		})
+	}
+}

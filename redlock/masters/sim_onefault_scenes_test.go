@@ -51,11 +51,52 @@ func rivalsKeepTwoMasters(e *episode) {
 	e.mustApply(0, lockSwap(e.key, "a"))
 }
 
+// pairReleasedHalfCompleted releases two keys without m2, while m1 has got only one of them.
+func pairReleasedHalfCompleted(e *episode) {
+	e.masters[1].set(e.key, []byte("rival"), 200)
+	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(20, e.one.killMaster)
+	e.at(25, func() { e.releasePair(1, false) })
+	e.verify = func() { e.checkFree(e.key + "b") }
+}
+
+// pairReleasedBeforeVouching has m1 skip a release because of a freeze, while the granting proxy does
+// not hear m2, which applies it.
+func pairReleasedBeforeVouching(e *episode) {
+	e.freezeOn(0)
+	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(5, func() {
+		e.freezeOn(1)
+		e.block(0, 2, 1500)
+		e.proxies[1].links[1].detour = millis(3)
+		e.releasePair(1, false)
+	})
+	e.verify = func() { e.checkFree(e.key) }
+}
+
+// offerReadAfterRelease has a client read an offer that has crossed the release, so that it is no
+// longer provisional. Then the releasing proxy and m2 fail.
+func offerReadAfterRelease(e *episode) {
+	e.masters[0].set(e.key, []byte("rival"), 25)
+	e.on(0).mustApply(0, lockSwap(e.key, "a"))
+	e.at(20, func() { e.block(0, 0, 20); e.delayAnswers(0, 30, 0) })
+	e.at(30, func() { e.on(1).mustApply(0, unlockSwap(e.key, "a")) })
+	e.at(45, func() { e.checkFree(e.key) })
+	e.at(100, func() {
+		e.one.proxy = e.proxies[1]
+		singleFaults["host"](e.one)
+	})
+	e.verify = func() { e.on(0).checkFree(e.key) }
+}
+
 func TestSimulatedSingleFaults(t *testing.T) {
 	for name, scene := range map[string]func(*episode){
-		"release as a master joins":   releaseAsMasterJoins,
-		"rivals keep two masters":     rivalsKeepTwoMasters,
-		"rivals while a master hangs": rivalsWhileMasterHangs,
+		"release as a master joins":     releaseAsMasterJoins,
+		"pair released half completed":  pairReleasedHalfCompleted,
+		"pair released before vouching": pairReleasedBeforeVouching,
+		"offer read after its release":  offerReadAfterRelease,
+		"rivals keep two masters":       rivalsKeepTwoMasters,
+		"rivals while a master hangs":   rivalsWhileMasterHangs,
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := runSchedules(t, 2, func(seed uint64) *sim { return stagedFault(scene)(seed, rules.Off{}) })

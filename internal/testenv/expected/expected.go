@@ -30,6 +30,10 @@ const (
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release"
 
+	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
+	// the masters that the release had not reached, a quorum showed the lock again.
+	LateCopy Failure = "late copy"
+
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
 	// A proxy in one zone needed the vote of the other.
 	DividedZones Failure = "divided zones"

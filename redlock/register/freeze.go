@@ -45,7 +45,7 @@ func (s keySet) steps() (keys []acceptor.Key) {
 
 // widen repeats a Read or Prepare with more keys.
 func (t *turn) widen(rd *round, keys [][]byte) func() {
-	t.keys = maps.Clone(t.keys)
+	t.keys, t.widened = maps.Clone(t.keys), true
 	if t.name(keys); rd.step.Kind == acceptor.Read {
 		return t.begin
 	}

@@ -19,7 +19,7 @@ func (t *turn) patience() time.Duration {
 		return times.RegisterOutage()
 	case down:
 		return times.KnownOutage()
-	case unknown, !t.onlyReads() && !t.heals() && !t.r.Off.Retried:
+	case unknown, !t.onlyReads() && !t.heals && !t.r.Off.Retried:
 		return redlock.MaxLife // until its operations are due
 	}
 	return times.Command()

@@ -33,7 +33,7 @@ func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 	case !newer && rd.pending > 0 && !rd.waited:
 		if t.round = rd; rd.attempt == nil {
 			rd.attempt, rd.value = a, st
-			t.awaitAnswers(rd, t.r.hold()/2)
+			t.awaitAnswers(rd, t.r.times.Hold(t.r.latency())/2)
 		}
 		return func() {}
 	case rd.step.Kind == acceptor.Read:

@@ -18,6 +18,17 @@ func TestContestedLockSurvivesAMaster(t *testing.T) {
 	expect(t, other, ":1", release("k", "mine")...)
 }
 
+// The third master's freeze shuts out every offer, so the granting proxy must adopt the value.
+func TestValueBesideAFreezeSurvivesAMaster(t *testing.T) {
+	m := startMasters(t, 3)
+	granting, other := dial(t, startProxy(t, m).Addr), dial(t, startProxy(t, m).Addr)
+	expect(t, other, ":1", "INCR", "{a}frozen")
+	awaitReplyWith(t, dial(t, m[2].Addr()), ":1", "COPY", "{a}frozen", "{b}k")
+	expect(t, granting, "+OK", acquire("{b}k", "100", lockTTL)...)
+	m[0].Kill()
+	expect(t, other, ":101", "INCR", "{b}k")
+}
+
 func TestAcquireWhoseVotesWereLostIsGranted(t *testing.T) {
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)

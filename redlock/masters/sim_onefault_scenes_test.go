@@ -63,14 +63,20 @@ func pairReleasedHalfCompleted(e *episode) {
 // pairReleasedBeforeVouching has m1 skip a release because of a freeze, while the granting proxy does
 // not hear m2, which applies it.
 func pairReleasedBeforeVouching(e *episode) {
-	e.freezeOn(0)
+	e.masters[0].set(e.key, []byte("rival"), 5000)
+	e.masters[0].set(e.key+"b", []byte("rival"), 5000)
 	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
 	e.at(5, func() {
-		e.freezeOn(1)
 		e.block(0, 2, 1500)
-		e.proxies[1].links[1].detour = millis(3)
+		e.delayAnswers(1, 5, 0, 1, 2)
 		e.releasePair(1, false)
 	})
+	e.at(7, func() {
+		e.masters[0].miss()
+		e.freezeOn(0)
+		e.freezeOn(1)
+	})
+	e.once(func() bool { return e.count.handovers > 0 }, func() { e.delayAnswers(1, 400, 1) })
 	e.verify = func() { e.checkFree(e.key) }
 }
 
@@ -89,9 +95,26 @@ func offerReadAfterRelease(e *episode) {
 	e.verify = func() { e.on(0).checkFree(e.key) }
 }
 
+// pairReleasedByStaleHint has a release name the previous grant of its token, which only m2 still has.
+// The present grant is frozen on m0.
+func pairReleasedByStaleHint(e *episode) {
+	e.on(1).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(5, func() {
+		e.block(0, 2, 30)
+		e.releasePair(0, false)
+	})
+	e.mustApply(10, e.onPair(lockSwap(e.key, "1")))
+	e.at(15, func() {
+		e.freezeOn(0)
+		e.releasePair(1, false)
+	})
+	e.verify = func() { e.checkFree(e.key) }
+}
+
 func TestSimulatedSingleFaults(t *testing.T) {
 	for name, scene := range map[string]func(*episode){
 		"release as a master joins":     releaseAsMasterJoins,
+		"pair released by a stale hint": pairReleasedByStaleHint,
 		"pair released half completed":  pairReleasedHalfCompleted,
 		"pair released before vouching": pairReleasedBeforeVouching,
 		"offer read after its release":  offerReadAfterRelease,

@@ -81,6 +81,13 @@ func TestRoundsThatOthersDisturbedDoNotCount(t *testing.T) {
 	}
 }
 
+func TestProxySharesCoverAllRounds(t *testing.T) {
+	r := &result{Samples: []sample{{ByCaller: []int{1, 0, 2, 1}}, {ByCaller: []int{3, 1, 0, 0}}}}
+	if got, want := proxyShares(r, 2), "75 / 25"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestPartsAreChosenByName(t *testing.T) {
 	if all, err := partsNamed(""); err != nil || len(all) != len(allParts()) {
 		t.Errorf("no names: got %d parts, %v, want all", len(all), err)

@@ -55,7 +55,7 @@ type where uint8
 const (
 	throughProxy where = iota
 	throughOther       // a proxy by another program
-	throughBoth        // by turns
+	throughAll         // by turns
 	onMasters          // directly, all of them
 	onOne              // directly, one plain Redis
 	onStore            // servers of its own

@@ -51,6 +51,7 @@ func play(l locker, what load, prefix string, callers int, length time.Duration)
 	all.Wait()
 	for _, o := range outcomes {
 		sum.merge(o)
+		sum.byCaller = append(sum.byCaller, len(o.latencies))
 	}
 	if len(sum.latencies) == 0 && sum.failed > 0 {
 		return sum, fmt.Errorf("all %d cycles failed: %w", sum.failed, sum.failure)

@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
-	"time"
-
-	"redlock-proxy/integration/internal/harness"
 )
 
 // racedKeys is hotKeys with the callers divided between two proxies.
@@ -59,7 +56,7 @@ func (b *bench) runRace() (s section, err error) {
 			return s, fmt.Errorf("%s: %w", v.name, err)
 		}
 		defer v.field.close()
-		if err := b.startSecondProxy(v); err != nil {
+		if err := v.field.addProxy(v.binary, slices.Concat(b.flags, v.flags)); err != nil {
 			return s, fmt.Errorf("%s: %w", v.name, err)
 		}
 	}
@@ -72,17 +69,6 @@ func (b *bench) runRace() (s section, err error) {
 	}
 	err = b.race(&s, "One master down", variants)
 	return s, err
-}
-
-func (b *bench) startSecondProxy(v *variant) (err error) {
-	f := v.field
-	if f.other, err = harness.StartProxy(v.binary, f.at, slices.Concat(b.flags, v.flags)...); err != nil {
-		return err
-	}
-	if err := f.other.WaitReady(10 * time.Second); err != nil {
-		return err
-	}
-	return f.waitAllVote()
 }
 
 // loseMaster kills the last master, and leaves it out of the CPU times.
@@ -103,7 +89,7 @@ func raceTable(baseline string) table {
 func (b *bench) race(s *section, condition string, variants []*variant) error {
 	var entries []entry
 	for _, v := range variants {
-		entries = append(entries, v.field.entries(racedKeys, hotCallers, []contestant{{name: v.name, where: throughBoth, open: openLockerPair}})...)
+		entries = append(entries, v.field.entries(racedKeys, hotCallers, []contestant{{name: v.name, where: throughAll, open: openLockerPair}})...)
 	}
 	both := *b
 	both.only = ""

@@ -14,7 +14,7 @@ func (b *bench) runRedisson() (s section, err error) {
 	defer f.close()
 	ours := []contestant{
 		{name: "Redisson's locks → redlock-proxy", open: openHash},
-		{name: "one Redisson lock → two proxies, alternating", where: throughBoth, open: openHash},
+		{name: "one Redisson lock → two proxies, alternating", where: throughAll, open: openHash},
 	}
 	s.Results, err = b.contest("Redisson's locks", masters, callers, slices.Concat(
 		f.entries(distinctKeys, callers, viaProxy[:1], ours[:1]), f.entries(oneKey, callers, ours[1:])))

@@ -5,13 +5,14 @@ import "slices"
 // runRedisson measures what a lock of Redisson costs one caller, against a plain lock.
 func (b *bench) runRedisson() (s section, err error) {
 	const masters, callers = 3, 1
-	pair := *b
-	pair.other = b.binary
-	f, err := pair.startField(masters)
+	f, err := b.startField(masters)
 	if err != nil {
 		return s, err
 	}
 	defer f.close()
+	if err := f.addProxy(b.binary, b.flags); err != nil {
+		return s, err
+	}
 	ours := []contestant{
 		{name: "Redisson's locks → redlock-proxy", open: openHash},
 		{name: "one Redisson lock → two proxies, alternating", where: throughAll, open: openHash},

@@ -161,7 +161,7 @@ func (m *master) encode(ops []*op, end string) {
 		for _, o := range ops[1:] {
 			tokens = append(pack(pack(tokens, o.key), o.token), packedFalse, packedFalse)
 		}
-		m.command("EVALSHA", m.acquire, "0", string(tokens), count, end)
+		m.command("EVALSHA", m.acquire, "0", string(tokens), count, end, end)
 	}
 	m.tokens, m.keys = tokens, keys
 }

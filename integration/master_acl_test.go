@@ -164,6 +164,8 @@ func useMasterCommands(t *testing.T, m masters) {
 	expect(t, subscriber, `["psubscribe" "other*" :1]`, "PSUBSCRIBE", "other*")
 	expect(t, subscriber, `["punsubscribe" "other*" :0]`, "PUNSUBSCRIBE", "other*")
 	expect(t, subscriber, `["subscribe" "news" :1]`, "SUBSCRIBE", "news")
+	run("PUBSUB NUMSUB news", `["news" :1]`)
+	run("PUBSUB CHANNELS", `["news"]`)
 	run("PUBLISH news hello", ":1")
 	if got, err := subscriber.Read(); err != nil || got != `["message" "news" "hello"]` {
 		t.Fatalf("subscriber: got %s, %v", got, err)

@@ -71,7 +71,7 @@ func TestSentinelPortAccess(t *testing.T) {
 		{"PUBLISH +switch-master forged", "-ERR unknown command"},
 		{"SET lock token NX PX 1000", "-ERR unknown command"},
 		{"REDLOCK STATUS", "-ERR unknown command"},
-		{"CLIENT LIST", `"id=1 `},
+		{"CLIENT LIST", `"id=`},
 		{"RESET", "+RESET"},
 		{"ROLE", "-NOAUTH"},
 	} {

@@ -11,11 +11,20 @@ import (
 // dropDataSubscribers disconnects the clients that may have missed a message from the data
 // backend. As with Redis, the disconnect is their only sign of the gap.
 func (s *Server) dropDataSubscribers() {
-	term := s.moves.Present()
-	locksOnMasters := term == nil || term.Place() == membership.OnMasters
-	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return !locksOnMasters || !s.isLockTopic(t) }) {
+	onMasters := s.topicsOnMasters()
+	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return !onMasters(t) }) {
 		sess.cutOff(status.CutGap, missedMessages)
 	}
+}
+
+// topicsOnMasters returns a test for the topics whose messages the masters carry at present.
+func (s *Server) topicsOnMasters() func(pubsub.Topic) bool {
+	if s.data == nil {
+		return func(pubsub.Topic) bool { return true }
+	}
+	term := s.moves.Present()
+	locksOnMasters := term == nil || term.Place() == membership.OnMasters
+	return func(t pubsub.Topic) bool { return locksOnMasters && s.isLockTopic(t) }
 }
 
 // isLockTopic reports whether PUBLISH sends all of a topic's messages through the masters.

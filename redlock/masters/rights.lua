@@ -20,4 +20,7 @@ if not (allowed('SUBSCRIBE', channel) and allowed('SSUBSCRIBE', channel) and
     allowed('PUBLISH', channel, '') and allowed('SPUBLISH', channel, '')) then
   missing[#missing + 1] = 'pub/sub channels'
 end
+if not (allowed('PUBSUB', 'NUMSUB') and allowed('PUBSUB', 'CHANNELS') and allowed('PUBSUB', 'SHARDCHANNELS')) then
+  missing[#missing + 1] = 'PUBSUB'
+end
 return missing

@@ -1,0 +1,91 @@
+package pubsub
+
+import "time"
+
+// readyTimeout is how long a subscriber waits for a quorum of masters. Later
+// it is told to go ahead: the topic is subscribed to as masters come back.
+const readyTimeout = 2 * time.Second
+
+// waiter waits until a quorum has all changes up to a version. It is guarded by Bus.mu.
+type waiter struct {
+	topic   Topic // a master that withholds it does not count
+	version int64
+	ready   func() // nil when the wait is over
+	timer   *time.Timer
+}
+
+// WhenReady calls ready once: at once if a quorum of masters has the subscription
+// with its present subscribers; when it has; or when that cannot be had at present, because too
+// many masters are down, or after two seconds at the latest.
+func (s *Subscription) WhenReady(ready func()) { s.bus.await(s.topic, &s.version, ready) }
+
+// await is WhenReady for any version, which it reads under the lock.
+func (b *Bus) await(topic Topic, version *int64, ready func()) {
+	b.mu.Lock()
+	w := &waiter{topic: topic, version: *version, ready: ready}
+	wait := !b.settled(w)
+	if wait {
+		// The time passes in two halves, so that one pause of this process cannot end the wait.
+		w.timer = time.AfterFunc(readyTimeout/2, func() { time.AfterFunc(readyTimeout/2, func() { b.giveUp(w) }) })
+		b.waiting = append(b.waiting, w)
+	}
+	b.mu.Unlock()
+	if !wait {
+		ready()
+	}
+}
+
+// settled reports whether waiting for a quorum is over. The lock is held.
+func (b *Bus) settled(w *waiter) bool {
+	has, may := 0, 0
+	for _, l := range b.links {
+		switch {
+		case l.down || l.acked[w.topic] == withheld:
+		case l.synced >= w.version && !l.interrupted():
+			has++
+		default:
+			may++
+		}
+	}
+	return has >= b.need || has+may < b.need
+}
+
+// giveUp ends a wait for a quorum. The links that lag count as interrupted, so that the
+// subscriber learns of the gap when they catch up.
+func (b *Bus) giveUp(w *waiter) {
+	b.mu.Lock()
+	ready := w.ready
+	if ready == nil {
+		b.mu.Unlock()
+		return
+	}
+	w.ready = nil
+	for _, l := range b.links {
+		if l.synced < w.version {
+			l.resumedAt = never
+			l.probe()
+		}
+	}
+	b.mu.Unlock()
+	ready()
+	b.release()
+}
+
+// release ends the settled waits. Masters answer in order, so it stops at the first one that is
+// not settled. The lock is not held.
+func (b *Bus) release() {
+	var ready []func()
+	b.mu.Lock()
+	for len(b.waiting) > 0 && (b.waiting[0].ready == nil || b.settled(b.waiting[0])) {
+		if w := b.waiting[0]; w.ready != nil {
+			w.timer.Stop()
+			ready, w.ready = append(ready, w.ready), nil
+		}
+		b.waiting[0] = nil
+		b.waiting = b.waiting[1:]
+	}
+	b.mu.Unlock()
+	for _, f := range ready {
+		f()
+	}
+}

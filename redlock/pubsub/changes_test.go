@@ -125,6 +125,25 @@ func TestOnePauseDoesNotEndTheWaitForAQuorum(t *testing.T) {
 	})
 }
 
+func TestBurstOfSubscriptionsWaitsWhileTheMastersMakeProgress(t *testing.T) {
+	played(t, 1, func(t *testing.T, b *Bus) {
+		answerBatch(t, b.links[0])
+		for i := range 3 * maxChanges {
+			watchReady(subscribeTo(b, fmt.Sprint(i)))
+		}
+		isReady := watchReady(subscribeTo(b, "last"))
+		for range 4 {
+			if time.Sleep(readyTimeout * 2 / 5); isReady() {
+				t.Fatal("ready before the master has the subscription")
+			}
+			answerBatch(t, b.links[0])
+		}
+		if !isReady() {
+			t.Error("not ready after the last batch")
+		}
+	})
+}
+
 func TestBusyServerLosesTheConnectionInsteadOfASeat(t *testing.T) {
 	played(t, 1, func(t *testing.T, b *Bus) {
 		s, l := subscribeTo(b, "jobs"), b.links[0]

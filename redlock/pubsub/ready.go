@@ -10,13 +10,14 @@ const readyTimeout = 2 * time.Second
 type waiter struct {
 	topic   Topic // a master that withholds it does not count
 	version int64
-	ready   func() // nil when the wait is over
+	ready   func()
 	timer   *time.Timer
+	over    bool
 }
 
 // WhenReady calls ready once: at once if a quorum of masters has the subscription
 // with its present subscribers; when it has; or when that cannot be had at present, because too
-// many masters are down, or after two seconds at the latest.
+// many masters are down, or after two seconds unless they are working through earlier subscriptions.
 func (s *Subscription) WhenReady(ready func()) { s.bus.await(s.topic, &s.version, ready) }
 
 // await is WhenReady for any version, which it reads under the lock.
@@ -25,14 +26,19 @@ func (b *Bus) await(topic Topic, version *int64, ready func()) {
 	w := &waiter{topic: topic, version: *version, ready: ready}
 	wait := !b.settled(w)
 	if wait {
-		// The time passes in two halves, so that one pause of this process cannot end the wait.
-		w.timer = time.AfterFunc(readyTimeout/2, func() { time.AfterFunc(readyTimeout/2, func() { b.giveUp(w) }) })
+		b.startTimer(w)
 		b.waiting = append(b.waiting, w)
 	}
 	b.mu.Unlock()
 	if !wait {
 		ready()
 	}
+}
+
+// startTimer lets the time pass in two halves, so that one pause of this process cannot end the
+// wait. The lock is held.
+func (b *Bus) startTimer(w *waiter) {
+	w.timer = time.AfterFunc(readyTimeout/2, func() { time.AfterFunc(readyTimeout/2, func() { b.giveUp(w) }) })
 }
 
 // settled reports whether waiting for a quorum is over. The lock is held.
@@ -53,22 +59,22 @@ func (b *Bus) settled(w *waiter) bool {
 // giveUp ends a wait for a quorum. The links that lag count as interrupted, so that the
 // subscriber learns of the gap when they catch up.
 func (b *Bus) giveUp(w *waiter) {
+	defer b.release()
 	b.mu.Lock()
-	ready := w.ready
-	if ready == nil {
-		b.mu.Unlock()
-		return
-	}
-	w.ready = nil
-	for _, l := range b.links {
-		if l.synced < w.version {
-			l.resumedAt = never
-			l.probe()
+	defer b.mu.Unlock()
+	switch {
+	case w.over:
+	case b.now()-b.progressAt < readyTimeout/2:
+		b.startTimer(w)
+	default:
+		w.over = true
+		for _, l := range b.links {
+			if l.synced < w.version {
+				l.resumedAt = never
+				l.probe()
+			}
 		}
 	}
-	b.mu.Unlock()
-	ready()
-	b.release()
 }
 
 // release ends the settled waits. Masters answer in order, so it stops at the first one that is
@@ -76,11 +82,13 @@ func (b *Bus) giveUp(w *waiter) {
 func (b *Bus) release() {
 	var ready []func()
 	b.mu.Lock()
-	for len(b.waiting) > 0 && (b.waiting[0].ready == nil || b.settled(b.waiting[0])) {
-		if w := b.waiting[0]; w.ready != nil {
+	for len(b.waiting) > 0 && (b.waiting[0].over || b.settled(b.waiting[0])) {
+		w := b.waiting[0]
+		if !w.over {
 			w.timer.Stop()
-			ready, w.ready = append(ready, w.ready), nil
+			w.over, b.progressAt = true, b.now()
 		}
+		ready = append(ready, w.ready)
 		b.waiting[0] = nil
 		b.waiting = b.waiting[1:]
 	}

@@ -150,3 +150,16 @@ func TestLargeSurveysCostNoConnection(t *testing.T) {
 		t.Errorf("a listing by prefix: got %d channels, %v, want 1", len(got), err)
 	}
 }
+
+func TestServerWithTooManyChannelsListsNone(t *testing.T) {
+	t.Parallel()
+	server := realredis.Run(t)
+	command := []string{"SUBSCRIBE"}
+	for i := range 50_001 {
+		command = append(command, fmt.Sprint(i))
+	}
+	realredis.Dial(t, server.Addr, 2).Do(command)
+	if got, err := openSingle(t, server).Channels("1*", false); !errors.Is(err, seats.ErrTooLarge) {
+		t.Errorf("got %d channels, %v, want ErrTooLarge", len(got), err)
+	}
+}

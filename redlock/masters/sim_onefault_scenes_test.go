@@ -24,10 +24,27 @@ func releaseAsMasterJoins(e *episode) {
 		})
 	})
 	e.at(15, func() { e.proxies[1].keys.Do(scriptTask("INCR " + e.key)) })
-	e.at(20, func() {
-		e.one.proxy = e.proxies[0]
-		e.one.runChanges([]SetChange{{Add: e.one.spare()}})
+	e.at(20, e.addMaster)
+}
+
+func (e *episode) addMaster() {
+	e.one.proxy = e.proxies[0]
+	e.one.runChanges([]SetChange{{Add: e.one.spare()}})
+}
+
+// watchedDeleteAsMasterJoins has the votes for a DEL under WATCH arrive after the change.
+func watchedDeleteAsMasterJoins(e *episode) {
+	e.on(0).mustApply(0, lockSwap(e.key, "a"))
+	e.at(5, func() {
+		e.swap("WATCH", redlock.Swap{Key: []byte(e.key), Shows: true}, func(seen redlock.Outcome, _ bool) {
+			exec := unlockSwap(e.key, "a")
+			exec.ID, exec.TTLAtMost = seen.State.ID, seen.State.Longest+1000
+			e.delayAnswers(0, 100, 0, 1, 2)
+			e.mustApply(0, exec)
+		})
 	})
+	e.at(20, e.addMaster)
+	e.verify = func() { e.checkFree(e.key) }
 }
 
 // rivalsWhileMasterHangs has two proxies split the promises of m0 and m1, while m2 is silent.
@@ -114,6 +131,7 @@ func pairReleasedByStaleHint(e *episode) {
 func TestSimulatedSingleFaults(t *testing.T) {
 	for name, scene := range map[string]func(*episode){
 		"release as a master joins":     releaseAsMasterJoins,
+		"EXEC as a master joins":        watchedDeleteAsMasterJoins,
 		"pair released by a stale hint": pairReleasedByStaleHint,
 		"pair released half completed":  pairReleasedHalfCompleted,
 		"pair released before vouching": pairReleasedBeforeVouching,

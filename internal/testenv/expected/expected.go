@@ -19,11 +19,12 @@ const (
 	FrozenMajority Failure = "frozen majority"
 
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
-	// acquire's deadline. Its copy is on probation, so "set, or extend if mine" cannot count it.
+	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
+	// "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion"
 
 	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
-	// whose vote it had not received. Another proxy may have shown the lock as held meanwhile.
+	// whose vote it had not received or had revoked. Another proxy may have shown the lock as held meanwhile.
 	RolledBackGrant Failure = "rolled-back grant"
 
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,

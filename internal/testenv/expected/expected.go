@@ -36,7 +36,7 @@ const (
 	LateCopy Failure = "late copy"
 
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
-	// A proxy in one zone needed the vote of the other.
+	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"
 
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.

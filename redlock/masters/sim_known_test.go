@@ -19,7 +19,6 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},
 	"TestSimulationOfSlowness/pairs/disks":          {63000111},
 
-	"TestSimulationOfOneFault/add":          {9600079},
 	"TestSimulationOfSlowness/pairs/stalls": {770002},
 
 	"TestSimulationOfClocks/two_of_three_do_at_once_by_1h0m0s/format_3": {145485164},

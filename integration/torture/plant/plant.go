@@ -89,7 +89,7 @@ var Bugs = []Bug{{
 }, {
 	Name:   "a transaction fails instead of waiting for another",
 	File:   "internal/keystore/transaction.go",
-	Old:    "x.s.await(group, other, x.acquire)",
+	Old:    "x.s.await(group, other, x.resume)",
 	New:    "x.abort(errContended)",
 	Finder: caller.Contention,
 }}

@@ -46,7 +46,7 @@ func (s *sim) expectFailure(f expected.Failure, key string) {
 	}
 }
 
-// noteWatermark records a watermark, in milliseconds, that the proxy has read or raised.
+// noteWatermark records a watermark, in milliseconds, that the proxy has read, raised or heard of.
 func (p *simProxy) noteWatermark(ttl int64) {
 	p.watermark = max(p.watermark, p.s.now+millis(int(ttl)))
 }
@@ -97,14 +97,22 @@ func loseAllAfterGrant(ms int, granted func()) func(*sim) {
 	}
 }
 
+// The surviving proxy is cut off from before the grant until after the loss.
 func TestSimulatedForgottenExpiry(t *testing.T) {
 	inBothFormats(t, func(t *testing.T, format simFormat) {
-		for ms, want := range map[int]failureCounts{50: {expected.ForgottenExpiry: 1}, 1500: nil} {
-			granted := false
-			s := format.run(1, func(c *simConfig) { c.stage(loseAllAfterGrant(ms, func() { granted = true })) })
-			if report(t, 1, s); granted != (want != nil) || !maps.Equal(s.count.failures, want) {
-				t.Errorf("loss after %d ms: got a second holder %v and %v, want %v; delete the entry if it is fixed", ms, granted, s.count.failures, want)
-			}
+		granted := false
+		s := format.run(1, func(c *simConfig) {
+			c.stage(func(s *sim) {
+				loseAllAfterGrant(50, func() { granted = true })(s)
+				s.at(2490, func() {
+					for _, l := range s.proxies[1].links {
+						l.blocked = s.now + millis(100)
+					}
+				})
+			})
+		})
+		if report(t, 1, s); !granted || !maps.Equal(s.count.failures, failureCounts{expected.ForgottenExpiry: 1}) {
+			t.Errorf("got a second holder %v and %v; delete the entry if it is fixed", granted, s.count.failures)
 		}
 	})
 }

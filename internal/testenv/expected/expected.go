@@ -45,8 +45,8 @@ const (
 	// ShortLease: a contended write in the register took longer than its TTL.
 	ShortLease Failure = "short lease"
 
-	// ForgottenExpiry: all masters lost their data, and a surviving proxy had not read the
-	// expiry of a held lock, so it granted the lock again.
+	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
+	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the

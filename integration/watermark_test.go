@@ -1,0 +1,103 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// awaitRecoveryWait waits until a proxy expects a delayed restart within some bounds.
+func awaitRecoveryWait(t *testing.T, p *harness.Proxy, least, most time.Duration) {
+	t.Helper()
+	eventually(t, 2*time.Minute, func() error {
+		seconds, err := p.Metric("redlock_proxy_recovery_wait_seconds")
+		if err == nil && (seconds < least.Seconds() || seconds > most.Seconds()) {
+			err = fmt.Errorf("the recovery wait is %.0f s, want %v to %v", seconds, least, most)
+		}
+		return err
+	})
+}
+
+func awaitCauseOfWait(t *testing.T, p *harness.Proxy, key string) {
+	t.Helper()
+	eventually(t, time.Minute, func() error {
+		_, advice, _ := strings.Cut(do(t, p.Addr, "REDLOCK", "STATUS"), "The cause is")
+		if !strings.Contains(advice, key) || !strings.Contains(advice, "short TTL") {
+			return fmt.Errorf("got %q, want the key %s and a remedy", advice, key)
+		}
+		return nil
+	})
+}
+
+// The key has its TTL before any scan can find it, so the other proxy knows it only from the announcement.
+func TestStatusNamesAKeyThatGetsItsTTLLater(t *testing.T) {
+	m := startMasters(t, 3)
+	a, b := startProxy(t, m), startProxy(t, m)
+	eventually(t, soon, func() error {
+		if got := do(t, m[0].Addr(), "PUBSUB", "SHARDNUMSUB", "redlock-proxy:horizon:redlock:0"); !strings.Contains(got, ":2") {
+			return fmt.Errorf("subscribers: %s", got)
+		}
+		return nil
+	})
+	c := dial(t, a.Addr)
+	expect(t, c, ":1", "SETNX", "nightly-report", "token")
+	expect(t, c, ":1", "EXPIRE", "nightly-report", "30")
+	awaitCauseOfWait(t, b, "nightly-report")
+	if info := do(t, b.Addr, "INFO", "everything"); strings.Contains(info, "nightly-report") {
+		t.Errorf("INFO, which any user can read, names the key: %s", info)
+	}
+}
+
+func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
+	m := startMasters(t, 3)
+	p, old := startProxy(t, m), startReady(t, releasedBinary(t, "392c36d7"), m)
+	c := dial(t, old.Addr)
+	expect(t, c, "+OK", "SET", "daily", "token", "NX", "EX", "86400")
+	expect(t, c, ":1", "INCR", "{tag}visits")
+	expect(t, c, ":1", "INCR", "ping")
+	for _, step := range []struct {
+		key  string
+		wait time.Duration
+	}{{"daily", 24 * time.Hour}, {"{tag}visits", time.Hour}} {
+		awaitCauseOfWait(t, p, step.key)
+		awaitRecoveryWait(t, p, step.wait-time.Minute, step.wait*5/4)
+		awaitRecoveryWait(t, old, step.wait-time.Minute, step.wait*5/4)
+		expect(t, c, ":1", "DEL", step.key)
+	}
+	awaitRecoveryWait(t, p, 0, 2*time.Minute)
+}
+
+// The granting proxy and all masters die just after a grant. Release 0.5.0 announces nothing, so
+// its lock is covered only if one of the same TTL was taken before.
+func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
+	const ttl = 20 * time.Second
+	for name, release := range map[string]string{"current": "", "0.5.0": "392c36d7"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := startMasters(t, 3)
+			survivor, granter := startProxy(t, m), startProxy(t, m)
+			if release != "" {
+				granter.Kill()
+				granter = startReady(t, releasedBinary(t, release), m)
+				expectPart(t, do(t, granter.Addr, acquire("earlier", "a", "20000")...), "+OK")
+				time.Sleep(ttl) // until that lock has expired
+			}
+			taken := time.Now()
+			expectPart(t, do(t, granter.Addr, acquire("job", "a", "20000")...), "+OK")
+			granter.Kill()
+			restartAll(t, m)
+			eventually(t, 3*ttl, func() error {
+				if got := do(t, survivor.Addr, acquire("job", "b", "20000")...); got != "+OK" {
+					return fmt.Errorf("acquire: %s", got)
+				}
+				return nil
+			})
+			if after := time.Since(taken); after < ttl {
+				t.Errorf("the lock was granted again after %v, within its TTL of %v", after, ttl)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"context"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,25 @@ func (l *link) connect(ctx context.Context) (*conns, error) {
 			return nil, err
 		}
 	}
+	l.conns.Store(c)
 	return c, nil
+}
+
+// ExpectServer reconnects to the master with an index if its messages go to a server with another run_id.
+func (b *Bus) ExpectServer(master int, runID string) {
+	if c := b.links[master].conns.Load(); c != nil && (isOther(c.speaker.Conn, runID) || isOther(c.listener.Conn, runID)) {
+		c.lose("its address now leads to another server")
+	}
+}
+
+type identified struct {
+	net.Conn
+	info string // the reply to INFO server
+}
+
+func isOther(conn net.Conn, runID string) bool {
+	c, ok := conn.(identified)
+	return ok && !strings.Contains(c.info, runID)
 }
 
 // enter connects and logs in.
@@ -40,11 +59,16 @@ func enter(ctx context.Context, addr *dial.Addr) (net.Conn, error) {
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	if err := (&dial.Conn{Conn: conn}).Login(addr, 0); err != nil {
+	var info []dial.Reply
+	c := dial.Conn{Conn: conn}
+	if err = c.Login(addr, 0); err == nil {
+		info, err = c.Do([]string{"INFO", "server"})
+	}
+	if err != nil {
 		conn.Close()
 		return nil, err
 	}
-	return conn, conn.SetDeadline(time.Time{})
+	return identified{conn, info[0].Text}, conn.SetDeadline(time.Time{})
 }
 
 // lose closes the connections, for the first reason given.

@@ -1,0 +1,72 @@
+package integration
+
+import (
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+func TestWrongAddressesHeal(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	direct := startReady(t, binary, m)
+	expectPart(t, do(t, direct.Addr, acquire("held", "me", hourTTL)...), "+OK")
+	var proxies []*harness.Proxy
+	for _, tt := range []struct {
+		wrong masters
+		shows string
+	}{
+		{masters{m[0], m[0], m[2]}, "same server"},
+		{masters{m[1], m[0], m[2]}, "3 of 3"},
+		{masters{m[1], m[2], m[0]}, "3 of 3"},
+		{masters{m[0], m[0], m[1]}, "same server"},
+	} {
+		relays, addrs := relayed(t, tt.wrong)
+		p := startUnreadyProxy(t, addrs)
+		waitPart(t, p.Addr, tt.shows, "REDLOCK", "STATUS")
+		for i, relay := range relays {
+			relay.Retarget(m[i].Addr())
+		}
+		proxies = append(proxies, p)
+	}
+	for _, p := range proxies {
+		waitPart(t, p.Addr, "held", "KEYS", "hel?")
+		waitReadmitted(t, p, m)
+	}
+	expectLocking(t, proxies...)
+}
+
+func TestMessagesLeaveTheWrongServer(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	relays, addrs := relayed(t, m)
+	p := startProxyOn(t, addrs)
+	on(t, dial(t, p.Addr), "SUBSCRIBE", "news")
+	waitPart(t, m[1].Addr(), ":1", "PUBSUB", "NUMSUB", "news")
+	relays[1].Retarget(m[0].Addr())
+	do(t, m[1].Addr(), "CLIENT", "KILL", "TYPE", "pubsub")
+	waitPart(t, m[0].Addr(), ":2", "PUBSUB", "NUMSUB", "news")
+	relays[1].Retarget(m[1].Addr())
+	for _, r := range m {
+		waitPart(t, r.Addr(), ":1", "PUBSUB", "NUMSUB", "news")
+	}
+}
+
+func TestBootstrapIsExaminedAgain(t *testing.T) {
+	t.Parallel()
+	denying := startMasters(t, 3)
+	do(t, denying[0].Addr(), "ACL", "SETUSER", "default", "-dbsize")
+	p := startUnreadyProxy(t, denying.addrs())
+	waitPart(t, p.Addr, "cannot check whether", "REDLOCK", "STATUS")
+	do(t, denying[0].Addr(), "ACL", "SETUSER", "default", "+dbsize")
+
+	m, other := startMasters(t, 3), startRedis(t)
+	do(t, other.Addr(), "SET", "session", "x")
+	relays, addrs := relayed(t, masters{other, m[1], m[2]})
+	q := startUnreadyProxy(t, addrs)
+	waitPart(t, q.Addr, "holds 1 keys", "REDLOCK", "STATUS")
+	relays[0].Retarget(m[0].Addr())
+
+	waitReadmitted(t, p, denying)
+	waitReadmitted(t, q, m)
+}

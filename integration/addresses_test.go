@@ -2,6 +2,7 @@ package integration
 
 import (
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -69,4 +70,35 @@ func TestBootstrapIsExaminedAgain(t *testing.T) {
 
 	waitReadmitted(t, p, denying)
 	waitReadmitted(t, q, m)
+}
+
+func TestClocksFollowTheirMastersToOtherAddresses(t *testing.T) {
+	t.Parallel()
+	clocks := newClocks(t, 2)
+	clocks[0].Step(time.Minute)
+	clocks[1].Step(2 * time.Minute)
+	m := startMastersWithClocks(t, clocks...)
+	relays, addrs := relayed(t, m)
+	p := startProxyOn(t, addrs)
+	waitReadmitted(t, p, m)
+	expectPart(t, do(t, p.Addr, acquire("held", "me", hourTTL)...), "+OK")
+	rotate := func(by int, meanwhile func()) {
+		for i, relay := range relays {
+			relay.Lose(true)
+			relay.Cut()
+			waitVotes(t, p, addrs[i], 0, soon)
+			relay.Retarget(m[(i+by)%len(m)].Addr())
+		}
+		meanwhile()
+		for _, relay := range relays {
+			relay.Lose(false)
+		}
+		waitReadmitted(t, p, m)
+	}
+	rotate(1, func() {})
+	expectLocking(t, p)
+
+	// A real step counts, even if the address led to a later clock before.
+	rotate(0, func() { clocks[0].Step(30 * time.Second) })
+	says(t, p, addrs[1], "clock stepped")
 }

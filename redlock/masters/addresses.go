@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"fmt"
 	"slices"
 
 	"redlock-proxy/redlock/masters/internal/task"
@@ -38,4 +39,25 @@ func isMisdirected(runs []string, i int, run string, cause membership.Cause) boo
 	failing, elsewhere := cause != membership.NoCause && cause != membership.RefusesLocks, slices.Contains(runs, run)
 	unique := runs[i] != "" && slices.Index(runs, runs[i]) == i && !slices.Contains(runs[i+1:], runs[i])
 	return runs[i] != run && (failing && elsewhere || unique && (failing || elsewhere))
+}
+
+// memberOf names the member that has a record, or is empty.
+func (u *upstream) memberOf(record []byte) string {
+	if r, err := u.config.Parse(record); err == nil {
+		return fmt.Sprint(r.SetName(), " ", r.Place)
+	}
+	return ""
+}
+
+// inheritClock continues from a member's last connection if the address led to another member
+// before. Otherwise, the difference between their clocks would look like a step.
+func (u *upstream) inheritClock(record []byte) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	was, is := u.memberOf(u.raw), u.memberOf(record)
+	stored, _ := u.lastChecks.LoadAndDelete(is)
+	if last, ok := stored.(voteCheck); ok && was != "" && is != "" && was != is {
+		last.generation, last.steps = u.check.generation, u.check.steps
+		*u.check = last
+	}
 }

@@ -65,23 +65,15 @@ type masterConn struct {
 	cause membership.Cause // likewise
 }
 
-// connect opens a connection to a master and verifies it.
+// connect opens a connection to a master, verifies it, and gives it to a rueidis client too.
 func connect(ctx context.Context, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
-	conn, err := dial.Open(ctx, addr)
+	socket, err := dial.Open(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	return open(conn, addr, db, quorum, old, now)
-}
-
-// open verifies the connection and gives it to a rueidis client, too. It closes one
-// that is of no use.
-func open(socket net.Conn, addr *Addr, db int, quorum string, old previous, now func() time.Duration) (*masterConn, error) {
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
 	conn := &masterConn{replies: arrivals{Conn: socket}, gone: make(chan struct{})}
 	conn.Conn.Conn = &conn.replies
-	var err error
 	if conn.facts, err = verify(&conn.Conn, addr, db, quorum, old, now); err != nil {
 		conn.closeFor(membership.NoCause, closedReason)
 		return nil, err

@@ -3,13 +3,11 @@ package masters
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"redlock-proxy/internal/reserved"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/pubsub"
 )
 
 // Proxies read the max-expiry watermark only once a second. If the masters lose their data and the
@@ -17,13 +15,12 @@ import (
 // announces that to all proxies. And because an announcement can be missed, and releases up to
 // 0.5.0 send none, a delayed restart lasts as long as the longest recent watermark.
 
-func raiseTopic(quorum string, db int) pubsub.Topic {
-	return pubsub.Topic{Name: fmt.Sprintf("%shorizon:%s:%d", reserved.Prefix, quorum, db), Shard: true}
+func raiseChannel(quorum string, db int) string {
+	return fmt.Sprintf("%shorizon:%s:%d", reserved.Prefix, quorum, db)
 }
 
-// raiseFormat is the TTL in milliseconds, a nonce and the key. The nonce keeps the bus from taking
-// one master's message for a copy of another's.
-const raiseFormat = "%d %x %q"
+// raiseFormat is the TTL in milliseconds and the key.
+const raiseFormat = "%d %q"
 
 // announcement returns the channel and the message for a raise to ttl milliseconds, or nil if
 // every delayed restart takes that long.
@@ -34,20 +31,20 @@ func (u *upstream) announcement(ttl int64, key []byte) []string {
 	if ttl <= farHorizon.Milliseconds() {
 		key = nil // status names only the cause of a long wait
 	}
-	return []string{raiseTopic(u.config.Name, u.db).Name, fmt.Sprintf(raiseFormat, ttl, rand.Uint32(), key[:min(len(key), maxShownKey)])}
+	return []string{raiseChannel(u.config.Name, u.db), fmt.Sprintf(raiseFormat, ttl, key[:min(len(key), maxShownKey)])}
 }
 
 // hearRaise receives an announcement, which may be this proxy's own.
-func (s *reconciler) hearRaise(m *pubsub.Message) {
+func (s *reconciler) hearRaise(master int, payload string) {
 	var long longKey
-	if _, err := fmt.Sscanf(m.Payload, raiseFormat, &long.life, new(uint32), &long.name); err != nil || long.life <= 0 {
+	if _, err := fmt.Sscanf(payload, raiseFormat, &long.life, &long.name); err != nil || long.life <= 0 {
 		return
 	}
 	long.life, long.at = min(long.life, redlock.MaxLife.Milliseconds()), s.clock.Now()
 	if long.life > farHorizon.Milliseconds() && s.explainsWait(&long) {
 		s.written.Store(&long)
 	}
-	s.ups[m.Master].noteRaise(time.Duration(long.life) * time.Millisecond)
+	s.ups[master].noteRaise(time.Duration(long.life) * time.Millisecond)
 }
 
 // recentTTL is the longest TTL that a master's watermark had in the last one or two periods of

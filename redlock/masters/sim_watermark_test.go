@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -23,7 +22,7 @@ func (g *simMessage) announceRaise() {
 		l.proxy.AfterFunc(max(l.distance()+time.Millisecond, l.blocked-s.now), func() {
 			if m.lives == g.life {
 				l.proxy.noteWatermark(g.raise)
-				l.proxy.reconciler.hearRaise(&pubsub.Message{Payload: message[1], Master: l.index})
+				l.proxy.reconciler.hearRaise(l.index, message[1])
 			}
 		})
 	}
@@ -75,13 +74,13 @@ func TestRecentTTLLastsOneOrTwoPeriods(t *testing.T) {
 func TestAnnouncementsAreParsedStrictly(t *testing.T) {
 	s := format4.run(1, func(c *simConfig) { c.stage(func(*sim) {}) })
 	r := s.proxies[0].reconciler
-	for _, payload := range []string{"", "x", "9999999", `-9999999 1 "k"`, `9999999 1 "k`, `99999999999999999999 1 "k"`} {
-		if r.hearRaise(&pubsub.Message{Payload: payload}); r.expectedWait() > time.Minute {
+	for _, payload := range []string{"", "x", "9999999", `-9999999 "k"`, `9999999 "k`, `99999999999999999999 "k"`} {
+		if r.hearRaise(0, payload); r.expectedWait() > time.Minute {
 			t.Fatalf("%q raised the wait to %v", payload, r.expectedWait())
 		}
 	}
 	key := "a \"b\"\r\n\xff%s" + strings.Repeat("c", 1<<20)
-	r.hearRaise(&pubsub.Message{Payload: r.ups[0].announcement(hourMillis, []byte(key))[1]})
+	r.hearRaise(0, r.ups[0].announcement(hourMillis, []byte(key))[1])
 	if got := r.causeOfWait(); !strings.Contains(got, `"a \"b\"\r\n\xff%sccc`) || len(got) > 400 {
 		t.Errorf("got %.500s, want the start of the key, quoted", got)
 	}

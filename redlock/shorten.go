@@ -5,7 +5,8 @@ import "redlock-proxy/internal/timing"
 // Masters give a key more time, never less: what was sent to a slow master by one
 // extend may arrive there behind the next one, and would take away what that has given.
 // So the end of a key is brought forward in a second round, by who has seen in the first
-// how long it lives: if it lives longer by then, it was extended since.
+// how long it lives: if it lives longer by then, it was extended since. If its TTL has dropped, a
+// later command has shortened it, perhaps by less.
 //
 // Who renews a key that lives longer gives it a millisecond more: its end changes with
 // each renewal, so nobody who has seen it before removes it as what it was then.
@@ -43,7 +44,7 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 		key := Part{Key: r.table.key(k), Token: found.Value, HasToken: true, ID: found.ID, Mine: Leaf{Effect: Expire, TTL: asked.TTL}}
 		shortened := out.Case == CaseMine && r.table.Part(k).TTLAtMost > 0 // masters do so at once if they compare the TTL
 		if found.Longest > given.TTL+timing.ClockError && !shortened {
-			key.TTLAtMost, ok = found.Longest, true
+			key.TTLAtLeast, key.TTLAtMost, ok = r.shortestRenewed(k), found.Longest, true
 		}
 		keys = append(keys, key)
 	}
@@ -51,5 +52,23 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 		return aim, false
 	}
 	first := &keys[0]
-	return Swap{Key: first.Key, Token: first.Token, HasToken: true, ID: first.ID, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
+	return Swap{Key: first.Key, Token: first.Token, HasToken: true, ID: first.ID, TTLAtLeast: first.TTLAtLeast, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
+}
+
+// shortestRenewed returns a lower bound for the TTLs that the round's voters had at key k. Every
+// copy without a TTL is above it.
+func (r *round) shortestRenewed(k int) int64 {
+	least := Forever / 2
+	for i := range r.votes {
+		if r.counts(i) && r.votes[i].Applied {
+			least = min(least, max(r.saw(i, k).TTL, 0))
+		}
+	}
+	return least
+}
+
+// shorteningCollided reports whether a quorum holds the grant, but another command has changed
+// its TTL on some of those masters since the first round.
+func (r *round) shorteningCollided(t *tally) bool {
+	return r.o.look != nil && r.o.look.shortens && t.top >= t.need && t.mine < t.top
 }

@@ -3,7 +3,7 @@ package masters
 // regressionSeeds have failed in the past, and run with their test whatever seeds it is given.
 // A change to the engine's timing gives a seed another schedule, so a fix also needs a scene.
 var regressionSeeds = map[string][]uint64{
-	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 92002419, 230001737},
+	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 79000277, 92002419, 230001737},
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},

@@ -49,6 +49,10 @@ const (
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
+	// LateShortening: a slow master shortened a lock after a later extension through another proxy,
+	// which had needed that master's vote because a second one was slow too.
+	LateShortening Failure = "late shortening"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"

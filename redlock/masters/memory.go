@@ -1,7 +1,9 @@
 package masters
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +19,20 @@ func memoryOf(info map[string]string) health.Memory {
 		return n
 	}
 	return health.Memory{Used: max(field("used_memory")-field("mem_not_counted_for_evict"), 0), Limit: field("maxmemory")}
+}
+
+// halfUsed reports whether a voting master has used half of the room that it had when all members
+// last voted. It keeps the bytes in use at that time in baseline.
+func (r roster) halfUsed(baseline map[*upstream]int64) (used bool) {
+	const assumedRoom = 256 << 20 // on a master without maxmemory
+	for _, p := range r.peers {
+		m := p.u.snapshot().usage
+		if r.allVote() || baseline[p.u] == 0 {
+			baseline[p.u] = m.Used
+		}
+		used = used || m.Used > (baseline[p.u]+cmp.Or(m.Limit, baseline[p.u]+assumedRoom))/2
+	}
+	return used
 }
 
 // memoryFinding names the members that are nearly full. A member without a vote
@@ -48,4 +64,16 @@ func memoryFinding(masters []health.Master, size int) health.Finding {
 	}
 	problem := fmt.Sprintf("Memory is over %d%% of maxmemory on %s.", health.MemoryWarning, strings.Join(full, ", "))
 	return health.Finding{Name: finding.Memory, Severity: health.Warning, Problem: problem, Action: remedy}
+}
+
+// withWithdrawals adds the members that are withdrawn in any database to the memory finding.
+func (c *Cluster) withWithdrawals(f health.Finding) health.Finding {
+	for k, u := range c.inUse()[0].reconciler.ups {
+		if all := c.inUse(); slices.ContainsFunc(all[:], func(d *database) bool { return d != nil && d.reconciler.ups[k].snapshot().withdrawn }) {
+			f.Name, f.Severity = finding.Memory, health.Warning
+			f.Problem = strings.TrimSpace(f.Problem + " The vote of " + u.Name() + " is withdrawn, so that the other masters can free memory. It needs a resync, or a delayed restart if too few others vote.")
+			f.Action = cmp.Or(f.Action, "Restore the absent master or run REDLOCK MASTERS REPLACE.")
+		}
+	}
+	return f
 }

@@ -47,6 +47,7 @@ type Finding struct {
 	Quiet bool
 
 	troubles troubles // of the quorum's finding
+	voters   []string // likewise
 }
 
 // AsWarning returns the finding for masters whose outage does not stop all locks.

@@ -171,6 +171,17 @@ func TestTheLogTellsWhatIsBetter(t *testing.T) {
 	}
 }
 
+func TestTheLogDoesNotSayThatARemovedMasterRecovered(t *testing.T) {
+	for _, cause := range []membership.Cause{membership.NothingListens, membership.RefusesLocks} {
+		l := newLogged()
+		l.lasts(2*time.Second, well("a"), well("b"), masterIn("c", cause, "it fails"))
+		got := l.lasts(time.Second, well("a"), well("b"), masterIn("c", membership.NoMember, "it fails"), well("d"))
+		if want := `msg="Locks work: 3 of 3 masters vote."`; !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 // What lasts is told again, less and less often.
 func TestTheLogRemindsOfWhatLasts(t *testing.T) {
 	l := newLogged()

@@ -47,7 +47,7 @@ type Finding struct {
 	Quiet bool
 
 	troubles troubles // of the quorum's finding
-	voters   []string // likewise
+	masters  []Master // likewise
 }
 
 // AsWarning returns the finding for masters whose outage does not stop all locks.

@@ -7,7 +7,10 @@
  * Asserted, in every state:
  *  (1) clients A and B never both get the lock, which does not expire here;
  *  (2) no proxy can tell a holder that the lock is not his: those that may have it, and those that do not vote, are a quorum;
- *  (3) a set that some proxy had a quorum of votes in is never replaced by another one of its epoch, or by an older one.
+ *  (3) a set that some proxy had a quorum of votes in is never replaced by another one of its epoch, or by an older one;
+ *  (4) no two changes of one epoch are both stored as decided.
+ *
+ * The proxies in OLD follow release 0.5.0, which lacks the rules HALF, SEAL, ORDER, PAIR, WITNESS and RESUME.
  *
  * Abstractions:
  *  - Masters are known by what they are; that a place in the records belongs to one of them is not modelled (membership/sets.go, findPlaces).
@@ -16,6 +19,7 @@
  *  - Serial numbers end at 3: a master that would need a higher one does not vote again.
  *  - A resync is one step for all sources that the proxy believes to vote (resync.pml has it in full), and another one until the
  *    admission.  The wait ahead of it ends the rounds that counted votes from before: they lose those votes here.
+ *  - A sealed master shows nothing but its seal.
  *  - Horizons only with HORIZON, and not for a proxy that starts then: it can take an old set for the one in force (README.md).
  *  - An attempt that does not count, or fails, leaves copies anywhere at any time, and they vanish whenever they like: with NOISE.
  *
@@ -51,6 +55,28 @@
 #ifndef HORIZON
 #define HORIZON 0      /* 1: masters are admitted without peers, when all that they have forgotten has expired: only (3) is looked at */
 #endif
+#ifndef VICTIMS
+#define VICTIMS 31     /* a mask of the masters that may restart */
+#endif
+#ifndef SNAPSHOT
+#define SNAPSHOT 0     /* 1: master 0 restarts with its last record of the previous set */
+#endif
+#ifndef SIGHT
+#define SIGHT 1        /* a look is at so many masters or more */
+#endif
+#ifndef ONCE
+#define ONCE 0         /* 1: a master is admitted only at its first attempt, which makes the search much smaller */
+#endif
+#ifndef OLD
+#define OLD 2          /* a mask of proxies */
+#endif
+#ifndef MINE
+#define MINE 7         /* the masters that proxy 0 proposes in CONF 3 */
+#endif
+#ifndef RIVAL
+#define RIVAL 14       /* the masters that proxy 1 proposes in CONF 3 and 9 */
+#endif
+#define NEW(p) (!BIT(OLD,p))
 
 /* The rules.  Each may be switched off, with -DRULE=0.  MAJORITY, ALLVOTE, OUTDATED and MERGE were not found to be needed here (README.md). */
 #ifndef CAS
@@ -98,6 +124,30 @@
 #ifndef WAIT
 #define WAIT 1         /* a resync waits for rounds to end */
 #endif
+#ifndef HALF
+#define HALF 1         /* two of four records confirm an admission while the joiner is empty; 2: while any master is */
+#endif
+#ifndef SEAL
+#define SEAL 1         /* the seal of the master that leaves four decides the change */
+#endif
+#ifndef ORDER
+#define ORDER 1        /* such a change goes to the first remaining master before any other */
+#endif
+#ifndef ANCHOR
+#define ANCHOR 1       /* no seal once that master has been readmitted */
+#endif
+#ifndef PAIR
+#define PAIR 1         /* the first two masters decide the second step of a replacement; 2: any two do */
+#endif
+#ifndef WITNESS
+#define WITNESS 1      /* until then, the joiner votes only beside one of those two */
+#endif
+#ifndef RESUME
+#define RESUME 1       /* a master that lost nothing may vote again without its refill */
+#endif
+#ifndef CANCEL
+#define CANCEL 1       /* that cancels the removal */
+#endif
 
 /* The configurations: masters, sets as masks, what each was made of (7: nothing), its epoch, and whose change it is; 3 bits each but the mask. */
 #define TAB(a,b,c,d,w) ((a)|((b)<<(w))|((c)<<(2*(w)))|((d)<<(3*(w))))
@@ -115,10 +165,14 @@
 #define PRES TAB(7,0,0,7,3)
 #define EPS TAB(0,1,1,0,3)
 #define BYS TAB(2,0,1,2,3)
-#elif CONF==3          /* 4 to 3: each removes another one */
+#elif CONF==3          /* 4 to 3: each removes another one, or replaces it by the fifth */
+#if MINE>15 || RIVAL>15
+#define M 5
+#else
 #define M 4
+#endif
 #define NS (2+BOTH)
-#define MEMS TAB(15,7,14,0,6)
+#define MEMS TAB(15,MINE,RIVAL,0,6)
 #define PRES TAB(7,0,0,7,3)
 #define EPS TAB(0,1,1,0,3)
 #define BYS TAB(2,0,1,2,3)
@@ -157,8 +211,15 @@
 #define PRES TAB(7,0,1,7,3)
 #define EPS TAB(0,1,2,0,3)
 #define BYS TAB(2,0,1,2,3)
+#elif CONF==9          /* master 3 replaces master 2 in two steps; the second needs only masters 0 and 1 */
+#define M 4
+#define NS (3+BOTH)
+#define MEMS TAB(7,15,11,RIVAL,6)
+#define PRES TAB(7,0,1,1,3)
+#define EPS TAB(0,1,2,2,3)
+#define BYS TAB(2,0,0,1,3)
 #endif
-#define MEM(s) ((MEMS>>(6*(s)))&63)
+#define MEM(s) ((MEMS>>(6*((s)&3)))&63)
 #define PRE(s) ((PRES>>(3*(s)))&7)
 #define EP(s) ((EPS>>(3*(s)))&7)
 #define BY(s) ((BYS>>(3*(s)))&7)
@@ -167,6 +228,8 @@
 #define CNT(b) (((b)&1)+(((b)>>1)&1)+(((b)>>2)&1)+(((b)>>3)&1)+(((b)>>4)&1))
 #define NEED(s) (CNT(MEM(s))/2+1)
 #define BIT(b,m) (((b)>>(m))&1)
+#define LOWEST(b) CNT(((b)&-(b))-1)
+#define SECONDSTEP(s) (CONF==9 && MEM(s)==11)
 
 /* A record: of each master the admission, serial * 4 + identity, then the set, and whether it is known to be decided.  Identity 0 and 1 are
  * the lives of a master; that it leaves, and that it has none, are newer at the same serial. */
@@ -183,7 +246,8 @@
 #define SETTLED(r) (((r)>>27)&1)
 #define OF(r,s) ((r)!=NONE && SETOF(r)==(s))
 /* A record from before the last change, and one that is older. */
-#define BEFORE(r,s) ((r)!=NONE && PRE(s)!=7 && SETOF(r)!=(s) && (SETOF(r)==PRE(s) || (!OUTDATED && OLDER(r,s)) || (!FIRST && EP(SETOF(r))==EP(s))))
+#define BEFORE(r,s) ((r)!=NONE && PRE(s)!=7 && SETOF(r)!=(s) && (SETOF(r)==PRE(s) || LOSER(r,s) || (!OUTDATED && OLDER(r,s)) || (!FIRST && EP(SETOF(r))==EP(s))))
+#define LOSER(r,s) (won && PRE(SETOF(r))==PRE(s) && !SETTLED(r) && STAY(SETOF(r))==MEM(SETOF(r)))   /* undoLosers, for removals */
 #define OLDER(r,s) ((r)!=NONE && EP(SETOF(r))+1<EP(s))
 
 int rec[M]; byte val[M]; byte life;              /* the record, 0 or A (1) or B (2), who is in his second life */
@@ -195,6 +259,13 @@ byte step[2]; byte stepser;                      /* whose clock stepped; the ser
 byte got[2]; byte via[2]; byte oset[2]; bit granted[2]; /* of A and B: votes, proxy, seats of the round */
 byte force;                                      /* sets that had a quorum of votes */
 byte co;                                         /* how far proxy 0 is with the refill: 2k+1 ordered, 2k+2 done */
+byte sealed[M];                                  /* the change that has sealed a master */
+byte toseal[2];                                  /* the change whose leaver a proxy is about to seal */
+byte anchor[NS];                                 /* the first remaining master's serial in a change that may be sealed, or 0 */
+byte stored;                                     /* changes that were stored as decided */
+byte refilling;                                  /* the admission by which proxy 0 has ended an intact master's vote */
+byte seals, won, head, leaver;                   /* scratch: changes with a seal in sight; s is decided; its first master and its leaver */
+int snapshot = NONE;
 byte losses = CR; byte steps = STEPS; byte starts = PR;
 byte pp, mm, cc, vv;                              /* what a step is about, 0 between steps */
 byte i, k, a, s, e, out, fresh, n; int mg, r; byte known, conflict, ok; /* scratch, 0 between steps */
@@ -209,13 +280,31 @@ c_decl {
 #define IN(m,x,vis) (m<M && BIT(vis,m) && OF(rec[(m)%M],x) && (PRE(x)==7 || BIT(STAY(x),m)))
 #define HAVE(x,vis) (IN(0,x,vis)+IN(1,x,vis)+IN(2,x,vis)+IN(3,x,vis)+IN(4,x,vis))
 #define SEENSETTLED(m,x,vis) (m<M && BIT(vis,m) && OF(rec[(m)%M],x) && SETTLED(rec[(m)%M]))
-#define ISDECIDED(x,vis) (PRE(x)==7 || HAVE(x,vis)>=CNT(MEM(PRE(x)))/2+1 || (DECIDED && \
+#define ISDECIDED(x,vis) (PRE(x)==7 || BIT(seals,x) || HAVE(x,vis)>=CNT(MEM(PRE(x)))/2+1 || (DECIDED && \
   (SEENSETTLED(0,x,vis) || SEENSETTLED(1,x,vis) || SEENSETTLED(2,x,vis) || SEENSETTLED(3,x,vis) || SEENSETTLED(4,x,vis))))
 
 /* removalCannotLose: half of the old set has a removal, the first master among them, and one that stays is empty. */
 #define EMPTY(m,x,vis) (m<M && BIT((vis)&MEM(x),m) && rec[(m)%M]==NONE)
 #define CANNOTLOSE(x,vis) (PRE(x)!=7 && STAY(x)==MEM(x) && IN(0,x,vis) && 2*HAVE(x,vis)>=CNT(MEM(PRE(x))) && \
   (EMPTY(1,x,vis) || EMPTY(2,x,vis) || EMPTY(3,x,vis) || EMPTY(4,x,vis)))
+
+/* Takes the sealed masters out of sight. */
+inline readseals(p,vis) {
+  i=0; do :: i<M ->
+     if :: BIT(vis,i) && sealed[i] -> vis=vis&~(1<<i); seals=seals|(NEW(p)<<sealed[i]) :: else fi;
+     i++ :: else -> break od; i=0 }
+
+/* breakTie, for changes that take a master out of four.  n is the winner, or NS. */
+#define CHOSE(m,vis) (BIT(vis,m) && rec[m]!=NONE && EP(SETOF(rec[m]))==e)
+inline removals(vis) { a=0; k=0; do :: k<4 -> a=a+(CHOSE(k,vis) && (15&~MEM(SETOF(rec[k])))==leaver); k++ :: else -> break od; k=0 }
+inline breaktie(vis) {
+  i=0; ok=0; do :: i<4 ->
+     leaver=(CHOSE(i,vis) -> 15&~MEM(SETOF(rec[i])) : 1<<i); removals(vis);
+     if :: !CHOSE(i,vis) && a<3 -> n=NS; ok=9
+        :: CHOSE(i,vis) && a>ok -> n=SETOF(rec[i]); ok=a
+        :: else fi;
+     i++ :: else -> break od; i=0; ok=0; a=0;
+  if :: n<NS -> won=1; c_code { REACH(7, "a tie is broken") } :: else fi }
 
 /* setInForce: the newest set in sight is s. */
 inline choose(p,vis) {
@@ -229,6 +318,9 @@ inline choose(p,vis) {
      i++ :: else -> break od; i=0;
   if :: conflict ->
         n=0; do :: n<NS && !(EP(n)==e && PRE(n)!=7 && ISDECIDED(n,vis)) -> n++ :: else -> break od;
+        if :: n<NS && BIT(seals,n) -> c_code { REACH(8, "a seal beside a rival") }
+           :: n==NS && MEM(PRE(s))==15 -> breaktie(vis)
+           :: else fi;
         if :: n<NS -> s=n; conflict=0; c_code { REACH(1, "of two changes one is decided") } :: else -> c_code { REACH(2, "two changes, none decided") } fi
      :: else fi;
   if :: MEMORY && known && EP(mem[p])>EP(s) -> s=mem[p]; conflict=0; c_code { REACH(5, "an older set, which a proxy knows to be over") } :: else fi;
@@ -251,7 +343,7 @@ inline gather(vis) {
 inline admit(m) { mg=PUT(mg,m,UP(ADM(mg,m),LIFE(m))); fresh=fresh|(1<<m) }
 inline lose(m) { out=out|(1<<m); n=n|(1<<m) }
 
-/* consider: ord is 1 for the order that w leaves, 2 that it is refilled.  n: who has lost something. */
+/* consider: ord is 1 for the order that w leaves, 2 that it is refilled, 3 that its refill is given up.  n: who has lost something. */
 inline consider(p,vis,ord,w) {
   out=0; fresh=0; n=0;
   i=0; do :: i<M && BIT(MEM(s),i) ->
@@ -259,8 +351,11 @@ inline consider(p,vis,ord,w) {
      r=rec[i]; a=ADM(mg,i); k=OF(r,s) || BEFORE(r,s); ok=!(BIT(step[p],i) && stepser>=SERIAL(a));
      if :: !BIT(vis,i) || (r!=NONE && !k && !OLDER(r,s)) -> out=out|(1<<i)
         :: else ->
-           if :: ord==2 && w==i -> mg=PUT(mg,i,UP(a,GONE)); lose(i)
-              :: !(ord==2 && w==i) && SERIAL(a)<3 && (BIT(restored[p],i) || (!JOINSYNC && r==NONE && a==4+GONE)) && !(ID(a)==LIFE(i) && k && ok) -> admit(i)
+           if :: ord==2 && w==i -> mg=PUT(mg,i,UP(a,GONE)); lose(i); refilling=(ID(a)==LIFE(i) && k && ok -> UP(a,GONE) : 0)
+              :: ord==3 && w==i && SERIAL(a)<3 && a==refilling && k && !BIT(step[p],i) ->
+                 admit(i); c_code { REACH(9, "a refill is given up") };
+                 if :: CANCEL -> mg=PUT(mg,M-1,UP(ADM(mg,M-1),GONE)); co=99 :: else fi
+              :: !(ord==2 && w==i) && SERIAL(a)<3 && !(ONCE && ID(a)==LIFE(i)) && (BIT(restored[p],i) || (!JOINSYNC && r==NONE && a==4+GONE)) && !(ID(a)==LIFE(i) && k && ok) -> admit(i)
               :: else ->
                  if :: ID(a)==LEAVING -> out=out|(1<<i)
                     :: ID(a)!=LEAVING && (ID(a)!=LIFE(i) || !k) -> lose(i)
@@ -276,14 +371,22 @@ inline consider(p,vis,ord,w) {
 /* count: who votes. */
 inline stand(p,vis) {
   bel[p]=0;
+  ok=0; e=0; i=0; do :: i<M ->   /* halfSuffices: e records can be read */
+     e=e+(BIT(vis,i) && OF(rec[i],s));
+     ok=ok || (BIT(n,i) && rec[i]==NONE && (HALF==2 || (PRE(s)!=7 && !BIT(MEM(PRE(s)),i))));
+     i++ :: else -> break od;
+  ok=ok && HALF && NEW(p) && CNT(MEM(s))==4 && e==2; e=0;
   if :: known && !conflict && (!DECIDED || SETTLED(mg)) ->
         i=0; do :: i<M ->
            if :: BIT(MEM(s),i) && !BIT(out,i) && OF(rec[i],s) && ADM(rec[i],i)==ADM(mg,i) ->
                  a=0; k=0; do :: k<M -> if :: BIT(vis,k) && BIT(MEM(s),k) && OF(rec[k],s) && ADM(rec[k],i)==ADM(mg,i) -> a++ :: else fi; k++ :: else -> break od; k=0;
-                 if :: a>=NEED(s) || !MAJORITY -> bel[p]=bel[p]|(1<<i) :: else fi; a=0
+                 if :: a>=NEED(s) || !MAJORITY -> bel[p]=bel[p]|(1<<i)
+                    :: ok && a==2 -> bel[p]=bel[p]|(1<<i); c_code { REACH(10, "half confirms an admission") }
+                    :: else fi; a=0
               :: else fi;
            i++ :: else -> break od; i=0
-     :: else fi }
+     :: else fi;
+  if :: WITNESS && NEW(p) && CONF==9 && s==1 && (bel[p]&3)==0 -> bel[p]=bel[p]&~8 :: else fi }
 
 /* Whose votes p counts. */
 #define COUNTS(p,m) (m<M && BIT(bel[p],m) && rec[(m)%M]!=NONE && (!SETENDS || SETOF(rec[(m)%M])==pset[p]))
@@ -291,16 +394,34 @@ inline stand(p,vis) {
 #define HAS(m,c) (m<M && val[(m)%M]==(c)+1)
 #define HOLD(c) (HAS(0,c)|(HAS(1,c)<<1)|(HAS(2,c)<<2)|(HAS(3,c)<<3)|(HAS(4,c)<<4))
 
-inline halfdecides(vis) {
+inline halfdecides(p,vis) {
+  if :: PAIR && NEW(p) && !conflict && !SETTLED(mg) && SECONDSTEP(s) && (PAIR==2 -> HAVE(s,vis)==2 : IN(0,s,vis) && IN(1,s,vis)) ->
+        mg=mg|(1<<27); c_code { REACH(11, "a replacement decided by two") }
+     :: else fi;
   if :: DECIDED && !conflict && !SETTLED(mg) && CANNOTLOSE(s,vis) -> mg=mg|(1<<27); c_code { REACH(6, "a removal decided by half") } :: else fi }
+
+/* membership/seal.go. */
+inline orderandseal(p,vis,t) {
+  toseal[p]=0;
+  if :: SEAL && NEW(p) && known && !conflict && !SETTLED(mg) && PRE(s)!=7 && MEM(PRE(s))==15 && LEAVES(s)!=0 ->
+        a=STAY(s); head=LOWEST(a); a=LEAVES(s); leaver=LOWEST(a); n=HAVE(s,vis);
+        if :: t==s && n==0 ->
+              if :: anchor[s]==0 -> anchor[s]=SERIAL(ADM(mg,head)) :: else fi;
+              todo[p]=todo[p]&(ORDER -> 1<<head : 31)
+           :: else fi;
+        a=ADM(rec[leaver],head);
+        if :: n>=2 && anchor[s]!=0 && BIT(vis,leaver) && OF(rec[leaver],PRE(s)) && (!ANCHOR || SERIAL(a)-(ID(a)>1)==anchor[s]) -> toseal[p]=s :: else fi
+     :: else fi }
 
 /* A look of p at the masters in sight: t is a change that it begins, or 7. */
 inline look(p,vis,t,ord,w) {
+  readseals(p,vis);
   choose(p,vis);
-  if :: t!=7 && known && !conflict && PRE(t)==s -> s=t :: else fi;
+  if :: t!=7 && known && !conflict && PRE(t)==s -> s=t; won=0 :: else fi;
+  won=won || ISDECIDED(s,vis);
   gather(vis);
-  if :: DECIDED && (ISDECIDED(s,vis) || (MEMORY && s==mem[p])) -> mg=mg|(1<<27) :: else fi;
-  halfdecides(vis);
+  if :: DECIDED && (won || (MEMORY && s==mem[p])) -> mg=mg|(1<<27) :: else fi;
+  halfdecides(p,vis);
   if :: known && !conflict -> consider(p,vis,ord,w) :: else -> out=31; fresh=0; n=0 fi;
   stand(p,vis);
   lost[p]=n; restored[p]=(s==pset[p] -> restored[p]&n : 0); pset[p]=s; n=0;
@@ -310,6 +431,7 @@ inline look(p,vis,t,ord,w) {
   i=0; do :: i<M ->
      if :: known && !conflict && BIT(vis,i) && BIT(MEM(s),i) && rec[i]!=mg && (OF(rec[i],s) || BEFORE(rec[i],s) || (BIT(fresh,i) && (rec[i]==NONE || OLDER(rec[i],s)))) -> todo[p]=todo[p]|(1<<i) :: else fi;
      i++ :: else -> break od; i=0;
+  orderandseal(p,vis,t);
   text[p]=(todo[p]!=0 -> mg : 0);
   mg=0; out=0; fresh=0;
   if :: CNT(VOTERS(p))>=NEED(s) ->
@@ -322,12 +444,23 @@ inline look(p,vis,t,ord,w) {
 inline clean(p) { if :: todo[p]==0 -> text[p]=0 :: else fi }
 inline stale(p,m) { if :: CAS && BIT(todo[p],m) -> todo[p]=todo[p]&~(1<<m); clean(p); c_code { REACH(3, "a record that another proxy has changed") } :: else fi }
 
+inline staleseals(m) { i=0; do :: i<2 -> if :: toseal[i] && BIT(LEAVES(toseal[i]),m) -> toseal[i]=0 :: else fi; i++ :: else -> break od; i=0 }
+
+inline seal(p,m) {
+  sealed[m]=toseal[p]; rec[m]=NONE; staleseals(m); stale(1-p,m); c_code { REACH(12, "a seal") } }
+
 inline write(p,m) {
+  staleseals(m);
+  if :: SETTLED(text[p]) ->
+        s=SETOF(text[p]); stored=stored|((1<<s)&~1);
+        do :: i<NS -> assert(!(BIT(stored,i) && i!=s && EP(i)==EP(s))); i++ :: else -> break od
+     :: else fi;
   if :: rec[m]==NONE || ADM(rec[m],m)!=ADM(text[p],m) -> bel[0]=bel[0]&~(1<<m); bel[1]=bel[1]&~(1<<m) :: else fi;
+  if :: SNAPSHOT && m==0 && losses>0 && !OF(rec[m],SETOF(text[p])) -> snapshot=rec[m] :: else fi;
   rec[m]=text[p]; todo[p]=todo[p]&~(1<<m); clean(p); stale(1-p,m) }
 
 inline crash(m) {
-  losses--; rec[m]=NONE; val[m]=0; life=life|(1<<m);
+  losses--; rec[m]=(m==0 -> snapshot : NONE); snapshot=NONE; val[m]=0; life=life|(1<<m); sealed[m]=0; staleseals(m);
   i=0; do :: i<2 -> bel[i]=bel[i]&~(1<<m); todo[i]=todo[i]&~(1<<m); clean(i); restored[i]=restored[i]&~(1<<m); lost[i]=lost[i]&~(1<<m); i++ :: else -> break od; i=0 }
 
 inline endrounds(b) {
@@ -353,7 +486,7 @@ inline vote(p,m,c) {
   if :: CNT(got[c])>=NEED(oset[c]) -> granted[c]=1; got[c]=0; via[c]=0; if :: oset[c]>0 -> c_code { REACH(4, "a grant in a new set") } :: else fi; oset[c]=0;
         assert(!(granted[0] && granted[1])) :: else fi }
 
-inline startanew(p) { starts--; pset[p]=0; bel[p]=0; todo[p]=0; text[p]=0; lost[p]=0; restored[p]=0; step[p]=0; mem[p]=0;
+inline startanew(p) { starts--; toseal[p]=0; pset[p]=0; bel[p]=0; todo[p]=0; text[p]=0; lost[p]=0; restored[p]=0; step[p]=0; mem[p]=0;
   if :: !granted[0] && via[0]==p -> got[0]=0; oset[0]=0; via[0]=0 :: else fi; if :: !granted[1] && via[1]==p -> got[1]=0; oset[1]=0; via[1]=0 :: else fi }
 
 /* The refill before a master (W) leaves: proxy 0 orders that, then resynchronises the first q others one after the other. */
@@ -384,16 +517,16 @@ inline refill(vis) {
 #define KIND(x) (rec[(x)%M]>>24&23)
 #endif
 #define SAME(x,y,vis) (x>=M || y>=M || KIND(x)!=KIND(y) || BIT(vis,x)==BIT(vis,y))
-#define WORTH(vis) (SAME(0,1,vis) && SAME(0,2,vis) && SAME(0,3,vis) && SAME(0,4,vis) && SAME(1,2,vis) && SAME(1,3,vis) && SAME(1,4,vis) && SAME(2,3,vis) && SAME(2,4,vis) && SAME(3,4,vis))
+#define WORTH(vis) (CNT(vis)>=SIGHT && SAME(0,1,vis) && SAME(0,2,vis) && SAME(0,3,vis) && SAME(0,4,vis) && SAME(1,2,vis) && SAME(1,3,vis) && SAME(1,4,vis) && SAME(2,3,vis) && SAME(2,4,vis) && SAME(3,4,vis))
 #define BEGUN(c) (granted[c] || HOLD(c)!=0 || got[c]!=0)
-#define BEGINS(p,t,vis) (BY(t)==p && pset[p]==PRE(t) && (vis&STAY(t))!=0 && (!ALLVOTE || (bel[p]&STAY(t))==STAY(t)) && (!ODD || co==DONE))
+#define BEGINS(p,t,vis) (BY(t)==p && pset[p]==PRE(t) && (vis&STAY(t))!=0 && (!ALLVOTE || (bel[p]&STAY(t))==STAY(t) || (NEW(p) && SECONDSTEP(t) && mem[p]==1 && IN(0,1,vis) && IN(1,1,vis))) && (!ODD || co==DONE))
 #define DENIES(p,c) (granted[c] && CNT(MEM(pset[p]))-CNT(VOTERS(p)&~HOLD(c))<NEED(pset[p]))
 
 inline proxy() { if :: pp=0 :: pp=1 fi }
 inline client() { if :: cc=0 :: NT>1 -> cc=1 fi }
 inline master() { if :: mm=0 :: mm=1 :: mm=2 :: M>3 -> mm=3 :: M>4 -> mm=4 fi }
 inline sight() { if :: vv=0 :: vv=1 fi; if :: vv=vv+2 :: skip fi; if :: vv=vv+4 :: skip fi; if :: M>3 -> vv=vv+8 :: skip fi; if :: M>4 -> vv=vv+16 :: skip fi }
-inline done() { pp=0; mm=0; cc=0; vv=0; i=0; k=0; a=0; s=0; e=0; out=0; fresh=0; n=0; mg=0; r=0; known=0; conflict=0; ok=0 }
+inline done() { seals=0; won=0; head=0; leaver=0; pp=0; mm=0; cc=0; vv=0; i=0; k=0; a=0; s=0; e=0; out=0; fresh=0; n=0; mg=0; r=0; known=0; conflict=0; ok=0 }
 
 active proctype Run() {
   d_step {
@@ -408,6 +541,13 @@ active proctype Run() {
        if :: vv!=0 && WORTH(vv) && BEGINS(pp,mm,vv) -> look(pp,vv,mm,0,0); printf("ACT proxy %d begins set %d, sees %d, writes to %d\n",pp,mm,vv,todo[pp])
           :: else fi; done() } }
   :: atomic { ODD -> if :: vv=31 :: vv=31-(1<<W) fi; d_step { refill(vv); done() } }
+#if CONF==4
+  :: atomic { RESUME && NEW(0) && co>1 && co<99 && co%2==1 && todo[0]==0 -> d_step {
+       vv=31-8; mm=(co-3)/2; look(0,vv,7,3,mm); printf("ACT proxy 0 misses master 3, and tries to give up the refill of %d\n",mm); done() } }
+#endif
+  :: atomic { toseal[0]!=0 || toseal[1]!=0 -> proxy(); master(); d_step {
+       if :: toseal[pp] && BIT(LEAVES(toseal[pp]),mm) -> seal(pp,mm); printf("ACT proxy %d seals master %d\n",pp,mm)
+          :: else fi; done() } }
   :: atomic { todo[0]!=0 || todo[1]!=0 -> proxy(); master(); d_step {
        if :: BIT(todo[pp],mm) -> write(pp,mm); printf("ACT proxy %d writes to master %d: set %d, record %x\n",pp,mm,SETOF(rec[mm]),rec[mm])
           :: else fi; done() } }
@@ -425,7 +565,7 @@ active proctype Run() {
   :: d_step { NOISE && got[0]!=0 -> got[0]=0; via[0]=0; oset[0]=0; printf("ACT the round of A ends\n") }
   :: d_step { NOISE && got[1]!=0 -> got[1]=0; via[1]=0; oset[1]=0; printf("ACT the round of B ends\n") }
   :: atomic { losses>0 -> master(); d_step {
-       if :: rec[mm]!=NONE || val[mm]!=0 -> crash(mm); printf("ACT master %d restarts empty\n",mm)
+       if :: BIT(VICTIMS,mm) && (rec[mm]!=NONE || val[mm]!=0 || sealed[mm]) -> crash(mm); printf("ACT master %d restarts empty\n",mm)
           :: else fi; done() } }
   :: d_step { steps>0 && rec[STEPPER]!=NONE -> steps--; val[STEPPER]=0; stepser=SERIAL(ADM(rec[STEPPER],STEPPER)); step[0]=step[0]|(1<<STEPPER); step[1]=step[1]|(1<<STEPPER); bel[0]=bel[0]&~(1<<STEPPER); bel[1]=bel[1]&~(1<<STEPPER); printf("ACT the clock of master %d steps\n",STEPPER) }
   :: atomic { starts>0 -> proxy(); d_step { if :: step[pp]==0 -> startanew(pp) :: else fi; printf("ACT proxy %d starts anew\n",pp); done() } }

@@ -63,3 +63,13 @@ func TestLossDuringAddBesideTheLastRelease(t *testing.T) {
 	m[0].Kill()
 	wantLockKept(t, old, p)
 }
+
+func TestLossDuringRefillBesideTheLastRelease(t *testing.T) {
+	t.Parallel()
+	m := changeSite(t, 5)
+	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+	beginChange(t, p, "REMOVE", m[4].Addr())
+	waitRecords(t, m[:1], "restoring")
+	m[3].Kill()
+	wantLockKept(t, old, p)
+}

@@ -7,6 +7,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/membership"
 )
 
 // The scenes in this file and its neighbors add one fault to a membership change.
@@ -53,6 +54,15 @@ func (s *sim) wantService(ms, members int) {
 			})
 		}
 	})
+}
+
+// stored returns the master's membership record, or an empty one.
+func (m *simMaster) stored() *membership.Record {
+	config := membership.Config{Name: simQuorum, Parsed: &m.s.parsed}
+	if r, err := config.Parse(m.record()); err == nil {
+		return r
+	}
+	return new(membership.Record)
 }
 
 // forEachLoss plays a scene in which each of n masters dies, or restarts empty.

@@ -73,3 +73,21 @@ func TestLossDuringRefillBesideTheLastRelease(t *testing.T) {
 	m[3].Kill()
 	wantLockKept(t, old, p)
 }
+
+func TestRollbackKeepsSealedRecords(t *testing.T) {
+	t.Parallel()
+	m, released := changeSite(t, 4), releasedBinary(t, harness.LastRelease)
+	addrs, network := m.addrs(), &breaker{trigger: `"epoch":1`}
+	addrs[1] = network.listen(t, addrs[1])
+	p, old := startBeforeChange(t, binary, addrs), startBeforeChange(t, released, addrs)
+	change(t, p.Addr, "REMOVE", m[3].Addr())
+	waitRecords(t, m[3:4], `"change":"left-`)
+	wantLockKept(t, old, p)
+	p.Kill()
+	old.Kill()
+
+	old = startProgram(t, released, m[:4].addrs())
+	awaitStatus(t, old, "3 of 3 masters vote", "no member")
+	m[0].Kill()
+	wantLockKept(t, old)
+}

@@ -104,8 +104,13 @@ func TestRemovalThatHalfOfTheMastersHave(t *testing.T) {
 			if views[c.third].Record = nil; !c.reachable {
 				views[c.third].Open, views[c.third].Reason = false, "refused"
 			}
+			views[c.leaver].Open, views[c.leaver].Reason = false, "refused"
 			if plan := obey(t, fourMasters, views, fourMasters.Evaluate(views, nil)); plan.Votes() != c.votes {
 				t.Errorf("got %+v, want %d votes", plan.Statuses, c.votes)
+			}
+			views[c.leaver].Open, views[c.leaver].Reason = true, ""
+			if plan := obey(t, fourMasters, views, fourMasters.Evaluate(views, nil)); plan.Votes() != 2 {
+				t.Errorf("got %+v, want 2 votes once the leaver can be sealed", plan.Statuses)
 			}
 		})
 	}

@@ -16,6 +16,9 @@ import (
 // without any. The error says that they disagree.
 func setInForce(found []*Record) (*Record, error) {
 	ids := distinct(found, func(a, b *Record) bool { return a.ID == b.ID })
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	if len(ids) > 1 {
 		// A master that was taken from another quorum is outvoted by its peers here.
 		ids = slices.DeleteFunc(ids, func(r *Record) bool {
@@ -23,14 +26,7 @@ func setInForce(found []*Record) (*Record, error) {
 			return countOf(found, func(o *Record) bool { return o.ID == r.ID }) < len(newest[0].Admitted)/2+1
 		})
 	}
-	switch len(ids) {
-	case 0:
-		if countOf(found, func(*Record) bool { return true }) > 0 {
-			return nil, errors.New(disagree)
-		}
-		return nil, nil
-	case 1:
-	default:
+	if len(ids) != 1 {
 		return nil, errors.New(disagree)
 	}
 	sets := newestOf(found, ids[0].ID)
@@ -67,12 +63,13 @@ func newestOf(found []*Record, id string) []*Record {
 // it, or had. There is only one such change: they take none but the first.
 func decided(found []*Record, set *Record) bool {
 	before := cmp.Or(set.Before, len(set.Admitted))
-	stayed := func(r *Record) bool { return set.From == nil || set.From[r.Place-1] != 0 }
-	had := func(r *Record) bool { return r.Decided }
-	of := func(which func(*Record) bool) int {
-		return countOf(found, func(r *Record) bool { return r.SameSet(set) && which(r) })
-	}
-	return of(had) > 0 || of(stayed) >= min(before/2+1, set.stay())
+	proves := func(r *Record) bool { return r.SameSet(set) && r.Decided || set.sealedBy(r) }
+	return countOf(found, proves) > 0 || stayersWith(found, set) >= min(before/2+1, set.stay())
+}
+
+// stayersWith counts the masters from before a change that have it.
+func stayersWith(found []*Record, set *Record) int {
+	return countOf(found, func(r *Record) bool { return r.SameSet(set) && (set.From == nil || set.From[r.Place-1] != 0) })
 }
 
 // stay is how many masters were in the set before it, too.
@@ -210,7 +207,8 @@ func (m *evaluation) sortByPlace() {
 			m.records[i] = r
 		case m.merged.follows(r) && r.Place == m.merged.From[i]:
 			m.previous[i] = true
-		case r.ID == m.merged.ID && r.Epoch+1 < m.merged.Epoch, m.merged.beats(r):
+		case r.ID == m.merged.ID && r.Epoch+1 < m.merged.Epoch, m.merged.beats(r),
+			m.merged.outlives(r) && !r.Decided && !m.merged.follows(r): // an earlier change that lost, or its seal
 			m.outdated[i] = true
 		default:
 			m.statuses[i].Reason = cmp.Or(m.statuses[i].Reason, m.outside(k))
@@ -256,6 +254,8 @@ func (r *Record) Changed(add string, leaves int, names []string) (*Record, error
 		return nil, errors.New("cannot replace the only master: add the new one, then remove the old one")
 	case n > MaxMasters:
 		return nil, fmt.Errorf("a quorum has at most %d masters", MaxMasters)
+	case next.leavesFour():
+		next.Change += next.anchor(r)
 	}
 	return &next, nil
 }

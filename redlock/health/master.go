@@ -77,5 +77,7 @@ func (r *Master) Add(db int, other *Master) {
 	r.VotesIn = max(r.VotesIn, other.VotesIn)
 	if r.Votes && !other.Votes && r.Reason == "" {
 		r.Cause, r.Reason = other.Cause, fmt.Sprintf("not in database %d: %s", db, other.Reason)
+	} else if !r.Votes && r.Cause == membership.NoMember && other.Votes {
+		r.Reason = fmt.Sprintf("still a member in database %d: unless the change is running, repeat REDLOCK MASTERS REMOVE %s, or its REPLACE", db, r.Name)
 	}
 }

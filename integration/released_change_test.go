@@ -91,3 +91,50 @@ func TestRollbackKeepsSealedRecords(t *testing.T) {
 	m[0].Kill()
 	wantLockKept(t, old)
 }
+
+func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
+	t.Parallel()
+	for name, victims := range map[string][]int{"another master": {1}, "the zone of leaver and joiner": {0, 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := changeSite(t, 3)
+			p, other := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, binary, m.addrs())
+			old := startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+			beginChange(t, p, "REPLACE", m[0].Addr(), m[3].Addr())
+			waitRecords(t, m[:3], "-replacing")
+			p.Kill()
+			for _, i := range victims {
+				m[i].Kill()
+			}
+			wantLockKept(t, old, other)
+		})
+	}
+}
+
+func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
+	t.Parallel()
+	m := changeSite(t, 3)
+	addrs, network := m.addrs(), &breaker{trigger: ":restoring:"}
+	relays, through := relayed(t, m[3:])
+	addrs[3] = through[0]
+	relays[0].Retarget(network.listen(t, m[3].Addr()))
+	p := startBeforeChange(t, binary, addrs)
+	beginChange(t, p, "REPLACE", addrs[0], addrs[3])
+	network.wait(t)
+	c := dial(t, p.Addr) // a new database must not include the leaver, which nobody would remove
+	expect(t, c, "+OK", "SELECT", "1")
+	expect(t, c, "+OK", acquire("other", "mine", lockTTL)...)
+	leaver := dial(t, addrs[0])
+	expect(t, leaver, "+OK", "SELECT", "1")
+	expect(t, leaver, ":0", "EXISTS", membershipRecordKey)
+	p.Kill()
+
+	relays[0].Retarget(m[3].Addr())
+	old := startProgram(t, releasedBinary(t, harness.LastRelease), addrs)
+	waitRecords(t, m, "-replacing")
+	waitSize(t, old.Addr, 4)
+	wantLockKept(t, old)
+	p = startProgram(t, binary, addrs)
+	awaitStatus(t, old, "3 of 3 masters vote")
+	wantLockKept(t, old, p)
+}

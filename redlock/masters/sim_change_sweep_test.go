@@ -26,7 +26,7 @@ func TestSimulationOfLossDuringChange(t *testing.T) {
 	changes := []struct {
 		members, writes int
 		adds, removes   bool
-	}{{3, 10, true, false}, {4, 6, false, true}, {4, 10, true, true}, {5, 40, false, true}, {5, 12, true, true}}
+	}{{3, 10, true, false}, {3, 16, true, true}, {4, 6, false, true}, {4, 10, true, true}, {5, 40, false, true}, {5, 12, true, true}}
 	faults := []func(*simMaster){(*simMaster).vanish, (*simMaster).fail, func(m *simMaster) { m.stopped = millis(never) }, (*simMaster).fail}
 	runSchedules(t, cmp.Or(*simSchedules/10, 1), func(seed uint64) *sim {
 		kind := changes[seed%uint64(len(changes))]

@@ -17,7 +17,7 @@ func TestSimulatedScrubFollowsAMembershipChange(t *testing.T) {
 	}
 	f.runFor(3 * time.Second)
 	f.runChanges([]SetChange{{Add: f.spare(), Remove: f.master.name()}})
-	f.runFor(time.Second)
+	f.runFor(3 * time.Second) // it stays until the resync has ended
 	before := f.master.scanned
 	f.runFor(time.Second)
 	if report(t, 0, f.sim); before == 0 || f.master.scanned != before {

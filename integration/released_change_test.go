@@ -92,6 +92,19 @@ func TestRollbackKeepsSealedRecords(t *testing.T) {
 	wantLockKept(t, old)
 }
 
+func TestReplaceTakesOneStepBesideTheLastRelease(t *testing.T) {
+	t.Parallel()
+	m := changeSite(t, 3)
+	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+	awaitListeners(t, m, 1)
+	expectPart(t, do(t, p.Addr, "REDLOCK", "MASTERS", "REPLACE", m[0].Addr(), m[3].Addr()), "has left the quorum")
+	if record := do(t, m[1].Addr(), "GET", membershipRecordKey); strings.Contains(record, "-replacing") {
+		t.Errorf("the replacement took two steps: %s", record)
+	}
+	wantLockKept(t, old, p)
+}
+
+// The released proxy starts after the replacement has begun.
 func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	for name, victims := range map[string][]int{"another master": {1}, "the zone of leaver and joiner": {0, 3}} {
@@ -99,14 +112,15 @@ func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
 			t.Parallel()
 			m := changeSite(t, 3)
 			p, other := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, binary, m.addrs())
-			old := startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+			release := releasedBinary(t, harness.LastRelease)
+			awaitListeners(t, m, 2)
 			beginChange(t, p, "REPLACE", m[0].Addr(), m[3].Addr())
 			waitRecords(t, m[:3], "-replacing")
 			p.Kill()
 			for _, i := range victims {
 				m[i].Kill()
 			}
-			wantLockKept(t, old, other)
+			wantLockKept(t, startProgram(t, release, m.addrs()), other)
 		})
 	}
 }
@@ -119,6 +133,7 @@ func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
 	addrs[3] = through[0]
 	relays[0].Retarget(network.listen(t, m[3].Addr()))
 	p := startBeforeChange(t, binary, addrs)
+	awaitListeners(t, m[:3], 1)
 	beginChange(t, p, "REPLACE", addrs[0], addrs[3])
 	network.wait(t)
 	c := dial(t, p.Addr) // a new database must not include the leaver, which nobody would remove

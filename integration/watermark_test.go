@@ -21,6 +21,17 @@ func awaitRecoveryWait(t *testing.T, p *harness.Proxy, least, most time.Duration
 	})
 }
 
+// awaitListeners waits until n proxies have subscribed to the watermark's announcements.
+func awaitListeners(t *testing.T, m masters, n int) {
+	t.Helper()
+	for _, r := range m {
+		eventually(t, soon, func() error {
+			got := do(t, r.Addr(), "PUBSUB", "SHARDNUMSUB", "redlock-proxy:horizon:redlock:0")
+			return errorUnless(strings.Contains(got, fmt.Sprint(" :", n)), got)
+		})
+	}
+}
+
 func awaitCauseOfWait(t *testing.T, p *harness.Proxy, key string) {
 	t.Helper()
 	eventually(t, time.Minute, func() error {
@@ -36,12 +47,7 @@ func awaitCauseOfWait(t *testing.T, p *harness.Proxy, key string) {
 func TestStatusNamesAKeyThatGetsItsTTLLater(t *testing.T) {
 	m := startMasters(t, 3)
 	a, b := startProxy(t, m), startProxy(t, m)
-	eventually(t, soon, func() error {
-		if got := do(t, m[0].Addr(), "PUBSUB", "SHARDNUMSUB", "redlock-proxy:horizon:redlock:0"); !strings.Contains(got, ":2") {
-			return fmt.Errorf("subscribers: %s", got)
-		}
-		return nil
-	})
+	awaitListeners(t, m, 2)
 	c := dial(t, a.Addr)
 	expect(t, c, ":1", "SETNX", "nightly-report", "token")
 	expect(t, c, ":1", "EXPIRE", "nightly-report", "30")

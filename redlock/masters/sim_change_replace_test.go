@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -8,6 +9,8 @@ import (
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/membership"
 )
+
+func (c *simIO) hasOnlyNewProxies(context.Context) bool { return !c.l.s.cfg.legacy }
 
 func lossDuringReplace(victim int, fault func(*simMaster)) func(*simConfig) {
 	return changeScene(3, func(s *sim) {

@@ -25,20 +25,33 @@ func (p *simProxy) noteWithdrawals(record []byte) {
 	}
 }
 
-// expectWithdrawnVote reports whether a key has [expected.WithdrawnVote], and counts it once.
-func (s *sim) expectWithdrawnVote(key string) bool {
-	found := s.end.withdrawn[key] && s.end.undecidable(s.members(), key)
+// noteDiscardedVote notes why a master that returns intact from an absence gets a placeholder.
+func (e *simEnd) noteDiscardedVote(m *simMaster, key string) {
+	var cause expected.Failure
+	switch earlier, seen := e.discarded[key]; {
+	case !m.s.cfg.withdraws || m.lacksData || seen && earlier == "":
+	case m.withdrawn:
+		cause = expected.WithdrawnVote
+	case m.durable && m.restarts == 1:
+		cause = expected.RestartedVote
+	}
+	e.discarded[key] = cause
+}
+
+// expectDiscardedVote reports whether only such a master could decide a key, and counts it once.
+func (s *sim) expectDiscardedVote(key string) bool {
+	found := s.end.discarded[key] != "" && s.end.undecidable(s.members(), key)
 	if found && !s.end.counted[key] {
 		s.end.counted[key] = true
-		s.expectFailure(expected.WithdrawnVote, key)
+		s.expectFailure(s.end.discarded[key], key)
 	}
 	return found
 }
 
-// expectWithdrawnVotes is expectWithdrawnVote for any of the episode's keys.
-func (e *episode) expectWithdrawnVotes() bool {
-	return slices.ContainsFunc(slices.Sorted(maps.Keys(e.end.withdrawn)), func(key string) bool {
-		return strings.HasPrefix(key, e.key) && e.expectWithdrawnVote(key)
+// expectDiscardedVotes is expectDiscardedVote for any of the episode's keys.
+func (e *episode) expectDiscardedVotes() bool {
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(e.end.discarded)), func(key string) bool {
+		return strings.HasPrefix(key, e.key) && e.expectDiscardedVote(key)
 	})
 }
 
@@ -60,13 +73,14 @@ func (s absenceScene) readSplitVote(absence func(absenceScene)) (value string) {
 	return value
 }
 
-func TestSimulatedWithdrawnVote(t *testing.T) {
+func TestSimulatedDiscardedVote(t *testing.T) {
 	for name, tt := range map[string]struct {
 		absence func(absenceScene)
 		value   string
 		want    failureCounts
 	}{
 		"withdrawn":   {absenceScene.withdraw, "", failureCounts{expected.WithdrawnVote: 1}},
+		"restarted":   {func(s absenceScene) { restartsDurable(s.masters[2], nil) }, "", failureCounts{expected.RestartedVote: 1}},
 		"only absent": {func(s absenceScene) { s.limitRate(12) }, "holder", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -79,10 +93,10 @@ func TestSimulatedWithdrawnVote(t *testing.T) {
 	}
 }
 
-func TestSimulatedWithdrawnVoteNeedsItsCause(t *testing.T) {
+func TestSimulatedDiscardedVoteNeedsItsCause(t *testing.T) {
 	for name, absence := range map[string]func(absenceScene){
-		"no withdrawal": func(s absenceScene) { restartsDurable(s.masters[2], nil) },
-		"data loss":     func(s absenceScene) { s.withdraw(); s.masters[2].lose(s.masters[2].restartEmpty) },
+		"not durable": func(s absenceScene) { s.masters[2].durable = false; s.masters[2].lose(s.masters[2].restartWhole) },
+		"data loss":   func(s absenceScene) { s.withdraw(); s.masters[2].lose(s.masters[2].restartEmpty) },
 	} {
 		s := absenceSchedule(func(s absenceScene) { s.readSplitVote(absence) }, func(*simProxy) {})(1)
 		if len(s.count.failures) > 0 || s.count.excused[excuseDisputed] != 1 {

@@ -53,9 +53,10 @@ const (
 	// which had needed that master's vote because a second one was slow too.
 	LateShortening Failure = "late shortening"
 
-	// WithdrawnVote: only a withdrawn master's vote could decide a key. The master had lost no data,
-	// but its resync replaced that vote with a placeholder.
+	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
+	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote"
+	RestartedVote Failure = "restarted vote"
 
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ func TestHolderInRegisterIsKnownToOtherProxies(t *testing.T) {
 		if err != nil || strings.Count(page, holder) != 2 {
 			return fmt.Errorf("want two locks of %s on the page: %v\n%s", holder, err, page)
 		}
+		page = regexp.MustCompile("The cause is the key.*").ReplaceAllString(page, "") // of the recovery wait
 		if strings.Contains(page, "page-views") || strings.Contains(page, "views-by-user") {
 			t.Errorf("the page lists a counter:\n%s", page)
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
 )
 
 // This file recognizes expected failures by their causes, and has a scene for each that must fail.
@@ -25,7 +27,7 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 // failureRates are the accepted averages per 1,000 schedules, a little above those of the worst fault.
 var failureRates = failureCounts{
 	expected.DividedZones: 800, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 60, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
-	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateShortening: 1,
+	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateShortening: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4,
 }
 
@@ -116,4 +118,74 @@ func TestSimulatedForgottenExpiry(t *testing.T) {
 			t.Errorf("got a second holder %v and %v; delete the entry if it is fixed", granted, s.count.failures)
 		}
 	})
+}
+
+// observeAttempt follows the last attempt of each client, to recognize [expected.RolledBackGrant].
+func (s *sim) observeAttempt(g *simMessage, v *verdict) {
+	table := g.call.Table
+	_, round := g.call.Round()
+	for _, c := range s.clients {
+		switch a := &c.lastAttempt; {
+		case round && table.Absent.Effect == redlock.Set && string(table.Absent.Value) == string(c.token):
+			if a.id != table.Absent.ID || a.token != string(c.token) { // without IDs, retries look like one attempt
+				*a = attemptLog{token: string(c.token), id: table.Absent.ID, proxy: g.link.proxy, need: len(s.members())/2 + 1}
+			}
+			a.offered(g, v.before.Kind, v)
+		case !round && string(table.Token) == a.token && (table.ID == a.id || a.id == 0) && table.Mine.Effect == redlock.Delete:
+			if a.removed(g); a.seen && c.holds() && c.readsRolledBackGrant(a.id) {
+				c.until = s.now
+			}
+		}
+	}
+}
+
+// readsRolledBackGrant notes that the client has read its own grant, and reports whether its proxy gave way.
+func (c *simClient) readsRolledBackGrant(id redlock.GrantID) bool {
+	a := &c.lastAttempt
+	if a.seen = id == a.id && a.token == string(c.token) && (id != 0 || c.s.cfg.tokens == uniqueTokens); !a.seen || !a.gaveWayUnheard() {
+		return false
+	}
+	c.s.expectFailure(expected.RolledBackGrant, string(simKey))
+	return true
+}
+
+// releaseLog is where the release of a token without a grant ID was executed.
+type releaseLog struct {
+	passed    membership.Bitset
+	overtaken bool // one of those masters stored the acquire afterwards
+}
+
+// observeRelease follows a call on a master, for acquiredAfterRelease.
+func (s *sim) observeRelease(g *simMessage, v *verdict) {
+	if _, round := g.call.Round(); !round || !s.cfg.unique {
+		return
+	}
+	table, logs := g.call.Table, s.end.releases
+	if r := logs[string(table.Token)]; table.Mine.Effect == redlock.Delete {
+		logs[string(table.Token)] = releaseLog{r.passed | 1<<g.link.index, r.overtaken}
+	} else if r = logs[string(table.Absent.Value)]; table.Absent.Effect == redlock.Set && v.applied && r.passed.Has(g.link.index) {
+		logs[string(table.Absent.Value)] = releaseLog{r.passed, true}
+	}
+}
+
+// acquiredAfterRelease recognizes [expected.LateAcquire], which no single fault may cause.
+func (s *sim) acquiredAfterRelease(token string) bool {
+	r := s.end.releases[token]
+	return s.one == nil && r.overtaken && countOf(r.passed) < len(s.members())
+}
+
+func TestSimulatedLateAcquire(t *testing.T) {
+	copies := 0
+	s := format4.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			s.at(90, func() { s.block(0, 1, 300); s.cut(1, 2, never) })
+			s.try(100, 0, s.acquireForLong("a"))
+			s.try(150, 1, s.release("a"), func() { s.at(400, func() { copies = s.copiesOf(simKey, "a") }) })
+			s.lasts(2000)
+		})
+		c.unique = true
+	})
+	if report(t, 1, s); copies < 2 || !s.acquiredAfterRelease("a") {
+		t.Errorf("got %d copies of the released lock and %+v; delete the entry if it is fixed", copies, s.end.releases)
+	}
 }

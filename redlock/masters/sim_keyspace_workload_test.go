@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -59,7 +60,11 @@ func (e *episode) contend(widen func(redlock.Swap) redlock.Swap) {
 
 func (e *episode) checkFree(key string) {
 	e.get(key, func(value string) {
-		if value != "" && e.unknown+e.refused == 0 {
+		switch {
+		case value == "" || e.unknown+e.refused > 0:
+		case e.acquiredAfterRelease(value):
+			e.expectFailure(expected.LateAcquire, key)
+		default:
 			e.fault("%s is locked without a holder", key)
 		}
 	})

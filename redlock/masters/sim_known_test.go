@@ -3,15 +3,16 @@ package masters
 // regressionSeeds have failed in the past, and run with their test whatever seeds it is given.
 // A change to the engine's timing gives a seed another schedule, so a fix also needs a scene.
 var regressionSeeds = map[string][]uint64{
-	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 79000277, 92002419, 230001737},
+	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 79000277, 79101236, 92002419, 230001737},
 	"TestSimulationOfChanges":   {229000741, 229000899},
-	"TestSimulationOfFencing":   {145485795},
+	"TestSimulationOfFencing":   {79100133, 145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
 	"TestSimulationOfRegisters": {876, 770328, 770371, 76000487, 76000607, 85000526, 227079734, 230002818, 230004184, 230004761},
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
-	"TestSimulationOfSeveralKeys":                   {240000919},
+	"TestSimulationOfSeveralKeys":                   {79100449, 240000919},
+	"TestSimulationOfKeyspace/pair/delays":          {79100013},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
 	"TestSimulationOfTwoMasters":                    {230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},

@@ -35,6 +35,9 @@ const (
 	// the masters that the release had not reached, a quorum showed the lock again.
 	LateCopy Failure = "late copy"
 
+	// LateAcquire: under --unique-tokens, a release overtook its acquire on one master and missed another.
+	LateAcquire Failure = "late acquire"
+
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
 	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"

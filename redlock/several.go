@@ -147,6 +147,7 @@ func (q *Quorum) padParts(s *Swap, allowance int64) {
 	for i, p := range s.And {
 		p.TTLAtLeast, p.TTLAtMost = q.atLeast(p.TTLAtLeast), q.pad.atMost(p.TTLAtMost)
 		p.Absent.lasts()
+		q.markPersisted(&p.Mine)
 		q.padLeaf(&p.Absent, allowance)
 		q.padLeaf(&p.Mine, allowance)
 		and[i] = p

@@ -6,7 +6,8 @@ import "redlock-proxy/internal/timing"
 // extend may arrive there behind the next one, and would take away what that has given.
 // So the end of a key is brought forward in a second round, by who has seen in the first
 // how long it lives: if it lives longer by then, it was extended since. If its TTL has dropped, a
-// later command has shortened it, perhaps by less.
+// later command has shortened it, perhaps by less. A later extension to about the old expiry looks
+// like no change, so a shortening must not stay in flight after its reply: see awaitStragglers.
 //
 // Who renews a key that lives longer gives it a millisecond more: its end changes with
 // each renewal, so nobody who has seen it before removes it as what it was then.
@@ -71,4 +72,50 @@ func (r *round) shortestRenewed(k int) int64 {
 // its TTL on some of those masters since the first round.
 func (r *round) shorteningCollided(t *tally) bool {
 	return r.o.look != nil && r.o.look.shortens && t.top >= t.need && t.mine < t.top
+}
+
+// shortensFrom reports whether a padded table gives some key less time than its swap has seen there.
+func (s *Swap) shortensFrom(swap *Swap) bool {
+	for k := range s.Keys() {
+		if p := s.Part(k); p.Mine.Renews(p.Token, p.HasToken) && p.Mine.TTL < swap.Part(k).TTLAtMost-timing.ClockError {
+			return true
+		}
+	}
+	return false
+}
+
+// persistMark is added to [Forever], in milliseconds, when an existing key loses its TTL. A delayed
+// EXPIRE then sees an extension, so the common EXPIRE after SETNX need not wait for all masters.
+const persistMark = 60_000
+
+func (q *Quorum) markPersisted(l *Leaf) {
+	if l.TTL == Forever && !q.off.Straggler {
+		l.TTL += persistMark
+	}
+}
+
+// mayOverride reports whether the round, if it reached a master late, could undo a later extension.
+func (r *round) mayOverride() bool {
+	s := &r.table
+	firstTTL := len(s.And) == 0 && s.TTLAtLeast > Forever/4 && s.TTLAtMost < Forever+persistMark/2
+	return s.timed() && !s.Lengthens && !firstTTL && r.o.unified && !r.o.q.off.Straggler
+}
+
+// awaitStragglers holds back the reply to such a round while a master may still execute it, and
+// reports whether it does. After a short wait the register takes over. That would evaluate a
+// client's condition twice, so a conditional command waits for its deadline instead.
+func (r *round) awaitStragglers(t *tally, do *actions) bool {
+	if !r.mayOverride() || !r.unheard() || r.o.op == nil {
+		return false
+	}
+	if r.o.look != nil && !r.awaitVotes(t) {
+		r.o.handOver(r, t, do)
+	}
+	return true
+}
+
+// cannotAwaitStragglers reports whether the TTL of a conditional command is too short for that
+// wait. The register then runs it from the start.
+func (r *round) cannotAwaitStragglers() bool {
+	return r.mayOverride() && shortestTTL(&r.table) < r.o.q.times.ReadThenWrite().Milliseconds()
 }

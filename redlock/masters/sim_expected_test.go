@@ -27,7 +27,7 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 // failureRates are the accepted averages per 1,000 schedules, a little above those of the worst fault.
 var failureRates = failureCounts{
 	expected.DividedZones: 800, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 60, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
-	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateShortening: 1, expected.LateAcquire: 1,
+	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4,
 }
 

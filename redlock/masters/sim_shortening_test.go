@@ -1,76 +1,70 @@
 package masters
 
 import (
-	"maps"
 	"testing"
 
-	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
 )
 
-// noteShortening recognizes [expected.LateShortening] in an applied call: its round began before the
-// holder's last command, and has cut a copy without which no majority covers that command's TTL.
-func (g *simMessage) noteShortening(ttlBefore int64) {
-	s, table := g.link.s, g.call.Table
-	if table.TTLAtMost == 0 || table.Mine.Effect != redlock.Expire {
-		return
-	}
-	for _, c := range s.clients {
-		endsEarly := func(m *simMaster) bool {
-			token, ttl := m.lockAt(table.Key)
-			return string(token) != string(c.token) || s.now+millis(int(ttl)) < c.until
-		}
-		overtaken := c.holds() && string(c.token) == string(table.Token) && g.call.Begun+g.link.proxy.behind < c.sent
-		if overtaken && ttlBefore >= (c.until-s.now).Milliseconds() && endsEarly(g.link.master) && s.noQuorumWithout(endsEarly) {
-			s.expectFailure(expected.LateShortening, string(table.Key))
-			c.until = s.now
-		}
-	}
+// overtakenExpiry changes a lock's TTL twice, through different proxies. The first command reaches m1
+// after the second, which never reaches m2. A rival asks for the lock once the first TTL has ended.
+type overtakenExpiry struct {
+	acquired, first, second int64
+	conditional             bool // the first command has read the TTL
 }
 
-// One slow link does no harm. The bug needs a second one, which misses the extension, and an
-// extension to about the lock's first expiry.
-func TestSimulatedLateShortening(t *testing.T) {
-	for _, tt := range []struct {
-		slowLinks          int
-		acquired, extended int64
-		want               failureCounts
-	}{
-		{1, lastTTL, lastTTL - 500, nil},
-		{2, redlock.Forever, lastTTL, nil},
-		{2, lastTTL, lastTTL / 2, nil},
-		{2, lastTTL / 2, lastTTL, nil},
-		{2, lastTTL, lastTTL - 500, failureCounts{expected.LateShortening: 1}},
-	} {
-		granted := false
-		s := format4.run(1, func(c *simConfig) {
-			c.stage(func(s *sim) {
-				holder := newSimClient(s, 0)
-				holder.token, s.clients = []byte("a"), []*simClient{holder}
-				acquire, short, long := s.acquire("a"), s.extend("a"), s.extend("a")
-				acquire.Absent.TTL, short.Mine.TTL, long.Mine.TTL = tt.acquired, 300, tt.extended
-				s.lasts(2000)
-				s.try(100, 0, acquire)
-				s.at(190, func() { s.block(0, 1, 200) })
-				s.try(200, 0, short)
-				if tt.slowLinks == 2 {
-					s.at(290, func() { s.block(1, 2, 400) })
-				}
-				s.try(300, 1, long, func() {
-					holder.sent = s.now
-					holder.entitle(s.now, s.now, long.Mine.TTL, "extend")
+func (o overtakenExpiry) run(seed uint64, off rules.Off) *sim {
+	return format4.run(seed, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			acquire, first, second := s.acquire("a"), s.extend("a"), s.extend("a")
+			acquire.Absent.TTL, first.Mine.TTL, second.Mine.TTL = o.acquired, o.first, o.second
+			if o.conditional {
+				first.TTLAtMost = o.acquired + redlock.Padding - 100
+			}
+			s.try(100, 0, acquire)
+			s.at(190, func() { s.block(0, 1, 800); s.cut(1, 2, never) })
+			finished := false
+			s.try(200, 0, first, func() {
+				s.succeeds(400, 1, "the second command", second)
+				s.ask(millis(int(o.first)+200), 0, s.acquire("rival"), func(out *redlock.Outcome) {
+					if finished = true; out.Applied {
+						s.fault("a rival got the lock")
+					}
 				})
-				s.try(650, 0, s.acquire("rival"), func() { granted = true })
 			})
+			s.at(6000, func() {
+				if !finished {
+					s.fault("the first command failed")
+				}
+			})
+			s.lasts(6000)
 		})
-		if report(t, 1, s); granted != (tt.want != nil) || !maps.Equal(s.count.failures, tt.want) {
-			t.Errorf("%+v: got a second holder %v and %v; delete the entry if it is fixed", tt, granted, s.count.failures)
-		}
+		c.off = off
+		c.off.Heal, c.off.Handoff = true, true // they would only sometimes be in time
+	})
+}
+
+func TestSimulatedLateShortening(t *testing.T) {
+	for name, scene := range map[string]overtakenExpiry{
+		"back to the first expiry": {lastTTL, 900, lastTTL - 1000, false},
+		"back to no expiry":        {redlock.Forever, 900, redlock.Forever, false},
+		"conditional":              {lastTTL, 2500, lastTTL - 1000, true},
+		"conditional and short":    {lastTTL, 900, lastTTL - 1000, true},
+		"conditional renewal":      {2000, 2000, 2000, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			checkSeeds(t, 4, scene.run)
+			firstViolation(t, func(seed uint64) *sim { return scene.run(seed, rules.Off{Straggler: true}) })
+		})
 	}
+	checkSeeds(t, 4, overtakenExpiry{redlock.Forever, 900, lastTTL, false}.run)
+	checkSeeds(t, 4, overtakenExpiry{lastTTL, 900, lastTTL / 2, false}.run)
+	checkSeeds(t, 4, overtakenExpiry{lastTTL / 2, 900, lastTTL, false}.run)
 }
 
 // Two masters can execute concurrent shortenings in different orders. Neither command may then
-// fail or wait for the third master.
+// fail or wait for the third master's timeout.
 func TestSimulatedConcurrentShortenings(t *testing.T) {
 	for seed := range uint64(60) {
 		applied := 0
@@ -81,7 +75,7 @@ func TestSimulatedConcurrentShortenings(t *testing.T) {
 					s.at(190, func() { s.block(proxy, 2, never) })
 					expire := redlock.Swap{Key: simKey, Other: redlock.Leaf{Effect: redlock.Expire, TTL: 5000 + 5000*int64(proxy)*int64(seed%2)}}
 					s.try(200, proxy, expire, func() {
-						if applied++; s.now > millis(300) {
+						if applied++; s.now > millis(200)+s.timeout()/2 {
 							s.fault("EXPIRE waited for the silent master")
 						}
 					})

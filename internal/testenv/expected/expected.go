@@ -52,10 +52,6 @@ const (
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
-	// LateShortening: a slow master shortened a lock after a later extension through another proxy,
-	// which had needed that master's vote because a second one was slow too.
-	LateShortening Failure = "late shortening"
-
 	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
 	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote"

@@ -5,6 +5,7 @@
 --          '-' otherwise; then
 --          three letters for each key: what is expected there
 --            =  the token   <  the token, with a remaining TTL in a range
+--            >  as <, but the TTL is never reduced
 --            -  nothing: no such key
 --          what to do to it if all keys are absent, and what if all are as
 --          expected: the letters of leaf.lua;
@@ -29,7 +30,7 @@ if #KEYS > 1 then
   for i, key in ipairs(KEYS) do
     local expects, token, id, range = letter(3 * i - 1)
     if expects ~= '-' then token, id = argument(), argument() end
-    if expects == '<' then range = ttlRange() end
+    if expects == '<' or expects == '>' then range = ttlRange() end
     leaves[1][i] = leaf(3 * i)
     leaves[2][i] = leaf(3 * i + 1)
 

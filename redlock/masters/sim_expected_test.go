@@ -153,6 +153,7 @@ func (c *simClient) readsRolledBackGrant(id redlock.GrantID) bool {
 type releaseLog struct {
 	passed    membership.Bitset
 	overtaken bool // one of those masters stored the acquire afterwards
+	messages  []*simMessage
 }
 
 // observeRelease follows a call on a master, for acquiredAfterRelease.
@@ -162,15 +163,23 @@ func (s *sim) observeRelease(g *simMessage, v *verdict) {
 	}
 	table, logs := g.call.Table, s.end.releases
 	if r := logs[string(table.Token)]; table.Mine.Effect == redlock.Delete {
-		logs[string(table.Token)] = releaseLog{r.passed | 1<<g.link.index, r.overtaken}
+		logs[string(table.Token)] = releaseLog{r.passed | 1<<g.link.index, r.overtaken, append(r.messages, g)}
 	} else if r = logs[string(table.Absent.Value)]; table.Absent.Effect == redlock.Set && v.applied && r.passed.Has(g.link.index) {
-		logs[string(table.Absent.Value)] = releaseLog{r.passed, true}
+		logs[string(table.Absent.Value)] = releaseLog{r.passed, true, r.messages}
 	}
 }
 
-// acquiredAfterRelease recognizes [expected.LateAcquire], which no single fault may cause.
+// acquiredAfterRelease recognizes [expected.LateAcquire], which no single fault may cause. A missed
+// master that was back before the last answer is not covered, because the proxy must repeat the release there.
 func (s *sim) acquiredAfterRelease(token string) bool {
 	r := s.end.releases[token]
+	for _, g := range r.messages {
+		for _, l := range g.link.proxy.links {
+			if !r.passed.Has(l.index) && slices.ContainsFunc(l.regained, func(at time.Duration) bool { return g.at <= at && at < g.heardAt }) {
+				return false
+			}
+		}
+	}
 	return s.one == nil && r.overtaken && countOf(r.passed) < len(s.members())
 }
 

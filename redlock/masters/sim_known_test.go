@@ -14,6 +14,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfSeveralKeys":                   {79100449, 240000919},
 	"TestSimulationOfKeyspace/pair/delays":          {79100013},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
+	"TestSimulationOfRacesAtARemoval":               {34, 155},
 	"TestSimulationOfTwoMasters":                    {230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},

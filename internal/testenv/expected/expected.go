@@ -15,7 +15,7 @@ const (
 	OrphanedAttempt Failure = "orphaned attempt"
 
 	// FrozenMajority: the register froze a key before its grant was completed, and one of the
-	// granting masters was missing, or a joining master had raised the quorum.
+	// granting masters was missing.
 	FrozenMajority Failure = "frozen majority"
 
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the

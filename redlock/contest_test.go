@@ -43,3 +43,27 @@ func TestContenderAwaitsAVoidVoteOnlyOnce(t *testing.T) {
 		t.Errorf("the contender waited %d times, want once", n)
 	}
 }
+
+func TestOnlyARealPauseEndsACompletion(t *testing.T) {
+	for pause, offers := range map[time.Duration]int{time.Millisecond: 1, time.Second: 0} {
+		h := newDefaultHandDriven(t)
+		op := h.start(acquireOf("a"))
+		id := h.masters[0].calls[0].Table.Absent.ID
+		h.created(0)
+		h.created(1)
+		h.holds(2, "b")
+		h.q.Settle(op)
+		h.pass(time.Millisecond)
+		h.q.stood = func() time.Duration { return time.Millisecond }
+		h.q.paused = func() time.Duration { return pause }
+		for range 2 { // the first read is from before the comparison of clocks
+			for i := 0; i < 2 && len(h.masters[i].calls) > 0; i++ {
+				h.take(i).Deliver(Answer{Status: Answered, Votes: true, Before: State{Kind: Text, Value: []byte("a"), TTL: 30_000, ID: id}})
+			}
+			h.pass(h.q.times.Resend())
+		}
+		if got := len(h.masters[2].calls); got != offers {
+			t.Errorf("after a pause of at most %v: got %d offers, want %d", pause, got, offers)
+		}
+	}
+}

@@ -67,3 +67,24 @@ func TestOnlyARealPauseEndsACompletion(t *testing.T) {
 		}
 	}
 }
+
+func TestSparedAttemptSurvivesTheAnswerOfAMasterThatIsBeingAdmitted(t *testing.T) {
+	h := newDefaultHandDriven(t)
+	h.masters[2].down = "connection lost"
+	h.q.Abandon(h.start(acquireOf("a")))
+	h.created(1)
+	h.masters[0].down, h.q.masters[0] = "waiting", changingMaster{h.masters[0]}
+	h.take(0).Deliver(Answer{Status: Answered, Applied: true})
+	h.wantNoUndo()
+}
+
+func TestReadIsRepeatedIfItsRecheckRunsOutOfTime(t *testing.T) {
+	h := newDefaultHandDriven(t)
+	op := h.start(Swap{Key: []byte("k")})
+	h.holds(0, "a")
+	h.absent(1)
+	h.pass(h.q.times.Aftermath())
+	if h.serve(func(i int) { h.holds(i, "a") }); string(op.Outcome.State.Value) != "a" {
+		t.Errorf("got %+v, want the lock's token", op.Outcome)
+	}
+}

@@ -11,7 +11,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
-	"TestSimulationOfSeveralKeys":                   {79100449, 240000919},
+	"TestSimulationOfSeveralKeys":                   {87, 79100449, 240000919},
 	"TestSimulationOfKeyspace/pair/delays":          {79100013},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
 	"TestSimulationOfRacesAtARemoval":               {34, 155},

@@ -40,7 +40,9 @@ func reacquireRevived(s *sim) {
 		s.masters[1].plant("a")
 		s.masters[1].setTag(string(simKey), s.masters[0].tagOf(string(simKey)))
 		s.block(1, 2, never)
-		s.try(0, 1, s.acquireOrRenew("a"), func() { s.wantQuorum(s.roundsMs(1), "a") })
+		renew := s.acquireOrRenew("a")
+		renew.Mine.TTL = lastTTL // a shortening would move the lock to the register
+		s.try(0, 1, renew, func() { s.wantQuorum(s.roundsMs(1), "a") })
 	})
 }
 

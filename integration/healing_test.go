@@ -47,10 +47,51 @@ func missAndGetBack(t *testing.T, absence fault, killed bool) {
 	waitVotes(t, p, m[2].Addr(), 1, soon)
 	waitOnAll(t, m, locks)
 	m[0].Freeze()
-	extendMany(t, p.Addr, locks)
+	extendMany(t, p.Addr, locks, "1800000") // longer than every TTL of takeMany
 	m[0].Thaw()
 	waitOnAll(t, m, locks)
 }
+
+// A shortening that a stalled master misses can move the lock into the register. The lock must then
+// keep its holder and its new TTL when another master fails.
+func TestLocksShortenedDuringAStallSurviveAnotherFailure(t *testing.T) {
+	const locks = 1000
+	m := startMasters(t, 3)
+	p, other := startProxy(t, m), startProxy(t, m)
+	takeMany(t, p.Addr, locks)
+	waitOnAll(t, m, locks)
+	m[0].Freeze()
+	extendMany(t, p.Addr, locks, "60000")
+	m[0].Thaw()
+	waitVotes(t, other, m[0].Addr(), 1, soon)
+	direct := dialDB(t, m[0], 0)
+	defer direct.Close()
+	checks := make([][]string, locks)
+	for i := range checks {
+		checks[i] = []string{"EVAL", hasShortened, "1", lockName(i), lockToken(i)}
+	}
+	eventually(t, soon, func() error {
+		for i, got := range all(t, direct, checks) {
+			if got != ":1" {
+				return fmt.Errorf("the stalled master lacks the shortened lock %d: %s", i, got)
+			}
+		}
+		return nil
+	})
+	m[1].Kill()
+	c := dial(t, other.Addr)
+	for i := range locks {
+		expect(t, c, strconv.Quote(lockToken(i)), "GET", lockName(i))
+		expect(t, c, ":1", "PEXPIRE", lockName(i), "70000", "GT")
+	}
+}
+
+// hasShortened reports whether a master has a token in an accepted record, or in a string with a short TTL.
+const hasShortened = `
+if redis.call('TYPE', KEYS[1]).ok == 'hash' then
+  return string.find(redis.call('HGET', KEYS[1], 'value') or '', ARGV[1], 1, true) ~= nil
+end
+return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) < 70000`
 
 // waitOnAll waits until every master holds the locks of takeMany.
 func waitOnAll(t *testing.T, m masters, n int) {
@@ -72,11 +113,11 @@ func waitOnAll(t *testing.T, m masters, n int) {
 }
 
 // extendMany extends the locks of takeMany in one pipeline.
-func extendMany(t *testing.T, addr string, n int) {
+func extendMany(t *testing.T, addr string, n int, ttl string) {
 	t.Helper()
 	commands := make([][]string, n)
 	for i := range commands {
-		commands[i] = extend(lockName(i), lockToken(i), "60000")
+		commands[i] = extend(lockName(i), lockToken(i), ttl)
 	}
 	for i, got := range all(t, dial(t, addr), commands) {
 		if got != ":1" {

@@ -16,7 +16,8 @@ func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
 	const own = "redlock-proxy:{redlock}:"
 	m := startMastersWithACL(t, documentedMasterACL(t))
 	login := []string{"--masters-username", "redlock", "--masters-password", "secret"}
-	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, releasedBinary(t, harness.Format4Release), m, login...)}
+	released := releasedBinary(t, harness.Format4Release)
+	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, released, m, flagsUnderLoad(t, released, login...)...)}
 	current, old := dial(t, proxies[0].Addr), dial(t, proxies[1].Addr)
 	onMasters := func(want string, args ...string) {
 		for _, r := range m {

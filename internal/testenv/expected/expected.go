@@ -57,6 +57,10 @@ const (
 	WithdrawnVote Failure = "withdrawn vote"
 	RestartedVote Failure = "restarted vote"
 
+	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
+	// had deleted the key on one of those masters in between. The next client finds it free too.
+	ErasedVote Failure = "erased vote"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"

@@ -107,3 +107,18 @@ func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
 		})
 	}
 }
+
+// The counter is named ping because a delayed restart waits an hour for any other.
+func TestCounterOnOneMasterSurvivesADelayedRestart(t *testing.T) {
+	m := startMasters(t, 3)
+	a, b := startProxy(t, m), startProxy(t, m)
+	expect(t, dial(t, a.Addr), ":1", "INCR", "ping")
+	awaitReplyAt(t, ":1", m[2].Addr(), "HEXISTS", "ping", "value")
+	restartAll(t, m[:2])
+	for _, r := range m[:2] {
+		awaitReplyAt(t, ":1", r.Addr(), "EXISTS", membershipRecordKey)
+		waitVoting(t, b, r)
+	}
+	m[2].Kill()
+	expect(t, dial(t, b.Addr), ":2", "INCR", "ping")
+}

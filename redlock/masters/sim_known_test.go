@@ -7,7 +7,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {79100133, 145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
-	"TestSimulationOfRegisters": {876, 770328, 770371, 76000487, 76000607, 79200156, 85000526, 227079734, 230002818, 230004184, 230004761},
+	"TestSimulationOfRegisters": {876, 770328, 770371, 76000487, 76000607, 79200156, 79200206, 79200722, 85000526, 227079734, 230002818, 230004184, 230004761},
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
@@ -20,6 +20,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},
 	"TestSimulationOfSlowness/strings/disks":        {79200041},
+	"TestSimulationOfSlowness/pairs/jitter":         {79200048},
 	"TestSimulationOfSlowness/pairs/disks":          {63000111},
 
 	"TestSimulationOfSlowness/pairs/stalls": {770002},

@@ -67,13 +67,7 @@ func (r *round) agreeing(i int) int {
 
 // appliedBy counts the votes that applied the table and are as asked for.
 func (r *round) appliedBy(is func(i int) bool) int {
-	n := 0
-	for i := range r.votes {
-		if r.counts(i) && r.votes[i].Applied && is(i) {
-			n++
-		}
-	}
-	return n
+	return r.countVotes(func(i int) bool { return r.counts(i) && r.votes[i].Applied && is(i) })
 }
 
 // leftSame reports whether two masters hold the same after they have applied the
@@ -116,13 +110,7 @@ func (r *round) left(i, k int) ([]byte, GrantID) {
 
 // same counts the votes that saw the same value as vote i.
 func (r *round) same(i int) int {
-	n := 0
-	for j := range r.votes {
-		if r.counts(j) && (i == j || r.sawSame(i, j)) {
-			n++
-		}
-	}
-	return n
+	return r.countVotes(func(j int) bool { return r.counts(j) && (i == j || r.sawSame(i, j)) })
 }
 
 // counts reports whether vote i counts.
@@ -243,12 +231,7 @@ func (r *round) topCase(t *tally) Case {
 	if !r.table.timed() || c > CaseOther {
 		return c
 	}
-	mine := 0
-	for i := range r.votes {
-		if r.voted[i] && r.votes[i].Votes && r.votes[i].Mine {
-			mine++
-		}
-	}
+	mine := r.countVotes(func(i int) bool { return r.voted[i] && r.votes[i].Votes && r.votes[i].Mine })
 	if mine >= t.need {
 		return CaseMine
 	}

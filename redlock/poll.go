@@ -98,14 +98,7 @@ func (p *Poll) Counts(places membership.Bitset) bool {
 }
 
 // Up are the places whose masters vote.
-func (p *Poll) Up() (up membership.Bitset) {
-	for place := range p.voters.Masters {
-		if p.q.down(p.voters, place) == "" {
-			up.Set(place)
-		}
-	}
-	return up
-}
+func (p *Poll) Up() (up membership.Bitset) { return p.q.up(p.voters) }
 
 // Unavailable returns the error for a command that was not sent because too few masters vote.
 func (p *Poll) Unavailable() error {

@@ -30,16 +30,12 @@ func (r *round) countKeys(t *tally) {
 // expected. A key that is expected to be there does not come back by trying
 // again, if the table does nothing where all are absent.
 func (r *round) mayBeExpected(t *tally, k int) bool {
-	p, n := r.table.Part(k), t.unknown+t.pending
+	p := r.table.Part(k)
 	if !p.HasToken || r.table.Absent.writes() {
 		return true
 	}
-	for i := range r.votes {
-		if r.counts(i) && p.expects(r.saw(i, k)) {
-			n++
-		}
-	}
-	return n >= t.need
+	expected := r.countVotes(func(i int) bool { return r.counts(i) && p.expects(r.saw(i, k)) })
+	return expected+t.unknown+t.pending >= t.need
 }
 
 // topAt is the state that most votes saw at key k, but for absent, and how many
@@ -50,12 +46,7 @@ func (r *round) topAt(k int) (top, vote int) {
 		if !r.counts(i) || r.saw(i, k).Kind == Absent {
 			continue
 		}
-		n := 0
-		for j := range r.votes {
-			if r.counts(j) && r.sameAt(i, j, k) {
-				n++
-			}
-		}
+		n := r.countVotes(func(j int) bool { return r.counts(j) && r.sameAt(i, j, k) })
 		if n > top {
 			top, vote = n, i
 		}

@@ -55,3 +55,13 @@ func (q *Quorum) responsive(v *membership.Voters, place int, a *Answer, early bo
 	}
 	return early && q.down(v, place) == ""
 }
+
+// up returns the places of v whose masters are not down.
+func (q *Quorum) up(v *membership.Voters) (places membership.Bitset) {
+	for place := range v.Masters {
+		if q.down(v, place) == "" {
+			places.Set(place)
+		}
+	}
+	return places
+}

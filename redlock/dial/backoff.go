@@ -27,10 +27,8 @@ func Again(ctx context.Context, serve func() (lasted time.Duration)) {
 
 // Pause waits for about d.
 func Pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d/2 + rand.N(d/2+1))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d/2 + rand.N(d/2+1)):
 	case <-ctx.Done():
 	}
 }

@@ -238,12 +238,7 @@ func firstWord(text string) string {
 }
 
 func isCode(word string) bool {
-	for _, c := range []byte(word) {
-		if c < 'A' || c > 'Z' {
-			return false
-		}
-	}
-	return word != ""
+	return word != "" && !strings.ContainsFunc(word, func(c rune) bool { return c < 'A' || c > 'Z' })
 }
 
 // Unasked is the error for what a server says without a question.

@@ -52,10 +52,7 @@ func (d *database) readForeign(ctx context.Context) (n *foreignNote) {
 
 func (c *Cluster) foreignFinding() health.Finding {
 	keys, first := 0, ""
-	for db, d := range c.inUse() {
-		if d == nil {
-			continue
-		}
+	for db, d := range c.eachInUse {
 		if n := d.foreignKeys.Load(); n != nil {
 			if keys += n.Keys; first == "" {
 				first = fmt.Sprintf("%s in database %d", n.Example, db)

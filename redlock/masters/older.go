@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -23,11 +23,7 @@ const (
 // and one master that could not be checked; either may be empty.
 func olderProxies(ctx context.Context, masters []*upstream) (connected, unchecked string) {
 	found, failed := make([]string, len(masters)), make([]string, len(masters))
-	var all sync.WaitGroup
-	for i, u := range masters {
-		all.Go(func() { found[i], failed[i] = u.olderProxy(ctx) })
-	}
-	all.Wait()
+	task.Goroutines{}.All(len(masters), func(i int) { found[i], failed[i] = masters[i].olderProxy(ctx) })
 	return cmp.Or(found...), cmp.Or(failed...)
 }
 

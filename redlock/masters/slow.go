@@ -25,17 +25,15 @@ type memberLatency struct {
 
 // slowness takes each member's highest latency in any database.
 func (c *Cluster) slowness() slowness {
-	databases := c.inUse()
+	root := c.inUse()[0]
 	s := slowness{times: timing.For(c.cfg.OpTimeout)}
-	_, s.need = databases[0].quorum.Size()
+	_, s.need = root.quorum.Size()
 	for i, addr := range c.cfg.Masters {
 		m := memberLatency{name: addr.Address}
-		for _, d := range databases {
-			if d != nil {
-				m.latency = max(m.latency, d.reconciler.ups[i].sustainedLatency())
-			}
+		for _, d := range c.eachInUse {
+			m.latency = max(m.latency, d.reconciler.ups[i].sustainedLatency())
 		}
-		if databases[0].reconciler.ups[i].snapshot().member {
+		if root.reconciler.ups[i].snapshot().member {
 			s.members = append(s.members, m)
 		}
 	}

@@ -58,10 +58,7 @@ func (c *Cluster) OKToStop() health.Stop {
 
 // lastFoundOK reports whether the last check said yes in every database with a membership record.
 func (c *Cluster) lastFoundOK() bool {
-	for n, d := range c.inUse() {
-		if d == nil {
-			continue
-		}
+	for n, d := range c.eachInUse {
 		if last := d.verifier.finding.Load(); !last.OK && (last.used || n == 0) {
 			return false
 		}
@@ -81,10 +78,7 @@ func (c *Cluster) startVerifier(d *database) {
 
 // disputes sums up the disputed keys of all databases.
 func (c *Cluster) disputes() (keys int, examples []string) {
-	for n, d := range c.inUse() {
-		if d == nil {
-			continue
-		}
+	for n, d := range c.eachInUse {
 		last := d.verifier.finding.Load()
 		keys += last.Disputed
 		for _, key := range last.Examples {

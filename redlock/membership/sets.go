@@ -178,15 +178,8 @@ func (m *evaluation) knowsAllNames() bool {
 func (m *evaluation) orderByIdentity() {
 	slices.SortFunc(m.masters, func(a, b int) int { return cmp.Compare(m.all[a].ID.String(), m.all[b].ID.String()) })
 	m.sortByPlace()
-	m.merged.Masters = m.names()
+	m.merged.Masters = namesOf(m.views)
 	m.merged.ID = m.newID()
-}
-
-func (m *evaluation) names() (names []string) {
-	for i := range m.views {
-		names = append(names, m.views[i].Name)
-	}
-	return names
 }
 
 // sortByPlace sorts what is known by place.

@@ -27,13 +27,8 @@ func (t *turn) patience() time.Duration {
 
 // metFullMasters reports whether masters that are out of memory have left the round without a quorum.
 func (rd *round) metFullMasters() bool {
-	left := len(rd.replies)
-	for i := range rd.replies {
-		if rd.replies[i].ReasonKind == abstain.Full {
-			left--
-		}
-	}
-	return left < rd.need
+	full := rd.countReplies(func(a *reply) bool { return a.ReasonKind == abstain.Full })
+	return len(rd.replies)-full < rd.need
 }
 
 // overdueAfterPause reports whether a write has become too old in a pause of the proxy's
@@ -80,12 +75,7 @@ func (t *turn) isTraceable(a *attempt) bool {
 // show their values also when they refuse.
 func (t *turn) noteUnchosen(rd *round) {
 	for _, a := range t.tried {
-		lacking := 0
-		for i := range rd.replies {
-			if shown := &rd.replies[i]; shown.Votes && shown.Step != nil && a.isMissingFrom(shown.Step.Value) {
-				lacking++
-			}
-		}
+		lacking := rd.countReplies(func(shown *reply) bool { return shown.Votes && shown.Step != nil && a.isMissingFrom(shown.Step.Value) })
 		if lacking >= rd.need && t.isTraceable(a) {
 			a.unchosen = max(a.unchosen, rd.began)
 		}

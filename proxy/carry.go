@@ -8,6 +8,7 @@ import (
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/proxy/internal/listing"
 	"redlock-proxy/proxy/moving"
 )
@@ -20,6 +21,7 @@ func (s *Server) newCarrier() *carry.Carrier {
 	c := carry.New(carry.Config{
 		Context: s.ctx, Backend: s.data, Masters: listing.Of(s.cfg.Locks), Databases: s.cfg.Locks.AllDatabases,
 		Unified: func(db int) bool { return s.engine.Unified(db) }, DialMasters: s.dialCarrier,
+		Memory: extension.Of(s.cfg.Locks).ReadMemory,
 	})
 	s.moves.UseCarrier(c)
 	return c

@@ -189,7 +189,7 @@ func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order
 	if err != nil || j.force {
 		return err
 	}
-	if risks := check.Risks(seen.OpaqueScript, seen.RestrictedScript); risks != nil {
+	if risks := check.Risks(seen.Prefixes, seen.RestrictedScript); len(risks) > 0 {
 		return errors.New(strings.Join(risks, ". Also, "))
 	}
 	return nil
@@ -200,13 +200,17 @@ type readiness struct {
 	Keeps            bool
 	OpaqueScript     string
 	RestrictedScript bool
+	Prefixes         []carry.Prefix `json:",omitempty"` // none from release 0.5.0
 }
 
 func (c *coordinator) readiness() *readiness {
 	if c == nil {
 		return nil
 	}
-	return &readiness{Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new("")), RestrictedScript: c.RestrictedScript.Load()}
+	return &readiness{
+		Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new("")),
+		RestrictedScript: c.RestrictedScript.Load(), Prefixes: c.Prefixes.All(),
+	}
 }
 
 // checkProxies returns the scripts that any proxy has seen.
@@ -225,7 +229,10 @@ func (m *Moves) checkProxies(to membership.Phase) (seen readiness, err error) {
 		case proxy.Carry.Keeps && to == membership.OnData:
 			return seen, errors.New("a client is in REDLOCK KEEP, which renews only on the masters. Wait until it has released its lock")
 		}
-		seen.OpaqueScript = cmp.Or(seen.OpaqueScript, proxy.Carry.OpaqueScript)
+		if script := proxy.Carry.OpaqueScript; script != "" {
+			seen.Prefixes = append(seen.Prefixes, carry.Prefix{Script: script})
+		}
+		seen.Prefixes = append(seen.Prefixes, proxy.Carry.Prefixes...)
 		seen.RestrictedScript = seen.RestrictedScript || proxy.Carry.RestrictedScript
 	}
 	return seen, nil

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/health"
+	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -19,6 +21,26 @@ func memoryOf(info map[string]string) health.Memory {
 		return n
 	}
 	return health.Memory{Used: max(field("used_memory")-field("mem_not_counted_for_evict"), 0), Limit: field("maxmemory")}
+}
+
+// ReadMemory asks the connected members for their use of memory, by address. That of
+// [Cluster.Report] can be seconds old. Embedded masters report none.
+func (c *Cluster) ReadMemory(ctx context.Context) (map[string]health.Memory, error) {
+	d, err := c.database(0)
+	if err != nil || d.reconciler == nil {
+		return nil, err
+	}
+	all := map[string]health.Memory{}
+	for _, u := range d.reconciler.ups {
+		if s := u.snapshot(); s.member && s.conn != nil {
+			info, err := s.conn.client.Do(ctx, s.conn.client.B().Arbitrary("INFO", "memory").Build()).ToString()
+			if err != nil {
+				return nil, fmt.Errorf("cannot read the memory use of %s: %w", u.Name(), err)
+			}
+			all[u.Name()] = memoryOf(replica.ParseInfo(info))
+		}
+	}
+	return all, nil
 }
 
 // halfUsed reports whether a voting master has used half of the room that it had when all members

@@ -123,7 +123,7 @@ func receiptLife() string { return strconv.FormatInt(receiptTTL.Milliseconds(), 
 
 func (l *link) read(keys []string, o *outcome) []*parcel {
 	parcels := parcelsOf(keys)
-	run(l.source, parcels, func(*parcel) []string { return []string{"read", receiptLife()} })
+	run(l.source, parcels, func(*parcel) []string { return []string{"read", receiptLife(), l.sourceName()} })
 	parcels = o.sift(l.db, parcels)
 	for _, p := range parcels {
 		fields := p.reply.Elements()

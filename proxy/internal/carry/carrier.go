@@ -10,6 +10,7 @@ import (
 
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/listing"
+	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -33,6 +34,9 @@ type Config struct {
 	Databases func(context.Context) ([]int, error) // on the masters
 	Unified   func(db int) bool                    // the database has record format 4
 
+	// Memory asks the masters for their current use of memory, by address.
+	Memory func(context.Context) (map[string]health.Memory, error)
+
 	// DialMasters opens an in-process session with all permissions. Its scripts fail at TIME
 	// with the text that guard returns, unless that is empty.
 	DialMasters func(guard func() string) net.Conn
@@ -50,6 +54,7 @@ type Leases interface {
 type Carrier struct {
 	Keeps            atomic.Int64           // running REDLOCK KEEP commands
 	OpaqueScript     atomic.Pointer[string] // SHA1 of a lock script that may use any key
+	Prefixes         Prefixes               // of the names that other lock scripts compute
 	RestrictedScript atomic.Bool            // a user with limited permissions has run a lock script
 	OldProxy         atomic.Bool            // a proxy of an earlier release is running
 

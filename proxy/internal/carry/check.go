@@ -174,7 +174,7 @@ func (l *link) probeBackend() error {
 func (k *Check) measure(l *link, keys []string) error {
 	var o outcome
 	parcels := parcelsOf(keys)
-	run(l.source, parcels, func(*parcel) []string { return []string{"size"} })
+	run(l.source, parcels, func(*parcel) []string { return []string{"size", l.sourceName()} })
 	if o.sift(l.db, parcels); o.failure() != nil {
 		return o.failure()
 	}
@@ -207,24 +207,30 @@ func (l *link) findTwin(keys []string) error {
 	return err
 }
 
-// Risks returns the obstacles that an operator may accept. opaqueScript is the
-// [Carrier.OpaqueScript] of any proxy, and restricted its [Carrier.RestrictedScript].
-func (k *Check) Risks(opaqueScript string, restricted bool) (risks []string) {
-	if k.risk != "" {
-		risks = append(risks, k.risk)
-	}
+// Risks returns the obstacles that an operator may accept. prefixes are those of all proxies, with
+// an empty one for a [Carrier.OpaqueScript]. restricted is any proxy's [Carrier.RestrictedScript].
+func (k *Check) Risks(prefixes []Prefix, restricted bool) []string {
+	risks := []string{k.risk, k.fullMasters(), k.waitingScript(prefixes)}
 	if restricted && !k.t.toMasters {
 		risks = append(risks, "a restricted user runs scripts on locks, and may be unable to renew or release them on the backend. Append FORCE once such users have ~* and every command that a script can call")
 	}
 	if address := k.directClient(); address != "" {
 		risks = append(risks, "the client at "+address+" uses the data backend directly, and would lose its locks. Point it at the proxies, or append FORCE if no direct client takes locks")
 	}
+	return slices.DeleteFunc(risks, func(risk string) bool { return risk == "" })
+}
+
+// waitingScript describes a script that could wait for too many keys, or returns "".
+func (k *Check) waitingScript(prefixes []Prefix) string {
 	for _, keys := range k.keys {
-		if opaqueScript != "" && len(keys) > maxAwaited {
-			return append(risks, fmt.Sprintf("the script %.40s computes its key names, so its calls would wait until %d keys have moved. Append FORCE if its locks can wait that long for a renewal", opaqueScript, len(keys)))
+		for _, p := range prefixes {
+			if n := len(startingWith(keys, string(p.Text))); n > maxAwaited {
+				return fmt.Sprintf("the script %.40s computes its key names, so its calls could wait until the %d keys that match %q have moved. "+
+					"Pass its keys in KEYS and restart the proxies, or append FORCE if its locks can wait that long for a renewal", p.Script, n, string(p.Text)+"*")
+			}
 		}
 	}
-	return risks
+	return ""
 }
 
 // directClient describes a client that bypasses the proxies, or returns "". It finds none

@@ -2,7 +2,6 @@ package carry
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"redlock-proxy/internal/reserved"
@@ -108,10 +107,5 @@ func (t *Transfer) withPrefix(db int, prefix string) ([]string, error) {
 		}
 		x.keys, x.listed = keys, true
 	}
-	first, _ := slices.BinarySearch(x.keys, prefix)
-	end := first
-	for end < len(x.keys) && strings.HasPrefix(x.keys[end], prefix) {
-		end++
-	}
-	return x.keys[first:end], nil
+	return startingWith(x.keys, prefix), nil
 }

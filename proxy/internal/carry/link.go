@@ -94,6 +94,14 @@ func (l *link) close() {
 	l.masters.Close()
 }
 
+// sourceName tells step.lua on which side it reads a key.
+func (l *link) sourceName() string {
+	if l.t.toMasters {
+		return "backend"
+	}
+	return "masters"
+}
+
 // left is how long a write or a delete may still take effect.
 func (l *link) left() time.Duration {
 	return min(l.t.leases.Left(l.t.phase), time.Until(*l.end.Load()))

@@ -2,12 +2,16 @@ package carry
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// workingMemory is what marks, scripts and connections take on the backend.
+// workingMemory is what marks, scripts and connections take on a server.
 const workingMemory = 4 << 20
+
+// groupOverhead is the bytes that a master needs for a group, beyond its keys and their receipts.
+const groupOverhead = 600
 
 // checkMemory says if the backend lacks room for the work and some arriving bytes. It would then
 // reject steps, or evict held locks and receipts. A cache that is always full evicts locks anyway,
@@ -30,6 +34,34 @@ func (k *Check) checkMemory(arriving int64) error {
 	}
 	k.risk = err.Error() + "; or append FORCE"
 	return nil
+}
+
+// fullMasters describes the masters that lack room for the arriving keys, or returns "". They would
+// reject new locks, and the renewals of those that have not moved.
+func (k *Check) fullMasters() string {
+	if !k.t.toMasters || k.total == 0 {
+		return ""
+	}
+	masters, err := k.t.cfg.Memory(k.t.ctx)
+	if err != nil {
+		return err.Error() + ". Repeat this command, or append FORCE"
+	}
+	needed := workingMemory + 2*k.total
+	for group := range k.sizes {
+		needed += int64(groupOverhead + 3*len(group.name)) // the register stores the name again
+	}
+	var full []string
+	for name, m := range masters {
+		if lacking := m.Used + needed - m.Limit; m.Limit > 0 && lacking > 0 {
+			full = append(full, fmt.Sprintf("by %d MiB on %s", lacking>>20+1, name))
+		}
+	}
+	if full == nil {
+		return ""
+	}
+	slices.Sort(full)
+	return fmt.Sprintf("the keys need up to %d MiB on each master, and held locks cannot be renewed once the masters are full. Raise maxmemory %s; or append FORCE",
+		needed>>20+1, strings.Join(full, ", "))
 }
 
 // parseFields reads the pairs of a reply to INFO, or of a line of CLIENT LIST.

@@ -81,7 +81,7 @@ func (c *Conn) reach(args [][]byte) (keys, prefixes []string) {
 	return keys, prefixes
 }
 
-// noteRisks remembers a lock script that the backend may deny, or that would have to wait for all
+// noteRisks remembers a lock script that the backend may deny, or that would have to wait for many
 // keys in a carrying phase.
 func (c *Conn) noteRisks(args [][]byte) {
 	if restricted := &c.cfg.Carrier.RestrictedScript; c.script != nil && !restricted.Load() && !c.client.Account.Rights().Unlimited() {
@@ -90,6 +90,11 @@ func (c *Conn) noteRisks(args [][]byte) {
 	if s := c.script; s != nil && !s.onlyMarked && c.cfg.Carrier.OpaqueScript.Load() == nil {
 		if n, _ := keyspace.ParseInt(args[2]); s.Opaque(args[3+n:]) {
 			c.cfg.Carrier.OpaqueScript.Store(&s.sha)
+		} else if s.Computes() {
+			_, prefixes := c.reach(args)
+			for _, prefix := range prefixes {
+				c.cfg.Carrier.Prefixes.Add([]byte(prefix), s.sha)
+			}
 		}
 	}
 }

@@ -115,6 +115,13 @@ func (s *Script) Derives() bool {
 	})
 }
 
+// Computes reports whether a key of the script may contain [Unknown].
+func (s *Script) Computes() bool {
+	return slices.ContainsFunc(s.uses, func(u use) bool {
+		return slices.ContainsFunc(u.key, func(p part) bool { return p.source == unknown })
+	})
+}
+
 // OnlyDeclared reports whether the script is known to use only elements of KEYS.
 func (s *Script) OnlyDeclared() bool { return s.complete && s.named == nil && !s.Derives() }
 

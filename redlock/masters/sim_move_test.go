@@ -62,7 +62,7 @@ func (l *simLink) reach(m *simMaster) {
 func (l *simLink) resolve() {
 	m := l.s.masters[l.index]
 	switch {
-	case m.before == nil:
+	case m.before == nil, l.pinned:
 	case l.s.now >= m.moved || l.s.calm():
 		l.reach(m)
 	case l.s.chance(0.3):

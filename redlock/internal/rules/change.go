@@ -10,4 +10,6 @@ type Change struct {
 	AddFirst bool // a working master stays until its replacement votes
 	Pair     bool // the other two masters can remove it alone
 	Witness  bool // so the joiner votes only beside one of them
+
+	Displaced bool // remember a server that another has replaced at its address
 }

@@ -134,6 +134,7 @@ func (m *simMaster) lose(how func()) {
 		m.noteDataLoss()
 		s.end.lostRollbacks(m, before)
 		s.lostWitnesses()
+		s.noteLostCounters()
 	}
 }
 

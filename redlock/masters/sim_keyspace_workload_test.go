@@ -64,6 +64,8 @@ func (e *episode) checkFree(key string) {
 		case value == "" || e.unknown+e.refused > 0:
 		case e.acquiredAfterRelease(value):
 			e.expectFailure(expected.LateAcquire, key)
+		case e.adoptedLeftover(key):
+			e.expectFailure(expected.AdoptedLeftover, key)
 		default:
 			e.fault("%s is locked without a holder", key)
 		}
@@ -312,7 +314,7 @@ func upgradeWorkload(e *episode) {
 			sent[key] = e.now
 			e.script([]string{"INCR " + key}, func(_ []keyspace.Reply, ok bool) {
 				if ok {
-					created = append(created, key)
+					created, e.end.counters[key] = append(created, key), sent[key]
 				}
 			})
 		})
@@ -324,7 +326,11 @@ func upgradeWorkload(e *episode) {
 		}
 		for _, key := range created {
 			e.get(key, func(value string) {
-				if value != "1" && (value != "" || !e.waitedOut(sent[key])) {
+				switch {
+				case value == "1", value == "" && e.waitedOut(sent[key]):
+				case value == "" && e.end.untraced[key]:
+					e.expectFailure(expected.ForgottenCounter, key)
+				default:
 					e.fault("%s is %q after the upgrade", key, value)
 				}
 			})

@@ -7,7 +7,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfChanges":   {229000741, 229000899},
 	"TestSimulationOfFencing":   {79100133, 145485795},
 	"TestSimulationOfHorizons":  {9, 478, 1945},
-	"TestSimulationOfRegisters": {876, 770328, 770371, 76000487, 76000607, 79200156, 79200206, 79200722, 85000526, 227079734, 230002818, 230004184, 230004761},
+	"TestSimulationOfRegisters": {876, 770328, 770371, 76000487, 76000607, 79200156, 79200206, 79200722, 79300766, 85000526, 227079734, 230002818, 230004184, 230004761},
 	"TestSimulationOfStalls":    {86},
 
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
@@ -15,7 +15,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfKeyspace/pair/delays":          {79100013},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
 	"TestSimulationOfRacesAtARemoval":               {34, 155},
-	"TestSimulationOfTwoMasters":                    {230000096},
+	"TestSimulationOfTwoMasters":                    {79300032, 230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},

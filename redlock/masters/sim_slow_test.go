@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/expected"
+
 	"redlock-proxy/redlock/internal/rules"
 )
 
@@ -133,7 +135,11 @@ func (m *simMaster) hasJustWritten() bool {
 
 // checkPatience reports a command's error if the schedule is only slow.
 func (p *simProxy) checkPatience(what string, sent time.Duration, err error) {
-	if s := p.s; err != nil && s.slow.strict {
+	switch s := p.s; {
+	case err == nil || !s.slow.strict:
+	case s.overtakenGrant(err):
+		s.expectFailure(expected.OvertakenGrant, what)
+	default:
 		s.fault("%s failed on slow masters after %v: %v", what, s.now-sent, err)
 	}
 }

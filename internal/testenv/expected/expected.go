@@ -61,6 +61,18 @@ const (
 	// had deleted the key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
 
+	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
+	// so the delayed restart did not wait for that key's hour.
+	ForgottenCounter Failure = "forgotten counter"
+
+	// AdoptedLeftover: one master kept a frozen copy of a revoked attempt, and another lost its
+	// data. The register could not rule out a quorum of the two, and adopted the attempt.
+	AdoptedLeftover Failure = "adopted leftover"
+
+	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
+	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
+	OvertakenGrant Failure = "overtaken grant"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"

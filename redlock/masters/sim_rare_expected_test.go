@@ -1,0 +1,125 @@
+package masters
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/masters/internal/codec"
+	"redlock-proxy/resp/keyspace"
+)
+
+// This file recognizes the expected failures of the register that need several faults or
+// --unique-tokens, and has a scene for each.
+
+// noteLostCounters follows a data loss. It marks the counters of which no trace is left: no master has
+// their value or their watermark, and no living proxy has received it. See [expected.ForgottenCounter].
+func (s *sim) noteLostCounters() {
+	for key, written := range s.end.counters {
+		until := written + millis(hourMillis)
+		knows := func(m *simMaster) bool {
+			return m.groupOf(key).Keys.LifeOf([]byte(key)) > 0 || s.now+millis(int(m.horizonTTL())) >= until
+		}
+		received := func(p *simProxy) bool { return !p.dead && p.watermark >= until }
+		lost := s.noQuorumWithout(func(m *simMaster) bool { return m.lacksData && m.forgot >= until })
+		if lost && !slices.ContainsFunc(s.members(), knows) && !slices.ContainsFunc(s.proxies, received) {
+			s.end.untraced[key] = true
+		}
+	}
+}
+
+// A majority and the only proxy fail together, after m2 has missed a counter's only write.
+func TestSimulatedForgottenCounter(t *testing.T) {
+	value := "unread"
+	s := format4.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			e := newEpisode(s)
+			s.lasts(40_000)
+			s.try(10, 0, lockSwap("other", "a"))
+			s.at(100, func() {
+				s.cut(0, 2, never)
+				e.script([]string{"INCR n"}, func(_ []keyspace.Reply, ok bool) {
+					if ok {
+						s.end.counters["n"] = millis(100)
+					}
+					s.proxies[0].die()
+					s.masters[0].lose(s.masters[0].restartEmpty)
+					s.masters[1].lose(s.masters[1].restartEmpty)
+					s.revive(0)
+				})
+			})
+			s.at(40_000, func() { e.get("n", func(got string) { value = got }) })
+		})
+		c.proxies = 1
+	})
+	if report(t, 1, s); value != "" || !s.end.untraced["n"] {
+		t.Errorf("got %q, untraced %v; delete the entry if it is fixed", value, s.end.untraced)
+	}
+}
+
+// noteFrozenLeftovers follows a placeholder on a master that lost data. It marks the revoked
+// attempts that a minority still holds frozen. See [expected.AdoptedLeftover].
+func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
+	copies, members := map[redlock.GrantID]int{}, on.s.members()
+	for _, m := range members {
+		if l := m.held(key).Frozen; l != nil && e.revoked[l.Tag.ID] {
+			copies[l.Tag.ID]++
+		}
+	}
+	for id, n := range copies {
+		if on.lacksData && n <= len(members)/2 {
+			e.leftovers[id] = true
+		}
+	}
+}
+
+// adoptedLeftover reports whether the register holds such an attempt at a key.
+func (s *sim) adoptedLeftover(key string) bool {
+	return slices.ContainsFunc(s.members(), func(m *simMaster) bool {
+		l, ok := m.groupOf(key).Keys.Lock([]byte(key))
+		return ok && s.end.leftovers[l.ID]
+	})
+}
+
+// m2 keeps a frozen copy of a revoked attempt while the lock is used in the register, and m1 is then emptied.
+func TestSimulatedAdoptedLeftover(t *testing.T) {
+	s := keyspaceScene(func(e *episode) {
+		e.key, e.healthyFrom = string(simKey), millis(15_000)
+		e.proxies[0].keys.Do(scriptTask("SET " + e.key + " b PX 30000"))
+		e.at(10, func() { e.proxies[0].keys.Do(scriptTask("DEL " + e.key)) })
+		e.at(20, func() {
+			const attempt = 1 << 20
+			e.masters[2].plant("a")
+			e.masters[2].setTag(e.key, codec.Tag{ID: attempt})
+			e.end.revoked[attempt] = true
+			e.freezeOn(2)
+			e.masters[1].lose(e.masters[1].restartEmpty)
+		})
+		e.verify = func() { e.checkFree(e.key) }
+	})(1, rules.Off{})
+	wantOnlyFailure(t, s, expected.AdoptedLeftover)
+}
+
+// overtakenGrant recognizes [expected.OvertakenGrant] in a command's error.
+func (s *sim) overtakenGrant(err error) bool {
+	return s.cfg.unique && errors.Is(err, keystore.ErrOvertaken)
+}
+
+func TestSimulatedOvertakenGrant(t *testing.T) {
+	s := newKeyspaceSim(1, simConfig{masters: 3, calm: true, unique: true, timeouts: defaultTimeouts, skip: skips{scrub: true}})
+	s.slow.strict = true
+	s.begin(adoptedDuringSplitVote)
+	wantOnlyFailure(t, s.finish(millis(5000)), expected.OvertakenGrant)
+}
+
+func wantOnlyFailure(t *testing.T, s *sim, f expected.Failure) {
+	t.Helper()
+	if report(t, 1, s); !maps.Equal(s.count.failures, failureCounts{f: 1}) {
+		t.Errorf("got %v, want one %s; delete the entry if it is fixed", s.count.failures, f)
+	}
+}

@@ -29,6 +29,28 @@ ulimit -Sn 200; $LOCK $SH -c 'ulimit -n'`))
 	})
 }
 
+// The Go runtime replaces the disposition of the other signals before a program can read it.
+func TestRunKeepsIgnoredSignalsIgnored(t *testing.T) {
+	t.Parallel()
+	const script = `trap '' HUP INT CONT TSTP TTIN TTOU
+sed -n '/^SigIgn/w want' /proc/self/status; $LOCK sed -n '/^SigIgn/w got' /proc/self/status
+export CALLER=$$; exec $LOCK $SH -c 'for s in HUP INT TSTP; do kill -$s $CALLER $PPID $$; done; echo survived >result'`
+	p := startProxy(t, startMasters(t, 3))
+	for name, start := range map[string]func(site) int{
+		"script":   func(s site) int { return s.start(script) },
+		"terminal": func(s site) int { return s.console(script).leader },
+	} {
+		besideFlock(t, name, p.Addr, func(s site) {
+			awaitEnd(s.t, start(s))
+			s.expect("got", s.read("want"))
+			s.expect("result", "survived\n")
+			if s.held() {
+				s.t.Error("the lock was not released")
+			}
+		})
+	}
+}
+
 func TestCtrlCStopsTheCallingScript(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, startMasters(t, 3))

@@ -1,10 +1,11 @@
-# Three masters that keep every write, and a proxy:
+# Three masters that keep every write, and two proxies:
 #
 #     docker compose up --build --wait
 #     redis-cli -p 6380 set my-lock token NX PX 30000
+#     redis-cli -p 6381 get my-lock
 #
 # All on one machine, which is good for a try and for development: in production
-# each master belongs on a machine of its own, and two proxies behind a load
+# each master belongs on a machine of its own, and the proxies behind a load
 # balancer that asks /readyz.
 
 x-master: &master
@@ -36,6 +37,23 @@ x-master: &master
   security_opt: ["no-new-privileges:true"]
   networks: [masters]
 
+x-proxy: &proxy
+  build:
+    context: ../..
+  environment:
+    REDLOCK_MASTERS: redis-1:6379,redis-2:6379,redis-3:6379
+    REDLOCK_METRICS_ADDR: 0.0.0.0:9100
+    REDLOCK_DRAIN_TIME: 5s
+  # Not "service_healthy": the proxy waits for its masters itself, and it does
+  # not need all of them.
+  depends_on: [redis-1, redis-2, redis-3]
+  restart: unless-stopped
+  stop_grace_period: 20s # the drain time, the shutdown timeout of 5 s, and some more
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  networks: [masters, clients]
+
 services:
   redis-1:
     <<: *master
@@ -48,32 +66,23 @@ services:
     volumes: ["redis-3:/data"]
 
   proxy:
+    <<: *proxy
     image: redlock-proxy
-    build:
-      context: ../..
-    environment:
-      REDLOCK_MASTERS: redis-1:6379,redis-2:6379,redis-3:6379
-      REDLOCK_METRICS_ADDR: 0.0.0.0:9100
-      REDLOCK_DRAIN_TIME: 5s
     # A published port reaches the proxy from outside the container, so it is
     # published to this machine only. For others give it a password:
     # REDLOCK_REQUIREPASS_FILE.
     ports:
       - "127.0.0.1:6380:6379"
       - "127.0.0.1:9100:9100"
-    # Not "service_healthy": the proxy waits for its masters itself, and it does
-    # not need all of them.
-    depends_on: [redis-1, redis-2, redis-3]
-    restart: unless-stopped
-    stop_grace_period: 20s # the drain time, the shutdown timeout of 5 s, and some more
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
-    networks: [masters, clients]
+  proxy-2:
+    <<: *proxy
+    ports:
+      - "127.0.0.1:6381:6379"
+      - "127.0.0.1:9101:9100"
 
 networks:
   masters:
-    internal: true # nobody but the proxy talks to them
+    internal: true # nobody but the proxies talks to them
   clients: {}
 
 volumes:

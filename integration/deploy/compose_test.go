@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -18,6 +19,7 @@ type composeFile struct {
 		Environment map[string]string
 		Healthcheck struct{ Test []string }
 		Volumes     []any
+		Ports       []any
 		Grace       string `json:"stop_grace_period"`
 	}
 }
@@ -44,7 +46,12 @@ func TestCompose(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	proxy := file.Services["proxy"]
+	proxy, second := file.Services["proxy"], file.Services["proxy-2"]
+	if !maps.Equal(proxy.Environment, second.Environment) || proxy.Grace != second.Grace {
+		t.Errorf("the proxies differ: %+v and %+v", proxy, second)
+	}
+	checkContains(t, toYAML(t, proxy.Ports), "127.0.0.1", "6380", "9100")
+	checkContains(t, toYAML(t, second.Ports), "127.0.0.1", "6381", "9101")
 	for master := range strings.SplitSeq(proxy.Environment["REDLOCK_MASTERS"], ",") {
 		name := strings.TrimSuffix(master, ":6379")
 		redis, known := file.Services[name]

@@ -72,3 +72,10 @@ func TestUnitReloadCommandReloadsACL(t *testing.T) {
 	runIn(t, dir, "env", "MAINPID="+strconv.Itoa(p.PID()), "/bin/sh", "-c", strings.ReplaceAll(command[1], "$$", "$"))
 	awaitReply(t, p.Addr, "+OK", "AUTH", "new")
 }
+
+// Go sizes the listen queue from /proc/sys/net/core/somaxconn, and falls back to 128.
+func TestUnitLeavesSomaxconnReadable(t *testing.T) {
+	if strings.Contains(readFile(t, "redlock-proxy.service"), "\nProcSubset=pid") {
+		t.Error("ProcSubset=pid hides /proc/sys")
+	}
+}

@@ -9,11 +9,11 @@ COPY . .
 ARG VERSION=
 ARG REVISION=
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
-# Commands and health checks written for the Redis image use these names.
-RUN mkdir /links && ln -s /redlock-proxy /links/redis-server && ln -s /redlock-proxy /links/redis-cli
+# Commands and health checks written for the Redis and Valkey images use these names.
+RUN mkdir /links && for name in redis-server redis-cli valkey-server valkey-cli; do ln -s /redlock-proxy /links/$name; done
 
 # No shell, no package manager, nothing to update but the program itself.
-FROM scratch
+FROM scratch AS minimal
 ARG VERSION=0.5.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="redlock-proxy" \
@@ -30,6 +30,24 @@ USER 65532:65532
 ENV REDLOCK_LISTEN=0.0.0.0:6379 REDLOCK_PROTECTED_MODE=false
 EXPOSE 6379
 # It drains for REDLOCK_DRAIN_TIME, and then finishes what is in flight.
+STOPSIGNAL SIGTERM
+HEALTHCHECK --interval=10s --timeout=5s --start-period=5s --retries=3 CMD ["/redlock-proxy", "healthcheck"]
+ENTRYPOINT ["/redlock-proxy"]
+
+# The default target adds a shell for commands and health checks. Its settings
+# repeat those above, because a stage inherits from only one base.
+FROM busybox:1.37
+ARG VERSION=0.5.0
+ARG REVISION=
+LABEL org.opencontainers.image.title="redlock-proxy" \
+      org.opencontainers.image.description="Redlock over several Redis masters for unchanged single-instance lock clients" \
+      org.opencontainers.image.licenses="MIT" \
+      org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${REVISION}"
+COPY --from=minimal / /
+USER 65532:65532
+ENV REDLOCK_LISTEN=0.0.0.0:6379 REDLOCK_PROTECTED_MODE=false
+EXPOSE 6379
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5s --retries=3 CMD ["/redlock-proxy", "healthcheck"]
 ENTRYPOINT ["/redlock-proxy"]

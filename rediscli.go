@@ -8,12 +8,15 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"redlock-proxy/internal/redact"
+	"redlock-proxy/internal/unixsocket"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -21,6 +24,7 @@ import (
 // command and prints the reply.
 type redisCLI struct {
 	host, port, db string
+	socket         string
 	user, password string
 	failOnError    bool
 	tls, insecure  bool
@@ -34,6 +38,8 @@ func (c *redisCLI) flags() *pflag.FlagSet {
 	set.Usage = func() {}
 	set.StringVarP(&c.host, "host", "h", "127.0.0.1", "server host")
 	set.StringVarP(&c.port, "port", "p", "6379", "server port")
+	set.StringVarP(&c.socket, "socket", "s", "", "Unix socket, instead of the host and port")
+	set.FuncP("uri", "u", "server `URL`: redis://[[user:]password@]host[:port][/db], or rediss://… for TLS", c.setURL)
 	set.StringVarP(&c.db, "db", "n", "0", "database number")
 	set.StringVar(&c.user, "user", "", "user name")
 	set.StringVarP(&c.password, "pass", "a", "", "password; or set REDISCLI_AUTH")
@@ -49,6 +55,25 @@ func (c *redisCLI) flags() *pflag.FlagSet {
 	return set
 }
 
+var errCLIURL = errors.New("-u takes a URL like redis://user:password@host:port/0; percent-encode special characters in the password")
+
+// setURL applies -u. As in redis-cli, a user part without a colon is a password.
+func (c *redisCLI) setURL(text string) error {
+	u, err := url.Parse(text)
+	if err != nil || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme) ||
+		u.Opaque != "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+		return errCLIURL
+	}
+	c.host, c.port, c.db = cmp.Or(u.Hostname(), c.host), cmp.Or(u.Port(), c.port), cmp.Or(strings.Trim(u.Path, "/"), c.db)
+	c.tls = c.tls || u.Scheme == "rediss" || u.Scheme == "valkeys"
+	if password, ok := u.User.Password(); ok {
+		c.user, c.password = u.User.Username(), password
+	} else if u.User != nil {
+		c.password = u.User.Username()
+	}
+	return nil
+}
+
 func runRedisCLI(ctx context.Context, args []string) error {
 	var c redisCLI
 	set := c.flags()
@@ -57,13 +82,18 @@ func runRedisCLI(ctx context.Context, args []string) error {
 	case errors.Is(err, pflag.ErrHelp):
 		_, err = fmt.Println(usage)
 		return err
+	case errors.Is(err, errCLIURL):
+		return errCLIURL // pflag's error quotes the URL
 	case err != nil || set.NArg() == 0:
 		return errors.Join(redact.FlagError(err), errors.New(usage))
 	}
-	if redact.Suspect(c.host) && net.ParseIP(c.host) == nil || redact.Suspect(c.port) {
-		return errors.New("-h takes a host and -p a port; give a password with -a or REDISCLI_AUTH")
+	if redact.Suspect(c.host) && net.ParseIP(c.host) == nil || redact.Suspect(c.port) || strings.Contains(c.socket, "://") {
+		return errors.New("-h takes a host, -p a port and -s a path; give a password with -a or REDISCLI_AUTH")
 	}
 	addr := dial.Addr{Address: net.JoinHostPort(c.host, c.port)}
+	if c.socket != "" {
+		addr.Address = unixsocket.Prefix + c.socket
+	}
 	if c.tls {
 		config, err := c.tlsConfig()
 		if err != nil {
@@ -106,7 +136,7 @@ func (c *redisCLI) send(conn *dial.Conn, command []string) error {
 }
 
 func (c *redisCLI) handshake() (commands [][]string) {
-	switch password := cmp.Or(c.password, os.Getenv("REDISCLI_AUTH")); {
+	switch password := cmp.Or(c.password, os.Getenv("REDISCLI_AUTH"), os.Getenv("VALKEYCLI_AUTH")); {
 	case password == "":
 	case c.user == "":
 		commands = append(commands, []string{"AUTH", password})
@@ -147,5 +177,22 @@ func (c *redisCLI) tlsConfig() (*tls.Config, error) {
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
+	if !c.insecure && c.serverName == "" && (c.host == "localhost" || net.ParseIP(c.host).IsLoopback()) {
+		skipHostName(config)
+	}
 	return config, nil
+}
+
+// skipHostName verifies only the certificate's chain, as the real redis-cli does. Health
+// checks connect to a loopback address, which certificates rarely name.
+func skipHostName(config *tls.Config) {
+	config.InsecureSkipVerify = true
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		options := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, certificate := range state.PeerCertificates[1:] {
+			options.Intermediates.AddCert(certificate)
+		}
+		_, err := state.PeerCertificates[0].Verify(options)
+		return err
+	}
 }

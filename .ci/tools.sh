@@ -10,11 +10,12 @@ debian_gate=(
 	ip:iproute2 iptables:iptables docker-compose:docker-compose systemd-analyze:systemd
 	python3:python3 chromium:chromium prometheus:prometheus
 	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
+	busybox:busybox-static
 )
 debian_long=(
 	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
-	buildah:buildah busybox:busybox-static
+	buildah:buildah
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
@@ -86,6 +87,7 @@ require_tools() {
 	mapfile -t debian < <(missing_packages "${debian[@]}")
 	mapfile -t conda < <(missing_packages "${conda[@]}")
 	python3 -c 'import venv, ensurepip' 2>/dev/null || debian+=(python3-venv)
+	php --ri redis >/dev/null 2>&1 || debian+=(php-redis)
 	if [ -z "$2" ] && [ -n "${debian[*]}${conda[*]}" ]; then
 		echo "missing Debian packages: ${debian[*]:-none}" >&2
 		echo "missing conda-forge packages: ${conda[*]:-none}" >&2

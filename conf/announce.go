@@ -17,7 +17,7 @@ import (
 func (c *Config) Announce(w io.Writer, log *slog.Logger, version, plain, secure, status string) {
 	plain, secure, status = onHostOf(c.Listen, plain), onHostOf(c.TLSListen, secure), onHostOf(c.MetricsAddr, status)
 	if c.LogFormat == "json" {
-		log.Info("listening", "version", version, "address", plain, "tls_address", secure, "masters", c.masterNames(),
+		log.Info("listening", "version", version, "address", plain, "tls_address", secure, "unixsocket", c.UnixSocket, "masters", c.masterNames(),
 			"quorum", c.quorum(), "op_timeout", c.OpTimeout.String(), "metrics", status)
 	} else if log.Enabled(context.Background(), slog.LevelInfo) {
 		fmt.Fprint(w, c.block(version, plain, secure, status))
@@ -49,6 +49,9 @@ func (c *Config) block(version, plain, secure, status string) string {
 	}
 	if secure != "" {
 		line("listening", "%s with TLS%s", secure, c.access(secure, c.ClientCertificates))
+	}
+	if c.UnixSocket != "" {
+		line("listening", "%s%s", c.UnixSocket, c.access("localhost:0", false))
 	}
 	if len(c.Masters) > 0 {
 		line("masters", "%s", strings.Join(c.masterNames(), ", "))
@@ -133,6 +136,9 @@ func (c *Config) redisCLI(plain, secure string) string {
 		command += " -h " + host
 	}
 	command += " -p " + port
+	if address == "" {
+		command = "redis-cli -s '" + strings.ReplaceAll(c.UnixSocket, "'", `'\''`) + "'"
+	}
 	switch {
 	case c.ACLFile != "":
 		command += " --user NAME"

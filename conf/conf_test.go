@@ -209,7 +209,7 @@ func TestOneLinePerFault(t *testing.T) {
 		{"TLS without a certificate", []string{"--tls-port=1"}, nil, []string{
 			"--tls-port: needs --tls-cert-file and --tls-key-file"}},
 		{"nowhere to connect", []string{"--listen=off"}, nil, []string{
-			"--listen: off requires --tls-port, or clients cannot connect"}},
+			"--listen: off requires --tls-port or --unixsocket, or clients cannot connect"}},
 		{"TLS on the plain port", []string{"--tls-port=6380"}, nil, []string{
 			"--tls-port: needs --tls-cert-file and --tls-key-file",
 			"--tls-port: 127.0.0.1:6380 is already used for clients (--listen); choose another port"}},

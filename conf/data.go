@@ -96,10 +96,14 @@ func (p *parser) parseData(base Master) (Master, error) {
 }
 
 func (p *parser) parseDataURL(u *url.URL, query url.Values, base Master) (Master, error) {
-	if err := p.checkDataDatabase(cmp.Or(query.Get("db"), query.Get("database"), strings.Trim(u.Path, "/"), "0")); err != nil {
+	var db string
+	if u.Scheme != "unix" {
+		db, u.Path = strings.Trim(u.Path, "/"), ""
+	}
+	if err := p.checkDataDatabase(cmp.Or(query.Get("db"), query.Get("database"), db, "0")); err != nil {
 		return Master{}, err
 	}
-	u.Path, u.RawQuery = "", ""
+	u.RawQuery = ""
 	if u.Fragment == "insecure" { // redis-rs
 		query.Set(u.Fragment, "true")
 		u.Fragment = ""
@@ -160,6 +164,9 @@ func requireTLS(u *url.URL, value string) error {
 	var on bool
 	if yesNo(&on)(value) != nil {
 		return errors.New("the URL parameters ssl and tls must be true or false")
+	}
+	if on && u.Scheme == "unix" {
+		return errors.New("TLS is not supported on a Unix socket")
 	}
 	if on && (u.Scheme == "redis" || u.Scheme == "valkey") {
 		u.Scheme += "s"

@@ -46,7 +46,7 @@ pass --listen off and its --tls-* flags.
 const adviseUsage = `Usage: redlock-proxy advise [flags] ADDRESS
 
 Watches a Redis server with MONITOR, suggests --lock-keys and prints the migration's steps.
-ADDRESS is host:port, or a redis:// or rediss:// URL. It defaults to --data.
+ADDRESS is host:port, or a redis://, rediss:// or unix:// URL. It defaults to --data.
 
 %s
 Every flag is also an environment variable: --data-password is REDLOCK_DATA_PASSWORD.

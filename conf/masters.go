@@ -14,7 +14,7 @@ import (
 
 // Master is one server of the quorum.
 type Master struct {
-	Address  string             // host:port
+	Address  string             // host:port; a data backend or proxy may also have unix:// and a path
 	Username string             // empty: the default user
 	Password string             // empty: no AUTH
 	TLS      func() *tls.Config // for the next connection; nil: plain TCP
@@ -64,6 +64,9 @@ func parseMasters(items []string, base Master) ([]Master, error) {
 			label += " (" + item + ")"
 		}
 		m, err := parseMaster(item, base)
+		if isSocket(m.Address) {
+			err = errors.New("a master needs host:port, because every proxy must reach it at the same address")
+		}
 		if err != nil {
 			faults = append(faults, fmt.Errorf("%s: %w", label, err))
 			continue
@@ -107,7 +110,7 @@ var errInvalidURL = errors.New("is not a URL like redis://user:password@host:por
 // cut the password short.
 func splitURL(item string) (*url.URL, error) {
 	u, err := url.Parse(item)
-	if err != nil || u.Hostname() == "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+	if err != nil || u.Hostname() == "" && u.Scheme != "unix" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
 		return nil, errInvalidURL
 	}
 	return u, nil
@@ -116,7 +119,7 @@ func splitURL(item string) (*url.URL, error) {
 // fromURL overrides m with the parts that u specifies.
 func fromURL(u *url.URL, m Master) (_ Master, err error) {
 	switch strings.ToLower(u.Scheme) {
-	case "redis", "valkey":
+	case "redis", "valkey", "unix":
 		m.TLS = nil
 	case "rediss", "valkeys":
 		name, err := serverName(u)
@@ -130,10 +133,7 @@ func fromURL(u *url.URL, m Master) (_ Master, err error) {
 	if u.RawQuery != "" && m.TLS == nil || u.Fragment != "" {
 		return Master{}, errors.New("a URL with ? or # is not supported; other settings are flags")
 	}
-	if err := checkDatabase(u.Path); err != nil {
-		return Master{}, err
-	}
-	if m.Address, err = masterAddress(u.Host); err != nil {
+	if m.Address, err = addressOf(u); err != nil {
 		return Master{}, err
 	}
 	if name := u.User.Username(); name != "" {

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
+	"path"
 	"slices"
 	"strings"
 )
@@ -12,9 +14,11 @@ import (
 // redisServer holds the arguments of a redis-server command line that are not the
 // proxy's own flags. Accepting them lets the image replace Redis's image.
 type redisServer struct {
-	named bool                // the arguments began with "redis-server"
+	named bool                // the arguments began with "redis-server" or "valkey-server"
 	flags map[string][]string // values by flag name; the last occurrence wins
 }
+
+var serverNames = []string{"redis-server", "valkey-server"}
 
 // masterFlags are Redis's persistence and memory settings, which the proxy ignores.
 var masterFlags = strings.Fields(`
@@ -39,7 +43,7 @@ func cutFlag(arg string) (name string, value []string) {
 
 func isRedisFlag(arg string) bool {
 	name, _ := cutFlag(arg)
-	return name == "port" || name == "bind" || name == "loglevel" || slices.Contains(masterFlags, name)
+	return name == "port" || name == "bind" || name == "loglevel" || name == "databases" || slices.Contains(masterFlags, name)
 }
 
 // countValues returns how many arguments precede the next flag.
@@ -81,7 +85,7 @@ func (p *parser) takeRedisArgs(args []string) (r redisServer, own []string) {
 // takeServerName consumes a leading "redis-server". It refuses a configuration
 // file: ignoring one could drop a password.
 func (p *parser) takeServerName(args []string) (named bool, rest []string) {
-	if named = len(args) > 0 && strings.HasSuffix("/"+args[0], "/redis-server"); named {
+	if named = len(args) > 0 && !strings.HasPrefix(args[0], "-") && slices.Contains(serverNames, path.Base(args[0])); named {
 		args = args[1:]
 	}
 	if len(args) > 0 && strings.HasSuffix(args[0], ".conf") && !strings.HasPrefix(args[0], "-") {
@@ -143,7 +147,7 @@ func (p *parser) applyRedisAddress(r redisServer) {
 	p.listenAt(source, host, port)
 }
 
-// listenAt sets the listen address. As in Redis, port 0 leaves only the TLS port.
+// listenAt sets the listen address. As in Redis, port 0 leaves only the TLS port and the Unix socket.
 func (p *parser) listenAt(source, host, port string) {
 	address := net.JoinHostPort(host, port)
 	if port == "0" {
@@ -199,6 +203,18 @@ func (p *parser) checkMasterFlags(r redisServer) {
 	}
 }
 
+// checkDatabases accepts --databases, although the number of databases for locks is fixed.
+func (p *parser) checkDatabases(r redisServer) {
+	values, n := r.flags["databases"], 0
+	switch {
+	case values == nil:
+	case number(&n, 1, math.MaxInt32)(unquote(strings.Join(values, " "))) != nil:
+		p.fault("--databases", errors.New("needs a positive whole number"))
+	case n != 16:
+		p.warn("ignoring --databases %d: locks can use databases 0 to 15, and a data backend has its own setting", n)
+	}
+}
+
 // checkRedisPassword reports a password that was meant for a Redis image and would
 // leave the proxy open. Without "redis-server" it may belong to another service.
 func (p *parser) checkRedisPassword(r redisServer, environ []string) {
@@ -219,9 +235,9 @@ func (p *parser) checkRedisPassword(r redisServer, environ []string) {
 
 func holdsRedisPassword(variable, value string) bool {
 	switch variable {
-	case "REDIS_PASSWORD", "REDIS_PASSWORD_FILE":
+	case "REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "VALKEY_PASSWORD", "VALKEY_PASSWORD_FILE":
 		return value != ""
-	case "REDIS_ARGS":
+	case "REDIS_ARGS", "VALKEY_EXTRA_FLAGS":
 		_, after, _ := strings.Cut(value, "--requirepass")
 		words := strings.Fields(after)
 		return len(words) > 0 && unquote(words[0]) != "" || strings.Contains(value, " >") // or an ACL rule

@@ -101,6 +101,8 @@ func (p *parser) checkSentinel() {
 		if clients = p.TLSListen; clients == "" {
 			p.fault(p.source("sentinel-tls"), errors.New("needs --tls-port"))
 		}
+	} else if clients == "" {
+		p.fault(p.source("sentinel-listen"), errors.New("needs --listen or --tls-port; Sentinel clients cannot be directed to a Unix socket"))
 	}
 	if given := cmp.Or(s.Announce, clients); loopback(given) && !loopback(s.Listen) {
 		p.warn("Sentinel clients are directed to %s, which other hosts cannot reach; check --listen and --announce", given)

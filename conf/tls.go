@@ -52,8 +52,8 @@ func protocols(dst *[]uint16) func(string) error {
 func (p *parser) finishTLS() {
 	if p.tlsPort == "0" || p.tlsPort == "" {
 		p.unused("without --tls-port", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-auth-clients", "tls-protocols")
-		if p.Listen == "" {
-			p.fault(p.source("listen"), errors.New("off requires --tls-port, or clients cannot connect"))
+		if p.Listen == "" && p.UnixSocket == "" {
+			p.fault(p.source("listen"), errors.New("off requires --tls-port or --unixsocket, or clients cannot connect"))
 		}
 		return
 	}
@@ -158,12 +158,11 @@ func (c *Config) Certificates() (all []*Certificates) {
 // without TLS. The certificate is right if it is the one that is configured,
 // whatever names are in it.
 func (c *Config) HealthcheckTLS() *tls.Config {
-	if c.Listen != "" || c.TLS == nil {
+	if c.Listen != "" || c.TLS == nil || isSocket(c.Address()) {
 		return nil
 	}
 	own := c.TLS.Config().Certificates
-	return &tls.Config{
-		Certificates:       own, // if it asks for one
+	config := &tls.Config{
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !bytes.Equal(state.PeerCertificates[0].Raw, own[0].Certificate[0]) {
@@ -172,4 +171,8 @@ func (c *Config) HealthcheckTLS() *tls.Config {
 			return nil
 		},
 	}
+	if c.ClientCertificates { // an optional one is verified too, and may be valid only for servers
+		config.Certificates = own
+	}
+	return config
 }

@@ -45,6 +45,14 @@ func isLocal(addr net.Addr) bool {
 	return false
 }
 
+// addresses names the ends of a connection. As in Redis, both are path:0 on a Unix socket.
+func addresses(conn net.Conn) (remote, local string) {
+	if socket, ok := conn.LocalAddr().(*net.UnixAddr); ok {
+		return socket.Name + ":0", socket.Name + ":0"
+	}
+	return conn.RemoteAddr().String(), conn.LocalAddr().String()
+}
+
 // noteFault counts and logs why the reading from a connection ended.
 func (s *session) noteFault(err error) {
 	var protocol *resp.ProtocolError

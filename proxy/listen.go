@@ -7,6 +7,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"redlock-proxy/internal/unixsocket"
 )
 
 // listen listens for clients. Those that are silent for keepAlive are asked for
@@ -23,9 +25,9 @@ func listen(ctx context.Context, address string, keepAlive time.Duration) (net.L
 }
 
 // Ports are where a proxy is reached; nil where it is not.
-type Ports struct{ plain, secure, status, sentinel, cluster net.Listener }
+type Ports struct{ plain, secure, status, sentinel, cluster, unix net.Listener }
 
-// Listen opens c.Listen, c.TLSListen, c.Sentinel.Listen and c.Cluster.Listen for clients, and c.StatusAddr, and notes in c
+// Listen opens c.Listen, c.UnixSocket, c.TLSListen, c.Sentinel.Listen and c.Cluster.Listen for clients, and c.StatusAddr, and notes in c
 // what they have become. It comes before anything else: a proxy that can
 // not have its ports has no business with the masters.
 func Listen(ctx context.Context, c *Config) (*Ports, error) {
@@ -48,12 +50,19 @@ func Listen(ctx context.Context, c *Config) (*Ports, error) {
 		}
 		*port.ln, *port.address = ln, ln.Addr().String()
 	}
+	if c.UnixSocket != "" {
+		var err error
+		if p.unix, err = unixsocket.Listen(ctx, c.UnixSocket, c.UnixSocketPerm); err != nil {
+			p.Close()
+			return nil, fmt.Errorf("--unixsocket: %w", err)
+		}
+	}
 	return p, nil
 }
 
 // Close closes the ports. Closing again does nothing.
 func (p *Ports) Close() {
-	for _, ln := range []net.Listener{p.plain, p.secure, p.status, p.sentinel, p.cluster} {
+	for _, ln := range []net.Listener{p.plain, p.secure, p.status, p.sentinel, p.cluster, p.unix} {
 		if ln != nil {
 			ln.Close()
 		}

@@ -35,7 +35,7 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 		_ = server.Shutdown(ctx) // it has no clients
 		return err
 	}
-	failed := make(chan error, 5)
+	failed := make(chan error, 6)
 	pages := server.statusServer()
 	if ports.status != nil {
 		go func() { failed <- pages.Serve(ports.status) }()
@@ -50,6 +50,9 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	defer server.startDiscovery(ports, failed)()
 	if ports.plain != nil {
 		go func() { failed <- server.Serve(ports.plain) }()
+	}
+	if ports.unix != nil {
+		go func() { failed <- server.Serve(ports.unix) }()
 	}
 	if ports.secure != nil {
 		go func() { failed <- server.ServeTLS(ports.secure, c.TLS) }()

@@ -40,8 +40,11 @@ type Locks interface {
 
 // Config is what [NewServer] needs. Locks is required, the rest has defaults.
 type Config struct {
-	Listen  string // where clients connect; empty: only with TLS
+	Listen  string // where clients connect; empty: nowhere
 	Version string // of this program
+
+	UnixSocket     string      // path of a socket for clients; empty: none
+	UnixSocketPerm os.FileMode // 0: the umask applies
 
 	TLSListen string             // where clients connect with TLS; empty: nowhere
 	TLS       func() *tls.Config // for the next such connection
@@ -127,7 +130,7 @@ func (c *Config) certificates() (found []status.Certificate) {
 func (c *Config) name() string {
 	host, _ := os.Hostname()
 	_, port, _ := net.SplitHostPort(cmp.Or(c.Listen, c.TLSListen))
-	return net.JoinHostPort(host, port)
+	return net.JoinHostPort(host, cmp.Or(port, c.UnixSocket))
 }
 
 var errNoLocks = errors.New("proxy: Config.Locks is required")
@@ -163,6 +166,8 @@ func (c *Config) settings() map[string]string {
 		"proto-max-bulk-len":         strconv.Itoa(limits.MaxBulk),
 		"tcp-keepalive":              roundedUp(c.KeepAlive),
 		"timeout":                    roundedUp(c.IdleTimeout),
+		"unixsocket":                 c.UnixSocket,
+		"unixsocketperm":             fmt.Sprintf("%o", c.UnixSocketPerm),
 	}
 }
 

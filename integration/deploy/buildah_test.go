@@ -27,6 +27,7 @@ func newBuildah(t *testing.T) buildah {
 	dir := t.TempDir()
 	b := buildah{"--root", dir + "/images", "--runroot", dir + "/run", "--storage-driver", "vfs"}
 	b.createBuilder(t, "golang:1.26")
+	b.createBusyBox(t, "busybox:1.37")
 	return b
 }
 
@@ -46,6 +47,15 @@ func (b buildah) createBuilder(t *testing.T, name string) {
 		for name in sh mkdir ln; do ln -s busybox bin/$name; done
 		cp -L /etc/ssl/certs/ca-certificates.crt etc/ssl/certs/`)
 	b.do(t, "config", "--env", "PATH=/usr/local/go/bin:/bin", "--env", "GOTOOLCHAIN=local", "--env", "GOPATH=/go", "--env", "GOCACHE=/cache", id)
+	b.do(t, "commit", id, name)
+}
+
+// createBusyBox makes a stand-in for the BusyBox image from the host's static program.
+func (b buildah) createBusyBox(t *testing.T, name string) {
+	t.Helper()
+	id := b.do(t, "from", "scratch")
+	runIn(t, b.do(t, "mount", id), "sh", "-euc", installBusyBox)
+	b.do(t, "config", "--cmd", "sh", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", id)
 	b.do(t, "commit", id, name)
 }
 

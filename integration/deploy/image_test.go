@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -48,7 +49,9 @@ func TestImage(t *testing.T) {
 	t.Run("embedded masters", c.testEmbedded)
 	t.Run("real masters, a password and a drain", c.testRealMasters)
 	t.Run("a job under a lock", c.testJob)
-	t.Run("equals the release image", func(t *testing.T) { testReleasedImage(t, b) })
+	t.Run("shell", (&shellImage{c.imageInfo, c.root}).test)
+	t.Run("minimal equals the release image", func(t *testing.T) { testReleasedImage(t, b) })
+	t.Run("minimal lacks only the shell", c.testMinimal)
 }
 
 func (c *container) testContents(t *testing.T) {
@@ -56,7 +59,6 @@ func (c *container) testContents(t *testing.T) {
 	c.expect(t, nil, 0, "redlock-proxy "+version+" (go1.", c.entrypoint("--version")...)
 	checkYAML(t, []string{c.Config.User, c.Config.StopSignal, c.Config.Labels["org.opencontainers.image.version"]},
 		`["65532:65532", SIGTERM, `+version+`]`)
-	checkYAML(t, c.files, "[etc/ssl/certs/ca-certificates.crt, redlock-proxy, usr/local/bin/redis-cli, usr/local/bin/redis-server]")
 	program, err := os.Stat(filepath.Join(c.root, "redlock-proxy"))
 	must(t, err)
 	if program.Size() > 30<<20 {
@@ -64,10 +66,23 @@ func (c *container) testContents(t *testing.T) {
 	}
 }
 
+func (c *container) testMinimal(t *testing.T) {
+	c.buildah.build(t, "without-shell", "--target", "minimal")
+	minimal := c.buildah.from(t, "without-shell")
+	const files = `[etc/ssl/certs/ca-certificates.crt, redlock-proxy,
+  usr/local/bin/redis-cli, usr/local/bin/redis-server, usr/local/bin/valkey-cli, usr/local/bin/valkey-server]`
+	checkYAML(t, minimal.files, files)
+	checkYAML(t, slices.DeleteFunc(slices.Clone(c.files), func(path string) bool { return strings.HasPrefix(path, "bin/") }), files)
+	if got, want := fmt.Sprintf("%+v", c.Config), fmt.Sprintf("%+v", minimal.Config); got != want {
+		t.Errorf("the default target has\n%s\nwant\n%s", got, want)
+	}
+	minimal.expect(t, nil, 1, "default image has a shell", minimal.entrypoint("sh", "-c", "true")...)
+}
+
 // testReleasedImage compares the Dockerfile with the archive for docker load, which the
 // release script assembles by itself.
 func testReleasedImage(t *testing.T, b buildah) {
-	b.build(t, "versioned", "--build-arg", "VERSION=1.2.3", "--build-arg", "REVISION=abc")
+	b.build(t, "versioned", "--target", "minimal", "--build-arg", "VERSION=1.2.3", "--build-arg", "REVISION=abc")
 	built := b.from(t, "versioned")
 	archive := filepath.Join(release(t), "redlock-proxy_1.2.3_"+platform+".image.tar")
 	runIn(t, ".", "gunzip", archive+".gz") // buildah 1.28 fails on the compressed file

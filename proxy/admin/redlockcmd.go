@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -115,7 +116,7 @@ func admitTarget(args [][]byte) (name string, force bool, fault string) {
 func setChange(args [][]byte) (c masters.SetChange, fault string) {
 	what, names := args[2], args[3:]
 	switch {
-	case slices.ContainsFunc(names, hasCredentials):
+	case slices.ContainsFunc(names, hasCredentials), bytes.Contains(args[len(args)-1], []byte("://")):
 		return c, errCredentials
 	case is(what, "add") && len(names) == 1:
 		c.Add = string(names[0])

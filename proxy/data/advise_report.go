@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"redlock-proxy/internal/unixsocket"
 	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/redlock/dial"
 )
@@ -112,6 +113,9 @@ func (r *report) writeProcedure(w *strings.Builder, findings []lockuse.Finding) 
 // credentials and files.
 func dataFlags(addr *dial.Addr) string {
 	u, more := url.URL{Scheme: "redis", Host: addr.Address}, ""
+	if path, ok := strings.CutPrefix(addr.Address, unixsocket.Prefix); ok {
+		u = url.URL{Scheme: "unix", Path: path}
+	}
 	switch {
 	case addr.Password != "" && addr.Username != "":
 		u.User = url.UserPassword("USER", "PASSWORD")
@@ -128,7 +132,7 @@ func dataFlags(addr *dial.Addr) string {
 		}
 	}
 	switch {
-	case u.User != nil || addr.TLS != nil:
+	case u.User != nil || u.Scheme != "redis":
 		return "--data '" + u.String() + "'" + more
 	case strings.HasPrefix(addr.Address, "["):
 		return "--data '" + addr.Address + "'"

@@ -78,14 +78,15 @@ packages() {
 	dpkg-deb --root-owner-group -Zgzip --build "$tree" "$dist/redlock-proxy_${version}_$arch.deb" >/dev/null
 }
 
-# image PROGRAM: what the Dockerfile builds, on standard output.
+# image PROGRAM: the Dockerfile's target "minimal", which has no shell, on standard output.
 image() {
-	local image=$work/image-$arch layer
+	local image=$work/image-$arch layer link
 	install -D "$1" "$image/root/redlock-proxy"
 	install -Dm644 /etc/ssl/certs/ca-certificates.crt -t "$image/root/etc/ssl/certs"
 	mkdir -p "$image/root/usr/local/bin"
-	ln -s /redlock-proxy "$image/root/usr/local/bin/redis-server"
-	ln -s /redlock-proxy "$image/root/usr/local/bin/redis-cli"
+	for link in {redis,valkey}-{server,cli}; do
+		ln -s /redlock-proxy "$image/root/usr/local/bin/$link"
+	done
 	pack "$image/root" etc redlock-proxy usr >"$image/layer.tar"
 	layer=$(sha256sum <"$image/layer.tar" | cut -d ' ' -f 1)
 	fill $here/image.json >"$image/config.json"

@@ -19,6 +19,9 @@ import (
 type Authority struct {
 	File string // its own certificate
 
+	// ServerNameOnly makes Issue leave out 127.0.0.1 and client authentication, as public CAs do.
+	ServerNameOnly bool
+
 	dir         string
 	key         *ecdsa.PrivateKey
 	certificate *x509.Certificate
@@ -61,6 +64,9 @@ func (a *Authority) Issue(name string, until time.Time) (KeyPair, error) {
 		DNSNames: []string{name}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	if a.ServerNameOnly {
+		template.IPAddresses, template.ExtKeyUsage = nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
 	if err != nil {

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package unixsocket
+
+func umask(int) (previous int) { return 0 }

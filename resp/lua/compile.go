@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -56,35 +57,47 @@ func (e *SyntaxError) Error() string { return fmt.Sprintf("user_script:%d: %s", 
 
 // compiler compiles one function.
 type compiler struct {
-	parent  *compiler
-	globals *Table
-	proto   *proto
-	scope   []*variable // visible now, the innermost last
-	names   []string    // of captures
-	loops   int
-	depth   *int
+	*compilation
+	parent *compiler
+	proto  *proto
+	scope  []*variable // visible now, the innermost last
+	names  []string    // of captures
+	loops  int
 }
 
+// compilation is shared by the compilers of a script's functions. It keeps the first error.
+// After an error, expressions and blocks compile to placeholders, and the tree is dropped.
+type compilation struct {
+	globals *Table
+	depth   int
+	err     error
+}
+
+func (c *compilation) fail(err error) { c.err = cmp.Or(c.err, err) }
+
 // compileChunk compiles a script.
-func compileChunk(chunk []ast.Stmt, globals *Table) (*proto, error) {
-	c := &compiler{globals: globals, proto: &proto{vararg: true, line: 1}, depth: new(int)}
-	body, err := c.block(chunk)
-	c.proto.body = body
-	return c.proto, err
+func compileChunk(chunk []ast.Stmt, globals *Table) (*Func, error) {
+	c := &compiler{compilation: &compilation{globals: globals}, proto: &proto{vararg: true, line: 1}}
+	c.proto.body = c.block(chunk)
+	if c.err != nil {
+		return nil, c.err
+	}
+	return &Func{proto: c.proto}, nil
 }
 
 // deeper is called for each part inside a part; undo with shallower.
-func (c *compiler) deeper() error {
-	if *c.depth++; *c.depth > maxDepth {
-		return fault.New(fault.Limit, fmt.Sprintf("is nested more than %d deep", maxDepth))
+// It reports whether the compilation continues.
+func (c *compiler) deeper() bool {
+	if c.depth++; c.depth > maxDepth {
+		c.fail(fault.New(fault.Limit, fmt.Sprintf("is nested more than %d deep", maxDepth)))
 	}
-	return nil
+	return c.err == nil
 }
 
-func (c *compiler) shallower() { *c.depth-- }
+func (c *compiler) shallower() { c.depth-- }
 
 // block compiles statements with a scope of their own.
-func (c *compiler) block(stmts []ast.Stmt) ([]stmt, error) {
+func (c *compiler) block(stmts []ast.Stmt) []stmt {
 	defer c.leave(len(c.scope))
 	return c.open(stmts)
 }
@@ -93,20 +106,16 @@ func (c *compiler) block(stmts []ast.Stmt) ([]stmt, error) {
 func (c *compiler) leave(n int) { c.scope = c.scope[:n] }
 
 // open compiles statements whose locals stay visible.
-func (c *compiler) open(stmts []ast.Stmt) ([]stmt, error) {
-	if err := c.deeper(); err != nil {
-		return nil, err
-	}
+func (c *compiler) open(stmts []ast.Stmt) []stmt {
 	defer c.shallower()
-	block := make([]stmt, 0, len(stmts))
-	for _, s := range stmts {
-		compiled, err := c.stmt(s)
-		if err != nil {
-			return nil, err
-		}
-		block = append(block, compiled)
+	if !c.deeper() {
+		return nil
 	}
-	return block, nil
+	block := make([]stmt, len(stmts))
+	for i, s := range stmts {
+		block[i] = c.stmt(s)
+	}
+	return block
 }
 
 // local brings a local into scope.
@@ -117,15 +126,15 @@ func (c *compiler) local(name string) *variable {
 	return l
 }
 
-func (c *compiler) locals(names []string) ([]*variable, error) {
+func (c *compiler) locals(names ...string) []*variable {
 	if len(c.scope)+len(names) > maxLocals {
-		return nil, fault.New(fault.Limit, fmt.Sprintf("has more than %d local variables in one function", maxLocals))
+		c.fail(fault.New(fault.Limit, fmt.Sprintf("has more than %d local variables in one function", maxLocals)))
 	}
 	all := make([]*variable, len(names))
 	for i, name := range names {
 		all[i] = c.local(name)
 	}
-	return all, nil
+	return all
 }
 
 func (c *compiler) find(name string) *variable {
@@ -195,18 +204,14 @@ func (c *compiler) name(name string, line int) expr {
 }
 
 // function compiles a function inside this one.
-func (c *compiler) function(f *ast.FunctionExpr, self bool) (*funcExpr, error) {
-	inner := &compiler{parent: c, globals: c.globals, depth: c.depth}
+func (c *compiler) function(f *ast.FunctionExpr, self bool) *funcExpr {
+	inner := &compiler{compilation: c.compilation, parent: c}
 	inner.proto = &proto{vararg: f.ParList.HasVargs, line: f.Line()}
 	names := f.ParList.Names
 	if self {
 		names = append([]string{"self"}, names...)
 	}
-	params, err := inner.locals(names)
-	if err != nil {
-		return nil, err
-	}
-	inner.proto.params = params
-	inner.proto.body, err = inner.block(f.Stmts)
-	return &funcExpr{inner.proto}, err
+	inner.proto.params = inner.locals(names...)
+	inner.proto.body = inner.block(f.Stmts)
+	return &funcExpr{inner.proto}
 }

@@ -6,28 +6,28 @@ import (
 	"redlock-proxy/internal/fault"
 )
 
-func (c *compiler) expr(e ast.Expr) (expr, error) {
-	if err := c.deeper(); err != nil {
-		return nil, err
-	}
+func (c *compiler) expr(e ast.Expr) expr {
 	defer c.shallower()
+	if !c.deeper() {
+		return &constExpr{}
+	}
 	switch e := e.(type) {
 	case *ast.NilExpr:
-		return &constExpr{}, nil
+		return &constExpr{}
 	case *ast.TrueExpr:
-		return &constExpr{Bool(true)}, nil
+		return &constExpr{Bool(true)}
 	case *ast.FalseExpr:
-		return &constExpr{Bool(false)}, nil
+		return &constExpr{Bool(false)}
 	case *ast.StringExpr:
-		return &constExpr{Str([]byte(e.Value))}, nil
+		return &constExpr{Str([]byte(e.Value))}
 	case *ast.NumberExpr:
 		f, ok := parseNumber([]byte(e.Value))
 		if !ok {
-			return nil, &SyntaxError{e.Line(), "malformed number near '" + e.Value + "'"}
+			c.fail(&SyntaxError{e.Line(), "malformed number near '" + e.Value + "'"})
 		}
-		return &constExpr{Num(f)}, nil
+		return &constExpr{Num(f)}
 	case *ast.IdentExpr:
-		return c.name(e.Value, e.Line()), nil
+		return c.name(e.Value, e.Line())
 	case *ast.AttrGetExpr:
 		return c.field(e)
 	case *ast.FuncCallExpr:
@@ -36,97 +36,76 @@ func (c *compiler) expr(e ast.Expr) (expr, error) {
 		return c.function(e, false)
 	case *ast.Comma3Expr:
 		if !c.proto.vararg {
-			return nil, &SyntaxError{e.Line(), "cannot use '...' outside a vararg function near '...'"}
+			c.fail(&SyntaxError{e.Line(), "cannot use '...' outside a vararg function near '...'"})
 		}
-		return varargExpr{}, nil
+		return varargExpr{}
 	case *ast.TableExpr:
 		return c.table(e)
 	}
 	return c.operator(e)
 }
 
-func (c *compiler) operator(e ast.Expr) (expr, error) {
+func (c *compiler) operator(e ast.Expr) expr {
 	switch e := e.(type) {
 	case *ast.LogicalOpExpr:
 		return c.logic(e)
 	case *ast.RelationalOpExpr:
-		left, right, err := c.pair(e.Lhs, e.Rhs)
+		left, right := c.expr(e.Lhs), c.expr(e.Rhs)
 		if e.Operator == "==" || e.Operator == "~=" {
-			return &equalExpr{left, right, e.Operator == "~=", e.Line()}, err
+			return &equalExpr{left, right, e.Operator == "~=", e.Line()}
 		}
 		orEqual, swap := len(e.Operator) == 2, e.Operator[0] == '>'
-		return &lessExpr{left, right, orEqual, swap, e.Line()}, err
+		return &lessExpr{left, right, orEqual, swap, e.Line()}
 	case *ast.ArithmeticOpExpr:
-		left, right, err := c.pair(e.Lhs, e.Rhs)
-		return &arithExpr{left, right, e.Operator[0], e.Line()}, err
+		return &arithExpr{c.expr(e.Lhs), c.expr(e.Rhs), e.Operator[0], e.Line()}
 	case *ast.StringConcatOpExpr:
 		return c.concat(e)
 	case *ast.UnaryNotOpExpr:
-		of, err := c.expr(e.Expr)
-		return &notExpr{of}, err
+		return &notExpr{c.expr(e.Expr)}
 	case *ast.UnaryMinusOpExpr:
-		of, err := c.expr(e.Expr)
-		return &negateExpr{of, e.Line()}, err
+		return &negateExpr{c.expr(e.Expr), e.Line()}
 	case *ast.UnaryLenOpExpr:
-		of, err := c.expr(e.Expr)
-		return &lengthExpr{of, e.Line()}, err
+		return &lengthExpr{c.expr(e.Expr), e.Line()}
 	}
-	return nil, fault.New(fault.Unsupported, "has an unsupported expression")
+	c.fail(fault.New(fault.Unsupported, "has an unsupported expression"))
+	return &constExpr{}
 }
 
 // logic leaves out a constant that decides nothing, as Lua does.
-func (c *compiler) logic(e *ast.LogicalOpExpr) (expr, error) {
-	left, right, err := c.pair(e.Lhs, e.Rhs)
+func (c *compiler) logic(e *ast.LogicalOpExpr) expr {
+	left, right := c.expr(e.Lhs), c.expr(e.Rhs)
 	or := e.Operator == "or"
 	if k, ok := left.(*constExpr); ok && k.v.truthy() != or {
-		return right, err
+		return right
 	}
-	return &logicExpr{left, right, or}, err
-}
-
-func (c *compiler) pair(lhs, rhs ast.Expr) (left, right expr, err error) {
-	if left, err = c.expr(lhs); err != nil {
-		return nil, nil, err
-	}
-	right, err = c.expr(rhs)
-	return left, right, err
+	return &logicExpr{left, right, or}
 }
 
 // concat compiles a .. b .. c, which the parser nests to the right, as one.
-func (c *compiler) concat(e *ast.StringConcatOpExpr) (expr, error) {
+func (c *compiler) concat(e *ast.StringConcatOpExpr) expr {
 	compiled := &concatExpr{line: e.Line()}
 	for {
-		part, err := c.expr(e.Lhs)
-		if err != nil {
-			return nil, err
-		}
-		compiled.parts = append(compiled.parts, part)
+		compiled.parts = append(compiled.parts, c.expr(e.Lhs))
 		rest, ok := e.Rhs.(*ast.StringConcatOpExpr)
 		if !ok {
 			break
 		}
 		e = rest
 	}
-	part, err := c.expr(e.Rhs)
-	compiled.parts = append(compiled.parts, part)
-	return compiled, err
+	compiled.parts = append(compiled.parts, c.expr(e.Rhs))
+	return compiled
 }
 
 // list compiles expressions of which the last may have many values.
-func (c *compiler) list(exprs []ast.Expr) (exprList, error) {
-	var l exprList
+func (c *compiler) list(exprs []ast.Expr) (l exprList) {
 	for i, e := range exprs {
-		compiled, err := c.expr(e)
-		if err != nil {
-			return l, err
-		}
 		if i == len(exprs)-1 && manyValued(e) {
-			l.rest = compiled.(multiExpr)
-			return l, nil
+			l.rest, _ = c.expr(e).(multiExpr)
+		} else {
+			l.exprs = append(l.exprs, c.expr(e))
 		}
-		l.exprs = append(l.exprs, compiled)
 	}
-	return l, nil
+	return l
 }
 
 // manyValued says that e is a call or "..." that is not in parentheses.
@@ -140,66 +119,52 @@ func manyValued(e ast.Expr) bool {
 	return false
 }
 
-func (c *compiler) call(e *ast.FuncCallExpr) (*callExpr, error) {
+func (c *compiler) call(e *ast.FuncCallExpr) *callExpr {
 	compiled := &callExpr{line: e.Line()}
 	fn := e.Func
 	if e.Method != "" {
 		fn, compiled.method = e.Receiver, Str([]byte(e.Method))
 	}
-	var err error
-	if compiled.fn, err = c.expr(fn); err != nil {
-		return nil, err
-	}
-	compiled.args, err = c.list(e.Args)
-	return compiled, err
+	compiled.fn, compiled.args = c.expr(fn), c.list(e.Args)
+	return compiled
 }
 
 // field compiles object.key. A field of a library is known at once.
-func (c *compiler) field(e *ast.AttrGetExpr) (expr, error) {
-	compiled, err := c.indexExpr(e)
-	if err != nil {
-		return nil, err
-	}
+func (c *compiler) field(e *ast.AttrGetExpr) expr {
+	compiled := c.indexExpr(e)
 	library, ok := compiled.object.(*constExpr)
 	name, ok2 := compiled.key.(*constExpr)
 	if !ok || !ok2 || library.v.Kind != KindTable || name.v.Kind != KindString {
-		return compiled, nil
+		return compiled
 	}
 	switch v := library.v.Table.get(&name.v); v.Kind {
 	case KindNil, KindNull: // whose errors name the field
-		return compiled, nil
+		return compiled
 	case KindOutside:
-		return &outsideExpr{string(v.Str)}, nil
+		return &outsideExpr{string(v.Str)}
 	default:
-		return &constExpr{v}, nil
+		return &constExpr{v}
 	}
 }
 
-func (c *compiler) indexExpr(e *ast.AttrGetExpr) (*indexExpr, error) {
-	object, key, err := c.pair(e.Object, e.Key)
-	return &indexExpr{object, key, e.Line()}, err
+func (c *compiler) indexExpr(e *ast.AttrGetExpr) *indexExpr {
+	return &indexExpr{c.expr(e.Object), c.expr(e.Key), e.Line()}
 }
 
-func (c *compiler) table(e *ast.TableExpr) (expr, error) {
+func (c *compiler) table(e *ast.TableExpr) expr {
 	compiled := &tableExpr{line: e.Line()}
 	for i, f := range e.Fields {
 		var key expr
-		var err error
 		if f.Key != nil {
-			if key, err = c.expr(f.Key); err != nil {
-				return nil, err
-			}
+			key = c.expr(f.Key)
 		}
-		value, err := c.expr(f.Value)
-		if err != nil {
-			return nil, err
-		}
+		value := c.expr(f.Value)
 		if i == len(e.Fields)-1 && key == nil && manyValued(f.Value) {
-			compiled.rest = value.(multiExpr)
+			compiled.rest, _ = value.(multiExpr)
 			break
 		}
 		compiled.keys = append(compiled.keys, key)
 		compiled.values = append(compiled.values, value)
 	}
-	return compiled, nil
+	return compiled
 }

@@ -6,27 +6,20 @@ import (
 	"redlock-proxy/internal/fault"
 )
 
-func (c *compiler) stmt(s ast.Stmt) (stmt, error) {
+func (c *compiler) stmt(s ast.Stmt) stmt {
 	switch s := s.(type) {
 	case *ast.LocalAssignStmt:
 		return c.localStmt(s)
 	case *ast.AssignStmt:
 		return c.assignStmt(s.Lhs, s.Rhs, s.Line())
 	case *ast.FuncCallStmt:
-		call, err := c.call(s.Expr.(*ast.FuncCallExpr))
-		return &callStmt{call}, err
+		return &callStmt{c.call(s.Expr.(*ast.FuncCallExpr))}
 	case *ast.DoBlockStmt:
-		body, err := c.block(s.Stmts)
-		return &doStmt{body}, err
+		return &doStmt{c.block(s.Stmts)}
 	case *ast.IfStmt:
 		return c.ifStmt(s)
 	case *ast.WhileStmt:
-		condition, err := c.expr(s.Condition)
-		if err != nil {
-			return nil, err
-		}
-		body, err := c.loop(s.Stmts)
-		return &loopStmt{condition: condition, body: body}, err
+		return &loopStmt{condition: c.expr(s.Condition), body: c.loop(s.Stmts)}
 	case *ast.RepeatStmt:
 		return c.repeatStmt(s)
 	case *ast.NumberForStmt:
@@ -36,88 +29,75 @@ func (c *compiler) stmt(s ast.Stmt) (stmt, error) {
 	case *ast.FuncDefStmt:
 		return c.funcStmt(s)
 	case *ast.ReturnStmt:
-		values, err := c.list(s.Exprs)
-		return &returnStmt{values}, err
+		return &returnStmt{c.list(s.Exprs)}
 	case *ast.BreakStmt:
 		if c.loops == 0 {
-			return nil, &SyntaxError{s.Line(), "no loop to break near '<eof>'"}
+			c.fail(&SyntaxError{s.Line(), "no loop to break near '<eof>'"})
 		}
-		return breakStmt{}, nil
+		return breakStmt{}
 	case *ast.GotoStmt:
 		// Lua 5.1, which Redis has, knows no goto.
-		return nil, &SyntaxError{s.Line(), "'=' expected near '" + s.Label + "'"}
+		c.fail(&SyntaxError{s.Line(), "'=' expected near '" + s.Label + "'"})
+	default:
+		c.fail(&SyntaxError{s.Line(), "unexpected symbol near ':'"})
 	}
-	return nil, &SyntaxError{s.Line(), "unexpected symbol near ':'"}
+	return nil
 }
 
 // loop compiles the body of a loop.
-func (c *compiler) loop(stmts []ast.Stmt) ([]stmt, error) {
+func (c *compiler) loop(stmts []ast.Stmt) []stmt {
 	c.loops++
 	defer func() { c.loops-- }()
 	return c.block(stmts)
 }
 
-func (c *compiler) localStmt(s *ast.LocalAssignStmt) (stmt, error) {
+func (c *compiler) localStmt(s *ast.LocalAssignStmt) stmt {
 	if len(s.Names) == 1 && len(s.Exprs) == 1 {
 		if f, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
 			return c.localFunction(s.Names[0], f)
 		}
 	}
-	values, err := c.list(s.Exprs)
-	if err != nil {
-		return nil, err
-	}
-	locals, err := c.locals(s.Names)
-	return &localStmt{locals, values}, err
+	values := c.list(s.Exprs)
+	return &localStmt{c.locals(s.Names...), values}
 }
 
 // localFunction compiles "local function f" and "local f = function", for which
 // the parser has one tree: in the first f is the function itself inside it, in
 // the second what it was outside. They differ if there was one outside.
-func (c *compiler) localFunction(name string, f *ast.FunctionExpr) (stmt, error) {
+func (c *compiler) localFunction(name string, f *ast.FunctionExpr) stmt {
 	outer := c.visible(name)
-	locals, err := c.locals([]string{name})
-	if err != nil {
-		return nil, err
-	}
-	fn, err := c.function(f, false)
-	if err != nil {
-		return nil, err
-	}
+	locals := c.locals(name)
+	fn := c.function(f, false)
 	if outer && locals[0].box >= 0 {
-		return nil, fault.New(fault.Unsupported, "has a local function '"+name+"' that shadows and references an outer variable of the same name")
+		c.fail(fault.New(fault.Unsupported, "has a local function '"+name+"' that shadows and references an outer variable of the same name"))
 	}
-	return &recursiveStmt{locals[0], fn}, nil
+	return &recursiveStmt{locals[0], fn}
 }
 
-func (c *compiler) assignStmt(lhs, rhs []ast.Expr, line int) (stmt, error) {
+func (c *compiler) assignStmt(lhs, rhs []ast.Expr, line int) stmt {
 	s := &assignStmt{line: line}
 	for _, e := range lhs {
-		target, err := c.target(e)
-		if err != nil {
-			return nil, err
-		}
-		s.targets = append(s.targets, target)
+		s.targets = append(s.targets, c.target(e))
 	}
-	values, err := c.list(rhs)
-	s.values = values
-	return s, err
+	s.values = c.list(rhs)
+	return s
 }
 
 // target compiles what is assigned to. A library is not folded into a constant
 // here: assigning to its fields is an error when it happens.
-func (c *compiler) target(e ast.Expr) (expr, error) {
+func (c *compiler) target(e ast.Expr) expr {
 	switch e := e.(type) {
 	case *ast.IdentExpr:
-		return c.name(e.Value, e.Line()), nil
+		return c.name(e.Value, e.Line())
 	case *ast.AttrGetExpr:
 		return c.indexExpr(e)
 	}
-	return nil, &SyntaxError{e.Line(), "unexpected symbol near '='"}
+	c.fail(&SyntaxError{e.Line(), "unexpected symbol near '='"})
+	return nil
 }
 
 // funcStmt compiles "function a.b.c()" and "function a.b:c()".
-func (c *compiler) funcStmt(s *ast.FuncDefStmt) (stmt, error) {
+func (c *compiler) funcStmt(s *ast.FuncDefStmt) stmt {
 	target := s.Name.Func
 	method := s.Name.Method != ""
 	if method {
@@ -125,93 +105,52 @@ func (c *compiler) funcStmt(s *ast.FuncDefStmt) (stmt, error) {
 		target = &ast.AttrGetExpr{Object: s.Name.Receiver, Key: key}
 		target.SetLine(s.Line())
 	}
-	compiled, err := c.target(target)
-	if err != nil {
-		return nil, err
-	}
-	fn, err := c.function(s.Func, method)
-	if err != nil {
-		return nil, err
-	}
-	return &assignStmt{[]expr{compiled}, exprList{exprs: []expr{fn}}, s.Line()}, nil
+	compiled := c.target(target)
+	fn := c.function(s.Func, method)
+	return &assignStmt{[]expr{compiled}, exprList{exprs: []expr{fn}}, s.Line()}
 }
 
 // ifStmt compiles a chain of elseif, which the parser nests, as one statement.
-func (c *compiler) ifStmt(s *ast.IfStmt) (stmt, error) {
+func (c *compiler) ifStmt(s *ast.IfStmt) stmt {
 	compiled := &ifStmt{}
 	for {
-		condition, err := c.expr(s.Condition)
-		if err != nil {
-			return nil, err
-		}
-		body, err := c.block(s.Then)
-		if err != nil {
-			return nil, err
-		}
-		compiled.clauses = append(compiled.clauses, ifClause{condition, body})
+		compiled.clauses = append(compiled.clauses, ifClause{c.expr(s.Condition), c.block(s.Then)})
 		if len(s.Else) == 1 {
 			if next, ok := s.Else[0].(*ast.IfStmt); ok {
 				s = next
 				continue
 			}
 		}
-		if len(s.Else) == 0 {
-			return compiled, nil
+		if len(s.Else) > 0 {
+			compiled.clauses = append(compiled.clauses, ifClause{nil, c.block(s.Else)})
 		}
-		body, err = c.block(s.Else)
-		compiled.clauses = append(compiled.clauses, ifClause{nil, body})
-		return compiled, err
+		return compiled
 	}
 }
 
 // repeatStmt: the condition sees the locals of the body.
-func (c *compiler) repeatStmt(s *ast.RepeatStmt) (stmt, error) {
+func (c *compiler) repeatStmt(s *ast.RepeatStmt) stmt {
 	defer c.leave(len(c.scope))
 	c.loops++
-	body, err := c.open(s.Stmts)
+	body := c.open(s.Stmts)
 	c.loops--
-	if err != nil {
-		return nil, err
-	}
-	condition, err := c.expr(s.Condition)
-	return &loopStmt{condition, body, true}, err
+	return &loopStmt{c.expr(s.Condition), body, true}
 }
 
-func (c *compiler) countStmt(s *ast.NumberForStmt) (stmt, error) {
-	compiled := &countStmt{line: s.Line()}
-	for _, part := range []struct {
-		to   *expr
-		from ast.Expr
-	}{{&compiled.first, s.Init}, {&compiled.limit, s.Limit}, {&compiled.step, s.Step}} {
-		if part.from == nil {
-			continue
-		}
-		e, err := c.expr(part.from)
-		if err != nil {
-			return nil, err
-		}
-		*part.to = e
+func (c *compiler) countStmt(s *ast.NumberForStmt) stmt {
+	compiled := &countStmt{first: c.expr(s.Init), limit: c.expr(s.Limit), step: &constExpr{Num(1)}, line: s.Line()}
+	if s.Step != nil {
+		compiled.step = c.expr(s.Step)
 	}
 	defer c.leave(len(c.scope))
-	locals, err := c.locals([]string{s.Name})
-	if err != nil {
-		return nil, err
-	}
-	compiled.local = locals[0]
-	compiled.body, err = c.loop(s.Stmts)
-	return compiled, err
+	compiled.local = c.locals(s.Name)[0]
+	compiled.body = c.loop(s.Stmts)
+	return compiled
 }
 
-func (c *compiler) eachStmt(s *ast.GenericForStmt) (stmt, error) {
-	values, err := c.list(s.Exprs)
-	if err != nil {
-		return nil, err
-	}
+func (c *compiler) eachStmt(s *ast.GenericForStmt) stmt {
+	values := c.list(s.Exprs)
 	defer c.leave(len(c.scope))
-	locals, err := c.locals(s.Names)
-	if err != nil {
-		return nil, err
-	}
-	body, err := c.loop(s.Stmts)
-	return &eachStmt{locals, values, body, s.Line()}, err
+	locals := c.locals(s.Names...)
+	return &eachStmt{locals, values, c.loop(s.Stmts), s.Line()}
 }

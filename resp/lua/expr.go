@@ -112,15 +112,8 @@ func (m *Machine) outside(name string) error {
 }
 
 func (e *indexExpr) eval(m *Machine) (Value, error) {
-	object, err := e.object.eval(m)
+	object, key, err := m.both(e.object, e.key)
 	if err != nil {
-		return object, err
-	}
-	key, err := e.key.eval(m)
-	if err != nil {
-		return key, err
-	}
-	if err := m.Step(1); err != nil {
 		return key, err
 	}
 	return m.index(&object, &key, e.object, e.line)
@@ -264,13 +257,9 @@ func (e *tableExpr) eval(m *Machine) (Value, error) {
 			return Value{}, err
 		}
 	}
-	if e.rest != nil {
-		if err := e.rest.evalAll(m); err != nil {
-			return Value{}, err
-		}
-		if err := m.pushAll(m.ret); err != nil {
-			return Value{}, err
-		}
+	rest := exprList{rest: e.rest}
+	if err := rest.push(m); err != nil {
+		return Value{}, err
 	}
 	items := m.stack[base:m.top]
 	m.top = base

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -93,8 +94,7 @@ func (w *jsonWriter) table(v *Value, depth int) error {
 	}
 	for i := range length {
 		w.out = append(w.out, "[,"[min(i, 1)])
-		key := Num(float64(i + 1))
-		item := v.Table.get(&key)
+		item := v.Table.item(i + 1)
 		if err := w.value(&item, depth); err != nil {
 			return err
 		}
@@ -130,20 +130,18 @@ func (w *jsonWriter) object(t *Table, depth int) error {
 			w.out = append(w.out, ',')
 		}
 		first = false
-		switch key.Kind {
-		case KindString:
-			if err := w.value(key, depth); err != nil {
-				return err
-			}
-		case KindNumber:
-			w.out = append(w.out, '"')
-			if err := w.value(key, depth); err != nil {
-				return err
-			}
-			w.out = append(w.out, '"')
-		default:
+		if !joins(key) {
 			return w.cannot(key, "table key must be a number or string")
 		}
+		quote := ""
+		if key.Kind == KindNumber {
+			quote = `"`
+		}
+		w.out = append(w.out, quote...)
+		if err := w.value(key, depth); err != nil {
+			return err
+		}
+		w.out = append(w.out, quote...)
 		w.out = append(w.out, ':')
 		return w.value(val, depth)
 	})
@@ -360,19 +358,17 @@ func unescapeJSON(b []byte) (char rune, length int, wrong jsonToken) {
 		return 0, 0, "invalid escape code"
 	}
 	char, ok := utf16Unit(b)
-	if ok && char&0xF800 == 0xD800 { // the first half of a pair
-		low, both := utf16Unit(b[6:])
-		ok = both && char < 0xDC00 && low&0xFC00 == 0xDC00
-		return 0x10000 + (char&0x3FF)<<10 + low&0x3FF, 12, wrongUnless(ok)
+	if !ok {
+		return 0, 0, "invalid unicode escape code"
 	}
-	return char, 6, wrongUnless(ok)
-}
-
-func wrongUnless(ok bool) jsonToken {
-	if ok {
-		return ""
+	if !utf16.IsSurrogate(char) {
+		return char, 6, ""
 	}
-	return "invalid unicode escape code"
+	low, _ := utf16Unit(b[6:])
+	if char = utf16.DecodeRune(char, low); char == utf8.RuneError {
+		return 0, 0, "invalid unicode escape code"
+	}
+	return char, 12, ""
 }
 
 // utf16Unit reads \uXXXX.
@@ -401,71 +397,54 @@ func (r *jsonReader) value() (v Value, err error) {
 		return v, err
 	}
 	if r.token == jsonObject {
-		err = r.object(t)
+		err = r.elements(t, jsonObjectEnd, "comma or object end")
 	} else {
-		err = r.array(t)
+		err = r.elements(t, jsonArrayEnd, "comma or array end")
 	}
 	r.depth--
 	return Tab(t), err
 }
 
-func (r *jsonReader) object(t *Table) error {
-	if err := r.next(); err != nil || r.token == jsonObjectEnd {
-		return err
-	}
-	for {
-		if r.token != jsonString {
-			return r.expected("object key string")
-		}
-		key := r.v
-		if err := r.next(); err != nil {
-			return err
-		}
-		if r.token != jsonColon {
-			return r.expected("colon")
-		}
-		if err := r.next(); err != nil {
-			return err
-		}
-		v, err := r.value()
-		if err != nil {
-			return err
-		}
-		if err := t.Set(r.m, key, v); err != nil {
-			return err
-		}
-		if more, err := r.more(jsonObjectEnd, "comma or object end"); !more {
-			return err
-		}
-	}
-}
-
-func (r *jsonReader) array(t *Table) error {
-	if err := r.next(); err != nil || r.token == jsonArrayEnd {
-		return err
-	}
-	for {
-		v, err := r.value()
-		if err != nil {
-			return err
-		}
-		if err := t.Push(r.m, v); err != nil {
-			return err
-		}
-		if more, err := r.more(jsonArrayEnd, "comma or array end"); !more {
-			return err
-		}
-	}
-}
-
-// more reads the comma and what follows it, or the end.
-func (r *jsonReader) more(end jsonToken, expected string) (bool, error) {
+// elements reads the contents of an object or an array into t, up to the token end.
+func (r *jsonReader) elements(t *Table, end jsonToken, expected string) error {
 	if err := r.next(); err != nil || r.token == end {
-		return false, err
+		return err
 	}
-	if r.token != jsonComma {
-		return false, r.expected(expected)
+	for {
+		if err := r.element(t, end == jsonObjectEnd); err != nil {
+			return err
+		}
+		if err := r.next(); err != nil || r.token == end {
+			return err
+		}
+		if err := r.skip(jsonComma, expected); err != nil {
+			return err
+		}
 	}
-	err := r.next()
-	return err == nil, err
+}
+
+func (r *jsonReader) element(t *Table, named bool) error {
+	key := Num(float64(len(t.arr) + 1))
+	if named {
+		key = r.v
+		if err := r.skip(jsonString, "object key string"); err != nil {
+			return err
+		}
+		if err := r.skip(jsonColon, "colon"); err != nil {
+			return err
+		}
+	}
+	v, err := r.value()
+	if err != nil {
+		return err
+	}
+	return t.Set(r.m, key, v)
+}
+
+// skip moves past the current token, which must be the given one.
+func (r *jsonReader) skip(token jsonToken, expected string) error {
+	if r.token != token {
+		return r.expected(expected)
+	}
+	return r.next()
 }

@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // The builtins that return several values, iterate, or raise and catch errors.
 
 func baseAssert(m *Machine, args []Value) error {
@@ -26,10 +28,7 @@ func baseAssert(m *Machine, args []Value) error {
 
 // baseError puts the place of the error in front of a text, unless level is 0.
 func baseError(m *Machine, args []Value) error {
-	var v Value
-	if len(args) > 0 {
-		v = args[0]
-	}
+	v := nth(args, 0)
 	level, err := m.intArg(args, 1, "error", 1)
 	if err != nil {
 		return err
@@ -71,9 +70,7 @@ func basePcall(m *Machine, args []Value) error {
 	m.frame, m.depth, m.native = frame, depth, native
 	switch err {
 	case nil:
-		m.ret = append(m.ret, Value{})
-		copy(m.ret[1:], m.ret)
-		m.ret[0] = Bool(true)
+		m.ret = slices.Insert(m.ret, 0, Bool(true))
 		return m.Step(len(m.ret) / 16)
 	case ErrThrown:
 		v := m.Thrown
@@ -137,8 +134,7 @@ func baseUnpack(m *Machine, args []Value) error {
 		return err
 	}
 	for i := from; i <= to; i++ {
-		key := Num(float64(i))
-		m.ret = append(m.ret, t.get(&key))
+		m.ret = append(m.ret, t.item(i))
 	}
 	return nil
 }

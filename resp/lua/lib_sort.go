@@ -48,14 +48,14 @@ func (s *sorter) sort(low, high int) {
 
 // partition returns the final position of the item at middle.
 func (s *sorter) partition(low, middle, high int) int {
-	pivot := s.at(middle)
+	pivot := s.table.item(middle)
 	s.swap(middle, high-1)
 	i, j := low+1, high-2
 	for ; s.err == nil; i, j = i+1, j-1 {
-		for s.less(s.at(i), pivot) && s.consistent(i <= high) {
+		for s.less(s.table.item(i), pivot) && s.consistent(i <= high) {
 			i++
 		}
-		for s.less(pivot, s.at(j)) && s.consistent(j >= low) {
+		for s.less(pivot, s.table.item(j)) && s.consistent(j >= low) {
 			j--
 		}
 		if j < i {
@@ -77,19 +77,14 @@ func (s *sorter) consistent(inRange bool) bool {
 
 // order swaps two items if the second is less than the first.
 func (s *sorter) order(i, j int) (swapped bool) {
-	if swapped = s.less(s.at(j), s.at(i)); swapped {
+	if swapped = s.less(s.table.item(j), s.table.item(i)); swapped {
 		s.swap(i, j)
 	}
 	return swapped
 }
 
-func (s *sorter) at(i int) Value {
-	key := Num(float64(i))
-	return s.table.get(&key)
-}
-
 func (s *sorter) swap(i, j int) {
-	a, b := s.at(i), s.at(j)
+	a, b := s.table.item(i), s.table.item(j)
 	if s.err == nil {
 		s.err = s.m.setItem(s.table, i, b)
 	}

@@ -34,7 +34,7 @@ func (m *Machine) layoutArg(args []Value, fn string) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	format, _, _ = bytes.Cut(format, []byte{0}) // where C's strings end
+	format = cString(format)
 	return &layout{left: format, align: 1}, m.Step(1 + len(format)/64)
 }
 
@@ -336,7 +336,7 @@ func structSize(m *Machine, args []Value) (Value, error) {
 			err = m.argError(1, "size", "option 's' has no fixed size")
 		case option == 'c' && size == 0:
 			err = m.argError(1, "size", "option 'c0' has no fixed size")
-		case !isAlphanumeric(option): // Redis forgives unknown letters here
+		case !inEscape('w', option): // Redis forgives unknown letters here
 			err = l.control(m, option, "size")
 		}
 		if err != nil {
@@ -344,8 +344,4 @@ func structSize(m *Machine, args []Value) (Value, error) {
 		}
 	}
 	return Num(float64(total)), nil
-}
-
-func isAlphanumeric(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
 }

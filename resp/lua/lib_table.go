@@ -45,8 +45,7 @@ func tableInsert(m *Machine, args []Value) error {
 		return err
 	}
 	for i := end; i > at; i-- {
-		below := Num(float64(i - 1))
-		if err := m.setItem(t, i, t.get(&below)); err != nil {
+		if err := m.setItem(t, i, t.item(i-1)); err != nil {
 			return err
 		}
 	}
@@ -69,14 +68,12 @@ func tableRemove(m *Machine, args []Value) (Value, error) {
 	if err != nil || at < 1 || at > end {
 		return Value{}, err
 	}
-	key := Num(float64(at))
-	removed := t.get(&key)
+	removed := t.item(at)
 	if err := m.Step(1 + end - at); err != nil {
 		return Value{}, err
 	}
 	for i := at; i < end; i++ {
-		above := Num(float64(i + 1))
-		if err := m.setItem(t, i, t.get(&above)); err != nil {
+		if err := m.setItem(t, i, t.item(i+1)); err != nil {
 			return Value{}, err
 		}
 	}
@@ -104,8 +101,7 @@ func tableConcat(m *Machine, args []Value) (Value, error) {
 	}
 	var joined []byte
 	for i := from; i <= to; i++ {
-		key := Num(float64(i))
-		v := t.get(&key)
+		v := t.item(i)
 		text, ok := v.Text()
 		if !ok {
 			if v.Unknown() {

@@ -149,10 +149,7 @@ func (m *Machine) Run(script *Func, keys, args [][]byte) (Value, error) {
 	if err := m.callLua(script, m.top); err != nil {
 		return m.Thrown, err
 	}
-	if len(m.ret) == 0 {
-		return Value{}, nil
-	}
-	return m.ret[0], nil
+	return nth(m.ret, 0), nil
 }
 
 // Catches reports whether an error would be caught by the script.
@@ -334,11 +331,7 @@ func (m *Machine) callLua(fn *Func, base int) error {
 	m.deepest = max(m.deepest, m.depth)
 	m.frame = f
 	for i, l := range p.params {
-		var v Value
-		if i < args {
-			v = m.stack[base+i]
-		}
-		m.declare(l, v)
+		m.declare(l, nth(m.stack[base:base+args], i))
 	}
 	m.ret = m.ret[:0]
 	flow, err := execBlock(m, p.body)
@@ -356,9 +349,7 @@ func (m *Machine) declare(l *variable, v Value) {
 		m.stack[m.frame.base+l.slot] = v
 		return
 	}
-	box := new(Value) // not &v, which would cost every local an allocation
-	*box = v
-	m.frame.boxes[l.box] = box
+	m.frame.boxes[l.box] = new(v) // not &v, which would cost every local an allocation
 }
 
 // local is where a local variable of the running function is.

@@ -25,11 +25,7 @@ func Compile(text []byte, globals *Table) (*Func, error) {
 	if err != nil {
 		return nil, syntaxErrorOf(err, text)
 	}
-	proto, err := compileChunk(chunk, globals)
-	if err != nil {
-		return nil, err
-	}
-	return &Func{proto: proto}, nil
+	return compileChunk(chunk, globals)
 }
 
 // syntaxErrorOf translates an error of the parser, as far as it says what Lua

@@ -56,7 +56,7 @@ type (
 	}
 	countStmt struct {
 		local              *variable
-		first, limit, step expr // step may be nil
+		first, limit, step expr
 		body               []stmt
 		line               int
 	}
@@ -116,12 +116,7 @@ func (s *localStmt) exec(m *Machine) (jump, error) {
 }
 
 // pushed is the i-th value on the stack from base on, nil behind the last.
-func (m *Machine) pushed(base, i int) Value {
-	if base+i < m.top {
-		return m.stack[base+i]
-	}
-	return Value{}
-}
+func (m *Machine) pushed(base, i int) Value { return nth(m.stack[base:m.top], i) }
 
 func (s *recursiveStmt) exec(m *Machine) (jump, error) {
 	m.declare(s.local, Value{})
@@ -236,11 +231,9 @@ func (s *countStmt) exec(m *Machine) (jump, error) {
 	if err != nil {
 		return flowNext, err
 	}
-	step := 1.0
-	if s.step != nil {
-		if step, err = s.number(m, s.step, "step"); err != nil {
-			return flowNext, err
-		}
+	step, err := s.number(m, s.step, "step")
+	if err != nil {
+		return flowNext, err
 	}
 	for i := first; step > 0 && i <= limit || step <= 0 && i >= limit; i += step {
 		if err := m.Step(1); err != nil {
@@ -284,11 +277,7 @@ func (s *eachStmt) exec(m *Machine) (jump, error) {
 		}
 		control = m.ret[0]
 		for i, l := range s.locals {
-			var v Value
-			if i < len(m.ret) {
-				v = m.ret[i]
-			}
-			m.declare(l, v)
+			m.declare(l, nth(m.ret, i))
 		}
 		if flow, err := execBlock(m, s.body); flow != flowNext || err != nil {
 			return afterLoop(flow), err
@@ -303,10 +292,7 @@ func (s *eachStmt) advance(m *Machine, iterator *Value, state, control Value) er
 	}
 	m.frame.line, m.method = s.line, false
 	base := m.top
-	if err := m.push(state); err != nil {
-		return err
-	}
-	if err := m.push(control); err != nil {
+	if err := m.pushAll([]Value{state, control}); err != nil {
 		return err
 	}
 	switch fn, err := m.callable(iterator, base); {

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"cmp"
 	"errors"
 	"math"
 )
@@ -77,17 +78,18 @@ type Symbolic struct {
 
 	locals map[*variable]Symbol
 	steps  int
+	err    error // the first error; nothing is evaluated after it
 }
 
 // Run returns what the script returns: a value other than a table, a reply or an
 // input. An error is one of Call's, [ErrNotSymbolic], or [ErrUnknown] if it
 // returns the unknown string.
 func (r *Symbolic) Run(script *Func) (Symbol, error) {
-	r.locals = map[*variable]Symbol{}
-	v, _, err := r.block(script.proto.body)
+	r.locals, r.err = map[*variable]Symbol{}, nil
+	v, _ := r.block(script.proto.body)
 	switch {
-	case err != nil:
-		return v, err
+	case r.err != nil:
+		return v, r.err
 	case v.Sort == SortUnknown:
 		return v, ErrUnknown
 	case v.Sort == SortInput || v.Sort == SortReply:
@@ -98,161 +100,145 @@ func (r *Symbolic) Run(script *Func) (Symbol, error) {
 	return v, ErrNotSymbolic
 }
 
-// step counts a part of the script.
-func (r *Symbolic) step() error {
+// giveUp ends the run with ErrNotSymbolic, unless it has already failed.
+func (r *Symbolic) giveUp() Symbol {
+	r.err = cmp.Or(r.err, ErrNotSymbolic)
+	return Symbol{}
+}
+
+// step counts a step and reports whether the run continues.
+func (r *Symbolic) step() bool {
 	if r.steps++; r.steps > maxSymbolicSteps {
-		return ErrNotSymbolic
+		r.giveUp()
 	}
-	return nil
+	return r.err == nil
 }
 
 // block runs statements until one returns a value.
-func (r *Symbolic) block(block []stmt) (v Symbol, returned bool, err error) {
+func (r *Symbolic) block(block []stmt) (v Symbol, returned bool) {
 	for _, s := range block {
-		if v, returned, err = r.exec(s); returned || err != nil {
+		if v, returned = r.exec(s); returned || r.err != nil {
 			break
 		}
 	}
-	return v, returned, err
+	return v, returned
 }
 
-func (r *Symbolic) exec(s stmt) (v Symbol, returned bool, err error) {
-	if err := r.step(); err != nil {
-		return v, false, err
+func (r *Symbolic) exec(s stmt) (v Symbol, returned bool) {
+	if !r.step() {
+		return v, false
 	}
 	switch s := s.(type) {
 	case *localStmt:
-		values, err := r.list(&s.values)
+		values := r.list(&s.values)
 		for i, l := range s.locals {
 			r.locals[l] = nth(values, i)
 		}
-		return v, false, err
 	case *assignStmt:
-		return v, false, r.assign(s)
+		r.assign(s)
 	case *callStmt:
-		_, err := r.eval(s.call)
-		return v, false, err
+		r.eval(s.call)
 	case *doStmt:
 		return r.block(s.body)
 	case *ifStmt:
 		return r.branch(s)
 	case *returnStmt:
-		values, err := r.list(&s.values)
-		return nth(values, 0), true, err
+		return nth(r.list(&s.values), 0), true
+	default:
+		r.giveUp()
 	}
-	return v, false, ErrNotSymbolic
+	return v, false
 }
 
-// nth is a value in a list, nil behind the last.
-func nth(values []Symbol, i int) Symbol {
-	if i < len(values) {
-		return values[i]
+func (r *Symbolic) assign(s *assignStmt) {
+	if local, ok := s.targets[0].(*localExpr); ok && len(s.targets) == 1 {
+		r.locals[local.l] = nth(r.list(&s.values), 0)
+	} else {
+		r.giveUp()
 	}
-	return Symbol{}
 }
 
-func (r *Symbolic) assign(s *assignStmt) error {
-	local, ok := s.targets[0].(*localExpr)
-	if !ok || len(s.targets) > 1 {
-		return ErrNotSymbolic
-	}
-	values, err := r.list(&s.values)
-	r.locals[local.l] = nth(values, 0)
-	return err
-}
-
-func (r *Symbolic) branch(s *ifStmt) (v Symbol, returned bool, err error) {
+func (r *Symbolic) branch(s *ifStmt) (v Symbol, returned bool) {
 	for i := range s.clauses {
 		c := &s.clauses[i]
 		if c.condition == nil {
 			return r.block(c.body)
 		}
-		is, err := r.eval(c.condition)
-		if err != nil {
-			return v, false, err
-		}
+		is := r.eval(c.condition)
 		if is.truthy() {
 			return r.block(c.body)
 		}
 	}
-	return v, false, nil
+	return v, false
 }
 
 // list evaluates expressions. A call at the end has one value, as all functions
 // that are called here.
-func (r *Symbolic) list(l *exprList) ([]Symbol, error) {
+func (r *Symbolic) list(l *exprList) []Symbol {
 	exprs := l.exprs
 	if l.rest != nil {
 		call, ok := l.rest.(*callExpr)
 		if !ok {
-			return nil, ErrNotSymbolic
+			r.giveUp()
+			return nil
 		}
 		exprs = append(exprs[:len(exprs):len(exprs)], call)
 	}
 	values := make([]Symbol, len(exprs))
 	for i, e := range exprs {
-		var err error
-		if values[i], err = r.eval(e); err != nil {
-			return nil, err
-		}
+		values[i] = r.eval(e)
 	}
-	return values, nil
+	return values
 }
 
-func (r *Symbolic) eval(e expr) (Symbol, error) {
-	if err := r.step(); err != nil {
-		return Symbol{}, err
+func (r *Symbolic) eval(e expr) Symbol {
+	if !r.step() {
+		return Symbol{}
 	}
 	switch e := e.(type) {
 	case *constExpr:
-		return Known(e.v), nil
+		return Known(e.v)
 	case *localExpr:
 		if v, ok := r.locals[e.l]; ok {
-			return v, nil
+			return v
 		}
 	case keysExpr:
-		return Symbol{Sort: sortKeys}, nil
+		return Symbol{Sort: sortKeys}
 	case argvExpr:
-		return Symbol{Sort: sortArgv}, nil
+		return Symbol{Sort: sortArgv}
 	case *indexExpr:
 		return r.index(e)
 	case *logicExpr:
-		v, err := r.eval(e.left)
-		if err != nil || v.truthy() == e.or {
-			return v, err
+		v := r.eval(e.left)
+		if v.truthy() == e.or {
+			return v
 		}
 		return r.eval(e.right)
 	case *notExpr:
-		v, err := r.eval(e.of)
-		return Known(Bool(!v.truthy())), err
+		v := r.eval(e.of)
+		return Known(Bool(!v.truthy()))
 	case *equalExpr:
-		equal, err := r.equal(e)
-		return Known(Bool(equal != e.negate)), err
+		return Known(Bool(r.equal(e) != e.negate))
 	case *negateExpr:
-		v, err := r.eval(e.of)
-		if err == nil && v.IsKnown(KindNumber) {
-			return Known(Num(-v.Value.Num)), nil
+		v := r.eval(e.of)
+		if v.IsKnown(KindNumber) {
+			return Known(Num(-v.Value.Num))
 		}
+		r.err = ErrNotSymbolic // replaces the operand's error
 	case *tableExpr:
 		return r.reply(e)
 	case *callExpr:
 		return r.callExpr(e)
 	}
-	return Symbol{}, ErrNotSymbolic
+	return r.giveUp()
 }
 
 // index is KEYS[n] or ARGV[n]. That it is there is for the caller to see to.
-func (r *Symbolic) index(e *indexExpr) (Symbol, error) {
-	object, err := r.eval(e.object)
-	if err != nil {
-		return object, err
-	}
-	key, err := r.eval(e.key)
-	if err != nil {
-		return key, err
-	}
+func (r *Symbolic) index(e *indexExpr) Symbol {
+	object := r.eval(e.object)
+	key := r.eval(e.key)
 	if !key.IsKnown(KindNumber) || key.Value.Num != math.Trunc(key.Value.Num) || key.Value.Num < 1 || key.Value.Num > maxSymbolicInput {
-		return key, ErrNotSymbolic
+		return r.giveUp()
 	}
 	n := int(key.Value.Num)
 	switch object.Sort {
@@ -261,69 +247,54 @@ func (r *Symbolic) index(e *indexExpr) (Symbol, error) {
 	case sortArgv:
 		r.Args = max(r.Args, n)
 	default:
-		return key, ErrNotSymbolic
+		return r.giveUp()
 	}
-	return Symbol{Sort: SortInput, Input: Input{object.Sort == sortArgv, n}}, nil
+	return Symbol{Sort: SortInput, Input: Input{object.Sort == sortArgv, n}}
 }
 
 // equal is the == operator. What the unknown value is compared with is the token,
 // and a second one is for the real runs. Two different inputs may be equal or not.
-func (r *Symbolic) equal(e *equalExpr) (bool, error) {
-	a, err := r.eval(e.left)
-	if err != nil {
-		return false, err
-	}
-	b, err := r.eval(e.right)
-	if err != nil {
-		return false, err
-	}
+func (r *Symbolic) equal(e *equalExpr) bool {
+	a := r.eval(e.left)
+	b := r.eval(e.right)
 	if a.Sort == SortInput && b.Sort == SortUnknown {
 		a, b = b, a
 	}
 	switch {
 	case a.Sort == SortKnown && b.Sort == SortKnown:
-		return rawEqual(&a.Value, &b.Value), nil
+		return rawEqual(&a.Value, &b.Value)
 	case a.TypeName() != b.TypeName():
-		return false, nil
+		return false
 	case a.Sort == SortInput && b.Sort == SortInput && a.Input == b.Input, a.Sort == SortUnknown && b.Sort == SortUnknown:
-		return true, nil
+		return true
 	case a.Sort == SortUnknown && b.Sort == SortInput && (r.Compared.N == 0 || r.Compared == b.Input):
 		r.Compared = b.Input
-		return false, nil
+		return false
 	}
-	return false, ErrNotSymbolic
+	r.giveUp()
+	return false
 }
 
 // reply is {err = "…"} or {ok = "…"}.
-func (r *Symbolic) reply(e *tableExpr) (Symbol, error) {
+func (r *Symbolic) reply(e *tableExpr) Symbol {
 	if len(e.keys) != 1 || e.keys[0] == nil || e.rest != nil {
-		return Symbol{}, ErrNotSymbolic
+		return r.giveUp()
 	}
-	key, err := r.eval(e.keys[0])
-	if err != nil {
-		return key, err
-	}
-	text, err := r.eval(e.values[0])
-	if err != nil {
-		return text, err
-	}
+	key := r.eval(e.keys[0])
+	text := r.eval(e.values[0])
 	if !text.IsKnown(KindString) || !key.IsKnown(KindString) || string(key.Value.Str) != "err" && string(key.Value.Str) != "ok" {
-		return text, ErrNotSymbolic
+		return r.giveUp()
 	}
-	return Symbol{Sort: SortReply}, nil
+	return Symbol{Sort: SortReply}
 }
 
-func (r *Symbolic) callExpr(e *callExpr) (Symbol, error) {
-	fn, err := r.eval(e.fn)
-	if err != nil {
-		return fn, err
+func (r *Symbolic) callExpr(e *callExpr) (v Symbol) {
+	fn, args := r.eval(e.fn), r.list(&e.args)
+	if r.err != nil || e.method.Kind != KindNil || !fn.IsKnown(KindFunction) {
+		return r.giveUp()
 	}
-	args, err := r.list(&e.args)
-	if err == nil && (e.method.Kind != KindNil || !fn.IsKnown(KindFunction)) {
-		err = ErrNotSymbolic
+	if v, r.err = r.Call(fn.Value.Func, args); r.err != nil {
+		return Symbol{}
 	}
-	if err != nil {
-		return Symbol{}, err
-	}
-	return r.Call(fn.Value.Func, args)
+	return v
 }

@@ -48,6 +48,12 @@ func (t *Table) get(key *Value) Value {
 	return Value{}
 }
 
+// item is t[i], without metamethods.
+func (t *Table) item(i int) Value {
+	key := Num(float64(i))
+	return t.get(&key)
+}
+
 // slot is the position in arr that key names, if there is one.
 func (t *Table) slot(key *Value) (int, bool) {
 	if key.Kind != KindNumber || key.Num < 1 || key.Num > float64(len(t.arr)) || key.Num != math.Trunc(key.Num) {

@@ -194,3 +194,11 @@ func appendNumber(dst []byte, f float64, digits int) []byte {
 	}
 	return strconv.AppendFloat(dst, f, 'g', digits, 64)
 }
+
+// nth is values[i], or Lua's nil if the list is too short.
+func nth[T Value | Symbol](values []T, i int) (v T) {
+	if i < len(values) {
+		v = values[i]
+	}
+	return v
+}

@@ -16,8 +16,11 @@ func expireBy(u keyspace.Unit, command string) fill {
 		if !ok {
 			return keyspace.NotInteger
 		}
-		ttl, err := e.remaining(n, u, command)
-		if err != nil {
+		ttl, errText := u.Remaining(n, command, e.Wall)
+		if errText != "" {
+			return errText
+		}
+		if err := e.tooLong(ttl); err != nil {
 			return c.plan.fail(err)
 		}
 		if flags != 0 {

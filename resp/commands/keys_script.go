@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -50,10 +51,8 @@ func notInScripts(name string) string {
 // runOnKeys runs a command on the keys of a group.
 func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
 	names := keyspace.KeysOf(args)
-	for _, key := range names {
-		if m.env.reserves(key) {
-			return lua.Value{}, m.reserved()
-		}
+	if slices.ContainsFunc(names, m.env.reserves) {
+		return lua.Value{}, m.reserved()
 	}
 	if m.model.db != m.keysDB {
 		return lua.Value{}, m.Refuse("uses keys in more than one database (%d and %d)", m.keysDB, m.model.db)
@@ -134,12 +133,17 @@ func (m *machine) valueOf(r *keyspace.Reply) (lua.Value, error) {
 }
 
 func (m *machine) valueOfArray(items []keyspace.Reply) (lua.Value, error) {
+	return m.array(len(items), len(items)/8, func(i int) (lua.Value, error) { return m.valueOf(&items[i]) })
+}
+
+// array builds a table of n items, and then charges steps for it.
+func (m *machine) array(n, steps int, item func(i int) (lua.Value, error)) (lua.Value, error) {
 	t, err := m.NewTable()
 	if err != nil {
 		return lua.Value{}, err
 	}
-	for i := range items {
-		v, err := m.valueOf(&items[i])
+	for i := range n {
+		v, err := item(i)
 		if err == nil {
 			err = t.Push(m.Machine, v)
 		}
@@ -147,7 +151,7 @@ func (m *machine) valueOfArray(items []keyspace.Reply) (lua.Value, error) {
 			return lua.Value{}, err
 		}
 	}
-	return lua.Tab(t), m.Step(len(items) / 8)
+	return lua.Tab(t), m.Step(steps)
 }
 
 func (m *machine) valueOfPairs(items []keyspace.Reply) (lua.Value, error) {

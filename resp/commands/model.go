@@ -3,6 +3,7 @@ package commands
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
@@ -130,10 +131,8 @@ const maxCandidates = 8
 
 // candidate notes that the unknown value was compared with b.
 func (l *lockModel) candidate(b []byte) error {
-	for _, known := range l.candidates {
-		if bytes.Equal(known, b) {
-			return nil
-		}
+	if slices.ContainsFunc(l.candidates, func(known []byte) bool { return bytes.Equal(known, b) }) {
+		return nil
 	}
 	if len(l.candidates) == maxCandidates {
 		return lua.ErrUnknown

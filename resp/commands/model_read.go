@@ -143,24 +143,13 @@ func modelExists(m *machine, args [][]byte) (lua.Value, error) {
 }
 
 func modelMget(m *machine, args [][]byte) (lua.Value, error) {
-	t, err := m.NewTable()
-	if err != nil {
-		return lua.Value{}, err
-	}
-	for _, key := range args[1:] {
-		k, err := m.touch(key)
-		if err != nil {
-			return lua.Value{}, err
+	return m.array(len(args)-1, len(args), func(i int) (lua.Value, error) {
+		k, err := m.touch(args[1+i])
+		if err != nil || k.kind != redlock.Text {
+			return m.null(), err
 		}
-		v := m.null()
-		if k.kind == redlock.Text {
-			v = k.value
-		}
-		if err := t.Push(m.Machine, v); err != nil {
-			return v, err
-		}
-	}
-	return lua.Tab(t), m.Step(len(args))
+		return k.value, nil
+	})
 }
 
 // modelTTLIn is TTL and its like: when a key ends, from now on or as Unix time.
@@ -266,17 +255,9 @@ func (e *Env) list(db int, pattern []byte) ([]string, error) {
 
 // modelTime is the time at which the script began, as in Redis.
 func modelTime(m *machine, _ [][]byte) (lua.Value, error) {
-	t, err := m.NewTable()
-	if err != nil {
-		return lua.Value{}, err
-	}
 	us := m.wall().UnixMicro()
-	for _, n := range [...]int64{us / 1e6, us % 1e6} {
-		if err := t.Push(m.Machine, lua.Str(strconv.AppendInt(nil, n, 10))); err != nil {
-			return lua.Value{}, err
-		}
-	}
-	return lua.Tab(t), nil
+	parts := [...]int64{us / 1e6, us % 1e6}
+	return m.array(len(parts), 0, func(i int) (lua.Value, error) { return lua.Str(strconv.AppendInt(nil, parts[i], 10)), nil })
 }
 
 func modelEcho(_ *machine, args [][]byte) (lua.Value, error) { return lua.Str(args[1]), nil }

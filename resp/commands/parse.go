@@ -68,25 +68,10 @@ const (
 
 // String is the kind's label.
 func (k Kind) String() string {
-	switch k {
-	case KindAcquire:
-		return "acquire"
-	case KindRenew:
-		return "renew"
-	case KindRelease:
-		return "release"
-	case KindExtend:
-		return "extend"
-	case KindRead:
-		return "read"
-	case KindSet:
-		return "set"
-	case KindDelete:
-		return "delete"
-	case KindTransaction:
-		return "transaction"
+	if k >= Kinds {
+		k = KindScript
 	}
-	return "script"
+	return [Kinds]string{"acquire", "renew", "release", "extend", "read", "set", "delete", "script", "transaction"}[k]
 }
 
 // parser says how to parse one command.

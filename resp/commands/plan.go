@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -370,11 +371,8 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 		return p.lookAtAll(m, dst, again)
 	}
 	leaf, bad := p.effect(m)
-	if bad != nil {
-		return m.appendResult(dst, proto, p.script, &v, bad), false
-	}
-	if leaf.Effect == redlock.Keep {
-		return m.appendResult(dst, proto, p.script, &v, err), false
+	if bad != nil || leaf.Effect == redlock.Keep {
+		return m.appendResult(dst, proto, p.script, &v, cmp.Or(bad, err)), false
 	}
 	if p.rounds++; p.rounds > maxRounds {
 		return m.appendUndecided(dst, tooManyRounds), false

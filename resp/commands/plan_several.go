@@ -2,6 +2,8 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
@@ -241,10 +243,7 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 	if len(p.names) < m.model.keys() || p.isNew(m) {
 		return p.lookAtAll(m, dst, again)
 	}
-	if bad := p.collect(m); bad != nil {
-		return m.appendResult(dst, proto, p.script, &v, bad), false
-	}
-	leaves, bad := p.effects(m)
+	leaves, bad := p.leaves(m, nil)
 	if bad == nil && anyWrites(leaves) {
 		if bad = p.allStrings(m, states); bad == nil {
 			dst, more := p.commit(m, dst, states, leaves, again)
@@ -252,10 +251,7 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 			return dst, more
 		}
 	}
-	if bad != nil {
-		err = bad
-	}
-	return m.appendResult(dst, proto, p.script, &v, err), false
+	return m.appendResult(dst, proto, p.script, &v, cmp.Or(bad, err)), false
 }
 
 // isNew reports whether the last run touched a key that the present swap does
@@ -287,11 +283,7 @@ func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []r
 	if p.rounds++; p.rounds > maxRounds {
 		return m.appendUndecided(dst, tooManyRounds), false
 	}
-	absent := true
-	for i := range states {
-		absent = absent && states[i].Kind == redlock.Absent
-	}
-	if absent {
+	if !slices.ContainsFunc(states, func(s redlock.State) bool { return s.Kind != redlock.Absent }) {
 		p.fill(leaves, nil, nil)
 	} else {
 		p.fill(nil, p.given(states), leaves)
@@ -312,12 +304,7 @@ func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []r
 }
 
 func anyWrites(leaves []redlock.Leaf) bool {
-	for i := range leaves {
-		if leaves[i].Effect != redlock.Keep {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(leaves, func(l redlock.Leaf) bool { return l.Effect != redlock.Keep })
 }
 
 // allStrings refuses to change keys of which one holds something that is not a

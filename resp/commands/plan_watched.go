@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"slices"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
@@ -180,7 +181,7 @@ func (p *plan) lookWatched(m *machine, dst []byte, again *redlock.Swap) ([]byte,
 // lookedWatched runs the transaction on what a quorum holds.
 func (p *plan) lookedWatched(m *machine, dst []byte, proto int, out *redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
 	states := append([]redlock.State{out.State}, out.Parts...)
-	if !p.isAsWatched(states) || p.expects.missed && sameStates(states, p.vector) {
+	if !p.isAsWatched(states) || p.expects.missed && slices.EqualFunc(states, p.vector, sameState) {
 		return resp.AppendNullArray(dst, proto), false
 	}
 	v, err := p.runOn(m, p.given(states))
@@ -205,19 +206,7 @@ func (p *plan) lookedWatched(m *machine, dst []byte, proto int, out *redlock.Out
 // keys that are watched come first.
 func (p *plan) isAsWatched(states []redlock.State) bool {
 	for i := range p.script.tx.watched {
-		if !sameState(&states[i], &p.script.tx.watched[i].State) {
-			return false
-		}
-	}
-	return true
-}
-
-func sameStates(a, b []redlock.State) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !sameState(&a[i], &b[i]) {
+		if !sameState(states[i], p.script.tx.watched[i].State) {
 			return false
 		}
 	}
@@ -225,7 +214,7 @@ func sameStates(a, b []redlock.State) bool {
 }
 
 // sameState reports whether two states are the same, but for TTLs.
-func sameState(a, b *redlock.State) bool {
+func sameState(a, b redlock.State) bool {
 	return a.Kind == b.Kind && bytes.Equal(a.Value, b.Value) && a.ID.Matches(b.ID)
 }
 

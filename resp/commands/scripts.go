@@ -3,6 +3,7 @@ package commands
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -128,10 +129,7 @@ func (s *Scripts) add(script *script) *script {
 // evict makes room: the eighth of the scripts that was not used for longest
 // goes, and more until the rest takes at most seven eighths of the bytes.
 func (s *Scripts) evict() {
-	all := make([]*script, 0, len(s.bySHA))
-	for _, script := range s.bySHA {
-		all = append(all, script)
-	}
+	all := slices.Collect(maps.Values(s.bySHA))
 	// Their uses go on meanwhile, so the order is taken from a copy.
 	used := make(map[*script]int64, len(all))
 	for _, script := range all {

@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"slices"
+
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
@@ -100,12 +102,7 @@ func (t *template) fits(p *plan) bool {
 }
 
 func shorterThanAStep(inputs [][]byte) bool {
-	for _, b := range inputs {
-		if lua.StepsOf(len(b)) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(inputs, func(b []byte) bool { return lua.StepsOf(len(b)) > 0 })
 }
 
 // input is what an input is in a call. There are enough of them, see fits.

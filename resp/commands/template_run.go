@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"slices"
+
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
@@ -189,10 +191,8 @@ func (r *templateRun) expiry(v *lua.Symbol, u keyspace.Unit) (int, error) {
 	default:
 		return 0, lua.ErrNotSymbolic
 	}
-	for i := range r.t.ttls {
-		if r.t.ttls[i] == x {
-			return i, nil
-		}
+	if i := slices.Index(r.t.ttls, x); i >= 0 {
+		return i, nil
 	}
 	if len(r.t.ttls) == maxTemplateTTLs {
 		return 0, lua.ErrNotSymbolic

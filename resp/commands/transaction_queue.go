@@ -99,28 +99,18 @@ func (tx *transaction) run(m *machine) (lua.Value, error) {
 	if tx.alone {
 		return tx.commands[0].reply(m)
 	}
-	replies, err := m.NewTable()
-	if err != nil {
-		return lua.Value{}, err
-	}
-	for i := range tx.commands {
+	return m.array(len(tx.commands), len(tx.commands), func(i int) (lua.Value, error) {
 		if err := m.Charge(32 * len(tx.commands[i].args)); err != nil {
 			return lua.Value{}, err
 		}
 		v, err := tx.commands[i].reply(m)
-		if err != nil {
-			return lua.Value{}, err
-		}
-		if v.Kind == lua.KindTable {
+		if err == nil && v.Kind == lua.KindTable {
 			if text := v.Table.Field("err"); text.Kind == lua.KindString {
 				m.queuedErrors = append(m.queuedErrors, m.queuedError(tx.commands[i].args, text.Str))
 			}
 		}
-		if err := replies.Push(m.Machine, v); err != nil {
-			return lua.Value{}, err
-		}
-	}
-	return lua.Tab(replies), m.Step(len(tx.commands))
+		return v, err
+	})
 }
 
 // reply runs one command. The result is what an array of replies can hold; an
@@ -181,19 +171,6 @@ func (m *machine) copyReply(v *lua.Value) (lua.Value, error) {
 	if field, content, _ := m.typedReply(v.Table); field != "" {
 		return m.copyTyped(field, content)
 	}
-	t, err := m.NewTable()
-	if err != nil {
-		return lua.Value{}, err
-	}
 	items := v.Table.Items()
-	for i := range items {
-		item, err := m.copyReply(&items[i])
-		if err == nil {
-			err = t.Push(m.Machine, item)
-		}
-		if err != nil {
-			return lua.Value{}, err
-		}
-	}
-	return lua.Tab(t), nil
+	return m.array(len(items), 0, func(i int) (lua.Value, error) { return m.copyReply(&items[i]) })
 }

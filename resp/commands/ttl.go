@@ -16,15 +16,6 @@ func (e *Env) lifetime(x *keyspace.Expiry, command string) (int64, *fault.Error)
 	return ms, e.tooLong(ms)
 }
 
-// remaining is what [keyspace.Unit.Remaining] is, within what the proxy takes.
-func (e *Env) remaining(n int64, u keyspace.Unit, command string) (int64, *fault.Error) {
-	ms, errText := u.Remaining(n, command, e.Wall)
-	if errText != "" {
-		return 0, fault.Invalid(errText)
-	}
-	return ms, e.tooLong(ms)
-}
-
 // tooLong refuses a TTL that is longer than the proxy takes.
 func (e *Env) tooLong(ttl int64) *fault.Error {
 	if e.MaxTTL <= 0 || ttl <= e.MaxTTL {

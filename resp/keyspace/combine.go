@@ -80,8 +80,9 @@ func (c *combination) findSources(k *Keys, names [][]byte) (failure Reply) {
 				return fault(WrongType)
 			}
 			s.members, s.scored = e.members.list, e.kind == kindSorted
+			size += e.length()*perElement + e.members.bytes
 		}
-		if size += sizeOfMembers(s.members); size > maxCombined {
+		if size > maxCombined {
 			return overLimit("ERR redlock-proxy: the input keys add up to more than 2 MiB; name each key once")
 		}
 		c.sources = append(c.sources, s)
@@ -159,11 +160,4 @@ func (k *Keys) storeSorted(name []byte, all []member) Reply {
 		k.pushed = append(k.pushed, name)
 	}
 	return integer(len(all))
-}
-
-func sizeOfMembers(all []member) (n int) {
-	for _, m := range all {
-		n += perElement + len(m.name) + len(m.value)
-	}
-	return n
 }

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"encoding/binary"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -62,10 +63,7 @@ func (k *Keys) sortedNames() []string {
 	if len(k.decoded) == len(k.byName) && !slices.ContainsFunc(k.decoded, deleted) {
 		return k.decoded
 	}
-	names := make([]string, 0, len(k.byName))
-	for name := range k.byName {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(make([]string, 0, len(k.byName)), maps.Keys(k.byName))
 	slices.Sort(names)
 	return names
 }
@@ -196,14 +194,10 @@ func (d *decoder) uint() uint64 {
 	return n
 }
 
+// int undoes the zigzag encoding of binary.AppendVarint.
 func (d *decoder) int() int64 {
-	n, size := binary.Varint(d.rest)
-	if size <= 0 {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
+	n := d.uint()
+	return int64(n>>1) ^ -int64(n&1)
 }
 
 func (d *decoder) bytes() []byte {

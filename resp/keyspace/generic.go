@@ -23,19 +23,9 @@ func exists(k *Keys, args [][]byte) Reply {
 	return integer(n)
 }
 
-func typeOf(k *Keys, args [][]byte) Reply {
-	e, _ := k.find(args[1], anyKind)
-	if e == nil {
-		return status(anyKind.String())
-	}
-	return status(e.kind.String())
-}
+func typeOf(_ *Keys, e *entry, _ [][]byte) Reply { return status(e.kind.String()) }
 
-func rename(k *Keys, args [][]byte) Reply {
-	e, _ := k.find(args[1], anyKind)
-	if e == nil {
-		return fault(noSuchKey)
-	}
+func rename(k *Keys, e *entry, args [][]byte) Reply {
 	if string(args[1]) == string(args[2]) { // not a write, so WATCH does not notice it
 		return status("OK")
 	}
@@ -48,15 +38,11 @@ func rename(k *Keys, args [][]byte) Reply {
 	return status("OK")
 }
 
-func renameNX(k *Keys, args [][]byte) Reply {
-	e, _ := k.find(args[1], anyKind)
-	if e == nil {
-		return fault(noSuchKey)
-	}
+func renameNX(k *Keys, e *entry, args [][]byte) Reply {
 	if other, _ := k.find(args[2], anyKind); other != nil {
 		return integer(0)
 	}
-	if r := rename(k, args); r.Kind == Error {
+	if r := rename(k, e, args); r.Kind == Error {
 		return r
 	}
 	return integer(1)
@@ -92,15 +78,6 @@ func takeFrom(of kind) func(*Keys, [][]byte) Reply {
 	})
 }
 
-// member finds a field or member, nil if there is none.
-func (k *Keys) member(key, name []byte, of kind) (m *member, ok bool) {
-	e, ok := k.find(key, of)
-	if !ok {
-		return nil, false
-	}
-	return e.member(name), true
-}
-
 // member is nil if the key or the member is absent.
 func (e *entry) member(name []byte) *member {
 	if e == nil {
@@ -114,13 +91,17 @@ func (e *entry) member(name []byte) *member {
 
 // has is HEXISTS and SISMEMBER.
 func has(of kind) func(*Keys, [][]byte) Reply {
-	return func(k *Keys, args [][]byte) Reply {
-		m, ok := k.member(args[1], args[2], of)
-		if !ok {
-			return fault(WrongType)
+	return onMember(of, integer(0), func(*member) Reply { return integer(1) })
+}
+
+// onMember makes a command that reads one member of a collection, and replies none if it is missing.
+func onMember(of kind, none Reply, read func(*member) Reply) handler {
+	return on(of, none, func(_ *Keys, e *entry, args [][]byte) Reply {
+		if m := e.member(args[2]); m != nil {
+			return read(m)
 		}
-		return flag(m != nil)
-	}
+		return none
+	})
 }
 
 // all is HGETALL, HKEYS, HVALS and SMEMBERS.

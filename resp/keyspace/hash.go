@@ -48,31 +48,18 @@ func hsetNX(k *Keys, args [][]byte) Reply {
 
 // field returns the value of a field.
 func (k *Keys) field(key, name []byte) (value []byte, there, ok bool) {
-	m, ok := k.member(key, name, kindHash)
-	if m == nil {
+	e, ok := k.find(key, kindHash)
+	m := e.member(name)
+	if !ok || m == nil {
 		return nil, false, ok
 	}
 	return m.value, true, true
 }
 
-func hget(k *Keys, args [][]byte) Reply {
-	value, there, ok := k.field(args[1], args[2])
-	switch {
-	case !ok:
-		return fault(WrongType)
-	case !there:
-		return Reply{}
-	}
-	return bulk(value)
-}
-
-func hstrlen(k *Keys, args [][]byte) Reply {
-	value, _, ok := k.field(args[1], args[2])
-	if !ok {
-		return fault(WrongType)
-	}
-	return integer(len(value))
-}
+var (
+	hget    = onMember(kindHash, Reply{}, func(m *member) Reply { return bulk(m.value) })
+	hstrlen = onMember(kindHash, integer(0), func(m *member) Reply { return integer(len(m.value)) })
+)
 
 // setField sets a field that may be new. It returns done, or an error if the group is full.
 func (k *Keys) setField(key, name, value []byte, done Reply) Reply {

@@ -83,26 +83,26 @@ func (k *Keys) take(name []byte, e *entry, left bool, n int) (taken [][]byte) {
 	return taken
 }
 
-// ranged reads the range of LRANGE and LTRIM.
-func (k *Keys) ranged(args [][]byte) (e *entry, from, to int, errText string) {
+// ranged reads the range of LRANGE, LTRIM or ZRANGE.
+func (k *Keys) ranged(args [][]byte, of kind) (e *entry, from, to int, errText string) {
 	first, ok := ParseInt(args[2])
 	last, ok2 := ParseInt(args[3])
 	if !ok || !ok2 {
 		return nil, 0, 0, NotInteger
 	}
-	e, ok = k.find(args[1], kindList)
+	e, ok = k.find(args[1], of)
 	switch {
 	case !ok:
 		return nil, 0, 0, WrongType
 	case e == nil:
 		return nil, 0, 0, ""
 	}
-	from, to = span(first, last, len(e.list))
+	from, to = span(first, last, e.length())
 	return e, from, to, ""
 }
 
 func lrange(k *Keys, args [][]byte) Reply {
-	e, from, to, errText := k.ranged(args)
+	e, from, to, errText := k.ranged(args, kindList)
 	switch {
 	case errText != "":
 		return fault(errText)
@@ -113,7 +113,7 @@ func lrange(k *Keys, args [][]byte) Reply {
 }
 
 func ltrim(k *Keys, args [][]byte) Reply {
-	e, from, to, errText := k.ranged(args)
+	e, from, to, errText := k.ranged(args, kindList)
 	switch {
 	case errText != "":
 		return fault(errText)

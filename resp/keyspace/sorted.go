@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"sort"
 	"strings"
 
 	"redlock-proxy/resp"
@@ -82,13 +83,15 @@ func (o *zaddOptions) growth(k *Keys, key []byte) growth {
 	return k.adding(key, kindSorted, len(added.list), added.bytes)
 }
 
-// zadd is ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …].
-func zadd(k *Keys, args [][]byte) Reply {
-	var o zaddOptions
-	if errText := o.parse(args[2:]); errText != "" {
-		return fault(errText)
+// zadd makes ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …] or, with incr, ZINCRBY.
+func zadd(incr bool) handler {
+	return func(k *Keys, args [][]byte) Reply {
+		o := zaddOptions{incr: incr}
+		if errText := o.parse(args[2:]); errText != "" {
+			return fault(errText)
+		}
+		return k.zadd(args[1], &o)
 	}
-	return k.zadd(args[1], &o)
 }
 
 func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
@@ -140,24 +143,7 @@ func (k *Keys) zadd(key []byte, o *zaddOptions) Reply {
 	return integer(added)
 }
 
-func zincrBy(k *Keys, args [][]byte) Reply {
-	o := zaddOptions{incr: true}
-	if errText := o.parse(args[2:]); errText != "" {
-		return fault(errText)
-	}
-	return k.zadd(args[1], &o)
-}
-
-func zscore(k *Keys, args [][]byte) Reply {
-	m, ok := k.member(args[1], args[2], kindSorted)
-	switch {
-	case !ok:
-		return fault(WrongType)
-	case m == nil:
-		return Reply{}
-	}
-	return double(m.score)
-}
+var zscore = onMember(kindSorted, Reply{}, func(m *member) Reply { return double(m.score) })
 
 func zrank(reverse bool) func(*Keys, [][]byte) Reply {
 	return on(kindSorted, Reply{}, func(_ *Keys, e *entry, args [][]byte) Reply {
@@ -232,19 +218,12 @@ func parseBound(b []byte) (x bound, ok bool) {
 
 // between finds the members within two bounds, which are next to each other.
 func (m *members) between(low, high bound) []member {
-	from, _ := slices.BinarySearchFunc(m.list, low, func(x member, b bound) int {
-		if x.score < b.at || x.score == b.at && b.exclusive {
-			return -1
-		}
-		return 1
-	})
-	to, _ := slices.BinarySearchFunc(m.list, high, func(x member, b bound) int {
-		if x.score < b.at || x.score == b.at && !b.exclusive {
-			return -1
-		}
-		return 1
-	})
+	from, to := m.countBelow(low.at, low.exclusive), m.countBelow(high.at, !high.exclusive)
 	return m.list[from:max(from, to)]
+}
+
+func (m *members) countBelow(score float64, orEqual bool) int {
+	return sort.Search(len(m.list), func(i int) bool { return m.list[i].score > score || m.list[i].score == score && !orEqual })
 }
 
 // options reads what follows the range: of ZRANGE all, of older commands some.
@@ -283,19 +262,10 @@ func (s *slice) of(k *Keys, args [][]byte) (all []member, errText string) {
 	if s.byScore {
 		return s.scored(k, args)
 	}
-	first, ok := ParseInt(args[2])
-	last, ok2 := ParseInt(args[3])
-	if !ok || !ok2 {
-		return nil, NotInteger
+	e, from, to, errText := k.ranged(args, kindSorted)
+	if e == nil {
+		return nil, errText
 	}
-	e, ok := k.find(args[1], kindSorted)
-	switch {
-	case !ok:
-		return nil, WrongType
-	case e == nil:
-		return nil, ""
-	}
-	from, to := span(first, last, e.length())
 	if s.reverse {
 		from, to = e.length()-to, e.length()-from
 	}

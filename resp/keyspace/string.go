@@ -50,16 +50,7 @@ func (k *Keys) replace(name, text []byte, done Reply) Reply {
 	return done
 }
 
-func get(k *Keys, args [][]byte) Reply {
-	text, there, ok := k.text(args[1])
-	switch {
-	case !ok:
-		return fault(WrongType)
-	case !there:
-		return Reply{}
-	}
-	return bulk(text)
-}
+var get = on(kindString, Reply{}, func(_ *Keys, e *entry, _ [][]byte) Reply { return bulk(e.text) })
 
 func getDel(k *Keys, args [][]byte) Reply {
 	r := get(k, args)
@@ -209,13 +200,7 @@ func msetNX(k *Keys, args [][]byte) Reply {
 	return integer(1)
 }
 
-func strlen(k *Keys, args [][]byte) Reply {
-	text, _, ok := k.text(args[1])
-	if !ok {
-		return fault(WrongType)
-	}
-	return integer(len(text))
-}
+func strlen(_ *Keys, e *entry, _ [][]byte) Reply { return integer(len(e.text)) }
 
 func getRange(k *Keys, args [][]byte) Reply {
 	first, ok := ParseInt(args[2])

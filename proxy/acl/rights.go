@@ -3,6 +3,7 @@ package acl
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -74,16 +75,9 @@ func (r *Rights) MayRun(name string) bool {
 
 // mayTouch reports whether one rule allows all that is to be done to a key.
 func (r *Rights) mayTouch(key []byte, read, write bool) bool {
-	if r.allKeys {
-		return true
-	}
-	for i := range r.keys {
-		k := &r.keys[i]
-		if (k.read || !read) && (k.write || !write) && glob.Match(k.pattern, key) {
-			return true
-		}
-	}
-	return false
+	return r.allKeys || slices.ContainsFunc(r.keys, func(k keyRule) bool {
+		return (k.read || !read) && (k.write || !write) && glob.Match(k.pattern, key)
+	})
 }
 
 // MaySee reports whether a key may be listed.
@@ -100,15 +94,9 @@ func (r *Rights) MayUse(channel string) bool {
 // MayListen reports whether a channel or a pattern may be subscribed to. As in
 // Redis a pattern has to be just one of the user's.
 func (r *Rights) MayListen(topic pubsub.Topic) bool {
-	if r.allChannels {
-		return true
-	}
-	for _, pattern := range r.channels {
-		if topic.Pattern && pattern == topic.Name || !topic.Pattern && glob.Match(pattern, topic.Name) {
-			return true
-		}
-	}
-	return false
+	return r.allChannels || slices.ContainsFunc(r.channels, func(pattern string) bool {
+		return topic.Pattern && pattern == topic.Name || !topic.Pattern && glob.Match(pattern, topic.Name)
+	})
 }
 
 // Denial is what a user may not do, as a metric label.
@@ -191,9 +179,5 @@ func (r *Rights) inScript(args [][]byte) (errText string) {
 // BeforeLogin reports whether a command is one of those that lead to AUTH, or
 // away.
 func BeforeLogin(name string) bool {
-	switch name {
-	case "hello", "auth", "quit", "reset":
-		return true
-	}
-	return false
+	return name == "hello" || name == "auth" || name == "quit" || name == "reset"
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -227,10 +228,7 @@ func (c *Client) flags() string {
 	if c.noTouch {
 		flags += "T"
 	}
-	if flags == "" {
-		return "N"
-	}
-	return flags
+	return cmp.Or(flags, "N")
 }
 
 // seconds renders a duration in whole seconds, at least 0.

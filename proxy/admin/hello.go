@@ -144,8 +144,7 @@ func (s *Commands) login(c *Client, user, pass []byte) bool {
 
 // IsOpen reports whether clients need not log in.
 func (s *Commands) IsOpen() bool {
-	r := s.Users.Find(s.cfg.User).Rights()
-	return r.IsOpen()
+	return s.Users.Find(s.cfg.User).Rights().IsOpen()
 }
 
 // freshLogin puts c in the state of a new connection: RESP2, database 0, no

@@ -218,10 +218,5 @@ func (r *Redis) matches(name []byte) bool {
 }
 
 func matchesAny(patterns []string, key []byte) bool {
-	for _, pattern := range patterns {
-		if glob.Match(pattern, key) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return glob.Match(pattern, key) })
 }

@@ -114,16 +114,12 @@ func sizeOfSwap(s *redlock.Swap) int {
 func (q *callQueue) expired(now time.Duration) (late []*redlock.Call) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	kept := q.calls[:0]
-	for _, c := range q.calls {
+	q.calls = slices.DeleteFunc(q.calls, func(c *redlock.Call) bool {
 		if c.Deadline < now {
 			late = append(late, c)
-		} else {
-			kept = append(kept, c)
 		}
-	}
-	clear(q.calls[len(kept):])
-	q.calls = kept
+		return c.Deadline < now
+	})
 	return late
 }
 

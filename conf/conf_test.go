@@ -51,7 +51,7 @@ func TestDefaults(t *testing.T) {
 			MaxClients: 10000, CommandTimeout: 30 * time.Second,
 			KeepAlive: 5 * time.Minute, MaxBulk: 16 << 20,
 			MaxMemory: 512 << 20, ShutdownTimeout: 5 * time.Second,
-			MaxInFlight: 1024, WriteTimeout: 10 * time.Second, QueryBuffer: 32 << 20, OutputBuffer: 1 << 20, PubSubBuffer: 8 << 20,
+			MaxInFlight: 1024, WriteTimeout: 10 * time.Second, QueryBuffer: 32 << 20, PubSubBuffer: 8 << 20,
 		},
 		MetricsAddr: "127.0.0.1:0", StatusPage: true, LogFormat: "text", LogLevel: slog.LevelInfo, NoQuorumCode: "noquorum",
 		OKToStopTimeout: 5 * time.Minute,

@@ -24,7 +24,7 @@ type Limits struct {
 	MaxInFlight  int           // unanswered commands per connection
 	WriteTimeout time.Duration // for a client to read pending replies
 	QueryBuffer  int           // size of one command
-	OutputBuffer int           // pending commands and replies per connection
+	OutputBuffer int           // pending commands and replies per connection; 0: unset
 	PubSubBuffer int           // undelivered messages per subscriber
 }
 

@@ -17,13 +17,13 @@ func advanced(p *parser) []*option {
 	const g = "Advanced"
 	return []*option{
 		{group: g, name: "max-in-flight", arg: "count", def: "1024", set: number(&p.MaxInFlight, 1, maxInFlight),
-			usage: "maximum unanswered commands per connection, and commands per transaction; at the limit the proxy pauses reading"},
+			usage: "maximum unfinished commands per connection, and commands per transaction; further commands wait"},
 		{group: g, name: "write-timeout", arg: "duration", def: "10s", set: seconds(duration(&p.WriteTimeout, time.Millisecond, forever)),
-			usage: "close a connection that reads none of its pending replies for this long"},
+			usage: "close a connection that reads none of its pending replies, and sends nothing, for this long"},
 		{group: g, name: "client-query-buffer-limit", arg: "size", set: size(&p.QueryBuffer, mb, maxBuffer),
 			usage: "maximum size of one command; if unset, twice --proto-max-bulk-len"},
-		{group: g, name: "client-output-buffer-limit", arg: "size", def: "1mb", set: size(&p.OutputBuffer, 64<<10, maxBuffer),
-			usage: "maximum size of pending commands and replies per connection; at the limit the proxy pauses reading"},
+		{group: g, name: "client-output-buffer-limit", arg: "size", set: size(&p.OutputBuffer, 64<<10, maxBuffer),
+			usage: "maximum size of pending commands and replies per connection; at the limit the proxy pauses reading; if unset, finished replies wait within --maxmemory-clients"},
 		{group: g, name: "pubsub-output-buffer-limit", arg: "size", def: "8mb", set: size(&p.PubSubBuffer, 64<<10, maxBuffer),
 			usage: "maximum size of undelivered messages per subscriber; at the limit the connection is closed"},
 		{group: g, name: "embedded-masters", arg: "count", def: "5", set: number(&p.EmbeddedMasters, 1, maxEmbedded),

@@ -111,7 +111,7 @@ func TestWhoIsIdleIsCutOffAndCounted(t *testing.T) {
 }
 
 func TestWhoDoesNotReadIsCutOffAndCounted(t *testing.T) {
-	cfg, _ := watched(Config{WriteTimeout: 50 * time.Millisecond})
+	cfg, _ := watched(Config{MaxMemory: 16 << 20, WriteTimeout: 50 * time.Millisecond})
 	s, addr := serve(t, cfg, newFakeQuorum())
 	endless(dial(t, addr), "ECHO "+strings.Repeat("x", 10_000)+"\r\n")
 	wantCut(t, s, status.CutUnread, 1)
@@ -124,7 +124,7 @@ func TestConfigGetTellsTheLimits(t *testing.T) {
 	})
 	for name, want := range map[string]string{
 		"maxclients": "7", "maxmemory-clients": "0", "timeout": "2", "tcp-keepalive": "300", "proto-max-bulk-len": "1048576", "client-query-buffer-limit": "33554432",
-		"client-output-buffer-limit": "normal 1048576 0 0 slave 0 0 0 pubsub 9 0 0",
+		"client-output-buffer-limit": "normal 0 0 0 slave 0 0 0 pubsub 9 0 0",
 	} {
 		want := string(resp.AppendBulkString(resp.AppendBulkString(resp.AppendArray(nil, 2), name), want))
 		if got, _ := say(t, s, c, "CONFIG GET "+name); got != want {

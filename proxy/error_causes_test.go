@@ -33,7 +33,7 @@ func TestCausesOfErrors(t *testing.T) {
 	large := "1 {%s} " + strings.Repeat("x", 200<<10)
 	for cause, lines := range map[string][]string{
 		"limit": {
-			"WATCH" + many, "MSET" + many, "DEL" + many, "BLPOP" + many + " 0",
+			"WATCH" + many, "MSET" + many, "BLPOP" + many + " 0",
 			"GETEX held EX 600", "EXPIRE held 600 GT", "REDLOCK LOCK a t 600000", "REDLOCK KEEP held t 600000",
 			evalOf("while true do end", "0"), evalOf("return string.rep('x',1e9)", "0"), evalOf(strings.Repeat(" ", 17<<10), "0"),
 			evalOf("redis.call('hset',KEYS[1],1,1) redis.call('expire',KEYS[1],600)", "1 h"),

@@ -39,6 +39,13 @@ func (s *Server) holds(delta int) {
 	}
 }
 
+// hasRoom reports whether a buffer for a client that is not reading may grow from the given size.
+// Such buffers leave a quarter of the limit free, so that they cause no eviction. A large one
+// stops earlier, at half of the limit, which leaves room for the pipelines of other clients.
+func (s *Server) hasRoom(size int) bool {
+	return s.cfg.MaxMemory <= 0 || s.memory.held.Load()+int64(size/2) < int64(s.cfg.MaxMemory/4*3)
+}
+
 // evict cuts off the connections that hold most, until the others are within
 // the limit. As in Redis, they are told nothing.
 func (s *Server) evict(limit int64) {

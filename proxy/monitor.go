@@ -38,7 +38,7 @@ func (s *session) monitor(slot *pipeline.Slot) {
 		m.count.Add(1)
 	}
 	m.mu.Unlock()
-	slot.OnClaim = l.acknowledge
+	slot.OnClaim = func(*pipeline.Slot) { l.acknowledge() }
 	slot.Answer(resp.AppendStatus(slot.Reply, "OK"))
 }
 

@@ -90,6 +90,7 @@ func (c Config) forSentinel() Config {
 	c.User, c.RequirePass = cmp.Or(c.Sentinel.User, "default"), c.Sentinel.Password
 	c.Limits = c.Limits.OrDefault()
 	c.Limits.MaxBulk, c.Limits.MaxCommand = min(c.Limits.MaxBulk, maxSentinelCommand), min(c.Limits.MaxCommand, maxSentinelCommand)
+	c.MaxInFlightSize = c.inFlightSize() // Sentinel clients send no large pipelines
 	c.MaxMemory = min(cmp.Or(c.MaxMemory, maxSentinelMemory), maxSentinelMemory)
 	return c
 }

@@ -61,7 +61,7 @@ type Config struct {
 
 	MaxClients      int           // 0: 10,000
 	MaxInFlight     int           // unanswered commands of a connection; 0: 1024
-	MaxInFlightSize int           // their bytes, waiting replies included; 0: 1 MiB
+	MaxInFlightSize int           // their bytes, waiting replies included; 0: 1 MiB, and finished replies wait within MaxMemory
 	MaxPushed       int           // bytes of messages that wait for a subscriber; 0: 8 MiB
 	MaxMemory       int           // bytes of the buffers of all connections; 0: any amount
 	KeepAlive       time.Duration // between probes of silent connections; 0: none
@@ -139,13 +139,16 @@ func (c Config) withDefaults() Config {
 	c.User = cmp.Or(c.User, "default")
 	setDefault(&c.MaxClients, 10_000)
 	setDefault(&c.MaxInFlight, 1024)
-	setDefault(&c.MaxInFlightSize, 1<<20)
+	setDefault(&c.MaxInFlightSize, 0)
 	setDefault(&c.MaxPushed, 8<<20)
 	setDefault(&c.WriteTimeout, 10*time.Second)
 	setDefault(&c.OpTimeout, timing.DefaultTimeout)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }
+
+// inFlightSize bounds the bytes of a connection's unfinished commands, and of its transaction.
+func (c *Config) inFlightSize() int { return cmp.Or(c.MaxInFlightSize, 1<<20) }
 
 // setDefault sets what is zero, or less.
 func setDefault[T int | time.Duration](v *T, to T) {

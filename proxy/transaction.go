@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"strings"
 
 	"redlock-proxy/internal/fault"
@@ -17,7 +18,7 @@ const (
 	errExecAlone    = "ERR EXEC without MULTI"
 	errDiscardAlone = "ERR DISCARD without MULTI"
 
-	errQueueFull = "ERR redlock-proxy: this transaction exceeds the connection's command or size limit; EXEC will not run it"
+	errQueueFull = "ERR redlock-proxy: this transaction exceeds the connection's limit of %d commands (--max-in-flight) or %d bytes (--client-output-buffer-limit); EXEC will not run it"
 )
 
 // resetTransaction discards the queued commands and ends all watches.
@@ -81,8 +82,8 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 		return false
 	}
 	err := s.queueFault(cmd, args)
-	if err == nil && (len(tx.Queue()) == s.srv.cfg.MaxInFlight || tx.Size()+size > s.srv.cfg.MaxInFlightSize) {
-		err = fault.New(fault.Limit, errQueueFull)
+	if err == nil && (len(tx.Queue()) == s.srv.cfg.MaxInFlight || tx.Size()+size > s.srv.cfg.inFlightSize()) {
+		err = fault.New(fault.Limit, fmt.Sprintf(errQueueFull, s.srv.cfg.MaxInFlight, s.srv.cfg.inFlightSize()))
 	}
 	if err != nil {
 		tx.Fail(err.Cause)

@@ -149,7 +149,7 @@ func TestTransactionsAreBounded(t *testing.T) {
 				c.want("+QUEUED")
 			}
 			c.send(test.command, "PING", "EXEC", "PING")
-			c.want("-"+errQueueFull, "+QUEUED", "-"+errExecAborted, "+PONG")
+			c.want("-"+fmt.Sprintf(errQueueFull, 8, 4400), "+QUEUED", "-"+errExecAborted, "+PONG")
 		})
 	}
 	t.Run("watched keys", func(t *testing.T) {

@@ -4,7 +4,7 @@ import "testing"
 
 func TestLimitsOfTheFirstReleaseTakeEffect(t *testing.T) {
 	p := Limits{MaxArgs: 3, MaxInline: 40, MaxBuffered: 500, UnauthArgs: 2, UnauthBulk: 6}.policy()
-	checkFound(t, "*4\r\n", &p.after, 0, incomplete, errArrayLength)
+	checkFound(t, "*4\r\n", &p.after, 0, incomplete, errArrayLength.above(3, "arguments per command"))
 	checkFound(t, "*3\r\n", &p.before, 0, incomplete, errUnauthArrayLength)
 	checkFound(t, "*1\r\n$7\r\n", &p.before, 0, incomplete, errUnauthBulkLength)
 	if p.after.line != 40 || p.batch != 500 {

@@ -29,6 +29,11 @@ var (
 	errInlineQuotes      = &ProtocolError{"unbalanced quotes in request"}
 )
 
+// above returns the error with the limit that was exceeded, for input that Redis would accept.
+func (e *ProtocolError) above(limit int, unit string) *ProtocolError {
+	return &ProtocolError{fmt.Sprintf("%s; the limit is %d %s", e.fault, limit, unit)}
+}
+
 // errNoBulk is the fault of an argument that does not begin with '$'.
 func errNoBulk(got byte) *ProtocolError {
 	if got == '\r' || got == '\n' {

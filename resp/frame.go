@@ -126,7 +126,7 @@ func (f *framer) bulkHeader(b []byte, l *bounds) (ok bool, err error) {
 	case n > int64(l.bulk):
 		return false, l.tooLongBulk
 	case int64(end)+n+2 > int64(l.command):
-		return false, errBulkLength
+		return false, l.tooLongCommand
 	}
 	f.pos, f.need = end, int(n)+2
 	return true, nil

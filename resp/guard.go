@@ -42,6 +42,10 @@ type Guard struct {
 	fault  error        // the end of this connection
 	told   atomic.Int64 // what Held returns
 
+	ahead     [][]byte // input that follows unread, see [Guard.ReadAhead]
+	opened    time.Time
+	lastInput atomic.Int64 // since opened
+
 	// Reading from the socket; raw is nil if the connection has none of its own.
 	raw     syscall.RawConn
 	tryRead func(fd uintptr) (done bool)
@@ -64,7 +68,7 @@ func NewGuard(conn net.Conn, l Limits) *Guard {
 }
 
 func newGuard(conn net.Conn, p *policy) *Guard {
-	g := &Guard{Conn: conn, policy: p}
+	g := &Guard{Conn: conn, policy: p, opened: time.Now()}
 	g.waiter, _ = conn.(Waiter)
 	g.useSocket()
 	return g
@@ -125,6 +129,7 @@ func (g *Guard) await() error {
 		if err := g.fill(); err != nil {
 			return g.lateness(err)
 		}
+		g.noteInput()
 	}
 }
 
@@ -212,7 +217,7 @@ func (g *Guard) bounds() *bounds {
 // fail ends the connection for reading, and tells the client why if nobody
 // else will.
 func (g *Guard) fail(err error) {
-	g.fault = err
+	g.fault, g.ahead = err, nil
 	g.unread.move(0)
 	g.weigh()
 	var fault *ProtocolError
@@ -226,7 +231,14 @@ func (g *Guard) fail(err error) {
 
 // fill reads from the connection once, and waits for it if need be.
 func (g *Guard) fill() error {
+	if len(g.ahead) > 0 {
+		g.fillFromAhead()
+		return nil
+	}
 	if g.raw != nil {
+		if g.clock.command.IsZero() && !g.clock.own.IsZero() {
+			g.waits() // the deadline of the last command may have passed while it ran
+		}
 		g.readErr = nil
 		err := g.raw.Read(g.tryRead)
 		if err == nil {

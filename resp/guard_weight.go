@@ -14,7 +14,7 @@ func (g *Guard) weigh() {
 	if held == nil {
 		return
 	}
-	now, told := int64(cap(g.unread.data)), g.told.Load()
+	now, told := int64(cap(g.unread.data)+len(g.ahead)*bigRead), g.told.Load()
 	if now-told < weightStep && (now > 0 || told == 0) && told-now < weightStep {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 type Limits struct {
 	MaxBulk     int // bytes of one argument; 0: 16 MB
 	MaxCommand  int // bytes of one command as sent, headers included; 0: 32 MB
-	MaxArgs     int // arguments of one command; 0: 131,072
+	MaxArgs     int // arguments of one command; 0: 1,048,576
 	MaxInline   int // bytes of an inline command or a length header; 0: 64 KB
 	MaxBuffered int // bytes of complete commands per batch; 0: 256 KB
 	UnauthArgs  int // replaces MaxArgs until [Guard.Authenticated]; 0: 10
@@ -30,16 +30,14 @@ type Limits struct {
 // are scripts of some 16 KB and, rarely, tokens of 1 MB; the most arguments are
 // those of a DEL or a script that frees many keys at once.
 //
-// maxArgs is below what Redis allows (1,048,576 until version 6, unlimited since)
-// because a parsed argument costs up to 40 bytes of slice headers while six bytes
-// on the wire are enough to send one. The defaults of [Limits] are below Redis's
-// 512 MB and 1 GB for the same reason: a lock never needs them, and a few clients
+// maxArgs is what Redis allowed until version 6. The defaults of [Limits] are below
+// Redis's 512 MB and 1 GB, because a lock never needs them, and a few clients
 // could fill the memory with them.
 //
 // The last three are Redis's own. Two came with the fix of CVE-2021-32675, where
 // clients that had not logged in filled the memory with large headers.
 const (
-	maxArgs = 128 << 10 // arguments of one command
+	maxArgs = 1 << 20 // arguments of one command
 
 	// maxBatch is how many bytes of whole commands are handed out as one batch.
 	// Some command reaches past it, if only a larger one; the next command then
@@ -64,7 +62,7 @@ func (l Limits) OrDefault() Limits {
 type bounds struct {
 	args, bulk, command, line int
 
-	tooManyArgs, tooLongBulk *ProtocolError
+	tooManyArgs, tooLongBulk, tooLongCommand *ProtocolError
 }
 
 // policy is the limits of a listener in the form its guards use.
@@ -79,12 +77,13 @@ type policy struct {
 func (l Limits) policy() *policy {
 	l = l.OrDefault()
 	after := bounds{
-		args:        l.MaxArgs,
-		bulk:        l.MaxBulk,
-		command:     l.MaxCommand,
-		line:        l.MaxInline,
-		tooManyArgs: errArrayLength,
-		tooLongBulk: errBulkLength,
+		args:           l.MaxArgs,
+		bulk:           l.MaxBulk,
+		command:        l.MaxCommand,
+		line:           l.MaxInline,
+		tooManyArgs:    errArrayLength.above(l.MaxArgs, "arguments per command"),
+		tooLongBulk:    errBulkLength.above(l.MaxBulk, "bytes per argument (--proto-max-bulk-len)"),
+		tooLongCommand: errBulkLength.above(l.MaxCommand, "bytes per command (--client-query-buffer-limit)"),
 	}
 	before := after
 	before.args, before.tooManyArgs = l.UnauthArgs, errUnauthArrayLength

@@ -28,6 +28,7 @@ type attack struct {
 // The attacks, in the order of the report.
 var attacks = []attack{
 	{name: "a million pipelined commands, no reply is read", rate: 100_000, unit: "commands", run: unread, baseline: &pipelined},
+	{name: "one endless pipeline of 64 KB replies, no reply is read", rate: 1_500, unit: "commands", run: hoard, baseline: &large},
 	{name: "ten thousand connections with half a command each", rate: 4_000, unit: "connections", run: half, baseline: &idle},
 	{name: "1,000 connections that send byte by byte", rate: 10_000, unit: "writes", run: drip, baseline: &single},
 	{name: "arguments of 16 MB, never finished", rate: 1_500, unit: "writes of 64 KB", run: unfinished, baseline: &large},
@@ -74,6 +75,23 @@ func unread(a *actor) {
 	a.each(batch, func() bool {
 		if c == nil || write(c, commands) != nil {
 			c = a.keep()
+		}
+		return true
+	})
+}
+
+// hoard offers one connection several times the memory for clients, and never reads.
+func hoard(a *actor) {
+	command := harness.Command("ECHO", strings.Repeat("x", 64<<10))
+	c, rest := a.keep(), command
+	a.each(1, func() bool {
+		if c == nil {
+			return false
+		}
+		c.SetWriteDeadline(time.Now().Add(100 * time.Microsecond))
+		n, _ := c.Write(rest)
+		if rest = rest[n:]; len(rest) == 0 {
+			rest = command
 		}
 		return true
 	})
@@ -142,7 +160,7 @@ func throws(texts []string) func(a *actor) {
 
 var absurd = []string{
 	"*1\r\n$9223372036854775807\r\n", "*1\r\n$18446744073709551617\r\n", "*1\r\n$-5\r\n", "*1\r\n$\r\n", "*1\r\n$536870912\r\n", "*1\r\n$16777217\r\n",
-	"*2000000000\r\n", "*2147483648\r\n", "*18446744073709551617\r\n", "*131073\r\n", "*131072\r\n$16777216\r\n", "*-9223372036854775808\r\n*0\r\n*-1\r\n$1\r\n",
+	"*2000000000\r\n", "*2147483648\r\n", "*18446744073709551617\r\n", "*1048577\r\n", "*1048576\r\n$16777216\r\n", "*-9223372036854775808\r\n*0\r\n*-1\r\n$1\r\n",
 	"*1\r\n$" + strings.Repeat("1", 70_000), "*" + strings.Repeat("9", 70_000), "*1\r\n$01\r\n", "*+1\r\n", "*1\r\n$0x10\r\n",
 	strings.Repeat("*0\r\n", 10_000) + "*x\r\n", strings.Repeat("*1\r\n", 1_000),
 }

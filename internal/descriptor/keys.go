@@ -79,3 +79,6 @@ func FirstKey(args [][]byte) (key []byte, ok bool) {
 	}
 	return nil, false
 }
+
+// MaxKeys is how many lock keys a command may use at once. Each is an operation on every master.
+const MaxKeys = 1024

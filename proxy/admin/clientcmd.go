@@ -98,7 +98,10 @@ func clientSetInfo(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	default:
 		return resp.AppendError(dst, "ERR Unrecognized option '"+cString(args[2], 128)+"'")
 	}
-	if !printable(args[3]) || len(args[3]) > maxAttribute {
+	if len(args[3]) > maxAttribute {
+		return resp.AppendError(dst, fmt.Sprintf("ERR %s cannot be longer than %d bytes", args[2], maxAttribute))
+	}
+	if !printable(args[3]) {
 		return resp.AppendError(dst, "ERR "+string(args[2])+" cannot contain spaces, newlines or special characters.")
 	}
 	c.set(func(*Client) { *field = string(args[3]) })

@@ -28,8 +28,8 @@ var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", keyscan.ErrTooMa
 // [ErrTooManyKeys] says that fewer than a quorum were read.
 func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) ([]string, error) {
 	var keys []string
-	err := c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *database) (err error) {
-		keys, err = d.directory().List(ctx, f)
+	err := c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
+		keys, err = d.List(ctx, f)
 		return err
 	})
 	return keys, err
@@ -39,8 +39,8 @@ func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) ([]string, erro
 // Redis's SCAN: start and end at cursor 0; a key that exists throughout is returned, perhaps
 // more than once; a page may be empty. Any proxy on the same masters accepts the cursor.
 func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (keys []string, next uint64, err error) {
-	err = c.listIn(ctx, c.scanning, db, f, func(ctx context.Context, d *database) (err error) {
-		keys, next, err = d.directory().ScanFrom(ctx, from, f)
+	err = c.listIn(ctx, c.scanning, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
+		keys, next, err = d.ScanFrom(ctx, from, f)
 		return err
 	})
 	return keys, next, err
@@ -49,15 +49,15 @@ func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (k
 // Count returns for how many keys of a database counts is true. It needs time in proportion
 // to the number of keys, and bounded memory. If a master fails, it starts over.
 func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
-	err = c.listIn(ctx, c.listing, db, KeyFilter{}, func(ctx context.Context, d *database) (err error) {
-		n, err = d.directory().Count(ctx, counts)
+	err = c.listIn(ctx, c.listing, db, KeyFilter{}, func(ctx context.Context, d *keyscan.Directory) (err error) {
+		n, err = d.Count(ctx, counts)
 		return err
 	})
 	return n, err
 }
 
 // listIn calls read for a database, when there is room for another list.
-func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyFilter, read func(context.Context, *database) error) error {
+func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyFilter, read func(context.Context, *keyscan.Directory) error) error {
 	if len(f.Pattern) > keyscan.MaxPattern {
 		return errPattern
 	}
@@ -73,11 +73,11 @@ func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyF
 	case <-ctx.Done():
 		return errListing
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	const trips = 30 // of a short listing
+	dir := d.directory()
+	ctx, cancel := dir.UntilStalled(ctx, func() time.Duration { return trips * d.perTrip() })
 	defer cancel()
-	const trips = 30 // of a short listing; their latency is known by then
-	defer time.AfterFunc(keyscan.ListTimeout, func() { time.AfterFunc(trips*d.perTrip(), cancel) }).Stop()
-	return read(ctx, d)
+	return read(ctx, dir)
 }
 
 func (d *database) directory() *keyscan.Directory {
@@ -99,8 +99,8 @@ func (d *database) directory() *keyscan.Directory {
 // are not read, unless there is no quorum of those that do. The error says that
 // none was read, or that the filter is too long.
 func (c *Cluster) Survey(ctx context.Context, db int, f KeyFilter, limit int, mark func(value []byte) uint64) (result Survey, err error) {
-	err = c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *database) (err error) {
-		result, err = d.directory().Survey(ctx, f, limit, mark)
+	err = c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
+		result, err = d.Survey(ctx, f, limit, mark)
 		return err
 	})
 	return result, err

@@ -3,13 +3,12 @@ package commands
 import (
 	"strconv"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 )
 
-// maxKeys is how many keys one command may name: each is an operation of its
-// own at every master.
-const maxKeys = 1024
+const maxKeys = descriptor.MaxKeys
 
 // del is DEL and UNLINK key [key …].
 func (e *Env) del(c *Command, args [][]byte) (errText string) {

@@ -62,7 +62,7 @@ func (o *scanOptions) scan(e *entry) Reply {
 	var work int64
 	for _, m := range e.members.list {
 		if work += int64(len(o.pattern)) * int64(len(m.name)); work > maxMatchWork {
-			return overLimit("ERR redlock-proxy: the MATCH pattern is too long for a key of this size")
+			return overLimit("ERR redlock-proxy: the MATCH pattern is too long for a key of this size; its length times that of all names must not exceed 16 MiB")
 		}
 		switch {
 		case o.pattern != "*" && !glob.Match(o.pattern, m.name):

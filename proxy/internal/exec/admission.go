@@ -55,7 +55,7 @@ func (c *Conn) roundsOf(cmds ...[][]byte) (n int) {
 		return 1 // its arguments are the elements of one key
 	}
 	for _, args := range cmds {
-		n += max(leadingGroups(args), len(args)-options)
+		n += max(leadingGroups(args), min(len(args)-options, descriptor.MaxKeys))
 	}
 	return max(n, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/internal/pipeline"
 )
 
 // largeValue is the size from which an argument can take a noticeable part of the op timeout.
@@ -22,12 +23,12 @@ func (j *job) explainLarge(commands ...[][]byte) {
 	if size < largeValue {
 		return
 	}
-	slot, earlier := j.slot, j.slot.OnClaim
+	earlier := j.slot.OnClaim
 	hint := fmt.Appendf(nil, "; the command has a value of %.1f MiB, which the masters must process within --op-timeout (%v)\r\n",
 		float64(size)/(1<<20), j.engine.Times.Timeout())
-	slot.OnClaim = func() { // runs for each attempt to write the reply
+	j.slot.OnClaim = func(slot *pipeline.Slot) { // runs for each attempt to write the reply
 		if earlier != nil {
-			earlier()
+			earlier(slot)
 		}
 		if slot.Failed() && slot.Cause == fault.NoQuorum && !bytes.HasSuffix(slot.Reply, hint) {
 			slot.Reply = append(bytes.TrimSuffix(slot.Reply, []byte("\r\n")), hint...)

@@ -38,11 +38,11 @@ func (c *Conn) serveSplit(slot *pipeline.Slot, cmd redcon.Command) {
 
 // splitCount adds up two integer replies. The data goes first, because the locks may guard it.
 func (c *Conn) splitCount(slot *pipeline.Slot, locks, others [][]byte) {
-	first, slot := c.firstPart(slot, ':', func() { c.sendWhole(slot, others) })
+	first, slot := c.firstPart(slot, func() { c.sendWhole(slot, others) })
 	if slot == nil {
 		return
 	}
-	slot.OnClaim = func() {
+	slot.OnClaim = func(slot *pipeline.Slot) {
 		if slot.Reply[0] == ':' {
 			slot.Reply = resp.AppendInt(slot.Reply[:0], int64(numberIn(first)+numberIn(slot.Reply)))
 		}
@@ -52,7 +52,7 @@ func (c *Conn) splitCount(slot *pipeline.Slot, locks, others [][]byte) {
 
 // splitMGet reads the locks first, so that the data backend's reply can be streamed.
 func (c *Conn) splitMGet(slot *pipeline.Slot, locks, others [][]byte, positions []int) {
-	first, slot := c.firstPart(slot, '*', func() { c.serveLockPart(slot, locks) })
+	first, slot := c.firstPart(slot, func() { c.serveLockPart(slot, locks) })
 	if slot != nil {
 		_, values, _ := bytes.Cut(first, []byte("\n"))
 		c.send(slot, encode(others), &splicer{Receiver: slot, extra: values, positions: positions})
@@ -61,7 +61,7 @@ func (c *Conn) splitMGet(slot *pipeline.Slot, locks, others [][]byte, positions 
 
 // serveFlush empties both sides. The data goes first, as in splitCount.
 func (c *Conn) serveFlush(slot *pipeline.Slot, args [][]byte) {
-	if _, slot = c.firstPart(slot, '+', func() { c.sendWhole(slot, args) }); slot == nil {
+	if _, slot = c.firstPart(slot, func() { c.sendWhole(slot, args) }); slot == nil {
 		return
 	}
 	reply, _, later := c.cfg.Admin.Serve(c.client, args, slot.Reply, &slot.Cause)
@@ -71,17 +71,12 @@ func (c *Conn) serveFlush(slot *pipeline.Slot, args [][]byte) {
 	slot.Answer(reply)
 }
 
-// firstPart runs a command in slot, and returns its reply and a new slot. If the reply is not
-// of the wanted type, the client gets it and the new slot is nil.
-func (c *Conn) firstPart(slot *pipeline.Slot, want byte, run func()) ([]byte, *pipeline.Slot) {
-	var reply []byte
-	slot.OnClaim = func() {
-		if slot.Reply[0] == want {
-			reply, slot.Reply = slot.Reply, nil
-		}
-	}
+// firstPart runs a command in slot, and returns its reply and a new slot. If the reply is an
+// error, the client gets it and the new slot is nil.
+func (c *Conn) firstPart(slot *pipeline.Slot, run func()) ([]byte, *pipeline.Slot) {
 	cacheable := c.client.MayCache()
-	if run(); !c.pipe.AwaitEmpty() || reply == nil {
+	reply := slot.Intercept(run)
+	if reply == nil {
 		return nil, nil
 	}
 	next := c.pipe.Append(len(reply), c.client.Proto)

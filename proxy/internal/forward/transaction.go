@@ -18,7 +18,7 @@ import (
 // maxRetained is how many bytes of a remote transaction are kept to recheck permissions.
 const maxRetained = 1 << 20
 
-var errRightsChanged = fault.Invalid("EXECABORT Transaction discarded because of: NOPERM the user's permissions changed after MULTI, and the transaction is too large to check again")
+var errRightsChanged = fault.Invalid("EXECABORT Transaction discarded because of: NOPERM the user's permissions changed after MULTI, and the transaction is too large to check again (over 1 MiB)")
 
 // queueing reports whether the client is between MULTI and EXEC.
 func (c *Conn) queueing() bool { return c.tx.Local() || c.tx.Remote() }

@@ -10,10 +10,10 @@ type Transaction struct {
 	local, remote, failed bool
 	cause                 fault.Cause // of the first failure
 
-	seq   uint64
-	key   []byte
-	queue [][][]byte
-	size  int
+	seq        uint64
+	key        []byte
+	queue      [][][]byte
+	size, args int
 }
 
 // Begin starts a local transaction whose MULTI is in pipeline slot seq.
@@ -22,7 +22,7 @@ func (t *Transaction) Begin(seq uint64) { *t = Transaction{local: true, seq: seq
 // Add queues a command of size bytes, unless the transaction has failed.
 func (t *Transaction) Add(args [][]byte, size int) {
 	if !t.failed {
-		t.queue, t.size = append(t.queue, args), t.size+size
+		t.queue, t.size, t.args = append(t.queue, args), t.size+size, t.args+len(args)
 	}
 }
 
@@ -67,3 +67,6 @@ func (t *Transaction) Queue() [][][]byte { return t.queue }
 
 // Size returns the bytes of the commands that were queued.
 func (t *Transaction) Size() int { return t.size }
+
+// Memory is Size plus a slice header for each argument.
+func (t *Transaction) Memory() int { return t.size + 24*t.args }

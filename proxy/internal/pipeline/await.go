@@ -47,6 +47,25 @@ func (p *Pipeline) AwaitKeys(db int, keys [][]byte) bool {
 // AwaitFirst commits the slot and waits until all earlier replies are delivered.
 func (s *Slot) AwaitFirst() bool { return s.p.awaitHead(s.seq) }
 
+// Intercept calls run, which executes a command in the last slot, and returns the reply instead of
+// sending it. It returns nil if the reply is an error, which the client gets, or the connection is dead.
+func (s *Slot) Intercept(run func()) []byte {
+	var reply []byte
+	p, earlier := s.p, s.OnClaim
+	s.OnClaim = func(s *Slot) { // run may pass it on to a later slot
+		if earlier != nil {
+			earlier(s)
+		}
+		if !s.Failed() {
+			reply, s.Reply = s.Reply, nil
+		}
+	}
+	if run(); !p.AwaitEmpty() {
+		return nil
+	}
+	return reply
+}
+
 // Block marks the last slot as one that may block indefinitely. If wake is not nil, it is
 // signaled when the client may have left, and AwaitUnblocked waits for the slot.
 func (p *Pipeline) Block(wake chan<- struct{}) { p.blocking, p.wake = p.tail-1, wake }
@@ -80,7 +99,7 @@ func (p *Pipeline) awaitHead(seq uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.head < seq && !p.dead {
-		p.progress.Wait()
+		p.awaitProgress()
 	}
 	p.stalled = false
 	p.refresh()

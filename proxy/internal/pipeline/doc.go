@@ -7,11 +7,12 @@
 //   - Key order. Jobs that share a key take effect in command order, also if they share a
 //     round (chain.go) or one is repeated (repeat.go). A write waits until the reads and
 //     acquires before it are decided (role.go).
-//   - Claim before write. A job is claimed just before its reply is written, and validated
+//   - Claim before write. A job is claimed just before its reply is written, and claimed
 //     again whenever a full socket has delayed the reply.
 //   - Completion. Jobs finish even if the client closes or resets the connection. If the proxy
 //     kills it, every started job with an undelivered reply is abandoned, exactly once.
 //   - Backpressure. The reader waits while too many commands or bytes are in flight.
+//     Finished replies that wait in memory for a full socket are not in flight (backlog.go).
 //
 // # Goroutines
 //

@@ -8,15 +8,25 @@ type usage struct {
 	transaction int   // see [Owner.Buffered]
 	serving     int   // see [Pipeline.Serving]
 	outgoing    int   // replies copied to the output buffer of a slow client
+	backlogged  int   // the backlog, including the chunk that is being written
 	reported    int64 // the total last reported to [Config.Held]
 }
 
 // accountStep is the smallest change that is reported, so most connections report nothing.
 const accountStep = 16 << 10
 
+// SizeOf returns about how much memory a parsed command holds.
+func SizeOf(args [][]byte) (size int) {
+	const overhead = 24 + 8 // a slice header, and the framing
+	for _, arg := range args {
+		size += overhead + len(arg)
+	}
+	return size
+}
+
 // account reports the total if it has changed enough. The mutex is held.
 func (p *Pipeline) account() {
-	total := p.held + int64(p.pushed+p.transaction+p.outgoing+p.serving)
+	total := p.held + int64(p.pushed+p.transaction+p.outgoing+p.backlogged+p.serving)
 	if delta := total - p.reported; !p.finished && (delta >= accountStep || -delta >= accountStep) {
 		p.reported = total
 		p.cfg.Held(int(delta))

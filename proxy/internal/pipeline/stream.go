@@ -17,6 +17,9 @@ func (s *Slot) Receive(fragment []byte, last, others bool) {
 	}
 	s.Reply, s.partial, s.foreign = append(s.Reply, fragment...), wait, true
 	p.mu.Lock()
+	if s.streamed += len(fragment); len(fragment) < MaxWrite { // a shorter fragment ends a reply
+		s.streamed = 0
+	}
 	if !p.dead {
 		s.ready = last || wait
 		p.accountReply(s)

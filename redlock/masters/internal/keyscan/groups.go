@@ -182,6 +182,7 @@ func (s *scan) readGroups(groups []string, visit groupVisitor) error {
 		} else if err != nil {
 			return err
 		}
+		s.reads.Add(1)
 		if err := visit(groups[i], contents[i]); err != nil {
 			return err
 		}

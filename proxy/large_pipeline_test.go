@@ -1,0 +1,133 @@
+package proxy
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock"
+	direct "redlock-proxy/redlock/dial"
+)
+
+// bulky is repeated bulkyTimes to exceed the socket buffers in both directions.
+var bulky = strings.Repeat("x", 50_000)
+
+const bulkyTimes = 500
+
+// sendRepeatedly sends some commands n times without reading. A # stands for the iteration.
+func (c *testConn) sendRepeatedly(n int, lines ...string) {
+	c.t.Helper()
+	for i := range n {
+		var out []byte
+		for _, line := range lines {
+			out = direct.AppendCommand(out, strings.Split(strings.ReplaceAll(line, "#", fmt.Sprint(i)), " ")...)
+		}
+		if _, err := c.Write(out); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func TestPipelineMayBeSentBeforeAnyReplyIsRead(t *testing.T) {
+	_, s, addr := runData(t)
+	for name, test := range map[string]struct{ lines, replies []string }{
+		"forwarded":    {[]string{"SET k " + bulky, "GET k"}, []string{"+OK"}},
+		"grants":       {[]string{"SET lock:a# t NX EX 600", "ECHO " + bulky}, []string{"+OK"}},
+		"register":     {[]string{"INCR lock:b#", "EXPIRE lock:b# 600", "ECHO " + bulky}, []string{":1", ":1"}},
+		"both sides":   {[]string{"SET lock:c t# NX EX 600", "SET k " + bulky, "DEL lock:c none", "GET k"}, []string{"+OK", "+OK", ":1"}},
+		"transactions": {[]string{"MULTI", "SET k " + bulky, "GET k", "EXEC"}, []string{"+OK", "+QUEUED", "+QUEUED", "*2", "+OK"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := dial(t, addr)
+			c.sendRepeatedly(bulkyTimes, test.lines...)
+			_ = c.CloseWrite()
+			for range bulkyTimes {
+				c.want(test.replies...)
+				c.wantBulk(bulky)
+			}
+			c.wantEnd()
+			wantReleased(t, s)
+		})
+	}
+}
+
+func TestFinishedRepliesWaitInCountedMemory(t *testing.T) {
+	_, s, addr := runData(t)
+	c, other := dial(t, addr), dialReal(t, addr)
+	c.sendRepeatedly(bulkyTimes, "SET k "+bulky, "GET k", "INCR lock:n")
+	eventually(t, "all commands have run", func() bool { return strings.Contains(other.say(t, "GET lock:n"), fmt.Sprint(bulkyTimes)) })
+	if held := s.memory.held.Load(); held < int64(bulkyTimes*len(bulky)/2) {
+		t.Errorf("only %d bytes are counted", held)
+	}
+	_ = c.Close()
+	_ = other.say(t, "QUIT")
+	wantReleased(t, s)
+}
+
+func TestLargeForwardedReplyStreamsWhileItsClientSends(t *testing.T) {
+	const size = 64 << 20
+	redis, s, addr := runData(t)
+	redis.Must(fmt.Sprintf("SETRANGE k %d x", size-1))
+	c := dial(t, addr)
+	c.send("GET k")
+	c.want(fmt.Sprint("$", size))
+	c.sendRepeatedly(bulkyTimes, "ECHO "+bulky)
+	for range size >> 20 {
+		if _, err := io.CopyN(io.Discard, c.r, 1<<20); err != nil || s.memory.held.Load() > size/2 {
+			t.Fatalf("%d bytes are buffered; error: %v", s.memory.held.Load(), err)
+		}
+	}
+}
+
+func TestPausedPipelineNamesItsLimit(t *testing.T) {
+	for limit, cfg := range map[string]Config{
+		"near --maxmemory-clients":        {MaxMemory: 16 << 20},
+		"at --client-output-buffer-limit": {MaxMemory: 64 << 20, MaxInFlightSize: 1 << 20},
+	} {
+		t.Run(limit, func(t *testing.T) {
+			cfg.WriteTimeout = time.Second
+			cfg, log := watched(cfg)
+			_, addr := serve(t, cfg, newFakeQuorum())
+			endless(dial(t, addr), "ECHO "+bulky+"\r\n")
+			eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), limit) })
+			if got := dialReal(t, addr).say(t, "REDLOCK FAILURES"); !strings.Contains(got, limit) {
+				t.Errorf("REDLOCK FAILURES = %q", got)
+			}
+		})
+	}
+}
+
+func TestSlowReaderIsPausedAndNotEvicted(t *testing.T) {
+	const limit = 12 << 20
+	s, addr := serve(t, Config{MaxMemory: limit}, newFakeQuorum())
+	c := dial(t, addr)
+	go endless(c, "ECHO "+bulky+"\r\n")
+	eventually(t, "the buffers are full", func() bool { return s.memory.held.Load() >= limit/2 })
+	for range bulkyTimes {
+		c.wantBulk(bulky)
+	}
+}
+
+func TestGrantThatIsLateInAFullSocketIsRenewed(t *testing.T) {
+	q, renewed := newFakeQuorum(), new(atomic.Bool)
+	q.start = done
+	q.claim = func(op *redlock.Op, again bool) bool {
+		late := again && renewed.CompareAndSwap(false, true)
+		if late {
+			go op.Done(op)
+		}
+		return !late
+	}
+	_, addr := serve(t, Config{}, q)
+	c := dial(t, addr)
+	// Each reply is both large and a grant, so the socket fills in the middle of one.
+	c.sendRepeatedly(bulkyTimes, "EVAL if(redis.call('set',KEYS[1],'t','NX','PX',9000))then\treturn(ARGV[1])end 1 k# "+bulky)
+	eventually(t, "a grant is late", renewed.Load)
+	for range bulkyTimes {
+		c.wantBulk(bulky)
+	}
+	q.await(t, bulkyTimes, 0)
+}

@@ -212,12 +212,12 @@ func TestAClientThatNeverReads(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		flags []string
-	}{{"without a password", nil}, {"before it has logged in", []string{"--requirepass", "secret"}}} {
+	}{{"without a password", []string{"--maxmemory-clients", "64mb"}}, {"before it has logged in", []string{"--requirepass", "secret"}}} {
 		t.Run(test.name, func(t *testing.T) {
 			m := startMasters(t, 3)
 			p := startProxy(t, m, test.flags...)
 			other := dial(t, p.Addr)
-			if test.flags != nil {
+			if test.flags[0] == "--requirepass" {
 				expect(t, other, "+OK", "AUTH", "secret")
 			}
 			expect(t, other, "+OK", acquire(bigKey, strings.Repeat("x", 4<<10), lockTTL)...)

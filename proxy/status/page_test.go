@@ -120,7 +120,7 @@ func TestThePageBlamesNoMasterForAnother(t *testing.T) {
 	v := statusServer(locks).page.look()
 	for i, want := range []masterView{
 		{State: "up, waiting", Tone: "heals"},
-		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Correct --masters, or check DNS."},
+		{State: "down", Tone: "fault", For: " for 14s", Remedy: "Start the server, correct --masters, or check DNS."},
 		{State: "rejects new locks", Tone: "fault", Remedy: "Raise maxmemory, or remove non-lock data."},
 	} {
 		if m := v.Masters[i]; m.State != want.State || m.Tone != want.Tone || m.For != want.For || m.Remedy != want.Remedy {

@@ -22,7 +22,7 @@ func TestWhichConnectionsAreMisdirected(t *testing.T) {
 		"a twin whose server is down":    {",a,c", false, true},
 		"a twin whose address is shared": {"c,a,c", false, true},
 	} {
-		for cause := range membership.Uncounted + 1 {
+		for cause := range membership.HangsUp + 1 {
 			want := tt.failing
 			if cause == membership.NoCause || cause == membership.RefusesLocks {
 				want = tt.working

@@ -3,6 +3,7 @@ package masters
 import (
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"syscall"
 
@@ -60,6 +61,8 @@ func causeOf(err error) (membership.Cause, string) {
 		return membership.NoTLS, "the port does not use TLS"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return membership.NothingListens, "connection refused"
+	case isHangUp(err):
+		return membership.HangsUp, "connection accepted, then closed"
 	case isSilence(err):
 		return membership.Silent, reasonSilent
 	case errors.As(err, &op) && op.Op == "remote error": // crypto/tls's word for an alert
@@ -76,4 +79,9 @@ const reasonSilent = "not responding"
 func isSilence(err error) bool {
 	var late net.Error
 	return errors.As(err, &late) && late.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+}
+
+// isHangUp reports whether the peer closed the connection. Timing decides which error that gives.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, dial.ErrLost)
 }

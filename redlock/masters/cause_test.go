@@ -3,6 +3,7 @@ package masters
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"syscall"
@@ -27,7 +28,9 @@ func TestCausesDoNotChangeFromTryToTry(t *testing.T) {
 		{&net.DNSError{Err: "no such host", Name: "redis-1", IsNotFound: true}, membership.UnknownName},
 		{&net.DNSError{Err: "server misbehaving", Name: "redis-1"}, membership.UnknownName},
 		{refusal{membership.WrongPassword, "it refuses the password"}, membership.WrongPassword},
-		{syscall.ECONNRESET, membership.Unfit},
+		{syscall.ECONNRESET, membership.HangsUp},
+		{syscall.EPIPE, membership.HangsUp},
+		{io.EOF, membership.HangsUp},
 		{errors.New("something else"), membership.Unfit},
 	} {
 		cause, why := causeOf(try(1001, "read", tt.err))

@@ -47,6 +47,8 @@ const (
 	Stalled // it has no vote, and its recovery makes no progress
 
 	Uncounted // it is admitted, but its replies are late or fail
+
+	HangsUp // it accepts connections and closes them, as a relay in front of a stopped server does
 )
 
 // Way is how a master that may have lost locks came to vote again.

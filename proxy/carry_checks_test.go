@@ -3,7 +3,10 @@ package proxy
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
+
+	"redlock-proxy/redlock/membership"
 )
 
 const carryInChecked = "REDLOCK MOVE MASTERS NODOWNGRADE"
@@ -57,5 +60,21 @@ func TestCarryCheckDoesNotReadALargeCollection(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestCarryTellsARestrictedUserNoType(t *testing.T) {
+	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~lock:a %W~lock:drop +@all"))
+	s.exchange("XADD lock:secret * f 1", "$", "XADD lock:drop * f 1", "$")
+	s.carryTo(membership.OnMasters)
+	for _, command := range []string{
+		"GET lock:secret", "SET lock:drop 1",
+		evalOf("return redis.call('get','lock:secret')", "1 lock:a"),
+		evalOf("return redis.call('get',ARGV[1])", "1 lock:a lock:secret"),
+	} {
+		s.refused(command, "is a stream")
+		if got := sayAll(t, s.addr, "AUTH app p", command, "MULTI", command, "EXEC"); strings.Contains(got, "stream") || strings.Contains(got, "secret") {
+			t.Errorf("%s: got %q, want neither the key nor its type", command, got)
+		}
 	}
 }

@@ -57,12 +57,23 @@ func (m *Moves) Hazards() (patterns, backend Hazard) {
 	}
 	if f.left != "" && f.scanned == t {
 		backend = Hazard{
-			Problem: "A lock can have two holders: the data backend has keys that match --lock-keys (" + f.left + ").",
+			Problem: "A lock can have two holders: the data backend has keys that match --lock-keys.",
 			Action: "Run REDLOCK MOVE DATA, make all clients use the proxies, then run REDLOCK MOVE MASTERS. " +
 				"If nobody uses these keys, delete them on the backend.",
 		}
 	}
 	return patterns, backend
+}
+
+// leftBehind is a sentence that names the keys of the backend's hazard, or empty. The hazard itself
+// names none, because INFO, /readyz and the log show it.
+func (f *findings) leftBehind(t *Term) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.left == "" || f.scanned != t {
+		return ""
+	}
+	return " Lock keys on it: " + f.left + "."
 }
 
 // Watch looks for hazards until ctx ends.

@@ -294,5 +294,6 @@ func (m *Moves) names(place membership.Phase) string {
 // State implements [status.Data].
 func (m *Moves) State() (line string, up bool) {
 	line, up = m.Redis.State()
-	return line + m.coordinator.progress(m.Present()), up
+	t := m.Present()
+	return line + m.findings.leftBehind(t) + m.coordinator.progress(t), up
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -137,6 +138,9 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	verdict := s.journal.Verdict()
+	for i := range verdict {
+		verdict[i].Detail = "" // it names keys
+	}
 	health, status := verdict.Summary(), http.StatusOK
 	if !health.Ready && (!r.URL.Query().Has("any") || !s.journal.dataIsUp()) {
 		status = http.StatusServiceUnavailable
@@ -145,7 +149,9 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	if s.admits(r) {
 		body = OneLine(health.Sentence) + "\n" + OneLine(health.Step)
 		if s.journal.cfg.Data != nil && !verdict.Has(finding.DataBackend) {
-			body += "\n" + s.journal.dataLines(verdict)[0]
+			state, _ := s.journal.cfg.Data.State()
+			state, _, _ = strings.Cut(state+" ", ". ") // the further sentences name keys
+			body += "\n" + OneLine(strings.TrimSpace(state)) + "."
 		}
 	}
 	plain(w, status, body)

@@ -214,6 +214,7 @@ func (r Reply) IsWrongType() bool { return r.IsError() && strings.HasPrefix(r.Te
 // script said it: " script: 6147…, on @user_script:1." at the end, and before
 // Redis 7.0 "ERR Error running script (…): @user_script: 32: -" ahead of it.
 func Sentence(text string) string {
+	text, _, _ = strings.Cut(text, ", with args") // those of an unknown command include keys and tokens
 	text = strings.TrimPrefix(text, "ERR ")
 	text = strings.TrimPrefix(text, "ACL failure in script: ") // newer servers; "ACL" is not an error code
 	if _, inner, wrapped := strings.Cut(text, ": -"); wrapped && isCode(firstWord(inner)) {

@@ -22,3 +22,10 @@ func TestACLFailureInAScriptKeepsItsReason(t *testing.T) {
 		t.Errorf("got %s %q, want ERR %q", code, text, reason)
 	}
 }
+
+// A master's error reaches the metrics, /readyz and other clients.
+func TestSentenceOmitsQuotedArguments(t *testing.T) {
+	if got, want := Sentence("ERR unknown command 'SET', with args beginning with: 'key: -OOM x' 'token' "), "unknown command 'SET'"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

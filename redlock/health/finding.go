@@ -36,7 +36,7 @@ type Finding struct {
 	Severity Severity
 	Problem  string // makes no claim that locks work, which another finding could contradict
 	Action   string
-	Detail   string // may name keys and clients, so INFO and the log omit it
+	Detail   string // may name keys and clients, so INFO, /readyz and the log omit it
 
 	// Headline, if set, says whether locks work. It replaces Problem if this finding opens the verdict.
 	Headline string

@@ -40,10 +40,8 @@ func (c *Conn) fetch(args [][]byte) {
 	switch {
 	case stuck && len(args) == 2 && (is(args, "del") || is(args, "unlink")) && !c.queueing():
 		c.mode = deleteStuck
-	case err != nil && prefixes != nil && !c.client.Account.Rights().Unlimited(): // it may name another user's key
-		c.err = notCarried("REDLOCK MOVE shows which")
 	case err != nil:
-		c.err = notCarried(err.Error())
+		c.err = c.notCarried(err)
 	}
 }
 
@@ -104,7 +102,7 @@ func (c *Conn) serveStuck(slot *pipeline.Slot, args [][]byte) {
 	c.noteWrite(nil)
 	switch deleted, err := c.cfg.Carrier.During(c.term.Phase).Delete(c.client.DB, string(args[1])); {
 	case err != nil:
-		slot.Fail(notCarried(err.Error()))
+		slot.Fail(c.notCarried(err))
 	case deleted:
 		slot.Answer(resp.AppendInt(slot.Reply, 1))
 	default:

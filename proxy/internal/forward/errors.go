@@ -14,7 +14,13 @@ func mixedKeys(lock, other []byte) *fault.Error {
 	return fault.New(fault.MixedKeys, data.Mixed(lock, other))
 }
 
-func notCarried(reason string) *fault.Error {
+// notCarried hides the reason from a restricted user. It can give the name and the type of a key
+// that the user may not read.
+func (c *Conn) notCarried(err error) *fault.Error {
+	reason := "REDLOCK MOVE shows which, and why"
+	if c.client.Account.Rights().Unlimited() {
+		reason = err.Error()
+	}
 	return fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and a key could not be carried: "+reason)
 }
 

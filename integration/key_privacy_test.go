@@ -1,0 +1,46 @@
+package integration
+
+import (
+	"regexp"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// hidesKeys checks that only operator commands show a key named "private", or that it is a stream.
+func hidesKeys(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	texts := map[string]string{"INFO": do(t, p.Addr, "INFO", "redlock"), "the log": p.Log()}
+	for _, path := range []string{"/", "/live", "/healthz", "/readyz", "/readyz?any", "/metrics"} {
+		_, body, err := p.Get(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[path] = body
+	}
+	for surface, text := range texts {
+		if line := regexp.MustCompile(`.*(private|a stream).*`).FindString(text); line != "" {
+			t.Errorf("%s shows the key: %s", surface, line)
+		}
+	}
+}
+
+func TestRoutesHideTheKeysOfAMigration(t *testing.T) {
+	t.Parallel()
+	backend := startRedis(t)
+	do(t, backend.Addr(), "XADD", "lock:private", "*", "f", "1")
+	p := startProxy(t, startMasters(t, 3), "--status-page=false", "--data", backend.Addr(), "--lock-keys", "lock:*")
+	awaitStatus(t, p, "has keys that match --lock-keys", "lock:private")
+	hidesKeys(t, p)
+}
+
+func TestRoutesHideDisputedKeys(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p := startProxy(t, m, "--status-page=false")
+	do(t, m[0].Addr(), "SET", "private", "a", "EX", "3600")
+	do(t, m[1].Addr(), "SET", "private", "b", "EX", "3600")
+	do(t, m[2].Addr(), "FLUSHALL")
+	awaitStatus(t, p, `Disputed keys: 1 ("private"`)
+	hidesKeys(t, p)
+}

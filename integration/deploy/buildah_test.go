@@ -56,7 +56,7 @@ func (b buildah) createBusyBox(t *testing.T, name string) {
 	id := b.do(t, "from", "scratch")
 	runIn(t, b.do(t, "mount", id), "sh", "-euc", installBusyBox)
 	b.do(t, "config", "--cmd", "sh", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", id)
-	b.do(t, "commit", id, name)
+	b.do(t, "commit", "--identity-label=false", id, name)
 }
 
 // build builds the repository's Dockerfile with the host's Go and its caches.

@@ -14,8 +14,9 @@ import (
 // redisServer holds the arguments of a redis-server command line that are not the
 // proxy's own flags. Accepting them lets the image replace Redis's image.
 type redisServer struct {
-	named bool                // the arguments began with "redis-server" or "valkey-server"
-	flags map[string][]string // values by flag name; the last occurrence wins
+	named  bool                // the arguments began with "redis-server" or "valkey-server"
+	valkey bool                // they began with the latter
+	flags  map[string][]string // values by flag name; the last occurrence wins
 }
 
 var serverNames = []string{"redis-server", "valkey-server"}
@@ -57,6 +58,7 @@ func countValues(args []string) int {
 // takeRedisArgs separates redis-server's arguments from the proxy's own.
 func (p *parser) takeRedisArgs(args []string) (r redisServer, own []string) {
 	r.flags = map[string][]string{}
+	r.valkey = len(args) > 0 && path.Base(args[0]) == "valkey-server"
 	r.named, args = p.takeServerName(args)
 	for len(args) > 0 {
 		if !isRedisFlag(args[0]) {
@@ -225,7 +227,7 @@ func (p *parser) checkRedisPassword(r redisServer, environ []string) {
 	for _, entry := range environ {
 		switch name, value, _ := strings.Cut(entry, "="); {
 		case !holdsRedisPassword(name, value):
-		case r.named:
+		case r.valkey, r.named && strings.HasPrefix(name, "REDIS_"):
 			p.fault(name, errors.New(advice))
 		default:
 			p.warn("%s %s", name, advice)

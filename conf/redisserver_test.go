@@ -35,6 +35,7 @@ func TestRedisServerArguments(t *testing.T) {
 		{line: "--requirepass --port", listen: "127.0.0.1:6380", password: "--port"},
 		{line: "redis-server --requirepass hush", env: "REDIS_PASSWORD=hush", listen: "127.0.0.1:6379", password: "hush"},
 		{line: "redis-server", env: `REDIS_ARGS=--requirepass ""`, listen: "127.0.0.1:6379"},
+		{line: "redis-server", env: "VALKEY_PASSWORD=hush", listen: "127.0.0.1:6379", warning: "REDLOCK_REQUIREPASS"},
 		{env: "REDIS_PASSWORD=hush", listen: "127.0.0.1:6380", warning: "REDLOCK_REQUIREPASS"},
 	} {
 		c, err := parseRedisLine(test.line, test.env)

@@ -29,7 +29,7 @@ var failureRates = failureCounts{
 	expected.DividedZones: 800, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 60, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
 	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4, expected.ErasedVote: 1,
-	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1,
+	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
 }
 
 // overCeiling describes the failures that n schedules found too often.

@@ -73,6 +73,10 @@ const (
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
 	OvertakenGrant Failure = "overtaken grant"
 
+	// ReplacedSource: the old server at a moved address missed a release, and kept running while
+	// the members restarted. A resync copied its leftover to an intact master.
+	ReplacedSource Failure = "replaced source"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"

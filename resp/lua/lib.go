@@ -87,16 +87,36 @@ func (m *Machine) argError(n int, fn, format string, args ...any) error {
 	return m.throwf("bad argument #%d to '%s' (%s)", n, fn, fmt.Sprintf(format, args...))
 }
 
-// wantedError is argError about the type of argument i, counted from 0.
-func (m *Machine) wantedError(args []Value, i int, fn, wanted string) error {
-	got := "no value"
-	if i < len(args) {
-		if args[i].Unknown() {
-			return m.Needs(&args[i])
-		}
-		got = args[i].typeName()
+// arguments reads the arguments of the builtin fn, counted from 0.
+type arguments struct {
+	attempt
+	fn     string
+	values []Value
+}
+
+func (m *Machine) arguments(fn string, values []Value) *arguments {
+	return &arguments{attempt{m: m}, fn, values}
+}
+
+func (a *arguments) given(i int) bool { return nth(a.values, i).Kind != KindNil }
+
+func (a *arguments) reject(i int, why string) {
+	if a.err == nil {
+		a.err = a.m.argError(i+1, a.fn, "%s", why)
 	}
-	return m.argError(i+1, fn, "%s expected, got %s", wanted, got)
+}
+
+// mismatch records that argument i is not of the wanted type.
+func (a *arguments) mismatch(i int, wanted string) {
+	switch {
+	case a.err != nil:
+	case i >= len(a.values):
+		a.reject(i, wanted+" expected, got no value")
+	case a.values[i].Unknown():
+		a.err = a.m.Needs(&a.values[i])
+	default:
+		a.reject(i, wanted+" expected, got "+a.values[i].typeName())
+	}
 }
 
 // NumberOf is v as a number, if it is one; it ends the run if that is not known.
@@ -108,22 +128,21 @@ func (m *Machine) NumberOf(v *Value) (n float64, ok bool, err error) {
 	return n, ok, nil
 }
 
-func (m *Machine) numberArg(args []Value, i int, fn string) (float64, error) {
-	if i < len(args) {
-		if n, ok := args[i].Number(); ok {
-			return n, nil
-		}
+func (a *arguments) number(i int) float64 {
+	v := nth(a.values, i)
+	n, ok := v.Number()
+	if !ok {
+		a.mismatch(i, "number")
 	}
-	return 0, m.wantedError(args, i, fn, "number")
+	return n
 }
 
-// intArg is numberArg cut to an integer, or the default if there is none.
-func (m *Machine) intArg(args []Value, i int, fn string, otherwise int) (int, error) {
-	if i >= len(args) || args[i].Kind == KindNil {
-		return otherwise, nil
+// intOr is a number cut to an integer, or the default if there is none.
+func (a *arguments) intOr(i, otherwise int) int {
+	if !a.given(i) {
+		return otherwise
 	}
-	n, err := m.numberArg(args, i, fn)
-	return toInt(n), err
+	return toInt(a.number(i))
 }
 
 // toInt cuts a number to an integer, within 32 bits: all that a length or a
@@ -135,40 +154,43 @@ func toInt(f float64) int {
 	return int(max(math.MinInt32, min(math.MaxInt32, f)))
 }
 
-func (m *Machine) stringArg(args []Value, i int, fn string) ([]byte, error) {
-	if i < len(args) {
-		if b, ok := args[i].Text(); ok {
-			return b, nil
-		}
+func (a *arguments) text(i int) []byte {
+	v := nth(a.values, i)
+	b, ok := v.Text()
+	if !ok {
+		a.mismatch(i, "string")
 	}
-	return nil, m.wantedError(args, i, fn, "string")
+	return b
 }
 
-// tableArg is the first argument, where builtins have a table.
-func (m *Machine) tableArg(args []Value, fn string) (*Table, error) {
-	if len(args) > 0 && args[0].Kind == KindTable {
-		return args[0].Table, nil
+// table is the first argument, where builtins have a table. It is never nil.
+func (a *arguments) table() *Table {
+	if v := nth(a.values, 0); v.Kind == KindTable {
+		return v.Table
 	}
-	return nil, m.wantedError(args, 0, fn, "table")
+	a.mismatch(0, "table")
+	return new(Table)
 }
 
-// anyArg is an argument that may be nil but not missing.
-func (m *Machine) anyArg(args []Value, i int, fn string) (Value, error) {
-	if i < len(args) {
-		return args[i], nil
+// value is an argument that may be nil but not missing.
+func (a *arguments) value(i int) Value {
+	if i >= len(a.values) {
+		a.reject(i, "value expected")
 	}
-	return Value{}, m.argError(i+1, fn, "value expected")
+	return nth(a.values, i)
 }
 
 func baseType(m *Machine, args []Value) (Value, error) {
-	v, err := m.anyArg(args, 0, "type")
-	return Str([]byte(v.typeName())), err
+	a := m.arguments("type", args)
+	v := a.value(0)
+	return Str([]byte(v.typeName())), a.err
 }
 
 func baseToString(m *Machine, args []Value) (Value, error) {
-	v, err := m.anyArg(args, 0, "tostring")
-	if err != nil || v.Kind == KindUnknownString {
-		return v, err
+	a := m.arguments("tostring", args)
+	v := a.value(0)
+	if a.err != nil || v.Kind == KindUnknownString {
+		return v, a.err
 	}
 	if h := v.metamethod("__tostring"); h.Kind != KindNil {
 		return m.callMeta(h, m.frame.line, v)
@@ -195,14 +217,11 @@ func (m *Machine) ToString(v *Value) (Value, error) {
 }
 
 func baseToNumber(m *Machine, args []Value) (Value, error) {
-	v, err := m.anyArg(args, 0, "tonumber")
-	if err != nil {
-		return v, err
-	}
-	base, err := m.intArg(args, 1, "tonumber", 10)
+	a := m.arguments("tonumber", args)
+	v, base := a.value(0), a.intOr(1, 10)
 	switch {
-	case err != nil:
-		return v, err
+	case a.err != nil:
+		return v, a.err
 	case v.Kind == KindUnknownNumber && base == 10:
 		return v, nil
 	case v.Unknown():
@@ -215,9 +234,9 @@ func baseToNumber(m *Machine, args []Value) (Value, error) {
 	case base < 2 || base > 36:
 		return v, m.argError(2, "tonumber", "base out of range")
 	}
-	text, err := m.stringArg(args, 0, "tonumber")
-	if err != nil || len(text) > maxNumeral {
-		return Value{}, err
+	text := a.text(0)
+	if a.err != nil || len(text) > maxNumeral {
+		return Value{}, a.err
 	}
 	n, err := strconv.ParseUint(strings.Trim(string(text), " \t\n\v\f\r"), base, 64)
 	if err != nil {
@@ -227,37 +246,29 @@ func baseToNumber(m *Machine, args []Value) (Value, error) {
 }
 
 func baseRawEqual(m *Machine, args []Value) (Value, error) {
-	for i := range 2 {
-		if _, err := m.anyArg(args, i, "rawequal"); err != nil {
-			return Value{}, err
-		}
+	a := m.arguments("rawequal", args)
+	x, y := a.value(0), a.value(1)
+	if a.err != nil {
+		return Value{}, a.err
 	}
-	equal, err := m.equal(&args[0], &args[1])
+	equal, err := m.equal(&x, &y)
 	return Bool(equal), err
 }
 
 func baseRawGet(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "rawget")
-	if err != nil {
-		return Value{}, err
+	a := m.arguments("rawget", args)
+	object, key := Tab(a.table()), a.value(1)
+	if a.err != nil {
+		return Value{}, a.err
 	}
-	key, err := m.anyArg(args, 1, "rawget")
-	if err != nil {
-		return Value{}, err
-	}
-	object := Tab(t)
 	return m.rawIndex(&object, &key, nil, m.frame.line)
 }
 
 func baseRawSet(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "rawset")
-	if err != nil {
-		return Value{}, err
+	a := m.arguments("rawset", args)
+	t, key, v := a.table(), a.value(1), a.value(2)
+	if a.err != nil {
+		return Value{}, a.err
 	}
-	for i := 1; i < 3; i++ {
-		if _, err := m.anyArg(args, i, "rawset"); err != nil {
-			return Value{}, err
-		}
-	}
-	return args[0], m.setField(t, &args[1], args[2], m.frame.line)
+	return args[0], m.setField(t, &key, v, m.frame.line)
 }

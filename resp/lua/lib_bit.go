@@ -24,56 +24,52 @@ func bitLibrary() *Table {
 	}, "bit.", "")
 }
 
-// bitsArg rounds a number to the nearest integer modulo 2^32. Adding the bias
+// bits rounds a number to the nearest integer modulo 2^32. Adding the bias
 // moves that integer into the low bits of the mantissa.
-func (m *Machine) bitsArg(args []Value, i int, fn string) (uint32, error) {
+func (a *arguments) bits(i int) uint32 {
 	const bias = 1<<52 + 1<<51
-	n, err := m.numberArg(args, i, fn)
-	return uint32(math.Float64bits(n + bias)), err
+	return uint32(math.Float64bits(a.number(i) + bias))
 }
 
 func bitsValue(x uint32) Value { return Num(float64(int32(x))) }
 
 func bitUnary(name string, f func(uint32) uint32) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		x, err := m.bitsArg(args, 0, name)
-		return bitsValue(f(x)), err
+		a := m.arguments(name, args)
+		x := a.bits(0)
+		return bitsValue(f(x)), a.err
 	})
 }
 
 func bitFold(name string, f func(x, y uint32) uint32) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		x, err := m.bitsArg(args, 0, name)
-		for i := len(args) - 1; i > 0 && err == nil; i-- {
-			var y uint32
-			y, err = m.bitsArg(args, i, name)
-			x = f(x, y)
+		a := m.arguments(name, args)
+		x := a.bits(0)
+		for i := len(args) - 1; i > 0 && a.err == nil; i-- {
+			x = f(x, a.bits(i))
 		}
-		return bitsValue(x), err
+		return bitsValue(x), a.err
 	})
 }
 
 func bitShift(name string, f func(x uint32, n int) uint32) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		x, err := m.bitsArg(args, 0, name)
-		if err != nil {
-			return Value{}, err
-		}
-		n, err := m.bitsArg(args, 1, name)
-		return bitsValue(f(x, int(n%32))), err
+		a := m.arguments(name, args)
+		x, n := a.bits(0), a.bits(1)
+		return bitsValue(f(x, int(n%32))), a.err
 	})
 }
 
 // bitToHex is bit.tohex(x [, digits]); a negative count selects upper case.
 func bitToHex(m *Machine, args []Value) (Value, error) {
 	const most = 8
-	x, err := m.bitsArg(args, 0, "tohex")
-	count := uint32(most)
-	if err == nil && len(args) > 1 {
-		count, err = m.bitsArg(args, 1, "tohex")
+	a := m.arguments("tohex", args)
+	x, count := a.bits(0), uint32(most)
+	if len(args) > 1 {
+		count = a.bits(1)
 	}
-	if err != nil {
-		return Value{}, err
+	if a.err != nil {
+		return Value{}, a.err
 	}
 	format := "%08x"
 	if int32(count) < 0 {

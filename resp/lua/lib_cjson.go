@@ -27,22 +27,22 @@ func jsonEncode(m *Machine, args []Value) (Value, error) {
 	if len(args) != 1 {
 		return Value{}, m.argError(1, "encode", "expected 1 argument")
 	}
-	w := jsonWriter{m: m}
-	err := w.value(&args[0], 0)
-	return Str(w.out), err
+	w := jsonWriter{attempt: attempt{m: m}}
+	w.value(&args[0], 0)
+	return Str(w.out), w.err
 }
 
 type jsonWriter struct {
-	m   *Machine
+	attempt
 	out []byte
 }
 
 // cannot is the error for a value that JSON does not have.
-func (w *jsonWriter) cannot(v *Value, why string) error {
-	return w.m.throwf("Cannot serialise %s: %s", v.typeName(), why)
+func (w *jsonWriter) cannot(v *Value, why string) {
+	w.throwf("Cannot serialise %s: %s", v.typeName(), why)
 }
 
-func (w *jsonWriter) value(v *Value, depth int) error {
+func (w *jsonWriter) value(v *Value, depth int) {
 	before := len(w.out)
 	switch v.Kind {
 	case KindNil, KindNull:
@@ -51,19 +51,20 @@ func (w *jsonWriter) value(v *Value, depth int) error {
 		w.out = strconv.AppendBool(w.out, v.Num != 0)
 	case KindNumber:
 		if math.IsInf(v.Num, 0) || math.IsNaN(v.Num) {
-			return w.cannot(v, "must not be NaN or Inf")
+			w.cannot(v, "must not be NaN or Inf")
 		}
 		w.out = appendNumber(w.out, v.Num, 14)
 	case KindString:
 		w.out = appendJSONString(w.out, v.Str)
 	case KindTable:
-		return w.table(v, depth+1)
+		w.table(v, depth+1)
+		return
 	case KindUnknownString, KindUnknownNumber:
-		return w.m.Needs(v)
+		w.err = w.m.Needs(v)
 	default:
-		return w.cannot(v, "type not supported")
+		w.cannot(v, "type not supported")
 	}
-	return w.m.Make(len(w.out) - before)
+	w.make(len(w.out) - before)
 }
 
 func appendJSONString(out, s []byte) []byte {
@@ -81,107 +82,88 @@ func appendJSONString(out, s []byte) []byte {
 	return append(out, '"')
 }
 
-func (w *jsonWriter) table(v *Value, depth int) error {
+func (w *jsonWriter) table(v *Value, depth int) {
 	if depth > maxJSONDepth {
-		return w.m.throwf("Cannot serialise, excessive nesting (%d)", depth)
+		w.throwf("Cannot serialise, excessive nesting (%d)", depth)
 	}
-	length, err := w.length(v)
-	switch {
-	case err != nil:
-		return err
-	case length == 0:
-		return w.object(v.Table, depth)
+	length := w.length(v)
+	if length == 0 {
+		w.object(v.Table, depth)
+		return
 	}
-	for i := range length {
+	for i := 0; i < length && w.err == nil; i++ {
 		w.out = append(w.out, "[,"[min(i, 1)])
 		item := v.Table.item(i + 1)
-		if err := w.value(&item, depth); err != nil {
-			return err
-		}
+		w.value(&item, depth)
 	}
 	w.out = append(w.out, ']')
-	return w.m.Make(length + 1)
+	w.make(length + 1)
 }
 
 // length is that of the array which a table is, or 0 for an object.
-func (w *jsonWriter) length(v *Value) (int, error) {
+func (w *jsonWriter) length(v *Value) int {
 	const sparse, few = 2, 10 // an array has no more nils than items, or is short
 	items, last, array := 0, 0, true
-	err := w.m.EachPair(v.Table, func(key, _ *Value) error {
+	w.eachPair(v.Table, func(key, _ *Value) {
 		if array = array && key.Kind == KindNumber && key.Num >= 1 && key.Num <= math.MaxInt32 && key.Num == math.Trunc(key.Num); array {
 			items, last = items+1, max(last, int(key.Num))
 		}
-		return nil
 	})
-	switch {
-	case err != nil || !array:
-		return 0, err
-	case last > few && last > sparse*items:
-		return 0, w.cannot(v, "excessively sparse array")
+	if !array {
+		return 0
 	}
-	return last, nil
+	if last > few && last > sparse*items {
+		w.cannot(v, "excessively sparse array")
+	}
+	return last
 }
 
-func (w *jsonWriter) object(t *Table, depth int) error {
+func (w *jsonWriter) object(t *Table, depth int) {
 	w.out = append(w.out, '{')
 	first := true
-	err := w.m.EachPair(t, func(key, val *Value) error {
+	w.eachPair(t, func(key, val *Value) {
 		if !first {
 			w.out = append(w.out, ',')
 		}
 		first = false
 		if !joins(key) {
-			return w.cannot(key, "table key must be a number or string")
+			w.cannot(key, "table key must be a number or string")
+			return
 		}
 		quote := ""
 		if key.Kind == KindNumber {
 			quote = `"`
 		}
 		w.out = append(w.out, quote...)
-		if err := w.value(key, depth); err != nil {
-			return err
+		if w.value(key, depth); w.err != nil {
+			return
 		}
 		w.out = append(w.out, quote...)
 		w.out = append(w.out, ':')
-		return w.value(val, depth)
+		w.value(val, depth)
 	})
-	if err != nil {
-		return err
-	}
 	w.out = append(w.out, '}')
-	return w.m.Make(2)
+	w.make(2)
 }
 
 func jsonDecode(m *Machine, args []Value) (Value, error) {
 	if len(args) != 1 {
 		return Value{}, m.argError(1, "decode", "expected 1 argument")
 	}
-	text, err := m.stringArg(args, 0, "decode")
-	if err != nil {
-		return Value{}, err
-	}
+	a := m.arguments("decode", args)
+	text := a.text(0)
 	if len(text) > 1 && (text[0] == 0 || text[1] == 0) {
-		return Value{}, m.throwf("JSON parser does not support UTF-16 or UTF-32")
+		a.throwf("JSON parser does not support UTF-16 or UTF-32")
 	}
-	if err := m.Step(StepsOf(len(text))); err != nil {
-		return Value{}, err
-	}
+	a.step(StepsOf(len(text)))
 	text, _, _ = bytes.Cut(text, []byte{0}) // where C's strings end
-	r := jsonReader{m: m, text: text}
-	if err := r.next(); err != nil {
-		return Value{}, err
+	r := jsonReader{attempt: a.attempt, text: text}
+	r.next()
+	v := r.value()
+	if r.next(); r.token != jsonEnd {
+		r.expected("the end")
 	}
-	v, err := r.value()
-	if err != nil {
-		return v, err
-	}
-	if err := r.next(); err != nil {
-		return v, err
-	}
-	if r.token != jsonEnd {
-		return v, r.expected("the end")
-	}
-	return v, nil
+	return v, r.err
 }
 
 // jsonToken is a part of a text by the name that errors give it, or what is wrong there.
@@ -203,7 +185,7 @@ const (
 )
 
 type jsonReader struct {
-	m     *Machine
+	attempt
 	text  []byte
 	at    int // behind the token
 	depth int
@@ -213,45 +195,33 @@ type jsonReader struct {
 	v     Value // of a string, number, boolean or null
 }
 
-func (r *jsonReader) expected(what string) error {
-	return r.m.throwf("Expected %s but found %s at character %d", what, r.token, r.start+1)
+func (r *jsonReader) expected(what string) {
+	r.throwf("Expected %s but found %s at character %d", what, r.token, r.start+1)
 }
 
+var jsonPunctuation = [...]jsonToken{'{': jsonObject, '}': jsonObjectEnd, '[': jsonArray, ']': jsonArrayEnd, ':': jsonColon, ',': jsonComma}
+
 // next reads a token.
-func (r *jsonReader) next() error {
+func (r *jsonReader) next() {
 	before := r.at
-	for r.at < len(r.text) && strings.IndexByte(" \t\n\r", r.text[r.at]) >= 0 {
+	for r.err == nil && r.at < len(r.text) && strings.IndexByte(" \t\n\r", r.text[r.at]) >= 0 {
 		r.at++
 	}
 	r.start = r.at
-	if err := r.m.Step(1 + (r.at-before)/64); err != nil {
-		return err
-	}
-	if r.at == len(r.text) {
+	if !r.step(1+(r.at-before)/64) || r.at == len(r.text) {
 		r.token = jsonEnd
-		return nil
+		return
 	}
 	switch c := r.text[r.at]; c {
-	case '{':
-		r.take(jsonObject, 1, Value{})
-	case '}':
-		r.take(jsonObjectEnd, 1, Value{})
-	case '[':
-		r.take(jsonArray, 1, Value{})
-	case ']':
-		r.take(jsonArrayEnd, 1, Value{})
-	case ':':
-		r.take(jsonColon, 1, Value{})
-	case ',':
-		r.take(jsonComma, 1, Value{})
+	case '{', '}', '[', ']', ':', ',':
+		r.take(jsonPunctuation[c], 1, Value{})
 	case '"':
-		return r.string()
+		r.string()
 	case '+', '-', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
-		return r.number()
+		r.number()
 	default:
-		return r.word()
+		r.word()
 	}
-	return nil
 }
 
 func (r *jsonReader) take(token jsonToken, length int, v Value) {
@@ -259,7 +229,7 @@ func (r *jsonReader) take(token jsonToken, length int, v Value) {
 	r.at += length
 }
 
-func (r *jsonReader) word() error {
+func (r *jsonReader) word() {
 	switch left := r.text[r.at:]; {
 	case bytes.HasPrefix(left, []byte("true")):
 		r.take(jsonBoolean, 4, Bool(true))
@@ -268,11 +238,10 @@ func (r *jsonReader) word() error {
 	case bytes.HasPrefix(left, []byte("null")):
 		r.take(jsonNull, 4, Value{Kind: KindNull})
 	case isOddNumber(left):
-		return r.number()
+		r.number()
 	default:
 		r.token = jsonInvalid
 	}
-	return nil
 }
 
 // isOddNumber recognises what C takes for a number and JSON does not.
@@ -284,14 +253,15 @@ func isOddNumber(b []byte) bool {
 	return start == "inf" || start == "nan" || start[:2] == "0x" && strings.IndexByte("0123456789abcdef.", start[2]) >= 0
 }
 
-func (r *jsonReader) number() error {
+func (r *jsonReader) number() {
 	left := r.text[r.at:]
 	end := 0
 	if left[0] == '+' || left[0] == '-' {
 		end = 1
 	}
 	if isOddNumber(left[end:]) {
-		return r.m.Refuse("decodes a non-standard JSON number")
+		r.err = r.m.Refuse("decodes a non-standard JSON number")
+		return
 	}
 	digits := func() (n int) {
 		for ; end < len(left) && '0' <= left[end] && left[end] <= '9'; end++ {
@@ -306,7 +276,7 @@ func (r *jsonReader) number() error {
 	}
 	if n == 0 {
 		r.token = "invalid number"
-		return nil
+		return
 	}
 	if mantissa := end; end < len(left) && left[end]|0x20 == 'e' {
 		if end++; end < len(left) && (left[end] == '+' || left[end] == '-') {
@@ -318,10 +288,10 @@ func (r *jsonReader) number() error {
 	}
 	f, _ := strconv.ParseFloat(string(left[:end]), 64) // too large is infinite
 	r.take(jsonNumber, end, Num(f))
-	return r.m.Step(end / 64)
+	r.step(end / 64)
 }
 
-func (r *jsonReader) string() error {
+func (r *jsonReader) string() {
 	var s []byte
 	at := r.at + 1
 	for ; at < len(r.text) && r.text[at] != '"'; at++ {
@@ -330,7 +300,7 @@ func (r *jsonReader) string() error {
 			char, length, wrong := unescapeJSON(r.text[at:])
 			if wrong != "" {
 				r.token, r.start = wrong, at
-				return nil
+				return
 			}
 			s = utf8.AppendRune(s, char)
 			at += length - 1
@@ -340,10 +310,10 @@ func (r *jsonReader) string() error {
 	}
 	if at == len(r.text) {
 		r.token, r.start = "unexpected end of string", at
-		return nil
+		return
 	}
 	r.take(jsonString, at+1-r.at, Str(s))
-	return r.m.Make(len(s))
+	r.make(len(s))
 }
 
 // unescapeJSON reads what begins with a backslash.
@@ -381,70 +351,53 @@ func utf16Unit(b []byte) (rune, bool) {
 }
 
 // value is what begins with the token that was read.
-func (r *jsonReader) value() (v Value, err error) {
+func (r *jsonReader) value() Value {
 	switch r.token {
 	case jsonString, jsonNumber, jsonBoolean, jsonNull:
-		return r.v, nil
-	case jsonObject, jsonArray:
-	default:
-		return v, r.expected("value")
+		return r.v
+	case jsonObject:
+		return r.elements(jsonObjectEnd, "comma or object end")
+	case jsonArray:
+		return r.elements(jsonArrayEnd, "comma or array end")
 	}
+	r.expected("value")
+	return Value{}
+}
+
+// elements reads an object or an array up to the token end.
+func (r *jsonReader) elements(end jsonToken, expected string) Value {
 	if r.depth++; r.depth > maxJSONDepth {
-		return v, r.m.throwf("Found too many nested data structures (%d) at character %d", r.depth, r.at)
+		r.throwf("Found too many nested data structures (%d) at character %d", r.depth, r.at)
 	}
-	t, err := r.m.NewTable()
-	if err != nil {
-		return v, err
-	}
-	if r.token == jsonObject {
-		err = r.elements(t, jsonObjectEnd, "comma or object end")
-	} else {
-		err = r.elements(t, jsonArrayEnd, "comma or array end")
+	t := r.newTable()
+	r.next()
+	for n := 0; r.token != end && r.err == nil; n++ {
+		if n > 0 {
+			r.skip(jsonComma, expected)
+		}
+		r.element(t, end == jsonObjectEnd)
+		r.next()
 	}
 	r.depth--
-	return Tab(t), err
+	return Tab(t)
 }
 
-// elements reads the contents of an object or an array into t, up to the token end.
-func (r *jsonReader) elements(t *Table, end jsonToken, expected string) error {
-	if err := r.next(); err != nil || r.token == end {
-		return err
-	}
-	for {
-		if err := r.element(t, end == jsonObjectEnd); err != nil {
-			return err
-		}
-		if err := r.next(); err != nil || r.token == end {
-			return err
-		}
-		if err := r.skip(jsonComma, expected); err != nil {
-			return err
-		}
-	}
-}
-
-func (r *jsonReader) element(t *Table, named bool) error {
+func (r *jsonReader) element(t *Table, named bool) {
 	key := Num(float64(len(t.arr) + 1))
 	if named {
 		key = r.v
-		if err := r.skip(jsonString, "object key string"); err != nil {
-			return err
-		}
-		if err := r.skip(jsonColon, "colon"); err != nil {
-			return err
-		}
+		r.skip(jsonString, "object key string")
+		r.skip(jsonColon, "colon")
 	}
-	v, err := r.value()
-	if err != nil {
-		return err
+	if v := r.value(); r.err == nil {
+		r.err = t.Set(r.m, key, v)
 	}
-	return t.Set(r.m, key, v)
 }
 
 // skip moves past the current token, which must be the given one.
-func (r *jsonReader) skip(token jsonToken, expected string) error {
+func (r *jsonReader) skip(token jsonToken, expected string) {
 	if r.token != token {
-		return r.expected(expected)
+		r.expected(expected)
 	}
-	return r.next()
+	r.next()
 }

@@ -27,27 +27,27 @@ func msgpackPack(m *Machine, args []Value) (Value, error) {
 	if len(args) == 0 {
 		return Value{}, m.throwf("bad argument #0 to 'pack' (MessagePack pack needs input.)")
 	}
-	w := msgpackWriter{m: m}
+	w := msgpackWriter{attempt: attempt{m: m}}
 	for i := range args {
-		if err := w.value(&args[i], 0); err != nil {
-			return Value{}, err
-		}
+		w.value(&args[i], 0)
 	}
-	return Str(w.out), nil
+	return Str(w.out), w.err
 }
 
 type msgpackWriter struct {
-	m   *Machine
+	attempt
 	out []byte
 }
 
-func (w *msgpackWriter) value(v *Value, depth int) error {
+func (w *msgpackWriter) value(v *Value, depth int) {
 	before := len(w.out)
 	switch {
+	case w.err != nil:
 	case v.Unknown():
-		return w.m.Needs(v)
+		w.err = w.m.Needs(v)
 	case v.Kind == KindTable && depth < maxPackDepth:
-		return w.table(v.Table, depth+1)
+		w.table(v.Table, depth+1)
+		return
 	case v.Kind == KindString && 32 <= len(v.Str) && len(v.Str) <= math.MaxUint8:
 		w.out = append(append(w.out, 0xd9, byte(len(v.Str))), v.Str...)
 	case v.Kind == KindString:
@@ -63,7 +63,7 @@ func (w *msgpackWriter) value(v *Value, depth int) error {
 	default:
 		w.out = append(w.out, 0xc0)
 	}
-	return w.m.Make(len(w.out) - before)
+	w.make(len(w.out) - before)
 }
 
 // appendHead appends a type and a length: in one byte if that is below the limit, or
@@ -98,17 +98,13 @@ func appendPackedInt(out []byte, n int64) []byte {
 }
 
 // table packs an array if the keys are 1, 2, … without a gap, and else a map.
-func (w *msgpackWriter) table(t *Table, depth int) error {
+func (w *msgpackWriter) table(t *Table, depth int) {
 	pairs, last, array := 0, 0.0, true
-	err := w.m.EachPair(t, func(key, _ *Value) error {
+	w.eachPair(t, func(key, _ *Value) {
 		pairs++
 		array = array && key.Kind == KindNumber && key.Num >= 1 && key.Num == math.Trunc(key.Num)
 		last = max(last, key.Num)
-		return nil
 	})
-	if err != nil {
-		return err
-	}
 	before := len(w.out)
 	array = array && last == float64(pairs)
 	if array {
@@ -116,50 +112,36 @@ func (w *msgpackWriter) table(t *Table, depth int) error {
 	} else {
 		w.out = appendHead(w.out, pairs, 0x80, 16, 0xde)
 	}
-	if err := w.m.Make(len(w.out) - before); err != nil {
-		return err
-	}
-	return w.m.EachPair(t, func(key, val *Value) error {
+	w.make(len(w.out) - before)
+	w.eachPair(t, func(key, val *Value) {
 		if !array {
-			if err := w.value(key, depth); err != nil {
-				return err
-			}
+			w.value(key, depth)
 		}
-		return w.value(val, depth)
+		w.value(val, depth)
 	})
 }
 
 func msgpackUnpack(m *Machine, args []Value) error {
-	return m.unpackMessages(args, "unpack", 0, 0)
+	return m.unpackMessages(m.arguments("unpack", args), 0, 0)
 }
 
 func msgpackUnpackOne(m *Machine, args []Value) error {
-	offset, err := m.intArg(args, 1, "unpack_one", 0)
-	if err != nil {
-		return err
-	}
-	return m.unpackMessages(args, "unpack_one", 1, offset)
+	a := m.arguments("unpack_one", args)
+	return m.unpackMessages(a, 1, a.intOr(1, 0))
 }
 
 func msgpackUnpackLimit(m *Machine, args []Value) error {
-	limit, err := m.numberArg(args, 1, "unpack_limit")
-	if err != nil {
-		return err
-	}
-	offset, err := m.intArg(args, 2, "unpack_limit", 0)
-	if err != nil {
-		return err
-	}
-	return m.unpackMessages(args, "unpack_limit", toInt(limit), offset)
+	a := m.arguments("unpack_limit", args)
+	return m.unpackMessages(a, toInt(a.number(1)), a.intOr(2, 0))
 }
 
 // unpackMessages returns all values in a string; or, if there is a limit or an offset, where
 // the next ones begin (-1 if there are none), and so many values.
-func (m *Machine) unpackMessages(args []Value, fn string, limit, offset int) error {
-	data, err := m.stringArg(args, 0, fn)
+func (m *Machine) unpackMessages(a *arguments, limit, offset int) error {
+	data := a.text(0)
 	switch {
-	case err != nil:
-		return err
+	case a.err != nil:
+		return a.err
 	case offset < 0 || limit < 0:
 		return m.throwf("Invalid request to unpack with offset of %d and limit of %d.", offset, len(data))
 	case offset > len(data):
@@ -170,16 +152,12 @@ func (m *Machine) unpackMessages(args []Value, fn string, limit, offset int) err
 	if !all {
 		m.ret = append(m.ret, Value{})
 	}
-	r := msgpackReader{m: m, left: data[offset:]}
-	for n := 0; len(r.left) > 0 && (all || n < limit); n++ {
+	r := msgpackReader{attempt: a.attempt, left: data[offset:]}
+	for n := 0; r.err == nil && len(r.left) > 0 && (all || n < limit); n++ {
 		if n == maxUnpacked {
 			return m.exceed("unpacks more than %d values at once", maxUnpacked)
 		}
-		v, err := r.value(0)
-		if err != nil {
-			return err
-		}
-		m.ret = append(m.ret, v)
+		m.ret = append(m.ret, r.value(0))
 	}
 	switch {
 	case all:
@@ -188,118 +166,83 @@ func (m *Machine) unpackMessages(args []Value, fn string, limit, offset int) err
 	default:
 		m.ret[0] = Num(float64(len(data) - len(r.left)))
 	}
-	return nil
+	return r.err
 }
 
 type msgpackReader struct {
-	m    *Machine
+	attempt
 	left []byte
 }
 
-func (r *msgpackReader) take(n uint64) ([]byte, error) {
-	if n > uint64(len(r.left)) {
-		return nil, r.m.throwf("Missing bytes in input.")
+func (r *msgpackReader) take(n uint64) []byte {
+	if r.err != nil || n > uint64(len(r.left)) {
+		r.throwf("Missing bytes in input.")
+		return nil
 	}
 	b := r.left[:n:n]
 	r.left = r.left[n:]
-	return b, nil
+	return b
 }
 
 // bits takes an integer of so many bytes.
-func (r *msgpackReader) bits(size int) (n uint64, err error) {
-	b, err := r.take(uint64(size))
-	for _, c := range b {
+func (r *msgpackReader) bits(size int) (n uint64) {
+	for _, c := range r.take(uint64(size)) {
 		n = n<<8 | uint64(c)
 	}
-	return n, err
+	return n
 }
 
-// text takes a string, unless its length could not be read.
-func (r *msgpackReader) text(length uint64, err error) (Value, error) {
-	if err != nil {
-		return Value{}, err
+func (r *msgpackReader) value(depth int) Value {
+	if r.step(1) && depth > maxUnpackDepth {
+		r.err = r.m.exceed("unpacks data nested more than %d deep", maxUnpackDepth)
 	}
-	b, err := r.take(length)
-	return Str(b), err
-}
-
-func (r *msgpackReader) value(depth int) (Value, error) {
-	if err := r.m.Step(1); err != nil {
-		return Value{}, err
-	}
-	if depth > maxUnpackDepth {
-		return Value{}, r.m.exceed("unpacks data nested more than %d deep", maxUnpackDepth)
-	}
-	first, err := r.bits(1)
-	if err != nil {
-		return Value{}, err
-	}
-	switch c := byte(first); {
+	switch c := r.bits(1); {
 	case c < 0x80 || c >= 0xe0:
-		return Num(float64(int8(c))), nil
-	case c < 0x90:
-		return r.table(first&0xf, true, depth)
+		return Num(float64(int8(c)))
 	case c < 0xa0:
-		return r.table(first&0xf, false, depth)
+		return r.table(c&0xf, c < 0x90, depth)
 	case c < 0xc0:
-		return r.text(first&0x1f, nil)
+		return Str(r.take(c & 0x1f))
 	case c == 0xc0:
-		return Value{}, nil
+		return Value{}
 	case c == 0xc2 || c == 0xc3:
-		return Bool(c == 0xc3), nil
+		return Bool(c == 0xc3)
 	case c == 0xca:
-		bits, err := r.bits(4)
-		return Num(float64(math.Float32frombits(uint32(bits)))), err
+		return Num(float64(math.Float32frombits(uint32(r.bits(4)))))
 	case c == 0xcb:
-		bits, err := r.bits(8)
-		return Num(math.Float64frombits(bits)), err
+		return Num(math.Float64frombits(r.bits(8)))
 	case 0xcc <= c && c <= 0xcf:
-		n, err := r.bits(1 << (c - 0xcc))
-		return Num(float64(int64(n))), err // as Redis does, which has no larger integers
+		return Num(float64(int64(r.bits(1 << (c - 0xcc))))) // as Redis does, which has no larger integers
 	case 0xd0 <= c && c <= 0xd3:
 		size := 1 << (c - 0xd0)
-		n, err := r.bits(size)
 		unused := 64 - 8*size
-		return Num(float64(int64(n<<unused) >> unused)), err
-	case c == 0xd9:
-		return r.text(r.bits(1))
-	case c == 0xda || c == 0xdb:
-		return r.text(r.bits(2 << (c & 1)))
+		return Num(float64(int64(r.bits(size)<<unused) >> unused))
+	case 0xd9 <= c && c <= 0xdb:
+		return Str(r.take(r.bits(1 << (c - 0xd9))))
 	case c >= 0xdc:
-		length, err := r.bits(2 << (c & 1))
-		if err != nil {
-			return Value{}, err
-		}
-		return r.table(length, c >= 0xde, depth)
+		return r.table(r.bits(2<<(c&1)), c >= 0xde, depth)
 	}
-	return Value{}, r.m.throwf("Bad data format in input.")
+	r.throwf("Bad data format in input.")
+	return Value{}
 }
 
 // table reads a map or an array with so many items.
-func (r *msgpackReader) table(length uint64, isMap bool, depth int) (Value, error) {
-	t, err := r.m.NewTable()
-	if err != nil {
-		return Value{}, err
-	}
-	for i := range length {
+func (r *msgpackReader) table(length uint64, isMap bool, depth int) Value {
+	t := r.newTable()
+	for i := uint64(0); i < length && r.err == nil; i++ {
 		key := Num(float64(i + 1))
 		if isMap {
-			if key, err = r.value(depth + 1); err != nil {
-				return Value{}, err
-			}
+			key = r.value(depth + 1)
 		}
-		v, err := r.value(depth + 1)
-		switch {
-		case err != nil:
-			return Value{}, err
+		switch v := r.value(depth + 1); {
+		case r.err != nil:
 		case key.Kind == KindNil:
-			return Value{}, r.m.Throw(Str([]byte("table index is nil")))
+			r.err = r.m.Throw(Str([]byte("table index is nil")))
 		case key.Kind == KindNumber && key.Num != key.Num:
-			return Value{}, r.m.Throw(Str([]byte("table index is NaN")))
-		}
-		if err := t.Set(r.m, key, v); err != nil {
-			return Value{}, err
+			r.err = r.m.Throw(Str([]byte("table index is NaN")))
+		default:
+			r.err = t.Set(r.m, key, v)
 		}
 	}
-	return Tab(t), nil
+	return Tab(t)
 }

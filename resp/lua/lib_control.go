@@ -5,33 +5,25 @@ import "slices"
 // The builtins that return several values, iterate, or raise and catch errors.
 
 func baseAssert(m *Machine, args []Value) error {
-	v, err := m.anyArg(args, 0, "assert")
-	if err != nil {
-		return err
-	}
-	if v.truthy() {
+	a := m.arguments("assert", args)
+	if v := a.value(0); v.truthy() {
 		m.ret = append(m.ret[:0], args...)
 		return nil
 	}
-	if len(args) < 2 || args[1].Kind == KindNil {
-		return m.throwf("assertion failed!")
+	if !a.given(1) {
+		a.throwf("assertion failed!")
+	} else if text := a.text(1); a.make(len(text)) {
+		a.throwf("%s", text)
 	}
-	text, err := m.stringArg(args, 1, "assert")
-	if err != nil {
-		return err
-	}
-	if err := m.Make(len(text)); err != nil {
-		return err
-	}
-	return m.throwf("%s", text)
+	return a.err
 }
 
 // baseError puts the place of the error in front of a text, unless level is 0.
 func baseError(m *Machine, args []Value) error {
-	v := nth(args, 0)
-	level, err := m.intArg(args, 1, "error", 1)
-	if err != nil {
-		return err
+	a := m.arguments("error", args)
+	v, level := nth(args, 0), a.intOr(1, 1)
+	if a.err != nil {
+		return a.err
 	}
 	if v.Unknown() {
 		return m.Needs(&v)
@@ -95,11 +87,11 @@ func baseSelect(m *Machine, args []Value) error {
 		m.ret = append(m.ret[:0], Num(float64(len(args)-1)))
 		return nil
 	}
-	n, err := m.numberArg(args, 0, "select")
-	if err != nil {
-		return err
+	a := m.arguments("select", args)
+	i := toInt(a.number(0))
+	if a.err != nil {
+		return a.err
 	}
-	i := toInt(n)
 	if i < 0 {
 		i += len(args)
 	}
@@ -111,27 +103,15 @@ func baseSelect(m *Machine, args []Value) error {
 }
 
 func baseUnpack(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "unpack")
-	if err != nil {
-		return err
-	}
-	from, err := m.intArg(args, 1, "unpack", 1)
-	if err != nil {
-		return err
-	}
-	to, err := m.intArg(args, 2, "unpack", t.length())
-	if err != nil {
-		return err
-	}
+	a := m.arguments("unpack", args)
+	t := a.table()
+	from, to := a.intOr(1, 1), a.intOr(2, t.length())
 	m.ret = m.ret[:0]
 	if to-from >= maxStack {
-		return m.throwf("too many results to unpack")
+		a.throwf("too many results to unpack")
 	}
-	if to < from {
-		return nil
-	}
-	if err := m.Step((to - from) / 16); err != nil {
-		return err
+	if to < from || !a.step((to-from)/16) {
+		return a.err
 	}
 	for i := from; i <= to; i++ {
 		m.ret = append(m.ret, t.item(i))
@@ -140,12 +120,12 @@ func baseUnpack(m *Machine, args []Value) error {
 }
 
 func baseNext(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "next")
-	if err != nil {
-		return err
+	a := m.arguments("next", args)
+	t, from := a.table(), 0
+	if a.err != nil {
+		return a.err
 	}
-	from := 0
-	if len(args) > 1 && args[1].Kind != KindNil {
+	if a.given(1) {
 		if args[1].Unknown() {
 			return m.Needs(&args[1])
 		}
@@ -166,15 +146,11 @@ func baseNext(m *Machine, args []Value) error {
 var (
 	nextValue = builtinMany(baseNext)
 	nextItem  = builtinMany(func(m *Machine, args []Value) error {
-		i, err := m.numberArg(args, 1, "?")
-		if err != nil {
-			return err
+		a := m.arguments("?", args)
+		key, t := Num(a.number(1)+1), a.table()
+		if a.err != nil {
+			return a.err
 		}
-		t, err := m.tableArg(args, "?")
-		if err != nil {
-			return err
-		}
-		key := Num(i + 1)
 		if v := t.get(&key); v.Kind != KindNil {
 			m.ret = append(m.ret[:0], key, v)
 			return nil
@@ -185,13 +161,13 @@ var (
 )
 
 func basePairs(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "pairs")
-	m.ret = append(m.ret[:0], nextValue, Tab(t), Value{})
-	return err
+	a := m.arguments("pairs", args)
+	m.ret = append(m.ret[:0], nextValue, Tab(a.table()), Value{})
+	return a.err
 }
 
 func baseIpairs(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "ipairs")
-	m.ret = append(m.ret[:0], nextItem, Tab(t), Num(0))
-	return err
+	a := m.arguments("ipairs", args)
+	m.ret = append(m.ret[:0], nextItem, Tab(a.table()), Num(0))
+	return a.err
 }

@@ -11,9 +11,10 @@ import (
 // stringFormat follows C's printf. Go's differs in signs, prefixes and
 // infinities, and pads by runes instead of bytes.
 func stringFormat(m *Machine, args []Value) (Value, error) {
-	format, err := m.stringArg(args, 0, "format")
+	a := m.arguments("format", args)
+	format := a.text(0)
 	var out []byte
-	for next := 1; len(format) > 0 && err == nil; {
+	for next := 1; len(format) > 0 && a.err == nil; {
 		before := len(out)
 		text, rest, found := bytes.Cut(format, []byte("%"))
 		switch out, format = append(out, text...), rest; {
@@ -21,19 +22,17 @@ func stringFormat(m *Machine, args []Value) (Value, error) {
 		case len(rest) > 0 && rest[0] == '%':
 			out, format = append(out, '%'), rest[1:]
 		case next >= len(args):
-			err = m.argError(next+1, "format", "no value")
+			a.reject(next, "no value")
 		default:
 			var d directive
-			if format, err = d.parse(m, rest); err == nil {
-				out, err = d.append(m, out, args, next)
+			if format, a.err = d.parse(m, rest); a.err == nil {
+				out = d.append(out, a, next)
 			}
 			next++
 		}
-		if err == nil {
-			err = m.Make(len(out) - before)
-		}
+		a.make(len(out) - before)
 	}
-	return Str(out), err
+	return Str(out), a.err
 }
 
 // directive is %[flags][width][.precision]verb.
@@ -76,22 +75,19 @@ func cutTwoDigits(b []byte) (n int, rest []byte) {
 }
 
 // append formats argument i.
-func (d *directive) append(m *Machine, out []byte, args []Value, i int) ([]byte, error) {
+func (d *directive) append(out []byte, a *arguments, i int) []byte {
 	switch d.verb {
 	case 's', 'q':
-		s, err := m.stringArg(args, i, "format")
-		return d.appendString(out, s), err
+		return d.appendString(out, a.text(i))
 	case 'c':
-		n, err := m.int32Arg(args, i, "format")
-		return append(out, cString(d.pad(nil, "", string([]byte{byte(n)}), false))...), err
+		return append(out, cString(d.pad(nil, "", string([]byte{byte(a.int32(i))}), false))...)
 	case 'd', 'i', 'o', 'u', 'x', 'X':
-		n, err := m.numberArg(args, i, "format")
-		return d.appendInteger(out, Num(n)), err
+		return d.appendInteger(out, Num(a.number(i)))
 	case 'e', 'E', 'f', 'g', 'G':
-		n, err := m.numberArg(args, i, "format")
-		return d.appendFloat(out, n), err
+		return d.appendFloat(out, a.number(i))
 	}
-	return out, m.throwf("invalid option '%%%s' to 'format'", []byte{d.verb})
+	a.throwf("invalid option '%%%s' to 'format'", []byte{d.verb})
+	return out
 }
 
 // pad fills the width, with zeros after the prefix where the verb allows that.

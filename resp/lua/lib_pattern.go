@@ -2,31 +2,24 @@ package lua
 
 import "bytes"
 
-// newMatcher reads the subject and the pattern, the first two arguments of fn.
-func (m *Machine) newMatcher(args []Value, fn string) (*matcher, error) {
-	subject, err := m.stringArg(args, 0, fn)
-	if err != nil {
-		return nil, err
+// matcher reads the subject and the pattern, the first two arguments.
+func (a *arguments) matcher() *matcher {
+	x := &matcher{attempt: attempt{m: a.m}, subject: a.text(0)}
+	if pattern := a.text(1); a.step(1 + len(pattern)/matchWorkAStep) {
+		x.pattern = cString(pattern)
 	}
-	pattern, err := m.stringArg(args, 1, fn)
-	if err != nil {
-		return nil, err
-	}
-	x := &matcher{m: m, subject: subject, pattern: cString(pattern)}
-	if fn != "gmatch" { // there "^" is an ordinary character
+	if a.fn != "gmatch" { // there "^" is an ordinary character
 		x.pattern, x.anchored = bytes.CutPrefix(x.pattern, []byte("^"))
 	}
-	return x, m.Step(1 + len(pattern)/matchWorkAStep)
+	return x
 }
 
 // searchArgs reads the arguments of find and match.
 func (m *Machine) searchArgs(args []Value, fn string) (x *matcher, from int, err error) {
-	if x, err = m.newMatcher(args, fn); err != nil {
-		return nil, 0, err
-	}
-	init, err := m.intArg(args, 2, fn, 1)
-	from, _ = sliceOf(len(x.subject), init, -1)
-	return x, min(from, len(x.subject)), err
+	a := m.arguments(fn, args)
+	x = a.matcher()
+	from, _ = sliceOf(len(x.subject), a.intOr(2, 1), -1)
+	return x, min(from, len(x.subject)), a.err
 }
 
 func stringFind(m *Machine, args []Value) error {
@@ -73,11 +66,11 @@ func stringMatch(m *Machine, args []Value) error {
 }
 
 func stringGmatch(m *Machine, args []Value) (Value, error) {
-	x, err := m.newMatcher(args, "gmatch")
-	if err != nil {
-		return Value{}, err
+	a := m.arguments("gmatch", args)
+	x, from := a.matcher(), 0
+	if a.err != nil {
+		return Value{}, a.err
 	}
-	from := 0
 	return builtinMany(func(m *Machine, _ []Value) error {
 		x.err = nil // the script may have caught the last one
 		if m.ret = m.ret[:0]; x.search(from) {
@@ -88,14 +81,12 @@ func stringGmatch(m *Machine, args []Value) (Value, error) {
 }
 
 func stringGsub(m *Machine, args []Value) error {
-	x, err := m.newMatcher(args, "gsub")
-	if err != nil {
-		return err
-	}
-	limit, err := m.intArg(args, 3, "gsub", len(x.subject)+1)
+	a := m.arguments("gsub", args)
+	x := a.matcher()
+	limit := a.intOr(3, len(x.subject)+1)
 	switch {
-	case err != nil:
-		return err
+	case a.err != nil:
+		return a.err
 	case len(args) > 2 && args[2].Unknown():
 		return m.Needs(&args[2])
 	case len(args) < 3 || !joins(&args[2]) && args[2].Kind != KindTable && args[2].Kind != KindFunction:

@@ -23,31 +23,27 @@ func mathRandom(m *Machine, args []Value) (Value, error) {
 	if len(args) > 2 {
 		return Value{}, m.throwf("wrong number of arguments")
 	}
+	a := m.arguments("random", args)
 	low, high := 1.0, 1.0
 	for i := range args {
-		n, err := m.int32Arg(args, i, "random")
-		if err != nil {
-			return Value{}, err
-		}
-		low, high = high, float64(n)
+		low, high = high, float64(a.int32(i))
 	}
 	if low > high {
-		return Value{}, m.argError(len(args), "random", "interval is empty")
+		a.reject(len(args)-1, "interval is empty")
 	}
-	return Num(math.Floor(r*(high-low+1)) + low), nil
+	return Num(math.Floor(r*(high-low+1)) + low), a.err
 }
 
 func mathRandomSeed(m *Machine, args []Value) error {
-	n, err := m.int32Arg(args, 0, "randomseed")
-	if err == nil {
+	a := m.arguments("randomseed", args)
+	if n := a.int32(0); a.err == nil {
 		m.random.seed(n)
 	}
-	return err
+	return a.err
 }
 
-// int32Arg wraps around like a C cast: seeds are often times in milliseconds.
-func (m *Machine) int32Arg(args []Value, i int, fn string) (int32, error) {
-	n, err := m.numberArg(args, i, fn)
-	v := Num(n)
-	return int32(v.Int64()), err
+// int32 wraps around like a C cast: seeds are often times in milliseconds.
+func (a *arguments) int32(i int) int32 {
+	v := Num(a.number(i))
+	return int32(v.Int64())
 }

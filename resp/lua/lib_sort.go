@@ -4,24 +4,18 @@ package lua
 // as Lua 5.1's median-of-three quicksort: ties then end up as they do in Redis.
 // After an error it does nothing.
 type sorter struct {
-	m       *Machine
+	attempt
 	table   *Table
 	compare *Func // nil: the < operator
-	err     error
 }
 
 func tableSort(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "sort")
-	if err != nil {
-		return err
+	a := m.arguments("sort", args)
+	t, compare := a.table(), nth(args, 1)
+	if a.given(1) && compare.Kind != KindFunction {
+		a.mismatch(1, "function")
 	}
-	s := sorter{m: m, table: t}
-	if len(args) > 1 && args[1].Kind != KindNil {
-		if args[1].Kind != KindFunction {
-			return m.wantedError(args, 1, "sort", "function")
-		}
-		s.compare = args[1].Func
-	}
+	s := sorter{attempt: a.attempt, table: t, compare: compare.Func}
 	s.sort(1, t.length())
 	m.ret = m.ret[:0]
 	return s.err
@@ -85,21 +79,14 @@ func (s *sorter) order(i, j int) (swapped bool) {
 
 func (s *sorter) swap(i, j int) {
 	a, b := s.table.item(i), s.table.item(j)
-	if s.err == nil {
-		s.err = s.m.setItem(s.table, i, b)
-	}
-	if s.err == nil {
-		s.err = s.m.setItem(s.table, j, a)
-	}
+	s.setItem(s.table, i, b)
+	s.setItem(s.table, j, a)
 }
 
 func (s *sorter) less(a, b Value) bool {
-	if s.err == nil {
-		s.err = s.m.Step(1)
-	}
 	var v Value
 	switch m := s.m; {
-	case s.err != nil:
+	case !s.step(1):
 	case s.compare != nil:
 		v, s.err = m.callback(s.compare, a, b)
 	default:

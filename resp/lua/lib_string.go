@@ -23,12 +23,10 @@ func stringLibrary() *Table {
 // stringFunc is a builtin that makes a string of the same length, byte by byte.
 func stringFunc(name string, f func(dst, src []byte)) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		s, err := m.stringArg(args, 0, name)
-		if err != nil {
-			return Value{}, err
-		}
-		if err := m.Make(len(s)); err != nil {
-			return Value{}, err
+		a := m.arguments(name, args)
+		s := a.text(0)
+		if !a.make(len(s)) {
+			return Value{}, a.err
 		}
 		dst := make([]byte, len(s))
 		f(dst, s)
@@ -61,8 +59,9 @@ func reversed(dst, src []byte) {
 }
 
 func stringLen(m *Machine, args []Value) (Value, error) {
-	s, err := m.stringArg(args, 0, "len")
-	return Num(float64(len(s))), err
+	a := m.arguments("len", args)
+	s := a.text(0)
+	return Num(float64(len(s))), a.err
 }
 
 // sliceOf turns Lua's positions, from 1 and negative from the end, into a
@@ -77,47 +76,22 @@ func sliceOf(length, i, j int) (from, to int) {
 	return max(i, 1) - 1, min(j, length)
 }
 
-// span reads the positions in arguments at and at+1.
-func (m *Machine) span(args []Value, at, length, first, last int, fn string) (from, to int, err error) {
-	i, err := m.intArg(args, at, fn, first)
-	if err != nil {
-		return 0, 0, err
-	}
-	j, err := m.intArg(args, at+1, fn, last)
-	if err != nil {
-		return 0, 0, err
-	}
-	from, to = sliceOf(length, i, j)
-	return from, to, nil
-}
-
 func stringSub(m *Machine, args []Value) (Value, error) {
-	s, err := m.stringArg(args, 0, "sub")
-	if err != nil {
-		return Value{}, err
-	}
-	if _, err := m.numberArg(args, 1, "sub"); err != nil {
-		return Value{}, err
-	}
-	from, to, err := m.span(args, 1, len(s), 1, -1, "sub")
-	if err != nil || from >= to {
-		return Str(nil), err
+	a := m.arguments("sub", args)
+	s := a.text(0)
+	from, to := sliceOf(len(s), toInt(a.number(1)), a.intOr(2, -1))
+	if a.err != nil || from >= to {
+		return Str(nil), a.err
 	}
 	return Str(s[from:to:to]), nil
 }
 
 func stringByte(m *Machine, args []Value) error {
-	s, err := m.stringArg(args, 0, "byte")
-	if err != nil {
-		return err
-	}
-	i, err := m.intArg(args, 1, "byte", 1)
-	if err != nil {
-		return err
-	}
-	from, to, err := m.span(args, 1, len(s), i, i, "byte")
-	if err != nil {
-		return err
+	a := m.arguments("byte", args)
+	s, i := a.text(0), a.intOr(1, 1)
+	from, to := sliceOf(len(s), i, a.intOr(2, i))
+	if a.err != nil {
+		return a.err
 	}
 	m.ret = m.ret[:0]
 	if to-from >= maxStack {
@@ -130,37 +104,25 @@ func stringByte(m *Machine, args []Value) error {
 }
 
 func stringChar(m *Machine, args []Value) (Value, error) {
-	if err := m.Make(len(args)); err != nil {
-		return Value{}, err
-	}
-	b := make([]byte, len(args))
-	for i := range args {
-		n, err := m.numberArg(args, i, "char")
-		if err != nil {
-			return Value{}, err
-		}
-		if b[i] = byte(toInt(n)); int(b[i]) != toInt(n) {
-			return Value{}, m.argError(i+1, "char", "invalid value")
+	a, b := m.arguments("char", args), make([]byte, len(args))
+	a.make(len(b))
+	for i := 0; i < len(b) && a.err == nil; i++ {
+		n := toInt(a.number(i))
+		if b[i] = byte(n); int(b[i]) != n {
+			a.reject(i, "invalid value")
 		}
 	}
-	return Str(b), nil
+	return Str(b), a.err
 }
 
 func stringRep(m *Machine, args []Value) (Value, error) {
-	s, err := m.stringArg(args, 0, "rep")
-	if err != nil {
-		return Value{}, err
-	}
-	n, err := m.numberArg(args, 1, "rep")
-	if err != nil {
-		return Value{}, err
-	}
-	count := max(toInt(n), 0)
+	a := m.arguments("rep", args)
+	s, count := a.text(0), max(toInt(a.number(1)), 0)
 	if len(s) > 0 && count > maxMemory/len(s) {
 		count = maxMemory/len(s) + 1 // more than there is; charge will say so
 	}
-	if err := m.Make(count * len(s)); err != nil {
-		return Value{}, err
+	if !a.make(count * len(s)) {
+		return Value{}, a.err
 	}
 	return Str(bytes.Repeat(s, count)), nil
 }

@@ -29,17 +29,14 @@ type layout struct {
 	align uint64 // the most that anything is aligned to
 }
 
-func (m *Machine) layoutArg(args []Value, fn string) (*layout, error) {
-	format, err := m.stringArg(args, 0, fn)
-	if err != nil {
-		return nil, err
-	}
-	format = cString(format)
-	return &layout{left: format, align: 1}, m.Step(1 + len(format)/64)
+func (a *arguments) layout() *layout {
+	format := cString(a.text(0))
+	a.step(1 + len(format)/64)
+	return &layout{left: format, align: 1}
 }
 
 // option takes the next option off the format. What has no size of its own has 0.
-func (l *layout) option(m *Machine) (option byte, size uint64, err error) {
+func (l *layout) option(a *arguments) (option byte, size uint64) {
 	option, l.left = l.left[0], l.left[1:]
 	switch option {
 	case 'b', 'B', 'x':
@@ -51,31 +48,32 @@ func (l *layout) option(m *Machine) (option byte, size uint64, err error) {
 	case 'l', 'L', 'T', 'd':
 		size = 8
 	case 'c':
-		size, err = l.number(m, 1)
+		size = l.number(a, 1)
 	case 'i', 'I':
-		if size, err = l.number(m, 4); err == nil && size > maxInteger {
-			err = m.throwf("integral size %d is larger than limit of %d", size, maxInteger)
+		if size = l.number(a, 4); size > maxInteger {
+			a.throwf("integral size %d is larger than limit of %d", size, maxInteger)
 		}
 	}
-	if err != nil {
-		return option, 0, err
+	if !a.step(1) {
+		return ' ', 0 // an option without effect
 	}
-	return option, size, m.Step(1)
+	return option, size
 }
 
-func (l *layout) number(m *Machine, otherwise uint64) (uint64, error) {
+func (l *layout) number(a *arguments, otherwise uint64) uint64 {
 	digits := 0
 	n := uint64(0)
 	for ; digits < len(l.left) && '0' <= l.left[digits] && l.left[digits] <= '9'; digits++ {
 		if n = n*10 + uint64(l.left[digits]-'0'); n > math.MaxInt32 {
-			return 0, m.throwf("integral size overflow")
+			a.throwf("integral size overflow")
+			return 0
 		}
 	}
 	if digits == 0 {
-		return otherwise, nil
+		return otherwise
 	}
 	l.left = l.left[digits:]
-	return n, nil
+	return n
 }
 
 // padding is what is missing at a position until an option is aligned.
@@ -88,84 +86,63 @@ func (l *layout) padding(option byte, size, at uint64) uint64 {
 }
 
 // control does what an option says that stands for no value.
-func (l *layout) control(m *Machine, option byte, fn string) error {
+func (l *layout) control(a *arguments, option byte) {
 	switch option {
 	case ' ':
 	case '<', '>':
 		l.big = option == '>'
 	case '!':
-		n, err := l.number(m, 8)
-		if err != nil {
-			return err
+		if l.align = l.number(a, 8); l.align == 0 || l.align&(l.align-1) != 0 {
+			a.throwf("alignment %d is not a power of 2", l.align)
 		}
-		if n == 0 || n&(n-1) != 0 {
-			return m.throwf("alignment %d is not a power of 2", n)
-		}
-		l.align = n
 	default:
-		return m.argError(1, fn, "invalid format option '%s'", []byte{option})
+		a.reject(0, "invalid format option '"+string([]byte{option})+"'")
 	}
-	return nil
 }
 
 func isInteger(option byte) bool { return strings.IndexByte("bBhHlLTiI", option) >= 0 }
 
 func structPack(m *Machine, args []Value) (Value, error) {
-	l, err := m.layoutArg(args, "pack")
-	if err != nil {
-		return Value{}, err
-	}
-	args = append(args[:len(args):len(args)], Value{}) // what is missing is nil here
+	a := m.arguments("pack", args)
+	l := a.layout()
+	a.values = append(args[:len(args):len(args)], Value{}) // what is missing is nil here
 	var out []byte
-	next := 1
-	for len(l.left) > 0 {
-		option, size, err := l.option(m)
-		if err != nil {
-			return Value{}, err
-		}
+	for next := 1; len(l.left) > 0 && a.err == nil; {
+		option, size := l.option(a)
 		before := len(out)
 		out = append(out, make([]byte, l.padding(option, size, uint64(before)))...)
 		switch {
 		case option == 'x':
 			out = append(out, 0)
 		case option == 'c' || option == 's':
-			out, err = m.packText(out, args, next, option, size)
+			out = a.packText(out, next, option, size)
 			next++
 		case size > 0 || isInteger(option):
-			var n float64
-			n, err = m.numberArg(args, next, "pack")
-			out = l.appendBits(out, bitsOf(option, n), int(size))
+			out = l.appendBits(out, bitsOf(option, a.number(next)), int(size))
 			next++
 		default:
-			err = l.control(m, option, "pack")
+			l.control(a, option)
 		}
-		if err != nil {
-			return Value{}, err
-		}
-		if err := m.Make(len(out) - before); err != nil {
-			return Value{}, err
-		}
+		a.make(len(out) - before)
 	}
-	return Str(out), nil
+	return Str(out), a.err
 }
 
 // packText appends the first bytes of a string, or all of it if size is 0.
-func (m *Machine) packText(out []byte, args []Value, i int, option byte, size uint64) ([]byte, error) {
-	s, err := m.stringArg(args, i, "pack")
-	if err != nil {
-		return out, err
-	}
+func (a *arguments) packText(out []byte, i int, option byte, size uint64) []byte {
+	s := a.text(i)
 	if size == 0 {
 		size = uint64(len(s))
 	}
 	if size > uint64(len(s)) {
-		return out, m.argError(i+2, "pack", "string too short") // Redis names the one behind it
+		a.reject(i+1, "string too short") // Redis names the one behind it
+		return out
 	}
 	out = append(out, s[:size]...)
 	if option == 's' {
 		out = append(out, 0)
 	}
-	return out, nil
+	return out
 }
 
 // bitsOf is what an option makes of a number.
@@ -195,61 +172,42 @@ func (l *layout) appendBits(out []byte, bits uint64, size int) []byte {
 }
 
 func structUnpack(m *Machine, args []Value) error {
-	l, err := m.layoutArg(args, "unpack")
-	if err != nil {
-		return err
-	}
-	data, err := m.stringArg(args, 1, "unpack")
-	if err != nil {
-		return err
-	}
-	at, err := m.offsetArg(args)
-	if err != nil {
-		return err
-	}
+	a := m.arguments("unpack", args)
+	l, data, at := a.layout(), a.text(1), a.offset()
 	m.ret = m.ret[:0]
-	for len(l.left) > 0 {
+	for len(l.left) > 0 && a.err == nil {
 		if len(m.ret) > maxUnpacked {
 			return m.exceed("unpacks more than %d values at once", maxUnpacked)
 		}
-		if at, err = l.unpack(m, data, at); err != nil {
-			return err
-		}
+		at = l.unpack(a, data, at)
 	}
 	m.ret = append(m.ret, Num(float64(int64(at+1))))
-	return nil
+	return a.err
 }
 
-// offsetArg is where to begin, which scripts count from 1.
-func (m *Machine) offsetArg(args []Value) (uint64, error) {
-	if len(args) < 3 || args[2].Kind == KindNil {
-		return 0, nil
+// offset is where to begin, which scripts count from 1.
+func (a *arguments) offset() uint64 {
+	if !a.given(2) {
+		return 0
 	}
-	n, err := m.numberArg(args, 2, "unpack")
-	if err != nil {
-		return 0, err
-	}
-	at := bitsOf('L', n)
+	at := bitsOf('L', a.number(2))
 	if at == 0 {
-		return 0, m.argError(3, "unpack", "offset must be 1 or greater")
+		a.reject(2, "offset must be 1 or greater")
 	}
-	return at - 1, nil
+	return at - 1
 }
 
 // unpack does what the next option says, and returns where the one behind it begins.
-func (l *layout) unpack(m *Machine, data []byte, at uint64) (uint64, error) {
-	option, size, err := l.option(m)
-	if err != nil {
-		return 0, err
-	}
+func (l *layout) unpack(a *arguments, data []byte, at uint64) uint64 {
+	m := a.m
+	option, size := l.option(a)
 	at += l.padding(option, size, at)
 	if option == 'c' && size == 0 && holds(data, at, 0) {
-		if size, err = m.previousSize(); err != nil {
-			return 0, err
-		}
+		size, a.err = m.previousSize()
 	}
 	if !holds(data, at, size) {
-		return 0, m.argError(2, "unpack", "data string too short")
+		a.reject(1, "data string too short")
+		return 0
 	}
 	switch {
 	case option == 'x':
@@ -257,20 +215,17 @@ func (l *layout) unpack(m *Machine, data []byte, at uint64) (uint64, error) {
 		m.ret = append(m.ret, Str(data[at:at+size:at+size]))
 	case option == 's':
 		text, _, ended := bytes.Cut(data[at:], []byte{0})
-		if err := m.Step(StepsOf(len(text))); err != nil {
-			return 0, err
-		}
-		if !ended {
-			return 0, m.throwf("unfinished string in data")
+		if a.step(StepsOf(len(text))) && !ended {
+			a.throwf("unfinished string in data")
 		}
 		m.ret = append(m.ret, Str(slices.Clip(text)))
 		size = uint64(len(text)) + 1
 	case size > 0 || isInteger(option):
 		m.ret = append(m.ret, Num(numberOf(option, l.bits(data[at:at+size]), int(size))))
 	default:
-		err = l.control(m, option, "unpack")
+		l.control(a, option)
 	}
-	return at + size, err
+	return at + size
 }
 
 // holds says that data has size bytes at a position, which may be any number.
@@ -320,28 +275,19 @@ func numberOf(option byte, bits uint64, size int) float64 {
 }
 
 func structSize(m *Machine, args []Value) (Value, error) {
-	l, err := m.layoutArg(args, "size")
-	if err != nil {
-		return Value{}, err
-	}
-	total := uint64(0)
-	for len(l.left) > 0 {
-		option, size, err := l.option(m)
-		if err != nil {
-			return Value{}, err
-		}
+	a := m.arguments("size", args)
+	l, total := a.layout(), uint64(0)
+	for len(l.left) > 0 && a.err == nil {
+		option, size := l.option(a)
 		total += l.padding(option, size, total) + size
 		switch {
 		case option == 's':
-			err = m.argError(1, "size", "option 's' has no fixed size")
+			a.reject(0, "option 's' has no fixed size")
 		case option == 'c' && size == 0:
-			err = m.argError(1, "size", "option 'c0' has no fixed size")
+			a.reject(0, "option 'c0' has no fixed size")
 		case !inEscape('w', option): // Redis forgives unknown letters here
-			err = l.control(m, option, "size")
-		}
-		if err != nil {
-			return Value{}, err
+			l.control(a, option)
 		}
 	}
-	return Num(float64(total)), nil
+	return Num(float64(total)), a.err
 }

@@ -14,93 +14,61 @@ func tableLibrary() *Table {
 }
 
 func tableGetn(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "getn")
-	if err != nil {
-		return Value{}, err
-	}
-	return Num(float64(t.length())), nil
+	a := m.arguments("getn", args)
+	t := a.table()
+	return Num(float64(t.length())), a.err
 }
 
 // tableInsert appends, or inserts at a position and moves up what follows.
 func tableInsert(m *Machine, args []Value) error {
-	t, err := m.tableArg(args, "insert")
-	if err != nil {
-		return err
-	}
+	a := m.arguments("insert", args)
+	t := a.table()
 	m.ret = m.ret[:0]
 	end := t.length() + 1
 	at := end
-	switch len(args) {
-	case 2:
-	case 3:
-		n, err := m.numberArg(args, 1, "insert")
-		if err != nil {
-			return err
-		}
-		at = toInt(n)
-	default:
-		return m.throwf("wrong number of arguments to 'insert'")
+	if len(args) == 3 {
+		at = toInt(a.number(1))
 	}
-	if err := m.Step(1 + max(0, end-at)); err != nil {
-		return err
+	if len(args) != 2 && len(args) != 3 {
+		a.throwf("wrong number of arguments to 'insert'")
 	}
-	for i := end; i > at; i-- {
-		if err := m.setItem(t, i, t.item(i-1)); err != nil {
-			return err
-		}
+	if !a.step(1 + max(0, end-at)) {
+		return a.err
 	}
-	return m.setItem(t, at, args[len(args)-1])
-}
-
-func (m *Machine) setItem(t *Table, i int, v Value) error {
-	key := Num(float64(i))
-	return m.setField(t, &key, v, m.frame.line)
+	for i := end; i > at && a.err == nil; i-- {
+		a.setItem(t, i, t.item(i-1))
+	}
+	a.setItem(t, at, args[len(args)-1])
+	return a.err
 }
 
 // tableRemove removes the last item, or one at a position.
 func tableRemove(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "remove")
-	if err != nil {
-		return Value{}, err
-	}
+	a := m.arguments("remove", args)
+	t := a.table()
 	end := t.length()
-	at, err := m.intArg(args, 1, "remove", end)
-	if err != nil || at < 1 || at > end {
-		return Value{}, err
+	at := a.intOr(1, end)
+	if at < 1 || at > end || !a.step(1+end-at) {
+		return Value{}, a.err
 	}
 	removed := t.item(at)
-	if err := m.Step(1 + end - at); err != nil {
-		return Value{}, err
+	for i := at; i < end && a.err == nil; i++ {
+		a.setItem(t, i, t.item(i+1))
 	}
-	for i := at; i < end; i++ {
-		if err := m.setItem(t, i, t.item(i+1)); err != nil {
-			return Value{}, err
-		}
-	}
-	return removed, m.setItem(t, end, Value{})
+	a.setItem(t, end, Value{})
+	return removed, a.err
 }
 
 func tableConcat(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "concat")
-	if err != nil {
-		return Value{}, err
-	}
+	a := m.arguments("concat", args)
+	t := a.table()
 	var between []byte
-	if len(args) > 1 && args[1].Kind != KindNil {
-		if between, err = m.stringArg(args, 1, "concat"); err != nil {
-			return Value{}, err
-		}
+	if a.given(1) {
+		between = a.text(1)
 	}
-	from, err := m.intArg(args, 2, "concat", 1)
-	if err != nil {
-		return Value{}, err
-	}
-	to, err := m.intArg(args, 3, "concat", t.length())
-	if err != nil {
-		return Value{}, err
-	}
+	from, to := a.intOr(2, 1), a.intOr(3, t.length())
 	var joined []byte
-	for i := from; i <= to; i++ {
+	for i := from; i <= to && a.err == nil; i++ {
 		v := t.item(i)
 		text, ok := v.Text()
 		if !ok {
@@ -112,12 +80,11 @@ func tableConcat(m *Machine, args []Value) (Value, error) {
 		if i > from {
 			text = append(append(make([]byte, 0, len(between)+len(text)), between...), text...)
 		}
-		if err := m.Make(len(text)); err != nil {
-			return v, err
+		if a.make(len(text)) {
+			joined = append(joined, text...)
 		}
-		joined = append(joined, text...)
 	}
-	return Str(joined), nil
+	return Str(joined), a.err
 }
 
 func mathLibrary() *Table {
@@ -140,32 +107,30 @@ func mathLibrary() *Table {
 
 func mathFunc(name string, f func(float64) float64) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		x, err := m.numberArg(args, 0, name)
-		return Num(f(x)), err
+		a := m.arguments(name, args)
+		x := a.number(0)
+		return Num(f(x)), a.err
 	})
 }
 
 func mathPair(name string, f func(x, y float64) float64) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		x, err := m.numberArg(args, 0, name)
-		if err != nil {
-			return Value{}, err
-		}
-		y, err := m.numberArg(args, 1, name)
-		return Num(f(x, y)), err
+		a := m.arguments(name, args)
+		x, y := a.number(0), a.number(1)
+		return Num(f(x, y)), a.err
 	})
 }
 
 // mathFold picks one of the arguments; better says that b is to replace a.
 func mathFold(name string, better func(a, b float64) bool) Value {
 	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		best, err := m.numberArg(args, 0, name)
-		for i := 1; i < len(args) && err == nil; i++ {
-			var x float64
-			if x, err = m.numberArg(args, i, name); better(best, x) {
+		a := m.arguments(name, args)
+		best := a.number(0)
+		for i := 1; i < len(args) && a.err == nil; i++ {
+			if x := a.number(i); better(best, x) {
 				best = x
 			}
 		}
-		return Num(best), err
+		return Num(best), a.err
 	})
 }

@@ -152,12 +152,13 @@ func (e *concatExpr) joinByMeta(m *Machine, parts []Value) (right Value, err err
 }
 
 func baseGetMetatable(m *Machine, args []Value) (Value, error) {
-	v, err := m.anyArg(args, 0, "getmetatable")
+	a := m.arguments("getmetatable", args)
+	v := a.value(0)
 	switch {
 	case v.Kind == KindString || v.Kind == KindUnknownString:
 		return Tab(stringMeta), nil
 	case v.Kind != KindTable || v.Table.meta == nil:
-		return Value{}, err
+		return Value{}, a.err
 	}
 	if shown := v.metamethod("__metatable"); shown.Kind != KindNil {
 		return shown, nil
@@ -166,10 +167,11 @@ func baseGetMetatable(m *Machine, args []Value) (Value, error) {
 }
 
 func baseSetMetatable(m *Machine, args []Value) (Value, error) {
-	t, err := m.tableArg(args, "setmetatable")
+	a := m.arguments("setmetatable", args)
+	t := a.table()
 	switch {
-	case err != nil:
-		return Value{}, err
+	case a.err != nil:
+		return Value{}, a.err
 	case len(args) < 2 || args[1].Kind != KindNil && args[1].Kind != KindTable:
 		return Value{}, m.argError(2, "setmetatable", "nil or table expected")
 	case args[0].metamethod("__metatable").Kind != KindNil:

@@ -22,13 +22,12 @@ type submatch struct{ start, end int }
 
 // matcher matches one pattern against one subject. After an error nothing matches.
 type matcher struct {
-	m                *Machine
+	attempt
 	subject, pattern []byte
 	anchored         bool
 	start, end       int // of the last match
 	captures         []submatch
 	depth, work      int
-	err              error
 }
 
 // cString cuts b at its first NUL byte, where Lua 5.1's C code stops reading.
@@ -64,9 +63,7 @@ func (x *matcher) spend(work int) bool {
 }
 
 func (x *matcher) fail(message string) int {
-	if x.err == nil {
-		x.err = x.m.throwf("%s", message)
-	}
+	x.throwf("%s", message)
 	return noMatch
 }
 

@@ -167,10 +167,7 @@ func parseNumber(b []byte) (float64, bool) {
 		return float64(n), err == nil
 	}
 	f, err := strconv.ParseFloat(s, 64)
-	if err != nil && !math.IsInf(f, 0) {
-		return 0, false
-	}
-	return f, true
+	return f, err == nil || math.IsInf(f, 0)
 }
 
 // appendNumber formats like C's "%.<digits>g": 14 digits where Lua makes a

@@ -138,9 +138,7 @@ func (l *byMinute) advance(now time.Time) {
 
 // reasonOf tells errors of operations apart.
 func reasonOf(err error) string {
-	var none *redlock.NoQuorumError
-	switch {
-	case errors.As(err, &none) && none.TooSlow > 0:
+	if none, ok := errors.AsType[*redlock.NoQuorumError](err); ok && none.TooSlow > 0 {
 		return reasonTooSlow
 	}
 	return resultNoQuorum.String()

@@ -49,11 +49,10 @@ func newHistory(m *metrics, locks Locks) *history {
 
 // run takes samples until ctx ends.
 func (h *history) run(ctx context.Context) {
-	tick := time.NewTicker(historyPeriod)
-	defer tick.Stop()
+	tick := time.Tick(historyPeriod)
 	for {
 		select {
-		case now := <-tick.C:
+		case now := <-tick:
 			h.take(h.read(), now)
 		case <-ctx.Done():
 			return

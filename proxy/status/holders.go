@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redlock-proxy/internal/grants"
-	"redlock-proxy/proxy/internal/inquiry"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 )
@@ -69,39 +68,25 @@ const (
 	answersAwaited = 200 * time.Millisecond
 )
 
-// others are the other proxies on the same masters.
-type others struct {
-	journal *Journal
-	channel *inquiry.Channel[note]
-}
-
-func newOthers(j *Journal) *others {
-	o := &others{journal: j}
-	if j.cfg.Locks != nil {
-		o.channel = inquiry.Open(j.cfg.Locks.Bus(), "redlock-proxy:holders", o.answer)
-	}
-	return o
-}
-
 // holders returns the holders that a lock's token does not show: those of collections, and those
 // that other proxies know. The locks were read after the given time.
-func (o *others) holders(db int, locks []masters.SurveyedLock, read time.Time) map[string]*holding {
+func (j *Journal) holders(db int, locks []masters.SurveyedLock, read time.Time) map[string]*holding {
 	var collections []string
 	for i := range locks {
 		if locks[i].NoString && locks[i].Agreed == masters.Majority {
 			collections = append(collections, locks[i].Key)
 		}
 	}
-	known, n := o.journal.registerHolders(db, collections), note{ID: rand.Text(), DB: db}
+	known, n := j.registerHolders(db, collections), note{ID: rand.Text(), DB: db}
 	for i := range locks {
-		if l := &locks[i]; len(n.Keys) < mostAsked && l.Agreed == masters.Majority && o.journal.holder(db, l, known) == nil {
+		if l := &locks[i]; len(n.Keys) < mostAsked && l.Agreed == masters.Majority && j.holder(db, l, known) == nil {
 			n.Keys = append(n.Keys, []byte(l.Key))
 		}
 	}
 	if len(n.Keys) == 0 {
 		return known
 	}
-	answers, _, _ := o.channel.Ask(n, answersAwaited)
+	answers, _, _ := j.others.Ask(n, answersAwaited)
 	for _, answer := range answers {
 		for place, h := range answer.Holders {
 			if h.since = time.Now().Add(-h.Age); place < len(n.Keys) && h.since.Before(read) { // else it has just changed hands
@@ -112,9 +97,9 @@ func (o *others) holders(db int, locks []masters.SurveyedLock, read time.Time) m
 	return known
 }
 
-// answer looks who holds the keys that were granted here.
-func (o *others) answer(question note) note {
-	j, answer := o.journal, note{ID: question.ID, Holders: make(map[int]*holding)}
+// answerHolders looks who holds the keys that were granted here.
+func (j *Journal) answerHolders(question note) note {
+	answer := note{ID: question.ID, Holders: make(map[int]*holding)}
 	if !slices.Contains(j.cfg.Locks.Databases(), question.DB) {
 		return answer
 	}

@@ -2,10 +2,8 @@ package status
 
 import (
 	"slices"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"redlock-proxy/redlock/glob"
 )
@@ -24,11 +22,7 @@ type patternMetrics struct {
 var holdBuckets = []float64{.005, .025, .1, .25, 1, 2.5, 10, 30, 60, 300, 900, 3600}
 
 func newKeyMetrics(m *metrics, patterns []string) (all keyMetrics) {
-	hold := promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "redlock_proxy_key_hold_seconds",
-		Help:    "Time from an acquire to its release or overrun, by pattern of --metrics-keys.",
-		Buckets: holdBuckets,
-	}, []string{"pattern"})
+	hold := m.histograms("key_hold_seconds", "Time from an acquire to its release or overrun, by pattern of --metrics-keys.", "pattern", holdBuckets)
 	denials := m.counters("key_denials_total", "Denied acquires, by pattern of --metrics-keys.", "pattern")
 	late := m.counters("key_overruns_total", "Locks used after their expiry, by pattern of --metrics-keys.", "pattern", "result")
 	for _, pattern := range patterns {
@@ -48,22 +42,4 @@ func (k keyMetrics) of(key []byte) *patternMetrics {
 		return &k[i]
 	}
 	return nil
-}
-
-func (k keyMetrics) held(key []byte, d time.Duration) {
-	if p := k.of(key); p != nil {
-		p.hold.Observe(max(d, 0).Seconds())
-	}
-}
-
-func (k keyMetrics) denied(key []byte) {
-	if p := k.of(key); p != nil {
-		p.denials.Inc()
-	}
-}
-
-func (k keyMetrics) overran(key []byte, what overrun) {
-	if p := k.of(key); p != nil {
-		p.overruns[what].Inc()
-	}
 }

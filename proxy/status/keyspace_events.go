@@ -18,11 +18,11 @@ func (j *Journal) SubscribedToLockEvents(c Client, channel string) {
 	j.lockEvents.Store(&misuse{time.Now(), fmt.Sprintf("%s subscribed to %q", who(c), channel)})
 }
 
-// lockEventsLines is the warning in REDLOCK STATUS, if there was such a subscription.
-func (j *Journal) lockEventsLines() []string {
+// lockEventsLine is the warning in REDLOCK STATUS, if there was such a subscription.
+func (j *Journal) lockEventsLine() string {
 	m := j.lockEvents.Load()
 	if m == nil {
-		return nil
+		return ""
 	}
-	return []string{"", fmt.Sprintf("%s %s ago, but %s; %s.", m.text, wholeSeconds(time.Since(m.at)), noLockEvents, lockEventsAdvice)}
+	return fmt.Sprintf("%s %s ago, but %s; %s.", m.text, wholeSeconds(time.Since(m.at)), noLockEvents, lockEventsAdvice)
 }

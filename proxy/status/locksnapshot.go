@@ -76,7 +76,7 @@ func (l *lockSnapshot) read(ctx context.Context) {
 	}
 	read := time.Now()
 	for i := range all {
-		all[i].others = j.others.holders(all[i].db, all[i].survey.Locks, began)
+		all[i].others = j.holders(all[i].db, all[i].survey.Locks, began)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"redlock-proxy/redlock/health"
 )
 
-// memoryLines show the masters' memory in REDLOCK STATUS, where it is known.
-func memoryLines(masters []health.Master) []string {
+// memoryLine shows the masters' memory in REDLOCK STATUS, where it is known.
+func memoryLine(masters []health.Master) string {
 	var each []string
 	for i := range masters {
 		if m := &masters[i]; m.Memory.Used > 0 {
@@ -15,9 +15,9 @@ func memoryLines(masters []health.Master) []string {
 		}
 	}
 	if len(each) == 0 {
-		return nil
+		return ""
 	}
-	return []string{"", OneLine("Memory: " + strings.Join(each, ", ") + ".")}
+	return OneLine("Memory: " + strings.Join(each, ", ") + ".")
 }
 
 func (ch shower) memory(m health.Memory, master labels) {

@@ -139,11 +139,7 @@ func newMetrics(c *Config) *metrics {
 // countCommands makes the families about what clients ask for.
 func (m *metrics) countCommands(names []string) {
 	operations := m.counters("operations_total", "Lock commands by kind and result.", "kind", "result")
-	histogram := promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "redlock_proxy_operation_duration_seconds",
-		Help:    "Time from reading a lock command to writing its reply.",
-		Buckets: durationBuckets,
-	}, []string{"kind"})
+	histogram := m.histograms("operation_duration_seconds", "Time from reading a lock command to writing its reply.", "kind", durationBuckets)
 	for kind := range commands.Kinds {
 		m.durations[kind] = histogram.WithLabelValues(kind.String())
 		for r := range results {
@@ -164,11 +160,7 @@ func (m *metrics) countCommands(names []string) {
 	for what := range overruns {
 		m.overruns[what] = late(what.String())
 	}
-	waits := promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "redlock_proxy_queue_wait_seconds",
-		Help:    "Time that acquires spent queued, by result.",
-		Buckets: []float64{.001, .01, .1, .5, 1, 5, 10, 60},
-	}, []string{"result"})
+	waits := m.histograms("queue_wait_seconds", "Time that acquires spent queued, by result.", "result", []float64{.001, .01, .1, .5, 1, 5, 10, 60})
 	m.served, m.gaveUp = waits.WithLabelValues("granted"), waits.WithLabelValues("gave_up")
 	m.delivered = m.counters("messages_delivered_total", "Messages delivered to subscribers.")()
 }
@@ -205,6 +197,10 @@ func (m *metrics) counters(name, help string, labels ...string) func(values ...s
 
 func (m *metrics) gauge(name, help string, labels prometheus.Labels) prometheus.Gauge {
 	return promauto.With(m.registry).NewGauge(prometheus.GaugeOpts{Name: "redlock_proxy_" + name, Help: help, ConstLabels: labels})
+}
+
+func (m *metrics) histograms(name, help, label string, buckets []float64) *prometheus.HistogramVec {
+	return promauto.With(m.registry).NewHistogramVec(prometheus.HistogramOpts{Name: "redlock_proxy_" + name, Help: help, Buckets: buckets}, []string{label})
 }
 
 // Handler serves the metrics in the Prometheus text format.

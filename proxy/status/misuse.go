@@ -27,10 +27,10 @@ func (j *Journal) Misused(c Client, text string, more ...any) {
 }
 
 // misuseLine is a line of REDLOCK STATUS, or nothing if all clients do well.
-func (j *Journal) misuseLine() []string {
+func (j *Journal) misuseLine() string {
 	m := j.misuse.Load()
 	if m == nil || time.Since(m.at) > misusePause {
-		return nil
+		return ""
 	}
-	return []string{"", m.text}
+	return m.text
 }

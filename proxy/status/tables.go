@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -33,7 +34,7 @@ func (j *Journal) LocksTable(ctx context.Context, db int, f masters.KeyFilter, n
 	if err != nil {
 		return nil, err
 	}
-	others := j.others.holders(db, seen.Locks, began)
+	others := j.holders(db, seen.Locks, began)
 	return table(surveySummary(&seen), "KEY\tTOKEN\tTTL\tMASTERS\tSTATE\tFENCE\tAGE\tWAITING\tHOLDER", func(row func(cells ...any)) {
 		for _, l := range seen.Locks {
 			shown, fence, age := j.shown(seen.Masters, &l), "-", "unknown"
@@ -106,20 +107,15 @@ func (j *Journal) MastersTable() []string {
 			row(r.Name, state, dash(r.Server), latency, writes, dash(why))
 		}
 	})...)
-	lines = append(lines, memoryLines(reports)...)
-	if stop := j.stopLine(verdict); stop != "" {
-		lines = append(lines, "", stop)
-	}
 	_, upgrade := upgradeState(j.cfg.Locks)
-	lines = append(lines, upgrade...)
-	if data := j.dataLines(verdict); data != nil {
-		lines = append(append(lines, ""), data...)
+	for _, paragraph := range [][]string{
+		{memoryLine(reports)}, {j.stopLine(verdict)}, {upgrade}, j.dataLines(verdict), {j.misuseLine()}, {j.outlook(verdict)}, {j.lockEventsLine()},
+	} {
+		if cmp.Or(paragraph...) != "" {
+			lines = append(append(lines, ""), paragraph...)
+		}
 	}
-	lines = append(lines, j.misuseLine()...)
-	if outlook := j.outlook(verdict); outlook != "" {
-		lines = append(lines, "", outlook)
-	}
-	return append(lines, j.lockEventsLines()...)
+	return lines
 }
 
 // dataLines are about what is no lock.
@@ -219,12 +215,7 @@ func (k *contendedCount) denials() string {
 }
 
 // dash is a cell that may be empty.
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return OneLine(s)
-}
+func dash(s string) string { return cmp.Or(OneLine(s), "-") }
 
 // OneLine replaces line breaks and tabs: what masters say is shown in lines and
 // tables.

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,16 +75,7 @@ func (c *Certificates) Expires() time.Time { return c.now.Load().expires }
 // Changed reports whether a file holds something else than was loaded.
 func (c *Certificates) Changed() bool {
 	content, err := c.read()
-	if err != nil {
-		return true
-	}
-	old := c.now.Load().content
-	for i := range content {
-		if !bytes.Equal(content[i], old[i]) {
-			return true
-		}
-	}
-	return false
+	return err != nil || !slices.EqualFunc(content[:], c.now.Load().content[:], bytes.Equal)
 }
 
 // Reload reads the files again. If that fails, or would replace a certificate

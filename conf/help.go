@@ -2,6 +2,7 @@ package conf
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -106,11 +107,5 @@ With redis-server, the default port is 6379, and Redis's --port and --bind set t
 }
 
 func inGroup(all []*option, group string) []*option {
-	var found []*option
-	for _, o := range all {
-		if o.group == group {
-			found = append(found, o)
-		}
-	}
-	return found
+	return slices.DeleteFunc(slices.Clone(all), func(o *option) bool { return o.group != group })
 }

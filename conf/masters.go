@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -167,15 +168,6 @@ func named(config func() *tls.Config, name string) func() *tls.Config {
 	}
 }
 
-// checkDatabase refuses a database of the proxy's own: it is the client that
-// chooses one.
-func checkDatabase(path string) error {
-	if db := strings.TrimPrefix(path, "/"); db != "" && db != "0" {
-		return errors.New("remove the database number; a client that runs SELECT n uses database n on every master")
-	}
-	return nil
-}
-
 // masterAddress takes host, host:port, [v6] and [v6]:port.
 func masterAddress(s string) (string, error) {
 	host, port, err := net.SplitHostPort(s)
@@ -191,9 +183,7 @@ func masterAddress(s string) (string, error) {
 	if !validHost(host) {
 		return "", errors.New("the host is not a valid host name or IP address; write host:port, like redis-1:6379")
 	}
-	if port == "" {
-		port = defaultPort
-	}
+	port = cmp.Or(port, defaultPort)
 	if checkPort(port) != nil || port == "0" {
 		return "", errors.New("its port is not a number from 1 to 65535")
 	}

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/url"
@@ -42,10 +43,7 @@ func (p *parser) settings() (list []Setting) {
 
 // shown is the value of an option as anybody may see it.
 func (p *parser) shown(o *option) string {
-	text := o.def
-	if o.given && o.text != "" {
-		text = o.text
-	}
+	text := cmp.Or(o.text, o.def)
 	switch {
 	case o.name == "metrics-addr" && p.MetricsAddr != "":
 		return p.MetricsAddr // embedded masters have one of their own

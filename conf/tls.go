@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -88,10 +89,7 @@ func clientAuth(dst *string) func(string) error {
 // connects again half of the handshake, but would let one in by a certificate
 // that has been looked at earlier.
 func (p *parser) listenerTLS() *tls.Config {
-	c := &tls.Config{MinVersion: tls.VersionTLS13, MaxVersion: tls.VersionTLS12}
-	for _, version := range p.tlsProtocols {
-		c.MinVersion, c.MaxVersion = min(c.MinVersion, version), max(c.MaxVersion, version)
-	}
+	c := &tls.Config{MinVersion: slices.Min(p.tlsProtocols), MaxVersion: slices.Max(p.tlsProtocols)}
 	switch p.tlsAuthClients {
 	case "yes":
 		c.ClientAuth, c.SessionTicketsDisabled = tls.RequireAndVerifyClientCert, true

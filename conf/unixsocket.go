@@ -43,8 +43,8 @@ func (p *parser) setSocketPermissions(s string) error {
 // addressOf returns the host:port or the socket that a URL names.
 func addressOf(u *url.URL) (string, error) {
 	if u.Scheme != "unix" {
-		if err := checkDatabase(u.Path); err != nil {
-			return "", err
+		if db := strings.TrimPrefix(u.Path, "/"); db != "" && db != "0" { // the client chooses the database
+			return "", errors.New("remove the database number; a client that runs SELECT n uses database n on every master")
 		}
 		return masterAddress(u.Host)
 	}

@@ -112,19 +112,13 @@ func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (a
 // silence makes connections hear nothing more in channels that they may not
 // listen to any more, and returns them.
 func (h *hub) silence() (ended []*session) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, t := range h.topics {
-		t.mu.Lock()
-		for l := range t.listeners {
-			if !l.s.mayStillListen(t.Topic) {
-				l.state.Store(listenerClosed)
-				ended = append(ended, l.s)
-			}
+	return h.sessionsOf(func(l *listener) bool {
+		denied := !l.s.mayStillListen(l.topic.Topic)
+		if denied {
+			l.state.Store(listenerClosed)
 		}
-		t.mu.Unlock()
-	}
-	return ended
+		return denied
+	})
 }
 
 func (s *session) mayStillListen(topic pubsub.Topic) bool {

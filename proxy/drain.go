@@ -43,8 +43,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 		"time", c.DrainTime, "connections", server.clients.Count())
 	part, idle, end := time.After(c.DrainTime/2), time.After(c.DrainTime/4*3), time.After(c.DrainTime)
 	stop := time.Now().Add(c.DrainTime)
-	report := time.NewTicker(drainReport)
-	defer report.Stop()
+	report := time.Tick(drainReport)
 	for {
 		select {
 		case err := <-failed:
@@ -54,7 +53,7 @@ func drain(c Config, server *Server, pages *status.Server, failed <-chan error) 
 			c.Logger.Info("draining: closing each connection after its next reply", "connections", server.clients.Count())
 		case <-idle:
 			server.partIdle()
-		case <-report.C:
+		case <-report:
 			c.Logger.Info("draining", "left", time.Until(stop).Round(time.Second), "connections", server.clients.Count())
 		case <-end:
 			return nil

@@ -37,16 +37,18 @@ func (s *Server) isLockTopic(t pubsub.Topic) bool {
 }
 
 // subscribersOf returns the sessions with an acknowledged subscription to a matching topic.
-func (h *hub) subscribersOf(matches func(pubsub.Topic) bool) (sessions []*session) {
+func (h *hub) subscribersOf(matches func(pubsub.Topic) bool) []*session {
+	return h.sessionsOf(func(l *listener) bool { return l.state.Load() == listenerHears && matches(l.topic.Topic) })
+}
+
+// sessionsOf returns the session of each listener that matches.
+func (h *hub) sessionsOf(matches func(*listener) bool) (sessions []*session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for name, t := range h.topics {
-		if !matches(name) {
-			continue
-		}
+	for _, t := range h.topics {
 		t.mu.Lock()
 		for l := range t.listeners {
-			if l.state.Load() == listenerHears {
+			if matches(l) {
 				sessions = append(sessions, l.s)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"slices"
+	"strings"
 )
 
 // inlineCommand reads the line of an inline command, without its LF, by the
@@ -75,18 +76,10 @@ func inlineEscape(text []byte) (c byte, n int) {
 	if len(text) == 1 {
 		return '\\', 1
 	}
-	switch text[1] {
-	case 'n':
-		return '\n', 2
-	case 'r':
-		return '\r', 2
-	case 't':
-		return '\t', 2
-	case 'b':
-		return '\b', 2
-	case 'a':
-		return '\a', 2
-	case 'x':
+	if i := strings.IndexByte("nrtba", text[1]); i >= 0 {
+		return "\n\r\t\b\a"[i], 2
+	}
+	if text[1] == 'x' {
 		var b [1]byte
 		if n, _ := hex.Decode(b[:], text[2:min(4, len(text))]); n == 1 {
 			return b[0], 4

@@ -4,6 +4,7 @@ package resp
 
 import (
 	"io"
+	"net"
 	"os"
 	"syscall"
 
@@ -15,16 +16,17 @@ import (
 // most connections wait most of the time. Other connections, those with TLS for
 // one, are read as usual.
 func (g *Guard) useSocket() {
-	socket, ok := g.Conn.(syscall.Conn)
-	if !ok {
-		return
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return
-	}
-	g.raw = raw
+	g.raw = rawConn(g.Conn)
 	g.tryRead = g.readSocket // once, because each such value is an allocation
+}
+
+func rawConn(conn net.Conn) syscall.RawConn {
+	if socket, ok := conn.(syscall.Conn); ok {
+		if raw, err := socket.SyscallConn(); err == nil {
+			return raw
+		}
+	}
+	return nil
 }
 
 // readSocket reads from the socket fd what there is. It reports false if that
@@ -62,13 +64,7 @@ func (u *buffer) fill(fd uintptr) (done bool, err error) {
 
 // useSocket makes the reader of records read from the socket itself.
 func (r *Records) useSocket() {
-	socket, ok := r.conn.(syscall.Conn)
-	if !ok {
-		return
-	}
-	if raw, err := socket.SyscallConn(); err == nil {
-		r.raw, r.tryRead = raw, r.readSocket
-	}
+	r.raw, r.tryRead = rawConn(r.conn), r.readSocket
 }
 
 // readSocket is that of a guard.

@@ -118,10 +118,8 @@ func (t *Table) Update(l Lock, update func(*Grant)) {
 
 // HasKey reports whether the table has the latest grant of a key.
 func (t *Table) HasKey(key uint64) bool {
-	s := t.lock(key)
-	defer s.mu.Unlock()
-	e, _ := s.find(key)
-	return e != nil
+	_, known := t.Latest(key)
+	return known
 }
 
 // Latest returns the lock that was last put for a key.

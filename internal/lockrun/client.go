@@ -171,15 +171,7 @@ func isLoginRefusal(err error) bool { return hasCode(err, "NOAUTH", "WRONGPASS",
 
 // isRefusal reports whether repeating the command cannot help.
 func isRefusal(err error) bool {
-	reply, ok := errors.AsType[replyError](err)
-	if !ok {
-		return false
-	}
-	switch text := string(reply); dial.ErrorCode(text) {
-	case "NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "WRONGTYPE":
-		return true
-	case "ERR":
-		return !strings.Contains(text, fault.Migrating) && !strings.Contains(text, fault.MaxClients)
-	}
-	return false
+	reply, _ := errors.AsType[replyError](err)
+	temporary := strings.Contains(string(reply), fault.Migrating) || strings.Contains(string(reply), fault.MaxClients)
+	return isLoginRefusal(err) || hasCode(err, "NOPERM", "WRONGTYPE") || hasCode(err, "ERR") && !temporary
 }

@@ -26,9 +26,7 @@ func parse(path, text string, names *Commands) (map[string]*Rights, error) {
 	}
 	found := map[string]*Rights{}
 	var faults Faults
-	number := 0
-	for line := range strings.Lines(text) {
-		number++
+	for i, line := range strings.Split(text, "\n") {
 		words := splitLine(line, names)
 		if len(words) == 0 || words[0][0] == '#' {
 			continue
@@ -38,7 +36,7 @@ func parse(path, text string, names *Commands) (map[string]*Rights, error) {
 			word, fault = 2, "duplicate user; define each user on one line"
 		}
 		if fault != "" {
-			faults = append(faults, fmt.Sprintf("%s: line %d, word %d: %s", path, number, word, fault))
+			faults = append(faults, fmt.Sprintf("%s: line %d, word %d: %s", path, i+1, word, fault))
 			continue
 		}
 		found[words[1]] = r

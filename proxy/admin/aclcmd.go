@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 )
 
@@ -48,7 +49,7 @@ func aclWhoami(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 }
 
 func aclUsers(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
-	return appendNames(dst, s.Users.Names())
+	return wire.AppendList(dst, s.Users.Names()...)
 }
 
 // aclList answers ACL LIST: the lines of the file, as they were understood.
@@ -57,7 +58,7 @@ func aclList(s *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 	for _, name := range s.Users.Names() {
 		lines = append(lines, "user "+name+" "+s.Users.Find(name).Rights().String())
 	}
-	return appendNames(dst, lines)
+	return wire.AppendList(dst, lines...)
 }
 
 // aclGetUser answers ACL GETUSER name.
@@ -68,7 +69,7 @@ func aclGetUser(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	}
 	dst = resp.AppendMap(dst, c.Proto, 6)
 	dst = appendWords(resp.AppendBulkString(dst, "flags"), c.Proto, user.Flags)
-	dst = appendNames(resp.AppendBulkString(dst, "passwords"), user.Passwords)
+	dst = wire.AppendList(resp.AppendBulkString(dst, "passwords"), user.Passwords...)
 	dst = appendPair(dst, "commands", strings.Join(user.Commands, " "))
 	dst = appendPair(dst, "keys", strings.Join(user.Keys, " "))
 	dst = appendPair(dst, "channels", strings.Join(user.Channels, " "))
@@ -101,5 +102,5 @@ func aclCat(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 		}
 		slices.Sort(list)
 	}
-	return appendNames(dst, list)
+	return wire.AppendList(dst, list...)
 }

@@ -76,11 +76,7 @@ func help(lines ...string) handler {
 // appendLines appends an array of lines that redis-cli prints one below the
 // other.
 func appendLines(dst []byte, lines []string) []byte {
-	dst = resp.AppendArray(dst, len(lines))
-	for _, line := range lines {
-		dst = resp.AppendStatus(dst, line)
-	}
-	return dst
+	return appendWords(dst, 2, lines) // a set is an array in RESP2
 }
 
 // is reports whether b is the given lower-case word in any case.

@@ -7,6 +7,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
@@ -152,7 +153,7 @@ func commandList(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 			names = append(names, one.Name)
 		}
 	}
-	return appendNames(dst, names)
+	return wire.AppendList(dst, names...)
 }
 
 // listFilter returns what FILTERBY asks for, nil if there is no such filter.
@@ -191,5 +192,5 @@ func commandGetKeys(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	for key := range d.KeysIn(inner) {
 		keys = append(keys, key)
 	}
-	return appendNames(dst, keys)
+	return wire.AppendList(dst, keys...)
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"time"
 
 	"redlock-proxy/proxy/internal/roster"
@@ -48,9 +49,7 @@ func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		if g.hasName {
 			c.name = string(g.name)
 		}
-		if g.proto != 0 {
-			c.Proto = g.proto
-		}
+		c.Proto = cmp.Or(g.proto, c.Proto)
 	})
 	version := redisVersion
 	if s.cfg.RedisVersion != nil {

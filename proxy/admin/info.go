@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -177,9 +178,6 @@ func infoCluster(_ *Commands, c *Client, b *strings.Builder) {
 
 // port is the port of an address, or 0.
 func port(addr string) string {
-	_, p, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "0"
-	}
-	return p
+	_, p, _ := net.SplitHostPort(addr)
+	return cmp.Or(p, "0")
 }

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/listing"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp"
 )
@@ -24,7 +25,7 @@ func listKeys(s *Commands, c *Client, args [][]byte) Later {
 		if err != nil {
 			return appendListError(dst, cause, err)
 		}
-		return appendNames(dst, slices.DeleteFunc(keys, hidden))
+		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...)
 	}
 }
 
@@ -40,7 +41,7 @@ func scanKeys(s *Commands, c *Client, args [][]byte) Later {
 			return appendListError(dst, cause, err)
 		}
 		dst = resp.AppendBulkString(resp.AppendArray(dst, 2), strconv.FormatUint(next, 10))
-		return appendNames(dst, slices.DeleteFunc(keys, hidden))
+		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...)
 	}
 }
 
@@ -102,14 +103,6 @@ func failed(fault string) Later {
 	return func(_ context.Context, dst []byte) []byte { return resp.AppendError(dst, fault) }
 }
 
-func appendNames[T string | []byte](dst []byte, keys []T) []byte {
-	dst = resp.AppendArray(dst, len(keys))
-	for _, key := range keys {
-		dst = resp.AppendBulkString(dst, string(key))
-	}
-	return dst
-}
-
 // parseScan reads SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. fault
 // is the text of an error, Redis's own.
 func parseScan(args [][]byte) (cursor uint64, f masters.KeyFilter, fault string) {
@@ -118,10 +111,9 @@ func parseScan(args [][]byte) (cursor uint64, f masters.KeyFilter, fault string)
 		return 0, f, "ERR invalid cursor"
 	}
 	for opts := args[2:]; len(opts) > 0; opts = opts[2:] {
-		if len(opts) < 2 {
-			return 0, f, errSyntax
-		}
 		switch {
+		case len(opts) < 2:
+			return 0, f, errSyntax
 		case is(opts[0], "count"):
 			n, err := strconv.ParseInt(string(opts[1]), 10, 64)
 			if err != nil {

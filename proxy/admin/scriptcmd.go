@@ -29,11 +29,7 @@ func scriptLoad(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 func scriptExists(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	dst = resp.AppendArray(dst, len(args)-2)
 	for _, sha := range args[2:] {
-		var known int64
-		if s.cfg.Scripts.Exists(sha) {
-			known = 1
-		}
-		dst = resp.AppendInt(dst, known)
+		dst = resp.AppendBool(dst, 2, s.cfg.Scripts.Exists(sha)) // an integer in RESP3 too
 	}
 	return dst
 }

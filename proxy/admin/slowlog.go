@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 )
@@ -47,7 +48,7 @@ func slowlogGet(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	for _, e := range entries {
 		dst = resp.AppendInt(resp.AppendArray(dst, 6), e.ID)
 		dst = resp.AppendInt(resp.AppendInt(dst, e.At.Unix()), e.Took.Microseconds())
-		dst = appendNames(dst, []string{e.Kind, e.Key})
+		dst = wire.AppendList(dst, e.Kind, e.Key)
 		dst = appendPair(dst, e.Client, "")
 	}
 	return dst

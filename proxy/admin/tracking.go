@@ -1,6 +1,9 @@
 package admin
 
-import "redlock-proxy/resp"
+import (
+	"redlock-proxy/proxy/internal/wire"
+	"redlock-proxy/resp"
+)
 
 // CLIENT TRACKING lets a client cache what it reads until it is told that it has
 // changed. A lock changes by running out, and through other proxies: nobody could
@@ -79,9 +82,7 @@ func clientTrackingInfo(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	}
 	dst = resp.AppendMap(dst, c.Proto, 3)
 	dst = resp.AppendSet(resp.AppendBulkString(dst, "flags"), c.Proto, len(flags))
-	for _, flag := range flags {
-		dst = resp.AppendBulkString(dst, flag)
-	}
+	dst = wire.AppendStrings(dst, flags...)
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "redirect"), redirect)
 	return resp.AppendArray(resp.AppendBulkString(dst, "prefixes"), 0)
 }

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net/url"
@@ -60,7 +61,7 @@ func (r *report) writeSource(w *strings.Builder) {
 	if r.window.full {
 		fmt.Fprintf(w, "The window ended early, at its limit of %d MB. A quieter time shows more of the rare commands.\n", maxWindowBytes>>20)
 	}
-	fmt.Fprintf(w, "Lock libraries recognized by their cached scripts: %s\n", orNone(r.libraries))
+	fmt.Fprintf(w, "Lock libraries recognized by their cached scripts: %s\n", cmp.Or(strings.Join(r.libraries, "; "), "none"))
 }
 
 func writeFindings(w *strings.Builder, title string, findings []lockuse.Finding) {
@@ -151,11 +152,4 @@ func tlsFlags(config *tls.Config) (flags string) {
 		flags += " --masters-tls-cert-file CERT_FILE --masters-tls-key-file KEY_FILE"
 	}
 	return flags
-}
-
-func orNone(list []string) string {
-	if len(list) == 0 {
-		return "none"
-	}
-	return strings.Join(list, "; ")
 }

@@ -220,11 +220,7 @@ func (c *Conn) Join(command []byte, to Receiver) bool {
 
 // Tell is Send for a command whose reply nobody wants.
 func (c *Conn) Tell(args ...[]byte) {
-	command := dial.AppendHead(nil, '*', len(args))
-	for _, arg := range args {
-		command = dial.AppendArgs(command, string(arg))
-	}
-	c.Send(command, nil, nil)
+	c.Send(wire.AppendList(nil, args...), nil, nil)
 }
 
 // Flush sends the commands. On a shared connection who comes first does so for all whose

@@ -126,19 +126,17 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 	if step, known = judge(); !known {
 		return step, false
 	}
-	ids := []uint64{id}
+	bySHA := id
 	if isText { // EVALSHA may follow
 		sum := sha1.Sum(script)
-		ids = append(ids, maphash.String(straySeed, hex.EncodeToString(sum[:])))
+		bySHA = maphash.String(straySeed, hex.EncodeToString(sum[:]))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.scripts == nil {
 		s.scripts = map[uint64]lockuse.Step{}
 	}
-	for _, id := range ids {
-		s.scripts[id] = step
-	}
+	s.scripts[id], s.scripts[bySHA] = step, step
 	return step, true
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"redlock-proxy/internal/redact"
 	"redlock-proxy/internal/timing"
+	"redlock-proxy/proxy/internal/replication"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -41,7 +41,7 @@ func AwaitOKToStop(ctx context.Context, proxy dial.Addr, timeout time.Duration, 
 // askOKToStop returns nil for yes, and otherwise the reason.
 func askOKToStop(ctx context.Context, proxy *dial.Addr) error {
 	info, err := readInfo(ctx, proxy)
-	switch answer := field(info, "ok_to_stop"); {
+	switch answer := replication.Field(info, "ok_to_stop"); {
 	case err != nil:
 		return err
 	case answer == "1":
@@ -49,7 +49,7 @@ func askOKToStop(ctx context.Context, proxy *dial.Addr) error {
 	case answer == "":
 		return fmt.Errorf("%w: INFO has no field ok_to_stop; upgrade the proxy, or grant the user +redlock|status", errRefused)
 	}
-	return errors.New(field(info, "ok_to_stop_reason"))
+	return errors.New(replication.Field(info, "ok_to_stop_reason"))
 }
 
 func readInfo(ctx context.Context, proxy *dial.Addr) (string, error) {
@@ -83,11 +83,4 @@ func replyError(text string) error {
 		return fmt.Errorf("%w: %s", errRefused, text)
 	}
 	return errors.New(text)
-}
-
-// field returns the value of a field of INFO, or "".
-func field(info, name string) string {
-	_, rest, _ := strings.Cut(info, "\r\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\r\n")
-	return value
 }

@@ -101,13 +101,12 @@ func Trim(ctx context.Context, first func()) {
 
 // follow looks now and then, until ctx ends.
 func (t *trimmer) follow(ctx context.Context) {
-	ticker := time.NewTicker(trimPeriod)
-	defer ticker.Stop()
+	tick := time.Tick(trimPeriod)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-tick:
 			t.look()
 		}
 	}

@@ -34,8 +34,7 @@ const lookPeriod = 2 * time.Second
 // Keep reads everything again when asked to, and what has changed by
 // itself, until ctx ends.
 func Keep(ctx context.Context, all []Source, asked <-chan os.Signal, log *slog.Logger) {
-	tick := time.NewTicker(lookPeriod)
-	defer tick.Stop()
+	tick := time.Tick(lookPeriod)
 	list := make([]freshness, len(all))
 	for {
 		select {
@@ -46,7 +45,7 @@ func Keep(ctx context.Context, all []Source, asked <-chan os.Signal, log *slog.L
 				list[i] = freshness{}
 				list[i].read(all[i], log)
 			}
-		case <-tick.C:
+		case <-tick:
 			for i := range all {
 				list[i].look(all[i], log)
 			}

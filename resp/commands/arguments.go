@@ -1,11 +1,13 @@
 package commands
 
+import "redlock-proxy/internal/descriptor"
+
 // AppendArguments appends the arguments that the client sent, until dst has limit elements. It
 // leaves out the names of commands and the text of scripts.
 func (c *Command) AppendArguments(dst [][]byte, limit int) [][]byte {
 	for _, args := range c.commands() {
 		from := 1
-		if isScript, _ := isScriptCall(args[0]); isScript {
+		if descriptor.Named(args[0]).Does(descriptor.Script) {
 			from = min(3, len(args))
 		}
 		dst = append(dst, args[from:min(len(args), from+limit-len(dst))]...)

@@ -1,8 +1,6 @@
 package commands
 
 import (
-	"strconv"
-
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
@@ -67,9 +65,8 @@ func memoryOf(key, value []byte) int64 {
 // encodingOf is how Redis keeps a string.
 func encodingOf(value []byte) string {
 	const embedded = 44 // bytes at most
-	n, err := strconv.ParseInt(string(value), 10, 64)
-	switch {
-	case err == nil && strconv.FormatInt(n, 10) == string(value):
+	switch _, isInt := keyspace.ParseInt(value); {
+	case isInt:
 		return "int"
 	case len(value) <= embedded:
 		return "embstr"

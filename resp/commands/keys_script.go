@@ -155,11 +155,8 @@ func (m *machine) array(n, steps int, item func(i int) (lua.Value, error)) (lua.
 }
 
 func (m *machine) valueOfPairs(items []keyspace.Reply) (lua.Value, error) {
-	pairs := make([]keyspace.Reply, 0, len(items)/2)
-	for i := 0; i < len(items); i += 2 {
-		pairs = append(pairs, keyspace.Reply{Kind: keyspace.Array, Items: items[i : i+2]})
-	}
-	return m.valueOfArray(pairs)
+	n := len(items) / 2
+	return m.array(n, n/8, func(i int) (lua.Value, error) { return m.valueOfArray(items[2*i : 2*i+2]) })
 }
 
 // valueOfMap is a table of names, each with what follows it or, if that is not part of

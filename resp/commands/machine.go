@@ -2,6 +2,7 @@ package commands
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"redlock-proxy/internal/fault"
@@ -78,12 +79,13 @@ func (m *machine) run(s *script, keys, args [][]byte, assume redlock.State, know
 	return m.Machine.Run(s.main, keys, args)
 }
 
-// release drops every reference to what was run.
-func (m *machine) release() {
+// release drops every reference to what was run, and returns the machine to its pool.
+func (m *machine) release(pool *sync.Pool) {
 	m.Machine.Release()
 	m.model.clear()
 	clear(m.words[:cap(m.words)])
 	m.env, m.published, m.said, m.heard, m.listed = nil, nil, nil, nil, nil
 	m.keys, m.others, m.typed, m.failed = nil, nil, nil, commandError{}
 	m.queuedErrors, m.repliedErrors = nil, nil
+	pool.Put(m)
 }

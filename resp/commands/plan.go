@@ -155,8 +155,7 @@ func (p *plan) randomSeed() uint64 {
 func (p *plan) done(m *machine) {
 	p.now, p.heard, p.listed, p.published, p.typed = m.now, m.heard, m.listed, m.said, m.typed
 	p.lists, p.cause, p.queuedErrors = m.model.lists, m.Cause, m.repliedErrors
-	m.release()
-	p.script.machines.Put(m)
+	m.release(p.script.machines)
 }
 
 // run runs the script once. Its result is a reply only if err is nil or lua.ErrThrown.

@@ -81,10 +81,8 @@ func placeOf(names [][]byte, key []byte, i int) int {
 	if i < len(names) && bytes.Equal(names[i], key) {
 		return i
 	}
-	for j := range names {
-		if bytes.Equal(names[j], key) {
-			return j
-		}
+	if j := slices.IndexFunc(names, func(name []byte) bool { return bytes.Equal(name, key) }); j >= 0 {
+		return j
 	}
 	return len(names)
 }

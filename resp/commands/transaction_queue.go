@@ -53,19 +53,12 @@ func transactionCommandOf(name []byte) modelCommand {
 // unwatchQueued is UNWATCH in a transaction: EXEC has unwatched already.
 func unwatchQueued(m *machine, _ [][]byte) (lua.Value, error) { return m.status(okText) }
 
-// isScriptCall reports whether name is EVAL, EVALSHA or their _RO form, and
-// whether it names the script by its SHA1.
-func isScriptCall(name []byte) (is, bySHA bool) {
-	d := descriptor.Named(name)
-	return d.Does(descriptor.Script), d.Does(descriptor.ScriptSHA)
-}
-
 // fill prepares a command. It returns an error if the whole transaction
 // cannot be run.
 func (c *queued) fill(e *Env, args [][]byte) *fault.Error {
 	c.args = args
-	isScript, bySHA := isScriptCall(args[0])
-	if !isScript {
+	d := descriptor.Named(args[0])
+	if !d.Does(descriptor.Script) {
 		c.run = transactionCommandOf(args[0]).run
 		return nil
 	}
@@ -73,7 +66,7 @@ func (c *queued) fill(e *Env, args [][]byte) *fault.Error {
 		return nil
 	}
 	c.readOnly = readOnly(args[0])
-	if bySHA {
+	if d.Does(descriptor.ScriptSHA) {
 		c.script = e.Scripts.get(args[1])
 	} else if script, err := e.Scripts.compile(args[1]); err == nil {
 		c.script = script

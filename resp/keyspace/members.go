@@ -110,9 +110,7 @@ func (m *members) put(name, value []byte) (added bool) {
 // remove takes the member out that is at a place.
 func (m *members) remove(i int) {
 	m.bytes -= len(m.list[i].name) + len(m.list[i].value)
-	if m.scores != nil {
-		delete(m.scores, string(m.list[i].name))
-	}
+	delete(m.scores, string(m.list[i].name))
 	if i == 0 {
 		m.list[0] = member{}
 		m.list = m.list[1:]

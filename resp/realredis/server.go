@@ -38,14 +38,9 @@ func (s *Server) Start() {
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	s.await(func() bool {
+	Await(s.t, "redis-server "+s.Addr, func() bool {
 		return strings.HasPrefix(s.Try("PING"), "+PONG") || strings.HasPrefix(s.Try("PING"), "-NOAUTH")
 	})
-}
-
-func (s *Server) await(ready func() bool) {
-	s.t.Helper()
-	Await(s.t, "redis-server "+s.Addr, ready)
 }
 
 // Await polls until a condition holds, for at most a minute.

@@ -7,6 +7,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -141,17 +142,13 @@ func (l *link) leased(side *data.Conn, name string, parcels []*parcel, args func
 		if err != nil {
 			return err
 		}
-		var late []*parcel
 		run(side, parcels, func(p *parcel) []string { return append([]string{name, deadline}, args(p)...) })
-		for _, p := range parcels {
-			if p.reply.IsError() && strings.Contains(p.reply.Text, lateReply) {
-				late = append(late, p)
-			}
-		}
-		parcels = late
+		parcels = slices.DeleteFunc(slices.Clone(parcels), func(p *parcel) bool { return !p.isLate() })
 	}
 	return nil
 }
+
+func (p *parcel) isLate() bool { return p.reply.IsError() && strings.Contains(p.reply.Text, lateReply) }
 
 // run runs a step for each parcel, and sets its reply.
 func run(side *data.Conn, parcels []*parcel, args func(*parcel) []string) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -84,10 +85,7 @@ func best(list []discovery.Peer) []discovery.Peer {
 	if slices.ContainsFunc(list, func(p discovery.Peer) bool { return !p.Draining }) {
 		list = slices.DeleteFunc(list, func(p discovery.Peer) bool { return p.Draining })
 	}
-	var most discovery.Service
-	for _, p := range list {
-		most = max(most, p.Serves)
-	}
+	most := slices.MaxFunc(list, func(a, b discovery.Peer) int { return cmp.Compare(a.Serves, b.Serves) }).Serves
 	return slices.DeleteFunc(list, func(p discovery.Peer) bool { return p.Serves < most })
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 )
 
@@ -37,9 +38,7 @@ func (r Range) appendBounds(dst []byte) []byte {
 func (s *shard) appendNode(dst []byte, proto int) []byte {
 	host, port := s.hostPort()
 	dst = resp.AppendMap(dst, proto, 7)
-	for _, word := range []string{"id", nodeID(s.addr), "ip", host, "endpoint", host, "role", "master", "health", "online"} {
-		dst = resp.AppendBulkString(dst, word)
-	}
+	dst = wire.AppendStrings(dst, "id", nodeID(s.addr), "ip", host, "endpoint", host, "role", "master", "health", "online")
 	dst = resp.AppendInt(resp.AppendBulkString(dst, "port"), port)
 	return resp.AppendInt(resp.AppendBulkString(dst, "replication-offset"), 0)
 }

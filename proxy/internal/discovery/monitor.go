@@ -103,8 +103,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	if m.cfg.SentinelAddr != "" {
 		probes.Go(func() { m.linkLeaders(ctx) })
 	}
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
+	tick := time.Tick(interval)
 	m.beat()
 	for {
 		m.report()
@@ -118,7 +117,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			m.beat()
 		case h := <-m.heard:
 			m.election.hear(h)
-		case <-ticker.C:
+		case <-tick:
 			m.beat()
 			m.checkDemotion()
 			for _, p := range m.election.overdue() {

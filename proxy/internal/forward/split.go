@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 )
 
@@ -103,13 +104,7 @@ func (c *Conn) sendWhole(slot *pipeline.Slot, args [][]byte) {
 	c.send(slot, encode(args), &merger{Receiver: slot, merge: func(reply []byte) []byte { return reply }})
 }
 
-func encode(args [][]byte) []byte {
-	command := resp.AppendArray(nil, len(args))
-	for _, arg := range args {
-		command = resp.AppendBulk(command, arg)
-	}
-	return command
-}
+func encode(args [][]byte) []byte { return wire.AppendList(nil, args...) }
 
 // numberIn returns the number in a line such as ":3\r\n" or "*3\r\n".
 func numberIn(line []byte) int {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -262,10 +263,7 @@ func (r *Recognizer) record(u *unit) {
 // a part of a name, but one with a hash tag ties the derived keys together.
 func (u *unit) addDeclared() {
 	const maxCompared = 64
-	var executed []string
-	for name := range u.used {
-		executed = append(executed, name)
-	}
+	executed := slices.Collect(maps.Keys(u.used))
 	for _, name := range u.declared {
 		isPart := len(executed) <= maxCompared && !strings.Contains(name, "{") &&
 			slices.ContainsFunc(executed, func(key string) bool { return strings.Contains(key, name) })

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"redlock-proxy/proxy/internal/discovery"
+	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/catalog"
 )
@@ -70,7 +71,7 @@ func (s *Sentinel) AppendSentinel(dst []byte, proto int, args [][]byte) []byte {
 
 // AppendRole appends the reply to ROLE.
 func (s *Sentinel) AppendRole(dst []byte) []byte {
-	return appendList(resp.AppendBulkString(resp.AppendArray(dst, 2), "sentinel"), s.name)
+	return wire.AppendList(resp.AppendBulkString(resp.AppendArray(dst, 2), "sentinel"), s.name)
 }
 
 // Info returns the lines of INFO's Sentinel section.
@@ -82,7 +83,7 @@ func (s *Sentinel) Info() string {
 
 func (q query) address(dst []byte) []byte {
 	host, port := discovery.Split(q.Leader.Addr)
-	return appendList(dst, host, port)
+	return wire.AppendList(dst, host, port)
 }
 
 // master counts down peers too, as Sentinel does: redis-py ignores a Sentinel that
@@ -116,7 +117,7 @@ func (q query) checkQuorum(dst []byte) []byte {
 func (q query) myID(dst []byte) []byte { return resp.AppendBulkString(dst, q.Self.ID) }
 
 func (query) help(dst []byte) []byte {
-	return appendList(dst,
+	return wire.AppendList(dst,
 		"SENTINEL GET-MASTER-ADDR-BY-NAME name | MASTER name | MASTERS",
 		"SENTINEL SENTINELS name | REPLICAS name | CKQUORUM name | MYID",
 		"This port is read-only. To force a failover, restart the named proxy.")
@@ -128,16 +129,5 @@ func (q query) instance(dst []byte, name, addr string, more ...string) []byte {
 	timeout := strconv.FormatInt(discovery.DownAfter.Milliseconds(), 10)
 	fields := append([]string{"name", name, "ip", host, "port", port}, more...)
 	fields = append(fields, "down-after-milliseconds", timeout)
-	return appendStrings(resp.AppendMap(dst, q.proto, len(fields)/2), fields)
-}
-
-func appendList(dst []byte, items ...string) []byte {
-	return appendStrings(resp.AppendArray(dst, len(items)), items)
-}
-
-func appendStrings(dst []byte, items []string) []byte {
-	for _, item := range items {
-		dst = resp.AppendBulkString(dst, item)
-	}
-	return dst
+	return wire.AppendStrings(resp.AppendMap(dst, q.proto, len(fields)/2), fields...)
 }

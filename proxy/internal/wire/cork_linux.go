@@ -8,12 +8,8 @@ import (
 // Cork holds back a partial TCP segment for up to 200 ms, or until the connection is
 // uncorked or closed. A last reply then travels in the same segment as the FIN.
 func Cork(conn net.Conn, on bool) {
-	socket, ok := Socket(conn).(syscall.Conn)
-	if !ok {
-		return
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
+	raw := rawConn(Socket(conn))
+	if raw == nil {
 		return
 	}
 	value := 0

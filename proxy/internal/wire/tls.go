@@ -62,10 +62,8 @@ func NewTLSConn(conn net.Conn, config *tls.Config) net.Conn {
 
 // Read completes the handshake first.
 func (c *tlsConn) Read(p []byte) (int, error) {
-	if !c.established.Load() {
-		if err := c.handshake(); err != nil {
-			return 0, err
-		}
+	if err := c.handshake(); err != nil {
+		return 0, err
 	}
 	n, err := c.Conn.Read(p)
 	c.unread = n == len(p) && err == nil
@@ -76,10 +74,8 @@ var _ resp.Waiter = (*tlsConn)(nil)
 
 // AwaitRead implements [resp.Waiter].
 func (c *tlsConn) AwaitRead() (can bool, err error) {
-	if !c.established.Load() {
-		if err := c.handshake(); err != nil {
-			return false, err
-		}
+	if err := c.handshake(); err != nil {
+		return false, err
 	}
 	if c.unread {
 		return true, nil
@@ -88,6 +84,9 @@ func (c *tlsConn) AwaitRead() (can bool, err error) {
 }
 
 func (c *tlsConn) handshake() error {
+	if c.established.Load() {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	if err := c.HandshakeContext(ctx); err != nil {
@@ -124,9 +123,6 @@ func (c *tlsConn) record(plain []byte) ([]byte, error) {
 	return c.tap.mark(n), nil
 }
 
-// put records that n bytes of ciphertext were sent, and returns the plaintext completed.
-func (c *tlsConn) put(n int) (plain int) { return c.tap.put(n) }
-
 // Write blocks. It fails before the handshake: as in Redis, a client that is rejected
 // that early gets no error message.
 func (c *tlsConn) Write(b []byte) (written int, err error) {
@@ -136,7 +132,7 @@ func (c *tlsConn) Write(b []byte) (written int, err error) {
 			return written, err
 		}
 		n, err := c.tap.Conn.Write(record)
-		written += c.put(n)
+		written += c.tap.put(n)
 		if err != nil {
 			return written, err
 		}

@@ -31,10 +31,11 @@ const (
 // CRLF there, as redcon does: a client that counts characters instead of bytes
 // would otherwise have its last argument, a token perhaps, silently cut short.
 type framer struct {
-	pos  int // where the next header or argument begins, from the start of the command
-	args int // arguments still to come; 0 if the header of the command is
-	need int // bytes of the argument at pos, with its CRLF; 0 if its header is still to come
-	seen int // the line being read does not end before here
+	pos   int // where the next header or argument begins, from the start of the command
+	args  int // arguments still to come; 0 if the header of the command is
+	total int // arguments that the header has announced
+	need  int // bytes of the argument at pos, with its CRLF; 0 if its header is still to come
+	seen  int // the line being read does not end before here
 }
 
 // next looks at b, the bytes from the start of the command on; it is never
@@ -85,7 +86,7 @@ func (f *framer) arrayHeader(b []byte, l *bounds) (piece, error) {
 	if n <= 0 {
 		return emptyArray, nil
 	}
-	f.args = int(n)
+	f.args, f.total = int(n), int(n)
 	return wholeArray, nil
 }
 

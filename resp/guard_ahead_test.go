@@ -63,3 +63,15 @@ func TestCommandTimeoutDoesNotOutliveItsCommand(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestArgumentsAreCountedAsTheyArrive(t *testing.T) {
+	const n = 100_000
+	g, client := guardOverTCP(t, Limits{Held: func(int) {}})
+	go func() {
+		_, _ = io.WriteString(client, "*1000000\r\n"+strings.Repeat("$0\r\n\r\n", n))
+		_ = client.Close()
+	}()
+	if _, err := g.ReadCommands(); err != io.EOF || g.Held() < n*parsingCost || g.Held() > 2*n*parsingCost {
+		t.Errorf("counted %d bytes for %d arguments; error: %v", g.Held(), n, err)
+	}
+}

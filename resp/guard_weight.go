@@ -4,6 +4,10 @@ package resp
 // the reply change nothing.
 const weightStep = 16 << 10
 
+// parsingCost is about how many bytes the parser needs for an argument. They are counted as the
+// command arrives, so that many long commands are not parsed at once.
+const parsingCost = 64
+
 // Held returns about how many bytes the guard has read and not handed out, in
 // the size of their buffer. It may be called at any time.
 func (g *Guard) Held() int { return int(g.told.Load()) }
@@ -14,7 +18,8 @@ func (g *Guard) weigh() {
 	if held == nil {
 		return
 	}
-	now, told := int64(cap(g.unread.data)+len(g.ahead)*bigRead), g.told.Load()
+	args := min(g.frame.total, len(g.unread.bytes())/len("$0\r\n\r\n"))
+	now, told := int64(cap(g.unread.data)+len(g.ahead)*bigRead+args*parsingCost), g.told.Load()
 	if now-told < weightStep && (now > 0 || told == 0) && told-now < weightStep {
 		return
 	}

@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"errors"
+	"strconv"
 
 	"github.com/tidwall/redcon"
 )
@@ -47,6 +48,10 @@ func appendCommands(cmds []redcon.Command, batch []byte) (_ []redcon.Command, si
 	var room [48][]byte
 	var ends [16]struct{ bytes, args int }
 	found, n := room[:0], 0
+	if digits := bytes.IndexByte(batch, '\r') - 1; digits > 3 { // growing would allocate five times as much
+		count, _ := strconv.Atoi(string(batch[1 : 1+digits]))
+		found = make([][]byte, 0, count)
+	}
 	for ; n < len(ends) && size < len(batch); n++ {
 		whole, args, _, rest, _ := redcon.ReadNextCommand(batch[size:], found[len(found):])
 		if !whole || n > 0 && len(batch)-len(rest) > sharedBytes {

@@ -33,14 +33,3 @@ func TestRoutesHideTheKeysOfAMigration(t *testing.T) {
 	awaitStatus(t, p, "has keys that match --lock-keys", "lock:private")
 	hidesKeys(t, p)
 }
-
-func TestRoutesHideDisputedKeys(t *testing.T) {
-	t.Parallel()
-	m := startMasters(t, 3)
-	p := startProxy(t, m, "--status-page=false")
-	do(t, m[0].Addr(), "SET", "private", "a", "EX", "3600")
-	do(t, m[1].Addr(), "SET", "private", "b", "EX", "3600")
-	do(t, m[2].Addr(), "FLUSHALL")
-	awaitStatus(t, p, `Disputed keys: 1 ("private"`)
-	hidesKeys(t, p)
-}

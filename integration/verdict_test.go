@@ -236,6 +236,9 @@ func TestDisputedKeysAreAFinding(t *testing.T) {
 	if public := p.Log() + do(t, p.Addr, "INFO", "redlock"); strings.Contains(public, "private") {
 		t.Errorf("the log or INFO names the key: %s", public)
 	}
+	if _, body, err := p.Get("/readyz"); err != nil || strings.Contains(body, "private") {
+		t.Errorf("/readyz: got %q, %v; want no key", body, err)
+	}
 }
 
 func TestLatencyIsAFinding(t *testing.T) {

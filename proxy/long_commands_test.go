@@ -47,6 +47,14 @@ func TestLongCommandsHaveLimits(t *testing.T) {
 	}
 }
 
+func TestRefusedDeleteKeepsItsDataKeys(t *testing.T) {
+	_, addr := serveData(t)
+	got := sayAll(t, addr, "SET a 1", "DEL a"+lockNames(100_001), "EXISTS a")
+	if want := "+OK\r\n-ERR this proxy takes at most 100000 keys in one command\r\n:1\r\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFailedBatchEndsItsCommand(t *testing.T) {
 	q := newFakeQuorum()
 	q.start = func(op *redlock.Op) {

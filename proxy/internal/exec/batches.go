@@ -26,12 +26,20 @@ func needsBatches(args [][]byte) bool {
 	return len(args)-1 > descriptor.MaxKeys && descriptor.For(args).Does(descriptor.PerKey)
 }
 
+// RejectTooMany rejects a command that has too many lock keys even for batches, and reports whether it did.
+func RejectTooMany(slot *pipeline.Slot, keys [][]byte) bool {
+	if len(keys) <= maxBatchedKeys {
+		return false
+	}
+	slot.Reject(errBatchedKeys)
+	return true
+}
+
 // runBatches runs a command as a sequence of shorter ones, each in its own slot, and merges their
 // replies. The first error ends the sequence and becomes the reply.
 func (c *Conn) runBatches(cmd *Command) {
 	slot, keys := cmd.Slot, cmd.Args[1:]
-	if len(keys) > maxBatchedKeys {
-		slot.Reject(errBatchedKeys)
+	if RejectTooMany(slot, keys) {
 		return
 	}
 	term, onClaim := slot.Term, slot.OnClaim

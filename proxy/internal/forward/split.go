@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
@@ -28,6 +29,9 @@ func (c *Conn) serveSplit(slot *pipeline.Slot, cmd redcon.Command) {
 		} else {
 			others = append(others, key)
 		}
+	}
+	if exec.RejectTooMany(slot, locks[1:]) {
+		return
 	}
 	if is(cmd.Args, "mget") {
 		c.splitMGet(slot, locks, others, positions)

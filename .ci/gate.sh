@@ -39,6 +39,7 @@ step_race() { # the unit tests that use several goroutines, with the race detect
 	without_pgo
 	local sequential='^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestHandoff$|^TestAReleasedLockIsNotBack$'
 	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns|^TestTheLongestValue$'
+	sequential+='|^TestLongCommandsHaveLimits$'
 	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
 }
 

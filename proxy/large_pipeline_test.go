@@ -1,15 +1,18 @@
 package proxy
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"redlock-proxy/redlock"
 	direct "redlock-proxy/redlock/dial"
+	"redlock-proxy/resp"
 )
 
 // bulky is repeated bulkyTimes to exceed the socket buffers in both directions.
@@ -87,17 +90,31 @@ func TestPausedPipelineNamesItsLimit(t *testing.T) {
 		"near --maxmemory-clients":        {MaxMemory: 16 << 20},
 		"at --client-output-buffer-limit": {MaxMemory: 64 << 20, MaxInFlightSize: 1 << 20},
 	} {
-		t.Run(limit, func(t *testing.T) {
-			cfg.WriteTimeout = time.Second
+		synctest.Test(t, func(t *testing.T) {
 			cfg, log := watched(cfg)
-			_, addr := serve(t, cfg, newFakeQuorum())
-			endless(dial(t, addr), "ECHO "+bulky+"\r\n")
-			eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), limit) })
-			if got := dialReal(t, addr).say(t, "REDLOCK FAILURES"); !strings.Contains(got, limit) {
-				t.Errorf("REDLOCK FAILURES = %q", got)
+			s := newServer(cfg, nil)
+			defer func() { _ = s.Shutdown(t.Context()) }()
+			c := dialInMemory(s)
+			for err := error(nil); err == nil; {
+				_, err = c.conn.Write(direct.AppendCommand(nil, "ECHO", bulky))
+			}
+			if !strings.Contains(log.String(), limit) {
+				t.Errorf("the log lacks %q: %s", limit, log.String())
+			}
+			if got := dialInMemory(s).say(t, "REDLOCK FAILURES"); !strings.Contains(got, limit) {
+				t.Errorf("REDLOCK FAILURES lacks %q: %s", limit, got)
 			}
 		})
 	}
+}
+
+// dialInMemory connects without a socket, so that timeouts follow the clock of synctest.
+func dialInMemory(s *Server) *realClient {
+	client, conn := net.Pipe()
+	sess := newSession(s, resp.NewGuard(conn, resp.Limits{Held: s.holds}))
+	s.enter(sess)
+	go sess.run(nil)
+	return &realClient{client, bufio.NewReader(client)}
 }
 
 func TestSlowReaderIsPausedAndNotEvicted(t *testing.T) {
@@ -130,4 +147,27 @@ func TestGrantThatIsLateInAFullSocketIsRenewed(t *testing.T) {
 		c.wantBulk(bulky)
 	}
 	q.await(t, bulkyTimes, 0)
+}
+
+// Redis drops its unsent replies when a connection is half-closed.
+func TestForwardedRepliesOutliveTheReader(t *testing.T) {
+	const size = 32 << 20
+	for name, end := range map[string]func(*Server, *testConn){
+		"half-close": func(_ *Server, c *testConn) { _ = c.CloseWrite() },
+		"shutdown":   func(s *Server, _ *testConn) { s.list()[0].drain() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			redis, s, addr := runData(t)
+			redis.Must(fmt.Sprintf("SETRANGE k %d x", size-1))
+			c := dial(t, addr)
+			c.send("MULTI", "GET k", "EXEC")
+			c.want("+OK", "+QUEUED", "*1", fmt.Sprint("$", size))
+			sess := s.list()[0]
+			end(s, c)
+			eventually(t, "the reader has ended", func() bool { return sess.pipeline.State().Closing })
+			if n, err := io.Copy(io.Discard, c.r); n != size+2 {
+				t.Errorf("got %d bytes, want %d; error: %v", n, size+2, err)
+			}
+		})
+	}
 }

@@ -96,9 +96,10 @@ func (c *Conn) Reset() {
 // UserChanged closes the lookup connections, one of which is logged in as the old user.
 func (c *Conn) UserChanged() { closeAll(c.lookups[0].Swap(nil), c.lookups[1].Swap(nil)) }
 
-// CloseWrite half-closes the dedicated connection, which ends a blocking command.
+// CloseWrite half-closes the dedicated connection to end a blocking command. Without one it does
+// nothing, because Redis would drop the replies that it has not sent yet.
 func (c *Conn) CloseWrite() {
-	if conn := c.dedicated.Load(); conn != nil {
+	if conn := c.dedicated.Load(); conn != nil && c.pipe.State().Blocked {
 		conn.CloseWrite()
 	}
 }

@@ -16,6 +16,7 @@ type route struct {
 	mode        mode
 	err         *fault.Error // why it can go nowhere
 	light       bool         // it is short and cannot block
+	nonblocking bool         // it is known not to block, whatever its size
 	term        *moving.Term // nil unless it uses a lock
 	migrating   bool         // its locks may be on either side
 	scriptLocks [][]byte     // the locks of a script, if they differ from its KEYS
@@ -99,7 +100,8 @@ func (c *Conn) awaitOtherRoutes(cmd redcon.Command) bool {
 		c.lastSide = c.side
 	}
 	forwarded := c.side != data.Own && c.side != data.Locks || c.mode == splitKeys
-	c.light = forwarded && !isWait(cmd.Args) && len(cmd.Raw) < pipeline.MaxWrite && c.cfg.Redis.MayShare(cmd.Args)
+	shareable := forwarded && !isWait(cmd.Args) && c.cfg.Redis.MayShare(cmd.Args)
+	c.light, c.nonblocking = shareable && len(cmd.Raw) < pipeline.MaxWrite, shareable || c.queueing()
 	unshares := !c.exclusive && (forwarded && !c.mayShare() || c.migrating)
 	c.exclusive = c.exclusive || unshares
 	switches := c.lastSide != before && before != data.Own

@@ -68,7 +68,11 @@ func (s *Slot) Intercept(run func()) []byte {
 
 // Block marks the last slot as one that may block indefinitely. If wake is not nil, it is
 // signaled when the client may have left, and AwaitUnblocked waits for the slot.
-func (p *Pipeline) Block(wake chan<- struct{}) { p.blocking, p.wake = p.tail-1, wake }
+func (p *Pipeline) Block(wake chan<- struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.blocking, p.wake = p.tail-1, wake
+}
 
 // AwaitUnblocked holds a command back until a blocking command before it is answered.
 func (p *Pipeline) AwaitUnblocked() bool {

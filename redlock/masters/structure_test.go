@@ -17,7 +17,7 @@ func TestInnerPackagesImportOnlyDownward(t *testing.T) {
 	const self = "redlock-proxy/redlock/masters"
 	allowed := map[string][]string{
 		"converge":   {"keyscan", "nameset", "replica", "task"},
-		"keyscan":    {"replica", "codec"},
+		"keyscan":    {"replica", "codec", "task"},
 		"resync":     {"nameset", "replica", "codec", "task"},
 		"replica":    {"codec", "stamp"},
 		"codec":      {"skew"},

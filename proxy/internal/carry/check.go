@@ -162,6 +162,9 @@ func (l *link) probeBackend() error {
 			var o outcome
 			probes := parcelsOf([]string{key, key}) // for EVAL and EVALSHA
 			run(l.backend, probes, func(*parcel) []string { return args })
+			if last := probes[1].reply; last.IsError() && strings.HasPrefix(last.Text, "LOADING ") { // also a lost connection
+				return fmt.Errorf("the data backend is unavailable (%.200s). Try again when it answers", last.Text)
+			}
 			if o.sift(l.db, probes); o.failure() != nil {
 				return fmt.Errorf("the data backend refuses the script that carries keys (%.200s). Let the proxy's user run scripts and write keys that begin with %q", o.failure().Error(), receipt.Prefix)
 			}

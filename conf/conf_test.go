@@ -353,7 +353,7 @@ func TestHelpNamesEveryFlagInItsGroup(t *testing.T) {
 		if !found || !strings.Contains(section, "--"+o.name) {
 			t.Errorf("--%s is not under %s:", o.name, o.group)
 		}
-		if o.def != "" && !strings.Contains(section, "(default "+o.def+")") {
+		if o.def != "" && !strings.Contains(section, "(default "+value{o}.String()+")") {
 			t.Errorf("--%s: its default %s is not shown", o.name, o.def)
 		}
 	}
@@ -361,6 +361,14 @@ func TestHelpNamesEveryFlagInItsGroup(t *testing.T) {
 		if len(line) > 101 {
 			t.Errorf("long line: %s", line)
 		}
+	}
+}
+
+func TestHelpShowsTheDefaultTimeoutAsAutomatic(t *testing.T) {
+	var p parser
+	p.options = options(&p)
+	if got := p.describe("op-timeout"); !strings.Contains(got, "(default automatic)") {
+		t.Errorf("got %s, want no duration as the default, because setting one changes the timing", got)
 	}
 }
 
@@ -395,11 +403,11 @@ func readmeTable() string {
 	for _, group := range groups {
 		b.WriteString("\n### " + group + "\n\n| Flag | Default | Description |\n|---|---|---|\n")
 		for _, o := range inGroup(options(&parser{}), group) {
-			flag, def := "`--"+o.name+"`", ""
+			flag, def := "`--"+o.name+"`", o.defName
 			if !o.isSwitch() {
 				flag = "`--" + o.name + " " + strings.ReplaceAll(o.arg, "|", `\|`) + "`"
 			}
-			if o.def != "" {
+			if def == "" && o.def != "" {
 				def = "`" + o.def + "`"
 			}
 			b.WriteString("| " + flag + " | " + def + " | " + strings.ReplaceAll(o.usage, "|", `\|`) + " |\n")

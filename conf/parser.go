@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,7 +68,7 @@ func (p *parser) defaults() {
 // because pflag stops at the first value that is refused.
 type value struct{ o *option }
 
-func (v value) String() string { return v.o.def }
+func (v value) String() string { return cmp.Or(v.o.defName, v.o.def) }
 func (v value) Type() string   { return v.o.arg }
 func (v value) Set(s string) error {
 	v.o.give("--"+v.o.name, s)
@@ -163,7 +164,7 @@ func (p *parser) applyOption(o *option) {
 	values := []string{o.text}
 	switch {
 	case o.text == "" && o.def != "":
-		p.fault(o.source, errors.New("is empty; leave it out for the default, "+o.def))
+		p.fault(o.source, errors.New("is empty; leave it out for the default, "+value{o}.String()))
 		return
 	case o.text == "":
 		p.emptyValue(o, o.source)

@@ -34,7 +34,7 @@ type NoQuorumError struct {
 // Error is the text behind "-NOQUORUM ".
 func (e *NoQuorumError) Error() string {
 	if e.TooSlow > 0 {
-		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, too late to guarantee the TTL. Check master latency, or raise --op-timeout",
+		return fmt.Sprintf("too slow: %d of %d masters agreed, but only after %v, too late to guarantee the TTL. Check master latency, or raise --op-timeout to 5s or more",
 			e.Applied, e.Masters, e.TooSlow.Round(time.Millisecond/10))
 	}
 	// The manual lets programs match the leading phrase.

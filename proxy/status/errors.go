@@ -12,7 +12,7 @@ import (
 // causeTexts has the metric label of each cause, and what the headline says about it.
 var causeTexts = [fault.Counted]struct{ label, problem, action string }{
 	fault.Client:      {label: "client"},
-	fault.NoQuorum:    {"no_quorum", "the masters did not decide in time", "Run REDLOCK FAILURES to see which masters; check their latency and load, or raise --op-timeout."},
+	fault.NoQuorum:    {"no_quorum", "the masters did not decide in time", "Run REDLOCK FAILURES to see which masters; check their latency and load, or raise --op-timeout to 5s or more."},
 	fault.Backend:     {"data_backend", "the data backend is not usable", finding.RestoreBackend},
 	fault.MixedKeys:   {"mixed_keys", "they use lock keys together with other keys", "Run REDLOCK FAILURES for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
 	fault.Migration:   {"migration", "locks are migrating", "Complete the migration with REDLOCK MOVE, and give every proxy the same --data."},

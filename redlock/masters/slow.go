@@ -82,7 +82,7 @@ func (s slowness) finding(roundTrip time.Duration) health.Finding {
 
 func (s slowness) advisedTimeout() (timeout time.Duration) {
 	for _, m := range s.members {
-		timeout = max(timeout, timing.TimeoutFor(m.latency))
+		timeout = max(timeout, s.times.TimeoutFor(m.latency))
 	}
 	return timeout
 }

@@ -26,9 +26,9 @@ func TestHealthWarnsOfLatency(t *testing.T) {
 		sentence, step string
 	}{
 		"a 300 ms fsync under load": {slownessOf(0, 620, 620, 620), 300, health.Works, "", ""},
-		"near the limit":            {slownessOf(0, 700, 700, 1), 350, health.Act, "Latency is high", "2.8s on every proxy."},
+		"near the limit":            {slownessOf(0, 700, 700, 1), 350, health.Act, "Latency is high", "to 5s on every proxy."},
 		"a slow minority":           {slownessOf(0, 1, 1100, 1), 1, health.Act, "Latency is high", "network of b."},
-		"a slow majority":           {slownessOf(0, 1000, 1000, 1), 500, health.Act, "Commands can fail", "4s on every proxy."},
+		"a slow majority":           {slownessOf(0, 1000, 1000, 1), 500, health.Act, "Commands can fail", "to 5s on every proxy."},
 		"beyond any timeout":        {slownessOf(0, 1250, 1250, 1), 0, health.Act, "Commands can fail", "network of a, b."},
 		"stalls":                    {slownessOf(0, 1, 1, 1), 1100, health.Works, "", ""},
 		"distant":                   {slownessOf(200, 70), 70, health.Works, "", ""},

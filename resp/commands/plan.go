@@ -334,7 +334,7 @@ func (p *plan) remembered(out *redlock.Outcome) (r plainReply) {
 
 // doneTooLate is the reply where a swap changed what it expects, was too late to
 // be promised, and found its own traces when it was tried again.
-const doneTooLate = "NOQUORUM too slow: the write was applied, but its validity cannot be guaranteed; check master latency or raise --op-timeout"
+const doneTooLate = "NOQUORUM too slow: the write was applied, but its validity cannot be guaranteed; check master latency or raise --op-timeout to 5s or more"
 
 // note remembers that the swap changed what it expects.
 func (p *plan) note(out *redlock.Outcome) {

@@ -19,7 +19,7 @@ debian_long=(
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
-	helm:kubernetes-helm=4.2.0 biome:biome=2.4.10
+	helm:kubernetes-helm=4.2.0 biome:biome=2.4.10 actionlint:actionlint=1.7.12
 )
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0

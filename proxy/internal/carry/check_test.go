@@ -14,7 +14,9 @@ func TestProbeDoesNotBlamePermissionsForALostConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server.Close()
+	if err := server.Close(); err != nil {
+		t.Fatal(err)
+	}
 	l := &link{backend: backend}
 	if err := l.probeBackend(); err == nil || !strings.Contains(err.Error(), "data backend is unavailable") {
 		t.Errorf("got %v, want the backend reported as unavailable", err)

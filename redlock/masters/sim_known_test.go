@@ -19,7 +19,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
 	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},
-	"TestSimulationOfSlowness/strings/disks":        {79200041},
+	"TestSimulationOfSlowness/strings/disks":        {79200041, 79400073},
 	"TestSimulationOfSlowness/pairs/jitter":         {79200048},
 	"TestSimulationOfSlowness/pairs/disks":          {63000111},
 

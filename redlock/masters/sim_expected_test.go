@@ -30,6 +30,7 @@ var failureRates = failureCounts{
 	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4, expected.ErasedVote: 1,
 	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
+	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1,
 }
 
 // overCeiling describes the failures that n schedules found too often.
@@ -133,7 +134,7 @@ func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 			}
 			a.offered(g, v.before.Kind, v)
 		case !round && string(table.Token) == a.token && (table.ID == a.id || a.id == 0) && table.Mine.Effect == redlock.Delete:
-			if a.removed(g); a.seen && c.holds() && c.readsRolledBackGrant(a.id) {
+			if a.removed(g); a.seen && c.holds() && (c.readsRolledBackGrant(a.id) || v.applied && c.readSummedAttempts()) {
 				c.until = s.now
 			}
 		}

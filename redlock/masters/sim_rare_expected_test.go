@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
@@ -14,7 +15,7 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// This file recognizes the expected failures of the register that need several faults or
+// This file recognizes the expected failures that need several faults or
 // --unique-tokens, and has a scene for each.
 
 // noteLostCounters follows a data loss. It marks the counters of which no trace is left: no master has
@@ -115,6 +116,50 @@ func TestSimulatedOvertakenGrant(t *testing.T) {
 	s.slow.strict = true
 	s.begin(adoptedDuringSplitVote)
 	wantOnlyFailure(t, s.finish(millis(5000)), expected.OvertakenGrant)
+}
+
+// readSummedAttempts follows the rollback of a copy that the client has read, and recognizes
+// [expected.SummedAttempts].
+func (c *simClient) readSummedAttempts() bool {
+	a, copies := &c.lastAttempt, map[time.Duration]int{}
+	for _, m := range a.messages {
+		if copies[m.call.Begun]++; copies[m.call.Begun] >= a.need {
+			return false
+		}
+	}
+	if a.id != 0 || !a.rolledBack || countOf(a.granted) < a.need {
+		return false
+	}
+	c.s.expectFailure(expected.SummedAttempts, string(simKey))
+	return true
+}
+
+// The first attempt gets only m2 and a later one only m0, and both answers are late.
+func TestSimulatedSummedAttempts(t *testing.T) {
+	s := format4.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			client := newSimClient(s, 0)
+			client.token, s.clients = []byte("a"), []*simClient{client}
+			s.lasts(3000)
+			s.at(100, func() {
+				s.masters[0].plant("x")
+				s.masters[1].plant("y")
+				s.delayAnswers(0, 900, 2)
+				s.try(0, 0, s.acquireForLong("a"))
+				s.at(5, s.masters[0].miss)
+				s.once(func() bool { return s.masters[0].holds("a") }, func() {
+					s.block(0, 0, 900)
+					s.ask(0, 1, s.onLock(readSwap(client.token)), func(out *redlock.Outcome) {
+						if out.Case == redlock.CaseMine && !client.readsRolledBackGrant(out.State.ID) {
+							client.entitle(s.now, millis(100), lastTTL, "own token read")
+						}
+					})
+				})
+			})
+		})
+		c.unique, c.tokens = true, uniqueTokens
+	})
+	wantOnlyFailure(t, s, expected.SummedAttempts)
 }
 
 func wantOnlyFailure(t *testing.T, s *sim, f expected.Failure) {

@@ -14,6 +14,10 @@ const (
 	// its release was in flight. Only that master's vote could decide the key.
 	OrphanedAttempt Failure = "orphaned attempt"
 
+	// OrphanedDiscard: masters skipped a release of several keys because one key was frozen. A proxy
+	// and a master then failed together, while that proxy was deleting the remaining copies.
+	OrphanedDiscard Failure = "orphaned discard"
+
 	// FrozenMajority: the register froze a key before its grant was completed, and one of the
 	// granting masters was missing.
 	FrozenMajority Failure = "frozen majority"
@@ -72,6 +76,10 @@ const (
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
 	OvertakenGrant Failure = "overtaken grant"
+
+	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
+	// attempts, neither of which had a quorum. The proxy then rolled them back.
+	SummedAttempts Failure = "summed attempts"
 
 	// ReplacedSource: the old server at a moved address missed a release, and kept running while
 	// the members restarted. A resync copied its leftover to an intact master.

@@ -31,6 +31,8 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 	switch string(resp.Fold(buf[:], args[0])) {
 	case "ssubscribe", "sunsubscribe":
 		return Own, ""
+	case "sync", "psync": // the reply is a stream that is not RESP
+		return Own, "ERR redlock-proxy does not relay replication; connect backups and replicas to the data backend itself"
 	case "redlock":
 		switch key, ok := descriptor.FirstKey(args); {
 		case !ok || len(args) == 3: // no key, or too few arguments

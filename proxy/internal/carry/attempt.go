@@ -75,7 +75,7 @@ func (o *outcome) sift(db int, parcels []*parcel) []*parcel {
 		case code == "OOM", code == "WRONGTYPE", code == "CROSSSLOT", strings.HasPrefix(p.reply.Text, fault.ScriptRefused):
 			o.stuck = append(o.stuck, &StuckError{DB: db, Key: p.key, Reason: fmt.Sprintf("is refused (%.160s)", p.reply.Text), full: code == "OOM"})
 		case o.err == nil:
-			o.err = fmt.Errorf("%.64q: %s", p.key, p.reply.Text)
+			o.err = fmt.Errorf("%.64q: %w", p.key, errorOf(p.reply))
 		}
 		return true
 	})

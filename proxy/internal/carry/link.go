@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/redlock/dial"
@@ -29,7 +30,7 @@ const (
 	lateReply = "LATE the lease has ended" // also in step.lua
 )
 
-var errNoLease = errors.New("no majority of the masters confirms the migration phase")
+var errNoLease = fault.New(fault.NoQuorum, "no majority of the masters confirms the migration phase")
 
 // link is a connection to each side, for one attempt at a time.
 type link struct {
@@ -174,6 +175,14 @@ func ask(side *data.Conn, commands ...[]string) []dial.Reply {
 	return replies
 }
 
+// errorOf converts an error reply. Only a missing quorum keeps its cause.
+func errorOf(reply dial.Reply) error {
+	if strings.HasPrefix(reply.Text, fault.CodeNoQuorum+" ") {
+		return fault.New(fault.NoQuorum, reply.Text)
+	}
+	return errors.New(reply.Text)
+}
+
 // partition splits keys by whether a command on them returns a positive number.
 func partition(side *data.Conn, keys []string, command func(key string) []string) (yes, no []string, err error) {
 	commands := make([][]string, len(keys))
@@ -183,7 +192,7 @@ func partition(side *data.Conn, keys []string, command func(key string) []string
 	for i, reply := range ask(side, commands...) {
 		switch {
 		case reply.IsError():
-			return nil, nil, errors.New(reply.Text)
+			return nil, nil, errorOf(reply)
 		case reply.Int() > 0:
 			yes = append(yes, keys[i])
 		default:

@@ -44,7 +44,7 @@ func (t *Transfer) databases() (all []int, err error) {
 func (t *Transfer) askBackend(command ...string) (reply dial.Reply, err error) {
 	err = t.attempt(0, func(l *link) error {
 		if reply = ask(l.backend, command)[0]; reply.IsError() {
-			return fmt.Errorf("%s: %s", command[0], reply.Text)
+			return fmt.Errorf("%s: %w", command[0], errorOf(reply))
 		}
 		return nil
 	})
@@ -117,7 +117,7 @@ func (t *Transfer) scanBackend(db int, pattern string, visit func(key string)) e
 		reply := ask(conn, []string{"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"})[0]
 		page := reply.Elements()
 		if len(page) != 2 {
-			return fmt.Errorf("SCAN: %s", reply.Text)
+			return fmt.Errorf("SCAN: %w", errorOf(reply))
 		}
 		for _, key := range page[1].Elements() {
 			visit(key.Text)

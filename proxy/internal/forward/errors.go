@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"errors"
+
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
 )
@@ -21,13 +23,17 @@ func (c *Conn) notCarried(err error) *fault.Error {
 	if c.client.Account.Rights().Unlimited() {
 		reason = err.Error()
 	}
-	return fault.New(fault.Migration, "ERR redlock-proxy: locks are moving, and a key could not be carried: "+reason)
+	text := " redlock-proxy: locks are moving, and a key could not be carried: " + reason
+	if inner, ok := errors.AsType[*fault.Error](err); ok && inner.Cause == fault.NoQuorum {
+		return fault.New(fault.NoQuorum, fault.CodeNoQuorum+text)
+	}
+	return fault.New(fault.Migration, "ERR"+text)
 }
 
 // sideOf is [data.Redis.SideOf] with the error's cause.
 func (c *Conn) sideOf(args [][]byte) (data.Side, *fault.Error) {
 	side, errText := c.cfg.Redis.SideOf(args)
-	if side == data.Own { // a REDLOCK command on a non-lock key
+	if side == data.Own { // SYNC, or a REDLOCK command on a non-lock key
 		return side, fault.New(fault.Unsupported, errText)
 	}
 	return side, fault.New(fault.MixedKeys, errText)

@@ -4,7 +4,43 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // TestMain wants no goroutine to be left when all tests are done.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.OmitWhenShort(slowTests...)
+	goleak.VerifyTestMain(m)
+}
+
+// slowTests do not run under -short.
+var slowTests = []string{
+	// Many cases or much data.
+	"TestALargeReplyIsNotHeld",
+	"TestCarryCheckDoesNotReadALargeCollection",
+	"TestCarryCountsTheKeysOfAScriptsPrefix",
+	"TestCarryKeepsValuesAndTTLs",
+	"TestCarryWarnsOfAKeyThatCouldNotReturn",
+	"TestFinishedRepliesWaitInCountedMemory",
+	"TestKeysOfAllTypesLikeRealRedis",
+	"TestLargeForwardedReplyStreamsWhileItsClientSends",
+	"TestListingsShowTheClientsKeys",
+	"TestLongCommands.*",
+	"TestNoQuorumNamesALargeValue",
+	"TestPipelineMayBeSentBeforeAnyReplyIsRead",
+	"TestPipelinedCommandsDoWhatTheyDoOneByOne",
+	"TestScanPagesThroughBothSides",
+	"TestThousandLocks.*",
+	"TestTogetherClientsHoldNoMoreThanAllowed",
+	"TestTransactionsEqualRedis",
+	"TestWhoDoesNotReadHindersNobody",
+	// Long waits for a TTL or a timeout.
+	"Test.*RunsOutInAFullSocketIsNotHandedOver",
+	"TestALockIsNotWaitedForForEver",
+	"TestHintForProxiesUsedAsRedlockMasters",
+	"Test(Hung|Stalled)Backend.*ItsClients",
+	"TestMoveNamesKeysThatASkippedStepLeftBehind",
+	"TestTheHolderIsToldBeforeItsLockCanLapse",
+	"TestUnavailableReplacesNoQuorum",
+}

@@ -3,9 +3,12 @@ package masters
 import (
 	"flag"
 	"log"
+	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // TestMain wants no goroutine to be left when all tests are done.
@@ -15,5 +18,50 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		log.Fatal(err)
 	}
+	testenv.OmitWhenShort(slowTests...)
 	goleak.VerifyTestMain(countedTests{m})
+}
+
+// slowTests do not run under -short.
+var slowTests = []string{
+	// TestSimulation, TestSimulationCatches and the quick scenes still run.
+	"TestSimulationOf.*",
+	"TestSimulationCatchesAnEarlyOKToStop",
+	"TestSimulationNeedsRepair",
+	"TestSimulated(Zone)?Loss(DuringRe|While).*",
+	"TestSimulated(Keyspace|Stamp)Rules",
+	"TestSimulatedOKToStopAwaitsAVanishedProxy",
+	"TestSimulatedReleasesInStalls",
+	"TestSimulatedTieAfterAJoin",
+	"TestSimulatedLeftoversAreRemovedWhenTheirMasterReturns",
+	// Many cases or much data.
+	"TestCombinedCallsAnswerAsIfAlone",
+	"TestCombiningKeepsTheOrderOfEachKey",
+	"Test(CombinedSteps|CopiedRecords|FrozenKeys)LikeRealRedis",
+	"TestAReleasedLockIsNotBack",
+	"TestHandoff",
+	"TestListThatIsTooLongIsRefused",
+	"TestOneOfManySimultaneousContendersWins",
+	"TestScanAndCountExceedTheLimitOfKeys",
+	"TestServerAndStoreAgreeOnRandomTables.*",
+	"TestTheLongestValue",
+}
+
+// shortQuorumTests are the tests with several real masters that run under -short.
+var shortQuorumTests = []string{
+	"TestDeadMasterIsReplaced",
+	"TestFencingNumbersGrow",
+	"TestGrantSurvivesRollingRestart",
+	"TestKeysAreThoseThatAQuorumHolds",
+	"TestRegisterOnRealMasters",
+	"TestStoppedMasterDelaysNobodyAndComesBack",
+	"TestThreeEmptyMastersStartByThemselves",
+}
+
+// skipQuorumWhenShort skips the other such tests, which wait in real time for bootstraps and resyncs.
+func skipQuorumWhenShort(t *testing.T, masters int) {
+	t.Helper()
+	if masters > 1 && testenv.Short() && !slices.Contains(shortQuorumTests, t.Name()) {
+		t.Skip("-short: needs several real masters")
+	}
 }

@@ -4,7 +4,12 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // TestMain wants no goroutine to be left when all tests are done.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.OmitWhenShort("TestLargeSurveysCostNoConnection", "TestAMasterThatTalksNonsenseIsPublishedOnAgain")
+	goleak.VerifyTestMain(m)
+}

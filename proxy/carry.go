@@ -44,12 +44,16 @@ func (s *Server) dialCarrier(guard func() string) net.Conn {
 // dropStrandedClients disconnects the clients that are blocked on a side that their keys have left.
 func (s *Server) dropStrandedClients() {
 	var last *moving.Term
-	for ; s.ctx.Err() == nil; time.Sleep(time.Second / 2) {
+	for s.ctx.Err() == nil {
 		if term := s.moves.Present(); term != last && s.moves.Serves(term) {
 			for _, sess := range s.list() {
 				sess.data.DropIfStranded(term)
 			}
 			last = term
+		}
+		select {
+		case <-s.ctx.Done():
+		case <-time.After(time.Second / 2):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,10 @@ import (
 const (
 	contentionLength = 1200 * time.Millisecond
 	probeInterval    = 10 * time.Millisecond
+
+	// focusedKills is how often a run of only transactions kills a proxy. Transactions share batches,
+	// so one kill can miss the step between their commit and its completion.
+	focusedKills = 5
 )
 
 // useHealthyMasters runs the workloads that come before any fault of a master or network.
@@ -32,6 +37,19 @@ func (t *trial) useHealthyMasters() error {
 	if !t.runs(caller.Transactions) {
 		return nil
 	}
+	kills := 1
+	if t.workload == caller.Transactions {
+		kills = focusedKills
+	}
+	for range kills {
+		if err := t.interrupt(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *trial) interrupt() error {
 	t.event("proxy 1 is killed during transactions")
 	proxy := t.stage.Proxies[0]
 	if err := t.crew.Interrupt(func() error { return proxy.Restart(func() {}) }); err != nil {
@@ -62,7 +80,9 @@ func (t *trial) contend() error {
 	probes.Wait()
 	all := slices.Concat(stalls...)
 	for _, f := range failures {
-		if slices.ContainsFunc(all, func(s stall) bool { return s.from <= f.Arrived && f.Sent <= s.to }) {
+		// A transaction waits for its rivals for longer than a round, so no stall explains giving up sooner.
+		impatient := strings.Contains(f.What, "under concurrent transactions") && f.Arrived-f.Sent < t.timeout()
+		if !impatient && slices.ContainsFunc(all, func(s stall) bool { return s.from <= f.Arrived && f.Sent <= s.to }) {
 			t.ledger.Excuses.Excuse(caller.ContendedCommands, excuse.StalledServer)
 		} else {
 			t.ledger.Violate(f.Key, "on healthy masters, "+f.What)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/internal/reserved"
 	"redlock-proxy/proxy/data"
@@ -29,7 +30,10 @@ func routed(routings []data.Routing) filter {
 // databases returns those that may have keys on the source.
 func (t *Transfer) databases() (all []int, err error) {
 	if !t.toMasters {
-		return t.cfg.Databases(t.ctx)
+		if all, err = t.cfg.Databases(t.ctx); err != nil {
+			return nil, fault.New(fault.NoQuorum, err.Error())
+		}
+		return all, nil
 	}
 	info, err := t.askBackend("INFO", "keyspace")
 	for line := range strings.Lines(info.Text) {
@@ -44,7 +48,7 @@ func (t *Transfer) databases() (all []int, err error) {
 func (t *Transfer) askBackend(command ...string) (reply dial.Reply, err error) {
 	err = t.attempt(0, func(l *link) error {
 		if reply = ask(l.backend, command)[0]; reply.IsError() {
-			return fmt.Errorf("%s: %w", command[0], errorOf(reply))
+			return fmt.Errorf("%s: %s", command[0], reply.Text)
 		}
 		return nil
 	})
@@ -98,11 +102,14 @@ func (t *Transfer) remaining(db int, isLock filter) (keys []string, unrouted str
 func (t *Transfer) scanMasters(db int, pattern string, visit func(key string)) error {
 	for cursor := uint64(0); ; {
 		keys, next, err := t.cfg.Masters.Scan(t.ctx, db, cursor, masters.KeyFilter{Pattern: []byte(pattern)})
+		if err != nil {
+			return fault.New(fault.NoQuorum, err.Error())
+		}
 		for _, key := range keys {
 			visit(key)
 		}
-		if cursor = next; cursor == 0 || err != nil {
-			return err
+		if cursor = next; cursor == 0 {
+			return nil
 		}
 	}
 }
@@ -117,7 +124,7 @@ func (t *Transfer) scanBackend(db int, pattern string, visit func(key string)) e
 		reply := ask(conn, []string{"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"})[0]
 		page := reply.Elements()
 		if len(page) != 2 {
-			return fmt.Errorf("SCAN: %w", errorOf(reply))
+			return fmt.Errorf("SCAN: %s", reply.Text)
 		}
 		for _, key := range page[1].Elements() {
 			visit(key.Text)

@@ -42,6 +42,7 @@ func (s *reconciler) hearRaise(master int, payload string) {
 	}
 	long.life, long.at = min(long.life, redlock.MaxLife.Milliseconds()), s.clock.Now()
 	if long.life > farHorizon.Milliseconds() && s.explainsWait(&long) {
+		long.stored = long.name
 		s.written.Store(&long)
 	}
 	s.ups[master].noteRaise(time.Duration(long.life) * time.Millisecond)

@@ -33,9 +33,10 @@ const maxShownKey = 128
 
 // longKey is a key for which a delayed restart must wait.
 type longKey struct {
-	name string
-	life int64         // in milliseconds
-	at   time.Duration // the Clock time from which life counts
+	name   string
+	stored string        // the key on the masters that contains it
+	life   int64         // in milliseconds
+	at     time.Duration // the Clock time from which life counts
 }
 
 // explainsWait reports whether a key accounts for most of the watermark, which includes a margin.

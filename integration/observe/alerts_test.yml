@@ -99,6 +99,21 @@ tests:
             exp_annotations:
               summary: 'a: an action is needed for the finding non_members. Run REDLOCK STATUS.'
               runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
+  - name: 'RedlockNeedsAction: record format 3, on a hosted service that denies optional commands'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="record_format",severity="warning"}'
+        values: '1x20'
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="optional_permissions",severity="warning"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RedlockNeedsAction
+        exp_alerts:
+          - exp_labels: {job: redlock, instance: a, name: record_format, severity: warning}
+            exp_annotations:
+              summary: 'a: an action is needed for the finding record_format. Run REDLOCK STATUS.'
+              runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
   - name: 'RedlockEmbeddedMasters: a restart with an empty REDLOCK_MASTERS'
     interval: 1m
     input_series:

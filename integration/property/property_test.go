@@ -162,8 +162,14 @@ type deployment struct {
 	proxyAddrs [proxyCount]string
 }
 
+var restricted = flag.Bool("restricted", false, "the masters deny every optional command, such as CLIENT LIST")
+
 func startProxies(t *testing.T) deployment {
-	return startProxiesOn(t, startRedis(t), startRedis(t), startRedis(t))
+	var flags []string
+	if *restricted {
+		flags = harness.DenyOptionalCommands()
+	}
+	return startProxiesOn(t, startRedis(t, flags...), startRedis(t, flags...), startRedis(t, flags...))
 }
 
 func startProxiesOn(t *testing.T, masters ...string) deployment {

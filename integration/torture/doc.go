@@ -8,6 +8,7 @@
 //	go run ./torture -maintenance             # rolling restarts as the manual describes them
 //	go run ./torture -one-fault               # clients must not notice any single fault
 //	go run ./torture -one-fault -cells host,kill -repeat 5
+//	go run ./torture -one-fault -restricted   # on masters that deny every optional command
 //	go run ./torture -slow-only               # slowness must cause no errors
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything

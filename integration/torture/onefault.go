@@ -96,7 +96,7 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 		o.proxies = 0
 	}
 	t = &trial{options: o, ledger: ledger.NewStrict()}
-	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining,
+	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining, Restricted: o.restricted,
 		Monitor: true, KeepWrites: true, Durable: func(int) bool { return cell.Durable }})
 	if err == nil && cell.Direct {
 		t.crew.Proxies = []string{t.stage.Masters[0].Server().Addr(), t.stage.Masters[cell.Masters-1].Server().Addr()}
@@ -131,6 +131,6 @@ func (t *trial) reportCell(c cellResult) error {
 	if err := t.writeReport(r); err != nil {
 		return err
 	}
-	fmt.Printf("report: %s\nrepeat: torture -one-fault -cells %s -victim %d -seed %d\n", r.report, c.cell.Name, t.victim, t.seed)
+	fmt.Printf("report: %s\nrepeat: torture -one-fault -cells %s -victim %d -restricted=%t -seed %d\n", r.report, c.cell.Name, t.victim, t.restricted, t.seed)
 	return errFound
 }

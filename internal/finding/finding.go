@@ -15,6 +15,9 @@ const (
 	ForeignKeys  = "foreign_keys"
 	DisputedKeys = "disputed_keys"
 	PhaseRemoved = "phase_removed"
+	RecordFormat = "record_format"
+
+	OptionalPermissions = "optional_permissions"
 )
 
 // Findings about the data backend.

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/finding"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
 )
@@ -49,15 +51,33 @@ func (u *upstream) olderProxy(ctx context.Context) (connected, unchecked string)
 	return "", ""
 }
 
-// chooseFormat decides the record format in case database 0 is about to be bootstrapped.
-// s.mu is held.
-func (s *reconciler) chooseFormat(views []membership.View) {
+// chooseFormat decides the record format in case database 0 is about to be bootstrapped: format 4,
+// unless an older proxy is seen. Only an operator's order bootstraps without some masters. s.mu is held.
+func (s *reconciler) chooseFormat(views []membership.View, ordered bool) {
 	if !s.prefersUnified || s.config.Seen {
 		return
 	}
 	s.config.Unified = false
-	if !slices.ContainsFunc(views, func(v membership.View) bool { return !v.Open || v.Record != nil }) {
-		connected, unchecked := olderProxies(context.Background(), s.ups)
-		s.config.Unified = connected == "" && unchecked == ""
+	if !slices.ContainsFunc(views, func(v membership.View) bool { return !v.Open && !ordered || v.Record != nil }) {
+		connected, _ := olderProxies(context.Background(), s.ups)
+		s.config.Unified = connected == ""
+	}
+}
+
+// formatFinding warns of record format 3. The warning lasts through an outage, which hides the stage.
+func (s *reconciler) formatFinding() health.Finding {
+	if s.stage(); s.upgradeBegun() || s.stages.until.Load() == 0 {
+		return health.Finding{}
+	}
+	command := "REDLOCK UPGRADE"
+	for _, u := range s.ups {
+		if state := u.snapshot(); state.member && (slices.Contains(state.lacking, clientList) || slices.Contains(state.lacking, clientSetName)) {
+			command = "REDLOCK UPGRADE FORCE"
+		}
+	}
+	return health.Finding{
+		Name: finding.RecordFormat, Severity: health.Warning, State: command,
+		Problem: "The masters use record format 3, in which a one-time token can be claimed twice, SET NX ignores a hash lock, and some commands fail.",
+		Action:  "Once no proxy older than 0.3.0 will use them again, run " + command + "; see docs/upgrading.md.",
 	}
 }

@@ -13,9 +13,10 @@ import (
 //go:embed rights.lua
 var rightsScript string
 
-// checkRights finds missing permissions before a recovery needs them.
+// checkRights finds missing permissions before a recovery needs them. Connections to other
+// databases than 0 only wait for the optional commands that they were denied.
 func (u *upstream) checkRights(conn *masterConn) {
-	if u.db != 0 {
+	if u.db != 0 && len(u.snapshot().lacking) == 0 {
 		return
 	}
 	command := conn.client.B().Arbitrary("EVAL", rightsScript, "0", membership.RecordKey(u.config.Name), "redlock-proxy:probe").Build()
@@ -25,18 +26,23 @@ func (u *upstream) checkRights(conn *masterConn) {
 		missing = []string{"EVAL"}
 	case err != nil:
 		return // the next inspection retries
+	default:
+		peer{u, conn}.updateOptional(missing)
+	}
+	for _, optional := range optionalCommands() {
+		missing = without(missing, commandName(optional))
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	conn.facts.denied = strings.Join(missing, ", ")
+	conn.facts.denied = missing
 }
 
 // rightsFinding lists the permissions that masters deny.
 func rightsFinding(masters []*upstream) health.Finding {
-	var denials []string
+	var denials, denied []string
 	for _, u := range masters {
-		if state := u.snapshot(); state.conn != nil && state.denied != "" {
-			denials = append(denials, u.Name()+" denies "+state.denied)
+		if state := u.snapshot(); state.conn != nil && len(state.denied) > 0 {
+			denials, denied = append(denials, u.Name()+" denies "+strings.Join(state.denied, ", ")), append(denied, state.denied...)
 		}
 	}
 	if len(denials) == 0 {
@@ -45,6 +51,7 @@ func rightsFinding(masters []*upstream) health.Finding {
 	return health.Finding{
 		Name: finding.Permissions, Severity: health.Warning,
 		Problem: "Required permissions are missing: " + strings.Join(denials, "; ") + ".",
+		Detail:  weakenedGuarantees(denied),
 		Action:  "Grant the permissions in docs/deployment.md.",
 	}
 }

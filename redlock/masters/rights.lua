@@ -10,17 +10,36 @@ end
 
 local missing = {}
 if not allowed('GET', key) then return missing end -- this server cannot tell
-for _, command in ipairs({
-  {'SCAN', '0'}, {'TYPE', key}, {'EXISTS', key}, {'MGET', key}, {'PTTL', key}, {'PEXPIREAT', key, '1'},
-  {'HGET', key, 'f'}, {'HMGET', key, 'f'}, {'HSET', key, 'f', 'v'}, {'HDEL', key, 'f'},
-}) do
-  if not allowed(unpack(command)) then missing[#missing + 1] = command[1] end
+local function check(name, ...)
+  if not allowed(...) then missing[#missing + 1] = name end
 end
-if not (allowed('SUBSCRIBE', channel) and allowed('SSUBSCRIBE', channel) and
-    allowed('PUBLISH', channel, '') and allowed('SPUBLISH', channel, '')) then
+
+for _, command in ipairs({
+  {'SCAN', '0'}, {'DBSIZE'}, {'TYPE', key}, {'EXISTS', key}, {'MGET', key}, {'SET', key, ''}, {'DEL', key},
+  {'APPEND', key, ''}, {'PTTL', key}, {'PEXPIRETIME', key}, {'PEXPIREAT', key, '1'}, {'EVALSHA', '0', '0'}, {'PING'},
+  {'HGET', key, 'f'}, {'HMGET', key, 'f'}, {'HSET', key, 'f', 'v'}, {'HDEL', key, 'f'},
+  {'UNSUBSCRIBE'}, {'PUNSUBSCRIBE'}, {'SUNSUBSCRIBE'},
+}) do
+  check(command[1], unpack(command))
+end
+for _, command in ipairs({
+  {'OBJECT', 'ENCODING', key}, {'CONFIG', 'GET', 'appendonly'},
+  {'CLIENT', 'ID'}, {'CLIENT', 'KILL', 'ID', '1'}, {'CLIENT', 'LIST'}, {'CLIENT', 'SETNAME', 'name'},
+}) do
+  check(command[1] .. ' ' .. command[2], unpack(command))
+end
+if allowed('SUBSCRIBE', channel) or allowed('PUBLISH', channel, '') then
+  check('SUBSCRIBE', 'SUBSCRIBE', channel)
+  check('SSUBSCRIBE', 'SSUBSCRIBE', channel)
+  check('PUBLISH', 'PUBLISH', channel, '')
+  check('SPUBLISH', 'SPUBLISH', channel, '')
+else
   missing[#missing + 1] = 'pub/sub channels'
 end
-if not (allowed('PUBSUB', 'NUMSUB') and allowed('PUBSUB', 'CHANNELS') and allowed('PUBSUB', 'SHARDCHANNELS')) then
+-- A user who is limited to some channels may be denied this pattern, although others work.
+if allowed('SUBSCRIBE', '*') then check('PSUBSCRIBE', 'PSUBSCRIBE', '*') end
+if not (allowed('PUBSUB', 'NUMSUB') and allowed('PUBSUB', 'SHARDNUMSUB') and
+    allowed('PUBSUB', 'CHANNELS') and allowed('PUBSUB', 'SHARDCHANNELS')) then
   missing[#missing + 1] = 'PUBSUB'
 end
 return missing

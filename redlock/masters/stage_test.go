@@ -48,8 +48,8 @@ func TestBootstrapChoosesTheRecordFormat(t *testing.T) {
 	}{
 		"no older proxy":        {[]string{"PING"}, stage.Unified},
 		"an older proxy":        {[]string{"CLIENT", "SETNAME", olderClientName}, stage.Split},
-		"CLIENT LIST denied":    {[]string{"ACL", "SETUSER", "default", "-client|list"}, stage.Split},
-		"CLIENT SETNAME denied": {[]string{"ACL", "SETUSER", "default", "-client|setname"}, stage.Split},
+		"CLIENT LIST denied":    {[]string{"ACL", "SETUSER", "default", "-client|list"}, stage.Unified},
+		"CLIENT SETNAME denied": {[]string{"ACL", "SETUSER", "default", "-client|setname"}, stage.Unified},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

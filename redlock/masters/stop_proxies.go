@@ -29,13 +29,13 @@ var errNoClientList = errors.New("the master denies CLIENT LIST")
 // watchProxies adds this proxy to a "verified" note, whose text on the first member is given, and
 // checks the others if that is due. It returns the note that counts afterwards.
 func (v *verifier) watchProxies(ctx context.Context, r roster, text string, n note) note {
-	s, own := v.reconciler, r.peers[0].conn.facts.clientID
+	s, own := v.reconciler, r.peers[0].ownID()
 	listed := own == "" || slices.Contains(n.Proxies, own)
 	if listed && s.clock.Now() < v.proxiesDue {
 		return n
 	}
 	v.proxiesDue = s.clock.Now() + proxiesPeriod
-	if n = v.checkProxies(ctx, r, n); listed || n.State != noteVerified || v.listDenied.Load() == r.peers[0].conn || s.off.Joined {
+	if n = v.checkProxies(ctx, r, n); listed || n.State != noteVerified || r.peers[0].lacks(clientList) || s.off.Joined {
 		return n
 	}
 	n.Proxies = append(n.Proxies, own)
@@ -53,7 +53,7 @@ func (v *verifier) watchProxies(ctx context.Context, r roster, text string, n no
 // checkProxies voids a "verified" note if one of its proxies has vanished. It returns the note
 // that counts afterwards.
 func (v *verifier) checkProxies(ctx context.Context, r roster, n note) note {
-	own := r.peers[0].conn.facts.clientID
+	own := r.peers[0].ownID()
 	others := slices.DeleteFunc(slices.Clone(n.Proxies), func(id string) bool { return id == own })
 	if len(others) == 0 || v.reconciler.off.Vanished {
 		return n
@@ -70,10 +70,10 @@ func (v *verifier) checkProxies(ctx context.Context, r roster, n note) note {
 }
 
 // activeProxies is [controlIO.activeProxies] on the first member. After a denial, it does not ask
-// again on that connection.
+// again until the master allows the command.
 func (v *verifier) activeProxies(ctx context.Context, r roster, among []string) (active []string, err error) {
 	first := r.peers[0]
-	if v.listDenied.Load() == first.conn {
+	if first.lacks(clientList) {
 		return nil, errNoClientList
 	}
 	err = v.reconciler.eachPeer(ctx, r.peers[:1], func(ctx context.Context, _ int) (err error) {
@@ -81,7 +81,7 @@ func (v *verifier) activeProxies(ctx context.Context, r roster, among []string) 
 		return err
 	})[0]
 	if errors.Is(err, errNoClientList) {
-		v.listDenied.Store(first.conn)
+		first.noteDenied(clientList)
 	}
 	return active, err
 }

@@ -23,10 +23,9 @@ type verifier struct {
 	*database
 	host string // of this proxy
 
-	finding    atomic.Pointer[stopFinding] // of the last check
-	comparing  atomic.Bool
-	failed     atomic.Pointer[string]     // the [note.Attempt] of the last comparison that ended early
-	listDenied atomic.Pointer[masterConn] // the last connection that denied CLIENT LIST
+	finding   atomic.Pointer[stopFinding] // of the last check
+	comparing atomic.Bool
+	failed    atomic.Pointer[string] // the [note.Attempt] of the last comparison that ended early
 
 	// Only run uses these.
 	admitted    []membership.Admission // at the last check

@@ -28,6 +28,11 @@ func StartRedis(dir string, extra ...string) (*Redis, error) {
 	return StartRedisWith(nil, dir, extra...)
 }
 
+// DenyOptionalCommands returns the arguments for a master that denies every optional command.
+func DenyOptionalCommands() []string {
+	return strings.Fields("--user default on nopass ~* &* +@all -client -config|get -msetnx")
+}
+
 // StartRedisWith is StartRedis with more environment.
 func StartRedisWith(env []string, dir string, extra ...string) (*Redis, error) {
 	port, err := FreePort()

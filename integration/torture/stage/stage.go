@@ -24,6 +24,7 @@ type Config struct {
 	SlowDisk         bool                 // masters use Stage.Disk instead of their own clocks
 	Monitor          bool                 // record what the masters execute, which slows them down
 	Namespaces       bool                 // each proxy has a network of its own
+	Restricted       bool                 // masters deny every optional command
 	KeepWrites       bool                 // with Monitor: keep every write for [Master.Writes]
 
 	// RoundTrips, by proxy and master, places the servers in zones and gives each master a [Gateway].
@@ -115,6 +116,9 @@ func (s *Stage) Spare(durable bool) (*Server, error) {
 	args := []string{"--repl-diskless-sync-delay", "0"}
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
+	}
+	if s.cfg.Restricted {
+		args = append(args, harness.DenyOptionalCommands()...)
 	}
 	env := clock.Env()
 	if s.Disk != nil {

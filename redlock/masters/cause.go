@@ -57,8 +57,8 @@ func causeOf(err error) (membership.Cause, string) {
 		return membership.UnknownName, "DNS lookup failed"
 	case errors.As(err, &distrust):
 		return membership.Untrusted, err.Error()
-	case errors.As(err, &record):
-		return membership.NoTLS, "the port does not use TLS"
+	case errors.As(err, &record), errors.Is(err, dial.ErrPlaintext):
+		return membership.NoTLS, dial.ErrPlaintext.Error()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return membership.NothingListens, "connection refused"
 	case isHangUp(err):

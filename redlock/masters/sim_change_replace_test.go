@@ -12,6 +12,8 @@ import (
 
 func (c *simIO) hasOnlyNewProxies(context.Context) bool { return !c.l.s.cfg.legacy }
 
+func (c *simIO) findOtherQuorum() bool { return false }
+
 func lossDuringReplace(victim int, fault func(*simMaster)) func(*simConfig) {
 	return changeScene(3, func(s *sim) {
 		s.command(0, SetChange{Remove: "m0", Add: "m3"})

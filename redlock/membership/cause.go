@@ -49,6 +49,8 @@ const (
 	Uncounted // it is admitted, but its replies are late or fail
 
 	HangsUp // it accepts connections and closes them, as a relay in front of a stopped server does
+
+	WrongName // it has no record of this quorum, but a master has that of a quorum with another name
 )
 
 // Way is how a master that may have lost locks came to vote again.

@@ -35,12 +35,19 @@ step_unit() { # the README's test command
 	go test ./...
 }
 
+# tests_in FILE... prints a pattern for the tests that some files define.
+tests_in() { sed -nE 's/^func (Test\w+)\(.*/^\1$/p' "$@" | paste -s -d '|'; }
+
+# The detector slows a test about tenfold, and finds nothing in one that runs on one goroutine.
+# That applies to the simulations, which also assert the invariants without a race build.
 step_race() { # the unit tests that use several goroutines, with the race detector
 	without_pgo
-	local sequential='^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestHandoff$|^TestAReleasedLockIsNotBack$'
-	sequential+='|^TestOneOfManySimultaneousContendersWins$|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns|^TestTheLongestValue$'
-	sequential+='|^TestLongCommandsHaveLimits$'
-	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./...
+	local sequential
+	sequential=$(tests_in redlock/{masters,queue}/sim*_test.go redlock/membership/rivals_test.go resp/keyspace/size_test.go)
+	sequential+='|^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns'
+	sequential+='|^TestTheLongestValue$|^TestLongCommandsHaveLimits$'
+	# The two slowest packages mostly wait for their servers, so they start first.
+	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./redlock/masters ./proxy ./...
 }
 
 step_simulation() { # fixed seeds, and seeds that once failed; UPDATE_EXCUSES=1 regenerates their excuse counts

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,8 +14,9 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// startHAProxy runs the shipped configuration, with only its addresses changed.
-func startHAProxy(t *testing.T, proxies [3]*harness.Proxy) (*harness.Process, string) {
+// startHAProxy runs the shipped configuration with the addresses of the proxies.
+// edits are further pairs of a text and its replacement.
+func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*harness.Process, string) {
 	if _, err := exec.LookPath("haproxy"); err != nil {
 		missing(t, "haproxy")
 	}
@@ -26,6 +28,9 @@ func startHAProxy(t *testing.T, proxies [3]*harness.Proxy) (*harness.Process, st
 		config = strings.ReplaceAll(config, from, to)
 	}
 	substitute("127.0.0.1:6379", addr)
+	for edit := range slices.Chunk(edits, 2) {
+		substitute(edit[0], edit[1])
+	}
 	for i, p := range proxies {
 		_, port, _ := net.SplitHostPort(p.Metrics)
 		substitute(fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
@@ -52,12 +57,17 @@ func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
 }
 
 func TestHAProxyConfiguration(t *testing.T) {
+	t.Run("one active proxy", func(t *testing.T) { checkHAProxy(t) })
+	t.Run("spread clients", func(t *testing.T) { checkHAProxy(t, "balance first", "balance leastconn") })
+}
+
+func checkHAProxy(t *testing.T, edits ...string) {
 	m, backend := startMasters(t, 3), startRedis(t)
 	var proxies [3]*harness.Proxy
 	for i := range proxies {
 		proxies[i] = startProxy(t, m, "--drain-time", "5s", "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
 	}
-	haproxy, addr := startHAProxy(t, proxies)
+	haproxy, addr := startHAProxy(t, proxies, edits...)
 	expect(t, dial(t, addr), "+OK", acquire("held", "mine", lockTTL)...)
 
 	callers := startRollers(t, addr)
@@ -74,6 +84,8 @@ func TestHAProxyConfiguration(t *testing.T) {
 	}
 	expect(t, dial(t, addr), ":1", release("held", "mine")...)
 
+	cache := dial(t, addr)
+	expect(t, cache, "$-1", "GET", "cached")
 	m[0].Kill()
 	m[1].Kill()
 	eventually(t, soon, func() error {
@@ -84,6 +96,7 @@ func TestHAProxyConfiguration(t *testing.T) {
 	})
 	awaitHTTPStatus(t, proxies[2], "/readyz?any", http.StatusOK)
 	expect(t, dial(t, addr), "+OK", "SET", "cached", "value")
+	expect(t, cache, "*-1", "BLPOP", "jobs", "5") // outlasts the checks that would close the connection
 	backend.Kill()
 	awaitHTTPStatus(t, proxies[2], "/readyz?any", http.StatusServiceUnavailable)
 }

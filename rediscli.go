@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -57,19 +58,31 @@ func (c *redisCLI) flags() *pflag.FlagSet {
 
 var errCLIURL = errors.New("-u takes a URL like redis://user:password@host:port/0; percent-encode special characters in the password")
 
-// setURL applies -u. As in redis-cli, a user part without a colon is a password.
+// setURL applies -u. As in redis-cli, a user part without a colon is a password,
+// and a password may contain characters such as "/" unencoded.
 func (c *redisCLI) setURL(text string) error {
-	u, err := url.Parse(text)
-	if err != nil || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme) ||
-		u.Opaque != "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+	scheme, rest, found := strings.Cut(text, "://")
+	at := strings.LastIndex(rest, "@")
+	u, err := url.Parse(scheme + "://" + rest[at+1:])
+	if err != nil || !found || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, strings.ToLower(scheme)) {
 		return errCLIURL
 	}
 	c.host, c.port, c.db = cmp.Or(u.Hostname(), c.host), cmp.Or(u.Port(), c.port), cmp.Or(strings.Trim(u.Path, "/"), c.db)
 	c.tls = c.tls || u.Scheme == "rediss" || u.Scheme == "valkeys"
-	if password, ok := u.User.Password(); ok {
-		c.user, c.password = u.User.Username(), password
-	} else if u.User != nil {
-		c.password = u.User.Username()
+	if at < 0 {
+		return nil
+	}
+	user, password, named := strings.Cut(rest[:at], ":")
+	if named {
+		c.user, err = url.PathUnescape(user)
+	} else {
+		password = user
+	}
+	if err == nil {
+		c.password, err = url.PathUnescape(password)
+	}
+	if err != nil {
+		return errCLIURL
 	}
 	return nil
 }
@@ -111,22 +124,35 @@ func runRedisCLI(ctx context.Context, args []string) error {
 
 // send runs the command. Like redis-cli, it succeeds on an error reply unless -e is
 // given: many health checks ping a password-protected server without logging in.
+//
+// Only the first replies have a deadline, so that a health check of a hung server ends.
+// After them, a command other than PING may take any time, as in redis-cli.
 func (c *redisCLI) send(conn *dial.Conn, command []string) error {
-	for _, setup := range c.handshake() {
+	handshake, isPing := c.handshake(), strings.EqualFold(command[0], "PING")
+	if len(handshake) == 0 && !isPing {
+		handshake = [][]string{{"PING"}}
+	}
+	var refusal error // explains a connection that the server then closes
+	for _, setup := range handshake {
 		replies, err := conn.Do(setup)
 		switch {
 		case err != nil:
 			return err
 		case !replies[0].IsError():
+		case setup[0] == "PING":
+			refusal = errors.New(replies[0].Text)
 		case setup[0] == "AUTH":
 			fmt.Fprintln(os.Stderr, "AUTH failed:", redact.AuthReply(replies[0].Text))
 		default:
 			return fmt.Errorf("%s failed: %s", setup[0], replies[0])
 		}
 	}
+	if !isPing {
+		_ = conn.SetDeadline(time.Time{}) // Do reports a closed connection
+	}
 	replies, err := conn.Do(command)
 	if err != nil {
-		return err
+		return errors.Join(refusal, err)
 	}
 	if c.failOnError && replies[0].IsError() {
 		return errors.New(replies[0].Text)

@@ -36,7 +36,7 @@ func TestBuiltInCLITakesURLsAndSockets(t *testing.T) {
 			expectProgram(t, 0, want, cli, strings.Fields(flags+" client info")...)
 		}
 	}
-	for _, url := range []string{"hush", "redis:hush", "http://:hush@" + addr, "redis://" + addr + "/hush@" + addr} {
+	for _, url := range []string{"hush", "redis:hush", "http://:hush@" + addr, "redis://:hush%zz@" + addr} {
 		if out := expectProgram(t, 1, "-u takes a URL", builtIn, "-s", path, "-u", url, "ping"); strings.Contains(out, "hush") {
 			t.Errorf("the password is in %q", out)
 		}

@@ -4,9 +4,8 @@
 #     redis-cli -p 6380 set my-lock token NX PX 30000
 #     redis-cli -p 6381 get my-lock
 #
-# All on one machine, which is good for a try and for development: in production
-# each master belongs on a machine of its own, and the proxies behind a load
-# balancer that asks /readyz.
+# All on one machine, which is good for a try and for development: it has no
+# passwords and no load balancer. For production, follow docs/production.md.
 
 x-master: &master
   image: redis:8

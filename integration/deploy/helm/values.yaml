@@ -54,6 +54,10 @@ service:
   type: ClusterIP
   port: 6379
   annotations: {}
+  # ClientIP keeps each client on one proxy, which saves rounds. One proxy's REDLOCK_MAXCLIENTS
+  # must then cover all clients. None spreads the connections. The default is ClientIP for
+  # the type ClusterIP, unless sentinel or cluster is enabled. See docs/platforms.md.
+  sessionAffinity: ""
 
 # Adds a port for Redis Sentinel clients to the Service. They are then directed to a
 # pod's IP address, so they must be able to reach pods. The port needs no password;
@@ -98,7 +102,7 @@ podSecurityContext:
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
-affinity: {}
+affinity: {} # replaces the default, which prefers nodes without another proxy or a master
 topologySpreadConstraints: [] # default: spread over nodes and zones where possible
 
 masters:

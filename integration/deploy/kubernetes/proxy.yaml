@@ -28,17 +28,36 @@ spec:
       # preStop: SIGTERM begins the drain, in which everybody is served while
       # the Service forgets this pod.
       terminationGracePeriodSeconds: 30
+      # A proxy and a master that fail together can leave keys blocked. Even so, a node with a
+      # master is better than one with another proxy. matchLabelKeys makes a rollout ignore the
+      # pods that it replaces; remove it before Kubernetes 1.31.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: redlock-proxy}
+                matchLabelKeys: [pod-template-hash]
+            - weight: 75
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: redlock-redis}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: redlock-proxy}
+          matchLabelKeys: [pod-template-hash]
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: redlock-proxy}
+          matchLabelKeys: [pod-template-hash]
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -69,10 +88,12 @@ spec:
             httpGet: {path: "/readyz?any", port: status}
             periodSeconds: 2
             failureThreshold: 2
-          livenessProbe:
+          livenessProbe: # only the kill closes a hung proxy's connections, and its clients' locks are expiring
             httpGet: {path: /healthz, port: status}
-            periodSeconds: 10
+            periodSeconds: 2
+            timeoutSeconds: 2
             failureThreshold: 3
+            terminationGracePeriodSeconds: 2 # a hung proxy cannot drain
           resources:
             requests: {cpu: 250m, memory: 128Mi}
             # No limit of CPU: a proxy that is held up misses its deadlines.
@@ -93,6 +114,9 @@ metadata:
   name: redlock-proxy
   labels: {app: redlock-proxy}
 spec:
+  # Keeps each client on one proxy, which saves rounds. One proxy's REDLOCK_MAXCLIENTS must cover
+  # all clients. See "Client affinity" in docs/platforms.md.
+  sessionAffinity: ClientIP
   selector: {app: redlock-proxy}
   ports:
     - {name: redis, port: 6379, targetPort: redis}

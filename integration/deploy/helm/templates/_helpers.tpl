@@ -89,20 +89,27 @@ imagePullPolicy: {{ . }}
 {{- ternary . (toJson .) (kindIs "string" .) -}}
 {{- end -}}
 
-{{/* A pod's scheduling fields. Arguments: its values, its name, default topology keys. */}}
+{{/*
+A pod's scheduling fields. Arguments: its values, its name, further fields of the default
+constraints, their topology keys.
+*/}}
 {{- define "redlock.scheduling" -}}
 {{- $values := first . -}}
 {{- $name := index . 1 -}}
+{{- $fields := index . 2 -}}
 topologySpreadConstraints:
 {{- with $values.topologySpreadConstraints }}
   {{- toYaml . | nindent 2 }}
 {{- else }}
-  {{- range slice . 2 }}
+  {{- range slice . 3 }}
   - maxSkew: 1
     topologyKey: {{ . }}
     whenUnsatisfiable: ScheduleAnyway
     labelSelector:
       matchLabels: {app: {{ $name }}}
+    {{- with $fields }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- range $field := list "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
@@ -110,6 +117,32 @@ topologySpreadConstraints:
 {{ dict $field . | toYaml }}
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/*
+The proxies' default affinity. A node with a master is better than one with another proxy.
+Arguments: values, prefix, further fields of the term that selects proxies.
+*/}}
+{{- define "redlock.proxyAffinity" -}}
+{{- $v := first . -}}
+{{- $prefix := index . 1 -}}
+podAntiAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution:
+    - weight: 100
+      podAffinityTerm:
+        topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {app: {{ $prefix }}-proxy}
+        {{- with last . }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    {{- if not (or $v.masters.external ($v.env).REDLOCK_MASTERS) }}
+    - weight: 75
+      podAffinityTerm:
+        topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {app: {{ $prefix }}-redis}
+    {{- end }}
 {{- end -}}
 
 {{- define "redlock.containerSecurityContext" -}}

@@ -60,7 +60,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- include "redlock.scheduling" (list $m $name "topology.kubernetes.io/zone") | nindent 6 }}
+      {{- include "redlock.scheduling" (list $m $name dict "topology.kubernetes.io/zone") | nindent 6 }}
       securityContext:
         {{- toYaml $m.podSecurityContext | nindent 8 }}
       containers:

@@ -6,6 +6,11 @@
 {{- $replicas := dig "replicaCount" $v.replicas $v }}
 {{- $ports := (include "redlock.ports" $v | fromYaml).ports }}
 {{- $secrets := dict "tls" $v.tls.existingSecret "acl" $v.acl.existingSecret "masters-tls" $v.masters.tls.existingSecret }}
+{{- /* With these keys, a rollout ignores the pods that it replaces. Kubernetes 1.31 enabled them for affinity. */}}
+{{- $revision := ternary (dict "matchLabelKeys" (list "pod-template-hash")) dict (semverCompare ">=1.31-0" .Capabilities.KubeVersion.Version) }}
+{{- if not $v.affinity }}
+{{- $_ := set $v "affinity" (include "redlock.proxyAffinity" (list $v $prefix $revision) | fromYaml) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -31,7 +36,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- include "redlock.scheduling" (list $v $name "kubernetes.io/hostname" "topology.kubernetes.io/zone") | nindent 6 }}
+      {{- include "redlock.scheduling" (list $v $name $revision "kubernetes.io/hostname" "topology.kubernetes.io/zone") | nindent 6 }}
       securityContext:
         {{- toYaml $v.podSecurityContext | nindent 8 }}
       containers:
@@ -56,10 +61,12 @@ spec:
             httpGet: {path: "/readyz?any", port: status}
             periodSeconds: 2
             failureThreshold: 2
-          livenessProbe:
+          livenessProbe: # only the kill closes a hung proxy's connections, and its clients' locks are expiring
             httpGet: {path: /healthz, port: status}
-            periodSeconds: 10
+            periodSeconds: 2
+            timeoutSeconds: 2
             failureThreshold: 3
+            terminationGracePeriodSeconds: 2 # a hung proxy cannot drain
           resources:
             {{- toYaml $v.resources | nindent 12 }}
           securityContext:
@@ -97,6 +104,8 @@ spec:
   {{- if ne $v.service.type "ClusterIP" }}
   type: {{ $v.service.type }}
   {{- end }}
+  {{- $sticky := and (eq $v.service.type "ClusterIP") (not $v.sentinel.enabled) (not $v.cluster.enabled) }}
+  sessionAffinity: {{ $v.service.sessionAffinity | default (ternary "ClientIP" "None" $sticky) }}
   selector: {app: {{ $name }}}
   ports:
     {{- range $ports }}

@@ -109,6 +109,7 @@ func checkChartUpgrade(t *testing.T, release string) {
 					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)
 			}
 		}
+		adoptPlacement(t, want, values)
 		proxy := &proxyPod(t, want).Containers[0]
 		proxy.Image = strings.Replace(proxy.Image, ":"+appVersion(t, released), ":"+chartVersion(t), 1)
 		if release == harness.Format3Release {

@@ -56,6 +56,8 @@ func TestRelease(t *testing.T) {
 	checkNotes(t, dist)
 	t.Run("binary", func(t *testing.T) { checkLocksOnThreeMasters(t, filepath.Join(dist, archive, "redlock-proxy")) })
 	t.Run("manual", func(t *testing.T) { checkManual(t, filepath.Join(dist, archive)) })
+	t.Run("readme", func(t *testing.T) { checkArchiveReadme(t, filepath.Join(dist, archive)) })
+	t.Run("compose", func(t *testing.T) { checkArchiveCompose(t, filepath.Join(dist, archive)) })
 	t.Run("chart", func(t *testing.T) {
 		all := render(t, filepath.Join(dist, "redlock-proxy-1.2.3.tgz"), "prometheusRule: {enabled: true}")
 		checkContains(t, toYAML(t, all), "image: redlock-proxy:1.2.3", "alert: RedlockNoQuorum")

@@ -107,12 +107,23 @@ copy_linked() {
 	done
 }
 
+# adapt_to_archive FOLDER: replaces the steps that need the source code.
+adapt_to_archive() {
+	{
+		sed '/^## Install/,$d' README.md
+		fill $here/install.md
+		sed -n '/^The proxy listens on/,$p' README.md
+	} >"$1/README.md"
+	sed -i -e "/^  build:/,+1c\\  image: redlock-proxy:$version" -e '/^    image: redlock-proxy$/d' "$1/integration/deploy/compose.yaml"
+}
+
 licenses >"$work/LICENSE"
 for target; do
 	os=${target%/*} arch=${target#*/} name=redlock-proxy_${version}_${target/\//_}
 	mkdir "$work/$name"
 	cp "$work/LICENSE" "$work/$name"
 	copy_linked "$work/$name" README.md integration/deploy/helm integration/observe/{alerts.yml,dashboard.json}
+	adapt_to_archive "$work/$name"
 	GOOS=$os GOARCH=$arch CGO_ENABLED=0 go build -trimpath -buildvcs=false \
 		-ldflags "-s -w -X main.version=$version -X main.commit=$COMMIT" -o "$work/$name/redlock-proxy" .
 	pack "$work" "$name" | gzip -n >"$dist/$name.tar.gz"

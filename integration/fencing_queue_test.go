@@ -17,7 +17,7 @@ func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
 	m := startMastersWithACL(t, documentedMasterACL(t))
 	login := []string{"--masters-username", "redlock", "--masters-password", "secret"}
 	released := releasedBinary(t, harness.Format4Release)
-	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, released, m, flagsUnderLoad(t, released, login...)...)}
+	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, released, m, login...)}
 	current, old := dial(t, proxies[0].Addr), dial(t, proxies[1].Addr)
 	onMasters := func(want string, args ...string) {
 		for _, r := range m {

@@ -93,8 +93,7 @@ func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 	m := startMasters(t, 3)
 	pinFormat3(t, m)
 	current := startReady(t, binary, m)
-	first := releasedBinary(t, harness.FirstRelease)
-	old := startReady(t, first, m, flagsUnderLoad(t, first)...)
+	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
 	load := contend(2, current.Addr, old.Addr) // every batch reads the record
 	defer load.finish(t)
 	waitRecords(t, m, `{"quorum":`)

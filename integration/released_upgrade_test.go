@@ -45,15 +45,6 @@ func dataBackendFlags(backend *harness.Redis) []string {
 	return []string{"--data", "redis://" + backend.Addr(), "--lock-keys", "lock:*,kept:*,wanted:*,{*}:lock:*"}
 }
 
-// flagsUnderLoad gives an older release the current default timeout. With its own, it
-// fails commands on a busy machine, which tests under load do not allow.
-func flagsUnderLoad(t *testing.T, program string, flags ...string) []string {
-	if program == binary || program == releasedBinary(t, harness.LastRelease) {
-		return flags
-	}
-	return append([]string{"--op-timeout", opTimeout.String()}, flags...)
-}
-
 // fleet is two proxies over three masters.
 type fleet struct {
 	masters masters
@@ -66,7 +57,7 @@ func startFleet(t *testing.T, program string, flags ...string) *fleet {
 	t.Helper()
 	f := &fleet{masters: startMasters(t, 3), flags: flags}
 	for i := range f.proxies {
-		f.proxies[i] = startReady(t, program, f.masters, flagsUnderLoad(t, program, flags...)...)
+		f.proxies[i] = startReady(t, program, f.masters, flags...)
 		f.book.addrs = append(f.book.addrs, f.proxies[i].Addr)
 	}
 	return f
@@ -91,7 +82,7 @@ func (f *fleet) underLoad(t *testing.T, work func()) {
 func (f *fleet) roll(t *testing.T, program string, check func(*harness.Proxy)) {
 	t.Helper()
 	for i, old := range f.proxies {
-		f.proxies[i] = startReady(t, program, f.masters, flagsUnderLoad(t, program, f.flags...)...)
+		f.proxies[i] = startReady(t, program, f.masters, f.flags...)
 		check(f.proxies[i])
 		if i == 0 {
 			check(old)

@@ -33,10 +33,10 @@ func TestDelayedGrantExcludesForItsWholeTTL(t *testing.T) {
 	besideEachPeer(t, checkDelayedGrant)
 }
 
-// besideOlderRelease runs a test with release 0.4.0, which has a shorter default timeout.
+// besideOlderRelease runs a test with release 0.4.0 and its own, shorter default timeout.
 func besideOlderRelease(t *testing.T, test func(t *testing.T, s *slowSite, peer *harness.Proxy)) {
 	old, s := releasedBinary(t, harness.UnstampedRelease), startSlowSite(t)
-	test(t, s, s.addProxy(t, old))
+	test(t, s, s.addProxy(t, old, "--op-timeout", "200ms"))
 }
 
 func TestDelayedGrantExcludesAnOlderRelease(t *testing.T) {

@@ -397,14 +397,10 @@ func (c *rivalry) turn(r *roamer, i int, token string) error {
 // no operation that was cut off leaves a lock behind.
 func TestARollingRestartOfTheProxies(t *testing.T) { rollProxies(t, binary, binary, binary) }
 
-// versionBefore is a commit of the version before this one: docs/upgrading.md
-// says how to move over from it.
-const versionBefore = "741b497"
-
 // TestMovingOverFromTheVersionBefore is the same with proxies of both versions side by
 // side: there, back, and there again.
 func TestMovingOverFromTheVersionBefore(t *testing.T) {
-	before := releasedBinary(t, versionBefore)
+	before := releasedBinary(t, harness.Prerelease)
 	rollProxies(t, before, binary, before, binary)
 }
 
@@ -413,7 +409,7 @@ func TestMovingOverFromTheVersionBefore(t *testing.T) {
 func rollProxies(t *testing.T, first string, next ...string) {
 	m := startMasters(t, 3)
 	start := func(program string) *harness.Proxy {
-		p := startProgram(t, program, m.addrs(), flagsUnderLoad(t, program)...)
+		p := startProgram(t, program, m.addrs())
 		if err := p.WaitReady(soon); err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ type Process struct {
 // of the proxy that happen to be in the environment are not handed on.
 func Start(program string, args []string, env ...string) (*Process, error) {
 	p := &Process{cmd: exec.Command(program, args...), log: &logBuffer{}, done: make(chan struct{})}
-	p.cmd.Env = append(environ(), env...)
+	p.cmd.Env = slices.Concat(environ(), releaseEnv(program), env)
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
 	p.cmd.SysProcAttr = dieWithParent()
 	started := make(chan error)

@@ -6,10 +6,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 )
 
 // Commits of the releases that the current build must stay compatible with.
 const (
+	Prerelease       = "741b497" // the version before the first release
 	FirstRelease     = "9b7504e"
 	Format3Release   = "e2ac49e" // the last without record format 4
 	Format4Release   = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
@@ -20,21 +22,41 @@ const (
 // LastVersion is the number of [LastRelease].
 const LastVersion = "0.5.0"
 
+// shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
+// on a busy machine.
+var shortTimeoutReleases = []string{Prerelease, FirstRelease, Format3Release, Format4Release, UnstampedRelease}
+
+// releaseEnv returns the current default timeout as a variable, if program is the result of
+// [BuildRelease] for one of shortTimeoutReleases. The flag --op-timeout overrides it.
+func releaseEnv(program string) []string {
+	build := filepath.Base(filepath.Dir(program))
+	if slices.ContainsFunc(shortTimeoutReleases, func(commit string) bool { return build == buildName(commit) }) {
+		return []string{"REDLOCK_OP_TIMEOUT=1s"}
+	}
+	return nil
+}
+
 // BuildRelease builds a commit of the git repository at root, without PGO, and returns the
 // path of the binary. The binary is kept in the user's cache directory and shared between
-// processes, so the caller must not change or remove it.
+// processes, so the caller must not change or remove it. [Start] runs releases before 0.5.0
+// with the current default timeout instead of their own.
 func BuildRelease(root, commit string) (string, error) {
 	return buildRelease(root, commit, "", "-pgo=off")
 }
 
 // BuildReleaseWithPGO is [BuildRelease] with that commit's profile, as the release was shipped.
+// It keeps its own default timeout.
 func BuildReleaseWithPGO(root, commit string) (string, error) {
 	return buildRelease(root, commit, "-pgo", "-pgo=auto")
 }
 
+// buildName names the cache directory of a binary.
+func buildName(variant string) string {
+	return fmt.Sprintf("%s-%s-%s", variant, runtime.Version(), runtime.GOARCH)
+}
+
 func buildRelease(root, commit, suffix, pgo string) (string, error) {
-	name := fmt.Sprintf("%s-%s-%s", commit+suffix, runtime.Version(), runtime.GOARCH)
-	dir, err := cached(name, func(dir string) error {
+	dir, err := cached(buildName(commit+suffix), func(dir string) error {
 		source, err := ReleaseSource(root, commit)
 		if err != nil {
 			return err

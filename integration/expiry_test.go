@@ -89,7 +89,7 @@ func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyBesideOlderReleases(t *testing.T) {
-	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease} {
+	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease} {
 		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
 	}
 }

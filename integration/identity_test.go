@@ -89,9 +89,9 @@ func TestOldFailoverIsForgottenWithTheRecord(t *testing.T) {
 	expectLocking(t, p)
 }
 
-func TestOldFailoverBesideLastRelease(t *testing.T) {
+func TestOldFailoverBesideAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	released := releasedBinary(t, harness.LastRelease)
+	released := releasedBinary(t, harness.UnsealedRelease)
 	m, old := afterOldFailover(t, released)
 	p := startReady(t, binary, m)
 	expectLocking(t, p, old)

@@ -56,8 +56,12 @@ func beginChange(t *testing.T, p *harness.Proxy, words ...string) {
 
 func TestLossDuringAddBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
+	loseMasterDuringAdd(t, releasedBinary(t, harness.LastRelease))
+}
+
+func loseMasterDuringAdd(t *testing.T, release string) {
 	m := changeSite(t, 3)
-	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, release, m.addrs())
 	beginChange(t, old, "ADD", m[3].Addr())
 	waitRecords(t, m[:3], `"epoch":1`)
 	m[0].Kill()
@@ -66,17 +70,22 @@ func TestLossDuringAddBesideTheLastRelease(t *testing.T) {
 
 func TestLossDuringRefillBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
+	loseMasterDuringRefill(t, releasedBinary(t, harness.LastRelease))
+}
+
+func loseMasterDuringRefill(t *testing.T, release string) {
 	m := changeSite(t, 5)
-	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, release, m.addrs())
 	beginChange(t, p, "REMOVE", m[4].Addr())
 	waitRecords(t, m[:1], "restoring")
 	m[3].Kill()
 	wantLockKept(t, old, p)
 }
 
+// Release 0.5.0 reads a seal as the record of a removed master.
 func TestRollbackKeepsSealedRecords(t *testing.T) {
 	t.Parallel()
-	m, released := changeSite(t, 4), releasedBinary(t, harness.LastRelease)
+	m, released := changeSite(t, 4), releasedBinary(t, harness.UnsealedRelease)
 	addrs, network := m.addrs(), &breaker{trigger: `"epoch":1`}
 	addrs[1] = network.listen(t, addrs[1])
 	p, old := startBeforeChange(t, binary, addrs), startBeforeChange(t, released, addrs)
@@ -92,10 +101,10 @@ func TestRollbackKeepsSealedRecords(t *testing.T) {
 	wantLockKept(t, old)
 }
 
-func TestReplaceTakesOneStepBesideTheLastRelease(t *testing.T) {
+func TestReplaceTakesOneStepBesideAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	m := changeSite(t, 3)
-	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.LastRelease), m.addrs())
+	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.UnsealedRelease), m.addrs())
 	awaitListeners(t, m, 1)
 	expectPart(t, do(t, p.Addr, "REDLOCK", "MASTERS", "REPLACE", m[0].Addr(), m[3].Addr()), "has left the quorum")
 	if record := do(t, m[1].Addr(), "GET", membershipRecordKey); strings.Contains(record, "-replacing") {
@@ -107,12 +116,15 @@ func TestReplaceTakesOneStepBesideTheLastRelease(t *testing.T) {
 // The released proxy starts after the replacement has begun.
 func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
+	loseMastersDuringReplace(t, releasedBinary(t, harness.LastRelease))
+}
+
+func loseMastersDuringReplace(t *testing.T, release string) {
 	for name, victims := range map[string][]int{"another master": {1}, "the zone of leaver and joiner": {0, 3}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := changeSite(t, 3)
 			p, other := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, binary, m.addrs())
-			release := releasedBinary(t, harness.LastRelease)
 			awaitListeners(t, m, 2)
 			beginChange(t, p, "REPLACE", m[0].Addr(), m[3].Addr())
 			waitRecords(t, m[:3], "-replacing")
@@ -125,6 +137,7 @@ func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
 	}
 }
 
+// Release 0.5.0 cannot finish a replacement of two steps.
 func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
 	t.Parallel()
 	m := changeSite(t, 3)
@@ -145,7 +158,7 @@ func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
 	p.Kill()
 
 	relays[0].Retarget(m[3].Addr())
-	old := startProgram(t, releasedBinary(t, harness.LastRelease), addrs)
+	old := startProgram(t, releasedBinary(t, harness.UnsealedRelease), addrs)
 	waitRecords(t, m, "-replacing")
 	waitSize(t, old.Addr, 4)
 	wantLockKept(t, old)

@@ -10,14 +10,19 @@ import (
 
 // The tests in this file cover the releases before [harness.LastRelease].
 
-// forEachRollbackTarget runs a test for each older release to which a rollback is supported.
-// kinds is the state that the release can store on masters that it has bootstrapped.
-func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
-	for release, kinds := range map[string][]storedState{
+// rollbackTargets returns the older releases to which a rollback is supported, each with the
+// state that it can store on masters that it has bootstrapped.
+func rollbackTargets() map[string][]storedState {
+	return map[string][]storedState{
 		harness.Format3Release:   format3State(),
 		harness.Format4Release:   format4State(),
 		harness.UnstampedRelease: format4State(),
-	} {
+		harness.UnsealedRelease:  format4State(),
+	}
+}
+
+func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
+	for release, kinds := range rollbackTargets() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, releasedBinary(t, release), kinds)
@@ -52,7 +57,7 @@ func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
 		"grant IDs and freezes": keepGrantIDsAndFreezes,
 		"placeholders":          keepPlaceholders,
 		"transactions":          finishInterruptedTransactions,
-	}.runBeside(t, harness.Format4Release, harness.UnstampedRelease)
+	}.runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease)
 }
 
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
@@ -61,12 +66,34 @@ func TestOlderReleasesShareBookkeeping(t *testing.T) {
 		"fence queue":  keepFenceQueue,
 		"repair marks": keepRepairMarks,
 		"stop notes":   keepStopNotes,
-	}.runBeside(t, harness.UnstampedRelease)
+	}.runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease)
+}
+
+func TestOlderReleasesShareMarkers(t *testing.T) {
+	t.Parallel()
+	stateTests{
+		"stamps":        keepStamps,
+		"foreign note":  keepForeignNote,
+		"shown copies":  keepShownCopies,
+		"carry markers": keepCarryMarkers,
+	}.runBeside(t, harness.UnsealedRelease)
+}
+
+func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
+	t.Parallel()
+	release := releasedBinary(t, harness.UnsealedRelease)
+	for name, test := range map[string]func(*testing.T, string){
+		"add": loseMasterDuringAdd, "refill": loseMasterDuringRefill, "replace": loseMastersDuringReplace,
+	} {
+		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, release) })
+	}
 }
 
 func TestOlderReleasesShareTokens(t *testing.T) {
 	t.Parallel()
-	checkTokensBeside(t, harness.UnstampedRelease)
+	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease} {
+		t.Run(commit, func(t *testing.T) { checkTokensBeside(t, commit) })
+	}
 }
 
 func TestUpgradeFromFirstRelease(t *testing.T) {

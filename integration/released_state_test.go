@@ -121,6 +121,12 @@ func (l *regrantedLock) regrant(t *testing.T, granter, fencer *harness.Proxy) {
 		expect(t, c, ":1", release(l.key, "mine")...)
 	}
 	expect(t, c, "+OK", acquire(l.key, "mine", "600000")...)
+	l.wantLargerToken(t, fencer)
+}
+
+// wantLargerToken checks that the lock's fencing token has grown, and remembers it.
+func (l *regrantedLock) wantLargerToken(t *testing.T, fencer *harness.Proxy) {
+	t.Helper()
 	reply := do(t, fencer.Addr, "REDLOCK", "FENCE", l.key, "mine")
 	next, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
 	if err != nil || next <= l.last {

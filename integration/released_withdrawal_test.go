@@ -36,7 +36,7 @@ func awaitRecordLife(t *testing.T, m masters, key string, endless bool) {
 
 func TestRollbackKeepsMarkedHorizons(t *testing.T) {
 	t.Parallel()
-	release := releasedBinary(t, harness.LastRelease)
+	release := releasedBinary(t, harness.UnsealedRelease)
 	m, p, q := startAbsence(t, binary)
 	pressMemory(t, p, m[0])
 	for _, proxy := range []*harness.Proxy{p, q} {
@@ -79,7 +79,7 @@ func TestRollbackKeepsMarkedHorizons(t *testing.T) {
 // Release 0.5.0 does not report whether it reaches a master.
 func TestWithdrawalWaitsForAnOlderProxy(t *testing.T) {
 	t.Parallel()
-	m, p, old := startAbsence(t, releasedBinary(t, harness.LastRelease))
+	m, p, old := startAbsence(t, releasedBinary(t, harness.UnsealedRelease))
 	record := do(t, m[0].Addr(), "GET", bookkeepingPrefix+"record")
 	pressMemory(t, p, m[0])
 	for range 3 { // each proposal follows the check of the previous one

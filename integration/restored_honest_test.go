@@ -46,6 +46,7 @@ func TestHonestRestartsAreNoRestores(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"rollback and second upgrade": rebootAroundRollback,
 		"beside release 0.4.0":        rebootBesideRelease,
+		"beside release 0.5.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnsealedRelease, shareStamps) },
 		"beside the last release":     func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
 		"membership changes":          rebootAfterChanges,
 		"swapped addresses":           rebootWithSwappedAddresses,

@@ -166,10 +166,18 @@ func TestSubscribersWithoutPermissionToCount(t *testing.T) {
 	})
 }
 
-func TestProxyWithoutSeatsCountsAsOneSubscriber(t *testing.T) {
+func TestSubscribersAreCountedBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
 	old, p := startReady(t, releasedBinary(t, harness.LastRelease), m), startProxy(t, m)
+	checkSubscribers(t, "jobs", old, p)
+	checkSubscribers(t, "news", p, old)
+}
+
+func TestProxyWithoutSeatsCountsAsOneSubscriber(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	old, p := startReady(t, releasedBinary(t, harness.UnsealedRelease), m), startProxy(t, m)
 	subscribers := addSubscribers(t, "subscribe", "jobs", old, old, p, p)
 	expectSubscribers(t, "jobs", 3, p)
 	expect(t, dial(t, old.Addr), `["jobs"]`, "PUBSUB", "CHANNELS")

@@ -59,7 +59,7 @@ func TestStatusNamesAKeyThatGetsItsTTLLater(t *testing.T) {
 
 func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
 	m := startMasters(t, 3)
-	p, old := startProxy(t, m), startReady(t, releasedBinary(t, "392c36d7"), m)
+	p, old := startProxy(t, m), startReady(t, releasedBinary(t, harness.UnsealedRelease), m)
 	c := dial(t, old.Addr)
 	expect(t, c, "+OK", "SET", "daily", "token", "NX", "EX", "86400")
 	expect(t, c, ":1", "INCR", "{tag}visits")
@@ -80,7 +80,7 @@ func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
 // its lock is covered only if one of the same TTL was taken before.
 func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
 	const ttl = 20 * time.Second
-	for name, release := range map[string]string{"current": "", "0.5.0": "392c36d7"} {
+	for name, release := range map[string]string{"current": "", "0.5.0": harness.UnsealedRelease} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := startMasters(t, 3)

@@ -16,11 +16,12 @@ const (
 	Format3Release   = "e2ac49e" // the last without record format 4
 	Format4Release   = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
 	UnstampedRelease = "a00fa44" // 0.4.0, the last without stamps, carry markers and the foreign note
-	LastRelease      = "392c36d"
+	UnsealedRelease  = "392c36d" // 0.5.0, the last without seals, withdrawals, marked horizons and seats
+	LastRelease      = "33685571"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.5.0"
+const LastVersion = "0.6.0"
 
 // shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
 // on a busy machine.

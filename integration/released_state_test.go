@@ -93,7 +93,7 @@ func expandStep(args []string) []string {
 	case "extend":
 		return extend(args[1], args[2], "600000")
 	case "ttl-within":
-		const script = "local s = redis.call('ttl', KEYS[1]) return s >= tonumber(ARGV[1]) and s <= tonumber(ARGV[2]) and 1 or s"
+		const script = "local s = redis.call('ttl', KEYS[1]) return s >= tonumber(ARGV[1]) and s <= tonumber(ARGV[2]) and 1 or {s}"
 		return append([]string{"EVAL", script, "1"}, args[1:]...)
 	}
 	return args

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"syscall"
 )
 
 // Commits of the releases that the current build must stay compatible with.
@@ -82,7 +83,7 @@ func ReleaseSource(root, commit string) (string, error) {
 }
 
 // cached returns the named cache directory, and calls fill to create it if it is missing.
-// The directory appears atomically, so concurrent callers need no lock.
+// The directory appears atomically. Concurrent callers wait for the first, also across processes.
 func cached(name string, fill func(dir string) error) (string, error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
@@ -96,6 +97,14 @@ func cached(name string, fill func(dir string) error) (string, error) {
 	if err := os.MkdirAll(base, 0o700); err != nil {
 		return "", err
 	}
+	lock, err := lockFile(dir + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = lock.Close() }()
+	if exists(dir) {
+		return dir, nil
+	}
 	partial, err := os.MkdirTemp(base, "partial-")
 	if err != nil {
 		return "", err
@@ -108,6 +117,19 @@ func cached(name string, fill func(dir string) error) (string, error) {
 		return "", err
 	}
 	return dir, nil
+}
+
+// lockFile waits for an exclusive lock on a file. Closing the file releases the lock.
+func lockFile(path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
+		_ = file.Close()
+		return nil, fmt.Errorf("lock %s: %w", path, err)
+	}
+	return file, nil
 }
 
 func exists(path string) bool {

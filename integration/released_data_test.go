@@ -59,3 +59,18 @@ func openStoredData(t *testing.T, commit string, kinds []storedState) {
 	stored.removeLast(t, p)
 	expect(t, dial(t, p.Addr), "[]", "KEYS", "*")
 }
+
+// TestBookkeepingOfAnOlderReleaseOpens lets the current build act on the bookkeeping keys and the
+// unfinished work of release 0.5.0. The long tier also rolls them back.
+func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, harness.UnsealedRelease)
+	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests()} {
+		for name, test := range tests {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				test(t, old, binary)
+			})
+		}
+	}
+}

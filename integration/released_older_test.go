@@ -51,32 +51,44 @@ func (tests stateTests) runBeside(t *testing.T, releases ...string) {
 	}
 }
 
-func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
-	t.Parallel()
-	stateTests{
+func unfinishedWorkTests() stateTests {
+	return stateTests{
 		"grant IDs and freezes": keepGrantIDsAndFreezes,
 		"placeholders":          keepPlaceholders,
 		"transactions":          finishInterruptedTransactions,
-	}.runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease)
+	}
+}
+
+func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
+	t.Parallel()
+	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease)
+}
+
+func bookkeepingTests() stateTests {
+	return stateTests{
+		"fence queue":  keepFenceQueue,
+		"repair marks": keepRepairMarks,
+		"stop notes":   keepStopNotes,
+	}
 }
 
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
 	t.Parallel()
-	stateTests{
-		"fence queue":  keepFenceQueue,
-		"repair marks": keepRepairMarks,
-		"stop notes":   keepStopNotes,
-	}.runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease)
+	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease)
 }
 
-func TestOlderReleasesShareMarkers(t *testing.T) {
-	t.Parallel()
-	stateTests{
+func markerTests() stateTests {
+	return stateTests{
 		"stamps":        keepStamps,
 		"foreign note":  keepForeignNote,
 		"shown copies":  keepShownCopies,
 		"carry markers": keepCarryMarkers,
-	}.runBeside(t, harness.UnsealedRelease)
+	}
+}
+
+func TestOlderReleasesShareMarkers(t *testing.T) {
+	t.Parallel()
+	markerTests().runBeside(t, harness.UnsealedRelease)
 }
 
 func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {

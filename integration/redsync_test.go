@@ -78,6 +78,7 @@ func (tr transcript) check(t *testing.T, want []string) {
 func TestRedsync(t *testing.T) {
 	for name, open := range redsyncPools {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			forEachTarget(t, func(t *testing.T, addr string) {
 				rs := redsync.New(open(t, addr))
 				redsyncLock(rs).check(t, []string{

@@ -97,6 +97,7 @@ func noRival(t *testing.T, c *harness.Conn, times int) {
 func TestAMasterThatLostItsLocksGetsThemBack(t *testing.T) {
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {
+			t.Parallel()
 			m := startMasters(t, 3)
 			p := startProxy(t, m)
 			c := dial(t, p.Addr)
@@ -129,6 +130,7 @@ func TestAMasterThatLostItsLocksGetsThemBack(t *testing.T) {
 func TestAMasterWithoutPeersStaysOut(t *testing.T) {
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {
+			t.Parallel()
 			m := startMasters(t, 3)
 			p := startProxy(t, m)
 			c := dial(t, p.Addr)

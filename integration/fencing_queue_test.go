@@ -30,10 +30,16 @@ func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
 	first, second := fenceOnce(t, current, "first"), fenceOnce(t, current, "second")
 	onMasters(":1", "DEL", own+"fence floor")
 
-	fenceManyNames(t, current, 1200)
-	for _, r := range m { // the replies did not wait for the slowest master
-		awaitReplyAt(t, ":0", r.Addr(), "EXISTS", own+"fence:first", own+"fence:second")
-	}
+	eventually(t, time.Minute, func() error { // a lagging master misses names, and queues them in a later pass
+		fenceManyNames(t, current, 1200)
+		for _, r := range m {
+			if queued, _ := strconv.Atoi(strings.Trim(do(t, r.Addr(), "HGET", own+"fence queue", "tail"), `"`)); queued < 1100 {
+				return fmt.Errorf("%s has queued only %d names", r.Addr(), queued)
+			}
+		}
+		return nil
+	})
+	onMasters(":0", "EXISTS", own+"fence:first", own+"fence:second")
 	onMasters("[]", "ACL", "LOG")
 	if got := fenceOnce(t, old, "first"); got <= first {
 		t.Errorf("got the token %d after %d", got, first)

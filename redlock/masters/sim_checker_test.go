@@ -171,4 +171,7 @@ func TestSimulatedSeedsNameTheirTests(t *testing.T) {
 	for test := range regressionSeeds {
 		check(test)
 	}
+	for test := range defaultRegressionSeeds {
+		check(test)
+	}
 }

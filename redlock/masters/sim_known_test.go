@@ -1,7 +1,23 @@
 package masters
 
-// regressionSeeds have failed in the past, and run with their test whatever seeds it is given.
-// A change to the engine's timing gives a seed another schedule, so a fix also needs a scene.
+// knownSeeds returns the seeds that have failed in the past. They run with their test whatever
+// seeds it is given. A change to the engine's timing gives a seed another schedule, so a fix also
+// needs a scene.
+func knownSeeds(test string) []uint64 {
+	if *simOlder {
+		return regressionSeeds[test]
+	}
+	return defaultRegressionSeeds[test]
+}
+
+// defaultRegressionSeeds select their schedules without -sim.older. New seeds belong here.
+var defaultRegressionSeeds = map[string][]uint64{
+	"TestSimulationOfRacesAtARemoval":             {34, 155},
+	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
+	"TestSimulationOfSlowKeyspace/transfer/disks": {230000045},
+}
+
+// regressionSeeds select their schedules only with -sim.older.
 var regressionSeeds = map[string][]uint64{
 	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 79000277, 79101236, 92002419, 230001737},
 	"TestSimulationOfChanges":   {229000741, 229000899},
@@ -14,11 +30,8 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfSeveralKeys":                   {87, 79100449, 240000919},
 	"TestSimulationOfKeyspace/pair/delays":          {79100013},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
-	"TestSimulationOfRacesAtARemoval":               {34, 155},
 	"TestSimulationOfTwoMasters":                    {79300032, 230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},
-	"TestSimulationOfSlowKeyspace/pair/disks":       {63000085, 78788359, 78788838},
-	"TestSimulationOfSlowKeyspace/transfer/disks":   {230000045},
 	"TestSimulationOfSlowness/strings/disks":        {79200041, 79400073},
 	"TestSimulationOfSlowness/pairs/jitter":         {79200048},
 	"TestSimulationOfSlowness/pairs/disks":          {63000111},

@@ -24,11 +24,14 @@ type catchLimits struct {
 // catches checks that each configuration violates a guarantee, and only because of the rules
 // that it disables. It must do so in format 4 with grant IDs, and in format 3 without them, unless
 // it says otherwise. With its rules it must pass in both formats, with and without IDs.
-// -sim.first selects other seeds.
+// -sim.older selects the runs in the older modes, and -sim.first other seeds.
 func catches(t *testing.T, tests map[string]func(*simConfig)) {
 	for name, off := range tests {
 		t.Run(name, func(t *testing.T) {
 			inBothFormats(t, func(t *testing.T, format simFormat) { catchIn(t, format, off) })
+			if *simOlder {
+				t.Run(format4.String(), func(t *testing.T) { passesIntact(t, format4, cmp.Or(*simSeed, *simFirst), true, off) })
+			}
 		})
 	}
 }
@@ -37,7 +40,7 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 	var declared simConfig
 	off(&declared)
 	limits := declared.catch
-	broken := func(c *simConfig, unique bool) { c.unique, c.legacy = unique, false; off(c) }
+	unique := format == format3 || limits.withoutIDs
 	seed := cmp.Or(*simSeed, *simFirst)
 	switch {
 	case format == format3 && limits.onlyFormat4 != "":
@@ -47,16 +50,22 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 		t.Log("caught only in format 3:", limits.onlyFormat3)
 	case *simSeed == 0:
 		seed = firstViolation(t, func(seed uint64) *sim {
-			return format.run(seed, func(c *simConfig) { broken(c, format == format3 || limits.withoutIDs) })
+			return format.run(seed, func(c *simConfig) { c.unique, c.legacy = unique, false; off(c) })
 		})
 	}
-	for _, unique := range []bool{false, true} {
-		s := format.run(seed, func(c *simConfig) {
-			broken(c, unique)
-			c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub}
-		})
-		report(t, seed, s)
+	passesIntact(t, format, seed, false, off)
+	if unique {
+		passesIntact(t, format, seed, true, off)
 	}
+}
+
+// passesIntact runs a configuration with the rules that it disables switched on again.
+func passesIntact(t *testing.T, format simFormat, seed uint64, unique bool, off func(*simConfig)) {
+	report(t, seed, format.run(seed, func(c *simConfig) {
+		c.unique, c.legacy = unique, false
+		off(c)
+		c.off, c.skip = rules.Off{}, skips{scrub: c.skip.scrub}
+	}))
 }
 
 // defaultSeeds returns the first catchSeeds seeds whose random schedules have the default timeout.
@@ -81,11 +90,12 @@ func firstViolation(t *testing.T, run schedule) uint64 {
 	return 0
 }
 
-// play runs n seeds of a scene in each record format.
+// play runs n seeds of a scene in the default mode, or in the older ones with -sim.older.
 func play(t *testing.T, n int, fix func(*simConfig)) {
 	inBothFormats(t, func(t *testing.T, format simFormat) {
 		runSchedules(t, n, func(seed uint64) *sim { return format.run(seed, fix) })
 	})
+	alsoWithoutGrantIDs(t, n, func(seed uint64) *sim { return format4.run(seed, fix) })
 }
 
 // The functions below are the vocabulary of scenes. Times are milliseconds from now.

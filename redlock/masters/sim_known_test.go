@@ -17,7 +17,8 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowKeyspace/transfer/disks": {230000045},
 }
 
-// regressionSeeds select their schedules only with -sim.older.
+// regressionSeeds select their schedules only with -sim.older, and with the register workload
+// that they failed with (simConfig.bareUsers).
 var regressionSeeds = map[string][]uint64{
 	"TestSimulation":            {654, 3266, 4679, 14955, 212289, 223101, 591464, 79000277, 79101236, 92002419, 230001737},
 	"TestSimulationOfChanges":   {229000741, 229000899},

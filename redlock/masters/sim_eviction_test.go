@@ -37,20 +37,26 @@ func TestSimulationOfEvictions(t *testing.T) {
 
 // A master that evicts again while it has no vote needs one recovery, not two.
 func TestSecondEvictionCostsNoSecondRecovery(t *testing.T) {
+	run := func(t *testing.T, format simFormat, seed uint64) {
+		s := format.run(seed, func(c *simConfig) {
+			c.stage(func(s *sim) {
+				m := s.masters[1]
+				s.try(0, 0, s.acquire("a"))
+				s.at(100, func() { m.lose(m.evict); m.links[0].probe() })
+				s.at(120, func() { m.evicted++; m.links[0].probe() })
+			})
+			c.proxies = 1
+		})
+		if report(t, seed, s); s.count.resynced != 1 || !s.masters[1].votes() {
+			t.Errorf("seed %d: %d resyncs, votes %v; want one resync and a vote", seed, s.count.resynced, s.masters[1].votes())
+		}
+	}
 	inBothFormats(t, func(t *testing.T, format simFormat) {
 		for seed := range uint64(4) {
-			s := format.run(seed, func(c *simConfig) {
-				c.stage(func(s *sim) {
-					m := s.masters[1]
-					s.try(0, 0, s.acquire("a"))
-					s.at(100, func() { m.lose(m.evict); m.links[0].probe() })
-					s.at(120, func() { m.evicted++; m.links[0].probe() })
-				})
-				c.proxies = 1
-			})
-			if report(t, seed, s); s.count.resynced != 1 || !s.masters[1].votes() {
-				t.Errorf("seed %d: %d resyncs, votes %v; want one resync and a vote", seed, s.count.resynced, s.masters[1].votes())
-			}
+			run(t, format, seed)
 		}
 	})
+	if omitsGrantIDs(0) {
+		t.Run(format4.String(), func(t *testing.T) { run(t, format4, 0) })
+	}
 }

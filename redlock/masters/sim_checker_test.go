@@ -168,6 +168,9 @@ func TestSimulatedSeedsNameTheirTests(t *testing.T) {
 	for test := range higherRates {
 		check(test)
 	}
+	for test := range olderHigherRates {
+		check(test)
+	}
 	for test := range regressionSeeds {
 		check(test)
 	}

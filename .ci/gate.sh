@@ -50,10 +50,22 @@ step_race() { # the unit tests that use several goroutines, with the race detect
 	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./redlock/masters ./proxy ./...
 }
 
-step_simulation() { # fixed seeds, and seeds that once failed; UPDATE_EXCUSES=1 regenerates their excuse counts
-	# The step "unit" has run the skipped tests, which have scenes instead of random schedules.
-	simulate -run '^TestSimulation' -skip 'Catches|NeedsRepair|OfClocks|MajorityRecovery' -sim.schedules=400 -sim.keyspace=5 \
-		-sim.counts=testdata/excuses.txt -sim.update="${UPDATE_EXCUSES:-0}"
+step_simulation() { # more fixed seeds, and the older modes; UPDATE_EXCUSES=1 regenerates their excuse counts
+	local update=-sim.update=${UPDATE_EXCUSES:-0} scenes='Catches|NeedsRepair|OfClocks|MajorityRecovery' tests
+	# The step "unit" has run the scenes in the default mode, and random schedules up to seed 200.
+	# Seed 216 is an upgrade, which even the smallest tests then reach.
+	simulate -run '^TestSimulation' -skip "$scenes|IsDeterministic" -sim.first=213 -sim.schedules=200 -sim.keyspace=2 \
+		-sim.counts=testdata/excuses.txt "$update"
+
+	# With -sim.older these tests would only repeat themselves.
+	local same='OneFault|SlowKeyspace|OfTokens|RacesAtARemoval|MarkedHorizons|DifferingUniqueTokens|SlownessCatches|ManySimultaneous'
+	same+='|Simulated(TieAfterAJoin|DelayedRestart|TokenRules|WithdrawalRules|Idle|ScrubFollows|RareInterleavings)'
+	# Random schedules, and regressionSeeds. The first three seeds select the three older modes.
+	simulate -sim.older -run '^TestSimulation' -skip "$scenes|$same" -sim.first=5679 -sim.keyspace=1 \
+		-sim.counts=testdata/excuses-older.txt "$update"
+	# All other tests of the simulation, with their usual seeds.
+	tests=$(grep -ohE '^func Test\w+' redlock/masters/{sim*,horizon_record}_test.go | cut -c 6-)
+	simulate -sim.older -skip "$same" -run "^($(awk "!/^TestSimulation/ || /$scenes/" <<<"$tests" | paste -sd '|'))\$"
 }
 
 step_integration() { # scripted tests with real servers and clients, and a fixed property seed

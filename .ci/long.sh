@@ -38,11 +38,11 @@ step_fuzz() { # each fuzz target, for FUZZ_TIME (default 5000x)
 	return "$status"
 }
 
-step_schedules() { # the simulation with fresh seeds
-	local status=0
+step_schedules() { # the simulation with fresh seeds, a tenth of them with the older modes
+	local status=0 tests=(-run '^TestSimulation|^TestConcurrent(Deletes|Scripts)|^TestHandoff$' -skip 'Catches|NeedsRepair')
 	go test -vet=off ./redlock/register -run '^TestSimulation$' -sim.first="$seed" -sim.schedules=2000 || status=1
-	simulate -run '^TestSimulation|^TestConcurrent(Deletes|Scripts)|^TestHandoff$' -skip 'Catches|NeedsRepair' \
-		-sim.first="$seed" -sim.schedules=2000 -sim.keyspace=20 || status=1
+	simulate "${tests[@]}" -sim.first="$seed" -sim.schedules=1800 -sim.keyspace=18 || status=1
+	simulate "${tests[@]}" -sim.older -sim.first=$((seed + 1800)) -sim.schedules=200 -sim.keyspace=2 || status=1
 	return "$status"
 }
 

@@ -70,7 +70,7 @@ step_simulation() { # more fixed seeds, and the older modes; UPDATE_EXCUSES=1 re
 
 step_integration() { # scripted tests with real servers and clients, and a fixed property seed
 	INSTALL_ONLY=1 VENVS=redis5 integration/clients/python/run.sh # before two tests install it at once
-	integration_tests integration "${JOBS:-4}"
+	integration_tests integration "${JOBS:-6}"
 }
 
 step_load() { # the scripted tests that saturate the CPUs

@@ -53,42 +53,42 @@ func without(names []string, name string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
 }
 
-// lacks reports whether the master denies an optional command on this connection.
-func (p peer) lacks(name string) bool {
-	p.u.mu.Lock()
-	defer p.u.mu.Unlock()
-	return slices.Contains(p.conn.facts.lacking, name)
+// lacks reports whether the master denies an optional command on a connection.
+func (u *upstream) lacks(conn *masterConn, name string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Contains(conn.facts.lacking, name)
 }
 
-func (p peer) noteDenied(name string) {
-	p.u.mu.Lock()
-	defer p.u.mu.Unlock()
-	p.conn.facts.setLacking(name, true)
+func (u *upstream) noteDenied(conn *masterConn, name string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	conn.facts.setLacking(name, true)
 }
 
-// ownID returns the client ID of this connection, or "" if the master denies CLIENT ID.
-func (p peer) ownID() string {
-	p.u.mu.Lock()
-	defer p.u.mu.Unlock()
-	return p.conn.facts.clientID
+// ownID returns the client ID of a connection, or "" if the master denies CLIENT ID.
+func (u *upstream) ownID(conn *masterConn) string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return conn.facts.clientID
 }
 
 // updateOptional follows changes of the master's ACL, which forbids the given commands. It repeats
 // the denied commands that the ACL allows, so a new permission takes effect without a reconnect.
-func (p peer) updateOptional(forbidden []string) {
+func (u *upstream) updateOptional(conn *masterConn, forbidden []string) {
 	for _, command := range optionalCommands() {
 		switch name := commandName(command); {
 		case slices.Contains(forbidden, name):
-			p.noteDenied(name)
-		case p.lacks(name):
-			replies, _, err := p.conn.exchange(dial.AppendCommand(nil, command...), 1, false)
+			u.noteDenied(conn, name)
+		case u.lacks(conn, name):
+			replies, _, err := conn.exchange(dial.AppendCommand(nil, command...), 1, false)
 			if err != nil {
 				return // the next connection runs them all
 			}
 			reply, _ := dial.Cut(replies)
-			p.u.mu.Lock()
-			p.conn.facts.readOptional(name, reply)
-			p.u.mu.Unlock()
+			u.mu.Lock()
+			conn.facts.readOptional(name, reply)
+			u.mu.Unlock()
 		}
 	}
 }

@@ -10,12 +10,13 @@ import (
 //go:embed other_quorum.lua
 var otherQuorumScript string
 
-func (s serverIO) findOtherQuorum() (found bool) {
-	u, conn := s.p.u, s.p.conn
+func (s serverIO) findOtherQuorum() bool { return s.p.u.findOtherQuorum(s.p.conn) }
+
+func (u *upstream) findOtherQuorum(conn *masterConn) (found bool) {
 	if u.db != 0 {
 		return false
 	}
-	replies, _, err := conn.exchange(dial.AppendCommand(nil, "EVAL", otherQuorumScript, "0", membership.OwnKeys, s.Quorum), 1, false)
+	replies, _, err := conn.exchange(dial.AppendCommand(nil, "EVAL", otherQuorumScript, "0", membership.OwnKeys, u.config.Name), 1, false)
 	name, _ := dial.Cut(replies)
 	if err != nil || name.IsError() {
 		return false // the master's keys still prevent a bootstrap

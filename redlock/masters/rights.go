@@ -27,7 +27,7 @@ func (u *upstream) checkRights(conn *masterConn) {
 	case err != nil:
 		return // the next inspection retries
 	default:
-		peer{u, conn}.updateOptional(missing)
+		u.updateOptional(conn, missing)
 	}
 	for _, optional := range optionalCommands() {
 		missing = without(missing, commandName(optional))

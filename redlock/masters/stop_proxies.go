@@ -29,13 +29,13 @@ var errNoClientList = errors.New("the master denies CLIENT LIST")
 // watchProxies adds this proxy to a "verified" note, whose text on the first member is given, and
 // checks the others if that is due. It returns the note that counts afterwards.
 func (v *verifier) watchProxies(ctx context.Context, r roster, text string, n note) note {
-	s, own := v.reconciler, r.peers[0].ownID()
+	s, own := v.reconciler, r.peers[0].u.ownID(r.peers[0].conn)
 	listed := own == "" || slices.Contains(n.Proxies, own)
 	if listed && s.clock.Now() < v.proxiesDue {
 		return n
 	}
 	v.proxiesDue = s.clock.Now() + proxiesPeriod
-	if n = v.checkProxies(ctx, r, n); listed || n.State != noteVerified || r.peers[0].lacks(clientList) || s.off.Joined {
+	if n = v.checkProxies(ctx, r, n); listed || n.State != noteVerified || r.peers[0].u.lacks(r.peers[0].conn, clientList) || s.off.Joined {
 		return n
 	}
 	n.Proxies = append(n.Proxies, own)
@@ -53,7 +53,7 @@ func (v *verifier) watchProxies(ctx context.Context, r roster, text string, n no
 // checkProxies voids a "verified" note if one of its proxies has vanished. It returns the note
 // that counts afterwards.
 func (v *verifier) checkProxies(ctx context.Context, r roster, n note) note {
-	own := r.peers[0].ownID()
+	own := r.peers[0].u.ownID(r.peers[0].conn)
 	others := slices.DeleteFunc(slices.Clone(n.Proxies), func(id string) bool { return id == own })
 	if len(others) == 0 || v.reconciler.off.Vanished {
 		return n
@@ -73,7 +73,7 @@ func (v *verifier) checkProxies(ctx context.Context, r roster, n note) note {
 // again until the master allows the command.
 func (v *verifier) activeProxies(ctx context.Context, r roster, among []string) (active []string, err error) {
 	first := r.peers[0]
-	if first.lacks(clientList) {
+	if first.u.lacks(first.conn, clientList) {
 		return nil, errNoClientList
 	}
 	err = v.reconciler.eachPeer(ctx, r.peers[:1], func(ctx context.Context, _ int) (err error) {
@@ -81,7 +81,7 @@ func (v *verifier) activeProxies(ctx context.Context, r roster, among []string) 
 		return err
 	})[0]
 	if errors.Is(err, errNoClientList) {
-		first.noteDenied(clientList)
+		first.u.noteDenied(first.conn, clientList)
 	}
 	return active, err
 }

@@ -62,7 +62,7 @@ func (s *reconciler) withdrawable(r roster) (admissions []membership.Admission) 
 func (s *reconciler) allConsent(ctx context.Context, peers []peer, admissions string, propose bool) bool {
 	key, complete := membership.OwnKey(s.config.Name, "absent"), make([]bool, len(peers))
 	s.eachPeer(ctx, peers, func(ctx context.Context, i int) error {
-		io, own := peers[i].control(), peers[i].ownID()
+		io, own := peers[i].control(), peers[i].u.ownID(peers[i].conn)
 		text, err := io.Note(ctx, key)
 		n := parseNote(text, admissions)
 		if err != nil || n.Admissions == "" && !propose {

@@ -58,7 +58,7 @@ func TestFormatUpgradeOfReleasedData(t *testing.T) {
 			f, stored := startFleet(t, old), inventory{kinds: kinds}
 			stored.store(t, f.proxies[0])
 			early := startReady(t, binary, f.masters)
-			wantReplyWith(t, early, "Run REDLOCK UPGRADE", "REDLOCK", "STATUS")
+			wantReplyWith(t, early, "run REDLOCK UPGRADE;", "REDLOCK", "STATUS")
 			wantReplyWith(t, early, "-ERR syntax error", "REDLOCK", "UPGRADE", "NOW")
 			wantReplyWith(t, early, "-ERR cannot upgrade: an older proxy at 127.0.0.1:", "REDLOCK", "UPGRADE", "FORCE")
 			f.roll(t, binary, func(*harness.Proxy) {})

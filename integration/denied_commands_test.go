@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,8 +77,13 @@ func TestGrantedCommandsTakeEffectWithoutAReconnect(t *testing.T) {
 	if status := do(t, p.Addr, "REDLOCK", "STATUS"); strings.Contains(status, "locking would stop") {
 		t.Errorf("the masters are not treated as durable: %s", status)
 	}
+	// The note lists client IDs of the first member. A bootstrap orders the members by run ID.
+	runID := func(r *harness.Redis) string {
+		return submatch(`run_id:(\w+)`, on(t, dialOperator(t, r), "INFO", "server"))
+	}
+	first := slices.MinFunc(m, func(a, b *harness.Redis) int { return strings.Compare(runID(a), runID(b)) })
 	for _, db := range []int{0, 3} {
-		operator := dialDB(t, m[0], db)
+		operator := dialDB(t, first, db)
 		eventually(t, soon, func() error {
 			clients, note := on(t, operator, "CLIENT", "LIST"), on(t, operator, "GET", bookkeepingPrefix+"verified")
 			id := submatch(fmt.Sprintf(`id=(\d+) [^\\]* name=redlock-proxy-f4 [^\\]* db=%d `, db), clients)

@@ -47,6 +47,13 @@ func (c *countTable) add(test string, count *simCount) {
 		for f, n := range count.failures {
 			c.rows[fmt.Sprintf("%s: expected failure %q", scope, f)] += n
 		}
+		for cause, row := range count.harm {
+			for _, h := range []harm{harmStuck, harmRenewal} {
+				if n := row.harmed[h]; n > 0 && cause != anyExpected {
+					c.rows[fmt.Sprintf("%s: %s by %q", scope, harmNames[h], cause)] += n
+				}
+			}
+		}
 	}
 }
 

@@ -33,10 +33,16 @@ var failureRates = failureCounts{
 	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1,
 }
 
-// overCeiling describes the failures that n schedules found too often.
-func (c *failureCounts) overCeiling(n int) (excess []string) {
+// higherFailureRates are for tests whose workloads all meet a failure. One long cut affects about
+// seven keys, so the rate leaves room for more variance than ceilingOf assumes.
+var higherFailureRates = map[string]failureCounts{
+	"TestSimulationOfOneFaultWithSimpleLocks/zones_cut": {expected.DividedZones: 1800},
+}
+
+// overCeiling describes the failures that n schedules of a test found too often.
+func (c *failureCounts) overCeiling(test string, n int) (excess []string) {
 	for f, got := range *c {
-		if most := ceilingOf(failureRates[f], n); got > most {
+		if most := ceilingOf(max(failureRates[f], higherFailureRates[test][f]), n); got > most {
 			excess = append(excess, fmt.Sprintf("%d schedules found %q %d times, want at most %d", n, f, got, most))
 		}
 	}

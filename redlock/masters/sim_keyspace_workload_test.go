@@ -61,7 +61,7 @@ func (e *episode) contend(widen func(redlock.Swap) redlock.Swap) {
 func (e *episode) checkFree(key string) {
 	e.get(key, func(value string) {
 		switch {
-		case value == "" || e.unknown+e.refused > 0:
+		case value == "" || e.refused > 0 || e.leftByError(value):
 		case e.acquiredAfterRelease(value):
 			e.expectFailure(expected.LateAcquire, key)
 		case e.adoptedLeftover(key):

@@ -15,14 +15,16 @@ type race struct {
 	*episode
 	began   time.Duration
 	widen   func(redlock.Swap) redlock.Swap
-	renews  bool   // clients send "set, or extend if mine"
-	trying  int    // acquires without an outcome
-	holder  string // until it sends its release
+	deletes float64 // the chance that the release is a plain DEL
+	shared  bool    // all clients have the same token
+	renews  bool    // clients send "set, or extend if mine"
+	trying  int     // acquires without an outcome
+	holder  string  // until it sends its release
 	winners int
 }
 
 func newRace(e *episode) *race {
-	return &race{episode: e, began: e.now, widen: func(s redlock.Swap) redlock.Swap { return s }}
+	return &race{episode: e, began: e.now, deletes: 0.3, widen: func(s redlock.Swap) redlock.Swap { return s }}
 }
 
 func raceWorkload(e *episode)  { newRace(e).start((*race).try) }
@@ -32,6 +34,27 @@ func impatientRace(e *episode) { newRace(e).start((*race).tryImpatiently) }
 func renewingRace(e *episode) {
 	r := newRace(e)
 	r.renews = true
+	r.start((*race).try)
+}
+
+// constantTokenRace has all clients use one token, and release with a script that compares it.
+func constantTokenRace(e *episode) {
+	r := newRace(e)
+	r.shared, r.deletes = true, 0
+	r.start((*race).try)
+}
+
+// deletingRace releases with a plain DEL.
+func deletingRace(e *episode) {
+	r := newRace(e)
+	r.deletes = 1
+	r.start((*race).try)
+}
+
+// cacheLockRace has a constant token and a plain DEL, like a lock made of a cache's add and delete.
+func cacheLockRace(e *episode) {
+	r := newRace(e)
+	r.shared, r.deletes = true, 1
 	r.start((*race).try)
 }
 
@@ -55,13 +78,20 @@ func pairRace(e *episode) {
 
 func (r *race) start(try func(r *race, token string)) {
 	r.trying = 2 + r.rand.IntN(3)
-	r.clients(r.trying, 1, func(func()) { try(r, r.freshToken()) })
+	r.clients(r.trying, 1, func(func()) { try(r, r.nextToken()) })
 	r.verify = func() {
 		if r.winners == 0 && r.unknown == 0 {
 			r.fault("%s has no winner", r.key)
 		}
 		r.checkFree(r.key)
 	}
+}
+
+func (r *race) nextToken() string {
+	if r.shared {
+		return "1"
+	}
+	return r.freshToken()
 }
 
 func (r *race) acquireSwap(token string) redlock.Swap {
@@ -84,7 +114,7 @@ func (r *race) tried(token string, won bool) {
 }
 
 func (r *race) win(token string) {
-	if r.holder == token {
+	if r.holder == token && !r.shared {
 		return
 	}
 	if r.winners++; r.holder != "" {
@@ -105,7 +135,7 @@ func (r *race) pollLock(until time.Duration, tries int, pause float64) {
 	if tries == 0 || r.now >= until {
 		return
 	}
-	token := r.freshToken()
+	token := r.nextToken()
 	r.trying++
 	r.swap("poll "+token, r.acquireSwap(token), func(out redlock.Outcome, _ bool) {
 		r.tried(token, got(&out))
@@ -135,7 +165,7 @@ func (r *race) hold(until time.Duration) {
 
 func (r *race) release() {
 	swap := r.widen(unlockSwap(r.key, r.holder))
-	if r.holder = ""; len(swap.And) == 0 && r.chance(0.3) {
+	if r.holder = ""; len(swap.And) == 0 && r.chance(r.deletes) {
 		swap = redlock.Swap{Key: swap.Key, Other: redlock.Leaf{Effect: redlock.Delete}}
 	}
 	r.swap("release", swap, func(out redlock.Outcome, ok bool) {

@@ -97,6 +97,11 @@ func (p *Poll) Counts(places membership.Bitset) bool {
 	return p.voters.ValidUnder(p.q.voters.Load()) && !p.q.revocations.Since(masters, p.began)
 }
 
+// isQuorum reports whether votes from these places are a quorum, and still count.
+func (p *Poll) isQuorum(places membership.Bitset) bool {
+	return size(places) >= p.voters.Need() && p.Counts(places)
+}
+
 // Up are the places whose masters vote.
 func (p *Poll) Up() (up membership.Bitset) { return p.q.up(p.voters) }
 

@@ -13,7 +13,7 @@ import (
 func (o *operation) makeRoom(r *round, outcome func() Outcome, do *actions) {
 	q, now := o.q, o.q.clock.Now()
 	pause := 2*q.times.Reread() + 2*min(now-r.started, q.backoff())
-	if o.op == nil || o.followed.Load() && !o.mayBeAdopted() || r.countVotes(r.created) == 0 || now+2*pause >= o.limit || q.off.Room {
+	if o.op == nil || o.followed.Load() && !o.mayRemain() || r.countVotes(r.created) == 0 || now+2*pause >= o.limit || q.off.Room {
 		o.finish(outcome(), do)
 		return
 	}

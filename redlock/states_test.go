@@ -11,7 +11,7 @@ func (h *handDriven) saw(i int, value string) {
 	if value != "" {
 		a.Before = State{Kind: Text, Value: []byte(value), TTL: 20_000}
 	}
-	a.Applied = c.Table.Leaf(c.Table.Case(&a.Before)).writes()
+	a.Mine, a.Applied = c.Table.Case(&a.Before) == CaseMine, c.Table.Leaf(c.Table.Case(&a.Before)).writes()
 	c.Deliver(a)
 }
 
@@ -45,6 +45,12 @@ func TestWhatAMasterMissedIsNotTakenForTheState(t *testing.T) {
 				h.wantDone(0)
 				h.saw(i, value)
 			}
+			if test.swap.extendsRival() && test.want == held { // a second round extends the lock
+				h.wantDone(0)
+				for i := range test.saw {
+					h.saw(i, test.saw[i])
+				}
+			}
 			h.wantDone(1)
 			if out := &op.Outcome; out.Err != nil || out.Case != test.want || out.Applied != test.applied {
 				t.Errorf("got %+v, want case %d, applied %v", out, test.want, test.applied)
@@ -60,6 +66,11 @@ func TestWhatIsDoneToSomebodyElsesKeyIsDoneEverywhere(t *testing.T) {
 		h.start(Swap{Key: []byte("k"), Absent: Leaf{Effect: Set, Value: []byte("b"), TTL: 30_000}, Other: Leaf{Effect: effect, TTL: 30_000}})
 		h.saw(0, "a")
 		h.saw(1, "a")
+		if effect == Expire { // in the second round
+			h.take(2)
+			h.saw(0, "a")
+			h.saw(1, "a")
+		}
 		h.wantDone(1)
 		if got, want := h.take(2).Wanted(), effect == Expire; got != want {
 			t.Errorf("effect %d: the third master is sent it: %v, want %v", effect, got, want)

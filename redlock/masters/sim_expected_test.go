@@ -27,7 +27,7 @@ func (c *failureCounts) add(f expected.Failure, n int) {
 // failureRates are the accepted averages per 1,000 schedules, a little above those of the worst fault.
 var failureRates = failureCounts{
 	expected.DividedZones: 800, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 60, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
-	expected.ShortLease: 15, expected.LateCompletion: 3, expected.RolledBackGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
+	expected.ShortLease: 15, expected.LateCompletion: 3, expected.UnpinnedGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4, expected.ErasedVote: 1,
 	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
 	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1,
@@ -128,7 +128,7 @@ func TestSimulatedForgottenExpiry(t *testing.T) {
 	})
 }
 
-// observeAttempt follows the last attempt of each client, to recognize [expected.RolledBackGrant].
+// observeAttempt follows the last attempt of each client, to recognize [expected.UnpinnedGrant].
 func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 	table := g.call.Table
 	_, round := g.call.Round()
@@ -140,20 +140,20 @@ func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 			}
 			a.offered(g, v.before.Kind, v)
 		case !round && string(table.Token) == a.token && (table.ID == a.id || a.id == 0) && table.Mine.Effect == redlock.Delete:
-			if a.removed(g); a.seen && c.holds() && (c.readsRolledBackGrant(a.id) || v.applied && c.readSummedAttempts()) {
+			if a.removed(g); a.seen && c.holds() && (c.readsUnpinnedGrant(a.id) || v.applied && c.readSummedAttempts()) {
 				c.until = s.now
 			}
 		}
 	}
 }
 
-// readsRolledBackGrant notes that the client has read its own grant, and reports whether its proxy gave way.
-func (c *simClient) readsRolledBackGrant(id redlock.GrantID) bool {
+// readsUnpinnedGrant notes that the client has read its own grant, and reports whether its proxy gave way.
+func (c *simClient) readsUnpinnedGrant(id redlock.GrantID) bool {
 	a := &c.lastAttempt
 	if a.seen = id == a.id && a.token == string(c.token) && (id != 0 || c.s.cfg.tokens == uniqueTokens); !a.seen || !a.gaveWayUnheard() {
 		return false
 	}
-	c.s.expectFailure(expected.RolledBackGrant, string(simKey))
+	c.s.expectFailure(expected.UnpinnedGrant, string(simKey))
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 // and its client reads the lock from m0 and m1 before repair sees that m2 has lost it.
 func readAfterFailedRelease(s *sim) {
 	s.try(0, 0, s.acquire("a"))
+	s.try(5, 2, readSwap([]byte("a"))) // so that the later read needs no pin
 	s.at(10, func() { s.masters[0].miss(); s.proxies[1].quorum.Heal(simKey) })
 	s.lasts(s.roundsMs(5))
 	s.at(16+s.roundsMs(2), func() {

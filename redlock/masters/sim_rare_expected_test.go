@@ -150,7 +150,7 @@ func TestSimulatedSummedAttempts(t *testing.T) {
 				s.once(func() bool { return s.masters[0].holds("a") }, func() {
 					s.block(0, 0, 900)
 					s.ask(0, 1, s.onLock(readSwap(client.token)), func(out *redlock.Outcome) {
-						if out.Case == redlock.CaseMine && !client.readsRolledBackGrant(out.State.ID) {
+						if out.Case == redlock.CaseMine && !client.readsUnpinnedGrant(out.State.ID) {
 							client.entitle(s.now, millis(100), lastTTL, "own token read")
 						}
 					})

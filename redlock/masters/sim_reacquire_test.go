@@ -30,6 +30,7 @@ func revivedByRepair(delay int) func(*sim) {
 			}
 		}
 		s.try(0, 0, lock)
+		s.try(5, 2, s.onLock(readSwap([]byte("a")))) // so that its repair needs no pin, which would notice the release
 		s.at(10, func() { s.masters[0].miss(); heal(2) })
 		s.at(15, func() { heal(1) })
 		s.at(copied-14, func() { s.proxies[2].links[2].back = s.now + millis(38) }) // delays its second read

@@ -164,7 +164,7 @@ func TestSimulationOfUndecidedAcquiresCatches(t *testing.T) {
 		"no inquiry after a reconnect": func(c *simConfig) { c.stage(linksBreak); c.off.Inquired = true },
 		"no inquiry about two keys":    func(c *simConfig) { c.stage(linksBreak); c.off.Inquired, c.several = true, true },
 		"rollback after a disconnect":  func(c *simConfig) { c.stage(clientLeaves); c.off.Spared = true },
-		"rollback after a hang-up":     func(c *simConfig) { c.stage(hangUpInSplitVote); c.off.Spared = true },
+		"rollback after a hang-up":     func(c *simConfig) { c.stage(hangUpInSplitVote); c.off.Spared, c.catch.withoutIDs = true, true },
 		"rollback with one link back":  func(c *simConfig) { c.stage(linksReturnInTurn(500)); c.off.Spared = true },
 		"rollback with all links cut":  func(c *simConfig) { c.stage(linksReturnInTurn(3200)); c.off.Spared = true },
 		"revoked attempt stays":        func(c *simConfig) { c.stage(revokedAttempt); c.off.Undo = true },

@@ -89,6 +89,7 @@ func repairAfterRelease(cutOffMs int) func(*sim) {
 			m.set(string(simKey), []byte("a"), lastTTL)
 			m.tagLeftover(string(simKey))
 		}
+		s.try(0, 0, readSwap([]byte("a"))) // so that its repair needs no pin, which would notice the release
 		s.proxies[0].quorum.Heal(simKey)
 		s.at(s.roundsMs(2)-20, func() { s.block(0, 2, 900) }) // the second read waits for m2
 		s.at(s.roundsMs(2)+20, func() {

@@ -43,7 +43,7 @@ func (c *Command) many(keys [][]byte, r answers, sh shape, existing redlock.Leaf
 		c.Swaps = make([]redlock.Swap, len(keys))
 	}
 	for i, key := range keys {
-		c.Swaps[i] = redlock.Swap{Key: key, Other: existing, Wrong: existing}
+		c.Swaps[i] = redlock.Swap{Key: key, Other: existing, Wrong: existing, Shows: r[redlock.CaseOther] == answerValue}
 	}
 	return ""
 }

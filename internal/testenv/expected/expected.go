@@ -27,9 +27,10 @@ const (
 	// "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion"
 
-	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
-	// whose vote it had not received or had revoked. Another proxy may have shown the lock as held meanwhile.
-	RolledBackGrant Failure = "rolled-back grant"
+	// UnpinnedGrant: a contender gave way to a rival, although it had a majority with a master
+	// whose vote it had not received or had revoked. No read had pinned the grant, because it had
+	// no grant ID, or had only denied an acquire.
+	UnpinnedGrant Failure = "unpinned grant"
 
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.

@@ -1,0 +1,236 @@
+package redlock
+
+import (
+	"testing"
+	"time"
+)
+
+func getOf() Swap { return Swap{Key: []byte("k"), Shows: true} }
+
+// readBare answers a read of grantX, which m2 lacks.
+func (h *handDriven) readBare() {
+	h.t.Helper()
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantX)
+	h.absent(2)
+}
+
+// pinBare answers the pin of that grant.
+func (h *handDriven) pinBare() {
+	h.t.Helper()
+	if table := h.masters[0].calls[0].Table; table.ID != grantX || table.Mine.Effect != Expire || table.Mine.TTL != 1 {
+		h.t.Fatalf("got %+v, want a pin", table)
+	}
+	h.readBare()
+}
+
+func (h *handDriven) wantShown(value string, ops ...*Op) {
+	h.t.Helper()
+	for _, op := range ops {
+		if out := op.Outcome; out.Err != nil || out.Handover != nil || string(out.State.Value) != value {
+			h.t.Errorf("got %+v, want %q", out, value)
+		}
+	}
+}
+
+func TestOnlyRepliesThatShowATokenPin(t *testing.T) {
+	key, setGet := []byte("k"), acquireOf("b")
+	setGet.Shows = true
+	for name, tt := range map[string]struct {
+		swap Swap
+		pins bool
+	}{
+		"GET":                      {getOf(), true},
+		"SET NX GET":               {setGet, true},
+		"a script that compares":   {Swap{Key: key, Token: []byte("a"), HasToken: true}, true},
+		"a script that reads":      {Swap{Key: key, Other: Leaf{Effect: Learn}}, true},
+		"EXISTS":                   {Swap{Key: key}, false},
+		"TTL":                      {Swap{Key: key, Timed: true}, false},
+		"SET NX":                   {acquireOf("b"), false},
+		"a comparison with others": {Swap{Key: key, Token: []byte("b"), HasToken: true}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHandDriven(t, 3)
+			h.start(tt.swap)
+			if h.readBare(); tt.pins {
+				h.wantDone(0)
+				h.pinBare()
+			}
+			h.wantDone(1)
+			h.wantNoCalls()
+		})
+	}
+}
+
+func TestSomeLocksAreNeverPinned(t *testing.T) {
+	for name, state := range map[string]func(*handDriven) State{
+		"no TTL":             func(*handDriven) State { return State{TTL: Forever, ID: grantX} },
+		"no grant ID":        func(*handDriven) State { return State{TTL: 1000} },
+		"this proxy's grant": func(h *handDriven) State { return State{TTL: 1000, ID: h.grant()} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHandDriven(t, 3)
+			st := state(h)
+			st.Kind, st.Value = Text, []byte("a")
+			op := h.start(getOf())
+			h.absent(2)
+			for i := range 2 {
+				h.take(i).Deliver(Answer{Status: Answered, Votes: true, Before: st})
+			}
+			h.wantShown("a", op)
+			h.wantNoCalls()
+		})
+	}
+}
+
+func TestUnanimousGrantNeedsNoPin(t *testing.T) {
+	h := newHandDriven(t, 3)
+	first := h.start(getOf())
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantX)
+	h.wantDone(0)
+	h.hasGrant(2, grantX)
+	second := h.start(getOf())
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantX)
+	h.wantShown("a", first, second) // only the first read waits for the last vote
+	h.take(2)
+	h.pass(time.Second)
+	h.wantNoCalls()
+}
+
+func TestReadWaitsOnlyBrieflyForTheLastVote(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(getOf())
+	h.hasGrant(0, grantX)
+	h.hasGrant(1, grantX)
+	h.pass(h.q.times.Reread())
+	h.hasGrant(0, grantX)
+	h.wantDone(0)
+	h.hasGrant(1, grantX)
+	h.wantShown("a", op)
+}
+
+func TestReadsShareOnePin(t *testing.T) {
+	h := newHandDriven(t, 3)
+	first, second := h.start(getOf()), h.start(getOf())
+	h.readBare()
+	h.readBare()
+	h.pinBare()
+	later := h.start(getOf())
+	h.readBare()
+	h.wantShown("a", first, second, later)
+	h.wantNoCalls()
+}
+
+func TestReadDoesNotChaseABusyLock(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(getOf())
+	h.readBare()
+	h.absent(2)
+	h.hasGrant(0, grantY)
+	h.wantDone(1)
+	h.wantShown("", op)
+}
+
+func TestOtherCommandsStopChasingABusyLock(t *testing.T) {
+	h := newHandDriven(t, 3)
+	swap := acquireOf("a")
+	swap.Shows = true
+	op := h.start(swap)
+	id := grantX
+	for range 2 * maxPinTries { // a read and a pin each
+		h.wantDone(0)
+		h.hasGrant(0, id)
+		h.hasGrant(1, id)
+		h.absent(2)
+		id += grantX
+	}
+	if out := op.Outcome; h.done != 1 || out.Case != CaseOther || out.State.Value != nil {
+		t.Errorf("got %+v, want a denial that does not show the client's token", out)
+	}
+}
+
+// A frozen key or an overwrite does not show that the key has been absent.
+func TestReadStartsAgainIfTheGrantWasReplaced(t *testing.T) {
+	for _, state := range []State{{Kind: WrongType}, {Kind: Text, Value: []byte("b"), TTL: 1000}} {
+		h := newHandDriven(t, 3)
+		op := h.start(getOf())
+		h.readBare()
+		h.all(func(i int) { h.take(i).Deliver(Answer{Status: Answered, Votes: true, Before: state}) })
+		h.pass(h.q.times.Resend())
+		h.wantDone(0)
+		h.all(func(i int) { h.holds(i, "b") })
+		h.wantShown("b", op)
+	}
+}
+
+func TestFailedPinIsRepeatedWithPauses(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(getOf())
+	for range maxPinTries {
+		h.readBare()
+		h.hasGrant(0, grantX)
+		h.take(1).Deliver(Answer{Status: Failed, Reason: "read-only"})
+		h.absent(2)
+		h.wantNoCalls()
+		h.wantDone(0)
+		h.pass(h.q.times.Resend())
+	}
+	h.wantNoCalls()
+	const want = "3 of 3 masters answered and 1 agreed, 2 needed; the outcome is unknown; m1: read-only"
+	if err := op.Outcome.Err; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// The release takes this proxy's hint, and deletes the lock before a pin could reach it.
+func TestReadBeforeAPipelinedReleaseShowsTheLock(t *testing.T) {
+	h := newHandDriven(t, 3)
+	id := h.grant()
+	read := h.start(getOf())
+	read.Follow()
+	h.q.Start(&Op{Swap: releaseOf("a"), Ordered: true, Done: func(*Op) {}}, 0)
+	h.absent(2)
+	h.hasGrant(0, id)
+	h.hasGrant(1, id)
+	h.wantShown("a", read)
+}
+
+func TestWaiterThatShowsTheHolderPinsItself(t *testing.T) {
+	h := newHandDriven(t, 3)
+	setGet := acquireOf("a")
+	setGet.Shows = true
+	h.start(acquireOf("b"))
+	h.start(acquireOf("c"))
+	waiter := h.start(setGet)
+	h.readBare()
+	h.readBare() // the second acquire, which the waiter has waited for from the start
+	h.wantDone(2)
+	h.readBare()
+	h.pinBare()
+	h.wantShown("a", waiter)
+}
+
+func TestGuardedWritePinsItsGuard(t *testing.T) {
+	for _, pinned := range []bool{true, false} {
+		h := newHandDriven(t, 3)
+		op := h.start(Swap{
+			Key: []byte("k"), Token: []byte("a"), HasToken: true, ID: grantX,
+			And: []Part{{Key: []byte("data"), Token: []byte("v"), HasToken: true, ID: grantY, Mine: Leaf{Effect: Delete}}},
+		})
+		h.take(2).Deliver(Answer{Status: Lost})
+		for i := range 2 {
+			guard, data := State{Kind: Text, Value: []byte("a"), TTL: 1000, ID: grantX}, State{Kind: Text, Value: []byte("v"), TTL: 1000, ID: grantY}
+			h.take(i).Deliver(Answer{Status: Answered, Votes: true, Mine: true, Applied: true, Before: guard, And: []State{data}})
+		}
+		if h.wantDone(0); pinned {
+			h.pinBare()
+		} else {
+			h.all(h.absent)
+		}
+		if out := op.Outcome; h.done != 1 || out.Applied != pinned || (out.Err == nil) != pinned {
+			t.Errorf("pinned %v: got %+v", pinned, out)
+		}
+	}
+}

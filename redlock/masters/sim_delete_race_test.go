@@ -1,0 +1,50 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+)
+
+// deleteRaces stores keys with SET NX on all masters that are up, and deletes each through two
+// proxies at once. Exactly one DEL must answer 1.
+func deleteRaces(seed uint64, off rules.Off) *sim {
+	n := 2 + int(seed%4)
+	s := newKeyspaceSim(seed, simConfig{masters: n, proxies: 2, calm: true, off: off})
+	for _, m := range s.rand.Perm(n)[:s.rand.IntN((n+1)/2)] {
+		s.masters[m].vanish()
+	}
+	for i := range 24 {
+		s.at(3000+50*i, func() { s.begin(raceDeletes) })
+	}
+	return s.finish(s.now + millis(6000))
+}
+
+func raceDeletes(e *episode) {
+	winners := 0
+	e.mustApply(0, lockSwap(e.key, "code"))
+	e.at(20, func() {
+		for slot := range e.proxies {
+			// Each proxy is nearer to some masters in one of its two rounds.
+			for _, master := range e.rand.Perm(e.cfg.masters)[:e.rand.IntN(e.cfg.masters)] {
+				e.AfterFunc(e.between(0, 1), func() { e.block(slot, master, 1+e.rand.IntN(3)) })
+			}
+			e.on(slot).swap("DEL", redlock.Swap{Key: []byte(e.key), Other: redlock.Leaf{Effect: redlock.Delete}}, func(out redlock.Outcome, _ bool) {
+				if out.Applied {
+					winners++
+				}
+			})
+		}
+	})
+	e.verify = func() {
+		if e.want(""); winners != 1 {
+			e.fault("%s has %d winners", e.key, winners)
+		}
+	}
+}
+
+func TestSimulationOfRacingDeletes(t *testing.T) {
+	checkSeeds(t, max(*simSchedules/10, 8), deleteRaces)
+	firstViolation(t, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{OneDelete: true}) })
+}

@@ -24,8 +24,8 @@ func deleteRaces(seed uint64, off rules.Off) *sim {
 func raceDeletes(e *episode) {
 	winners := 0
 	e.mustApply(0, lockSwap(e.key, "code"))
-	e.at(20, func() {
-		for slot := range e.proxies {
+	for slot := range e.proxies {
+		e.AfterFunc(e.between(20, 23), func() {
 			// Each proxy is nearer to some masters in one of its two rounds.
 			for _, master := range e.rand.Perm(e.cfg.masters)[:e.rand.IntN(e.cfg.masters)] {
 				e.AfterFunc(e.between(0, 1), func() { e.block(slot, master, 1+e.rand.IntN(3)) })
@@ -35,8 +35,8 @@ func raceDeletes(e *episode) {
 					winners++
 				}
 			})
-		}
-	})
+		})
+	}
 	e.verify = func() {
 		if e.want(""); winners != 1 {
 			e.fault("%s has %d winners", e.key, winners)

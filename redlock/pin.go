@@ -22,6 +22,7 @@ import (
 type pinResult struct {
 	err    error // nil if no rollback can remove the grant from a quorum
 	missed bool  // a quorum lacks the grant, so its key has been absent since it was read
+	frozen bool  // the register is taking the key over
 }
 
 // maxPinned is how many grants a proxy remembers at least. Without that, polling would keep a lock alive.
@@ -109,7 +110,7 @@ func (p *pin) count(place int, a Answer) {
 		}
 	}
 	holding, lacking := p.holding, p.lacking
-	failing := size(p.voted) >= need || size(p.voted)+p.pending < need
+	hopeless, heard := max(size(holding), size(lacking))+p.pending < need, size(p.voted) >= need
 	q.pins.mu.Unlock()
 
 	if holding != 0 && lacking != 0 {
@@ -121,7 +122,9 @@ func (p *pin) count(place int, a Answer) {
 		p.end(true)
 	case p.isQuorum(lacking):
 		p.end(false)
-	case failing: // the pause limits what repeated pins add to a TTL
+	case hopeless: // the pause limits what repeated pins add to a TTL
+		p.failAfter(q.times.Resend())
+	case heard: // a new read may find the grant on another master than the silent one
 		p.failAfter(q.times.Recheck(q.latency.Get()))
 	}
 }
@@ -144,7 +147,8 @@ func (p *pin) end(holds bool) {
 
 	var result pinResult
 	if !holds {
-		result = pinResult{final.noQuorum(), final.isQuorum(final.lacking)}
+		result = pinResult{err: final.noQuorum(), missed: final.isQuorum(final.lacking)}
+		result.frozen = slices.ContainsFunc(final.answers, func(a *Answer) bool { return a != nil && a.Before.Kind == WrongType })
 	}
 	for _, done := range waiters {
 		done(result)

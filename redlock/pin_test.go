@@ -165,6 +165,17 @@ func TestReadStartsAgainIfTheGrantWasReplaced(t *testing.T) {
 	}
 }
 
+func TestReadContinuesInTheRegisterIfItsPinMeetsAFreeze(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.startUnified(getOf())
+	h.readBare()
+	h.all(func(i int) { h.take(i).Deliver(Answer{Status: Answered, Votes: true, Before: State{Kind: WrongType}}) })
+	if h.pass(h.q.times.Resend()); op.Outcome.Handover == nil {
+		t.Errorf("got %+v, want a handover", op.Outcome)
+	}
+	h.wantNoCalls()
+}
+
 func TestFailedPinIsRepeatedWithPauses(t *testing.T) {
 	h := newHandDriven(t, 3)
 	op := h.start(getOf())

@@ -46,6 +46,10 @@ func (o *operation) expiresRival(out *Outcome, do *actions) bool {
 		}
 		x.table, x.denial = extend, new(*out)
 	}
+	if t := o.cur.count(true); o.followed.Load() { // its caller has ignored [Op.Waiting]
+		*out = Outcome{Err: o.cur.noQuorum(&t)}
+		return false
+	}
 	do.retry(o.cur, 0)
 	return true
 }

@@ -141,17 +141,22 @@ func (s *showing) end(do *actions) {
 	r, o, out := s.r, s.r.o, s.outcome
 	unsafe := slices.ContainsFunc(s.grants, func(g shownGrant) bool { return !o.q.pins.has(o.q.grantNumber(g.Grant)) })
 	o.pinTries++
+	followed := o.followed.Load()
+	mayRetry := o.pinTries < maxPinTries && o.q.clock.Now()+o.q.times.Resend() < o.limit
 	switch {
 	case s.failure.err == nil || !unsafe || o.op == nil: // see also exemptTargets
 	case out.Applied:
 		out = Outcome{Err: s.failure.err}
 	case s.failure.missed && len(out.Parts) == 0 && !o.op.Swap.Absent.writes():
-		out = Outcome{Interrupted: o.followed.Load()} // a later command may have found the key
-	case o.pinTries < maxPinTries && o.q.clock.Now()+o.q.times.Resend() < o.limit:
+		out = Outcome{Interrupted: followed} // a later command may have found the key
+	case r.class == classAcquire && (followed || !mayRetry):
+		r.disown(&out, func(*State) bool { return true }) // the denial itself needs no pin
+		out.Interrupted = followed && r.leavesNoEffect()
+	case s.failure.frozen && o.unified && !followed:
+		out = o.handover()
+	case mayRetry:
 		do.retry(r, 0)
 		return
-	case s.failure.missed && r.class == classAcquire:
-		r.disown(&out) // the register would freeze a busy lock
 	case s.failure.missed && o.unified:
 		out = o.handover()
 	default:
@@ -160,12 +165,11 @@ func (s *showing) end(do *actions) {
 	o.report(out, do)
 }
 
-// disown hides a client's own token in a denial that shows no safe grant.
-func (r *round) disown(out *Outcome) {
+// disown hides a client's own token in a denial, at the keys where it may be rolled back.
+func (r *round) disown(out *Outcome, unsafe func(*State) bool) {
 	for k := range 1 + len(out.Parts) {
-		if st := out.stateAt(k); r.mayCreate(k, st.Value) {
-			st.Value = nil
+		if st := out.stateAt(k); r.mayCreate(k, st.Value) && unsafe(st) {
+			st.Value, out.Case = nil, max(out.Case, CaseOther)
 		}
 	}
-	out.Case = max(out.Case, CaseOther)
 }

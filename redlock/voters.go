@@ -1,6 +1,10 @@
 package redlock
 
 import (
+	"bytes"
+	"slices"
+	"time"
+
 	"redlock-proxy/redlock/internal/optional"
 	"redlock-proxy/redlock/membership"
 )
@@ -64,4 +68,58 @@ func (q *Quorum) up(v *membership.Voters) (places membership.Bitset) {
 		}
 	}
 	return places
+}
+
+// If the leaver or the joiner hangs, a membership change can leave the proxy without a quorum for
+// longer than a round. A command that is safe to repeat then gets new rounds until its time is over,
+// but none after [Op.Follow]. Releases have a shorter limit: see retry.go.
+
+// metChange reports whether the operation has met a membership change, and a quorum is expected after it.
+func (r *round) metChange() bool {
+	q := r.o.q
+	met := r.o.changing || r.voters.Replacing() || r.voters != q.voters.Load() || r.moved()
+	return met && q.ExpectsQuorum() && !q.off.Outlasted
+}
+
+// outlastsChange reports whether a round that lacks a quorum in a change may be repeated at a Clock time.
+func (r *round) outlastsChange(t *tally, at time.Duration) bool {
+	o, q := r.o, r.o.q
+	if o.op == nil || o.look != nil || r.class == classDelete || at+q.times.LastTry() > o.limit || !r.metStall(t) {
+		return false
+	}
+	// Some masters may have applied the round, so a condition on the TTL would see its own effect.
+	safe := r.repeatable() && r.table.Other.Effect != Set && !r.table.timed()
+	return (safe || q.off.Untimed) && (r.metChange() || r.metAdmission())
+}
+
+// metAdmission reports whether a master has answered without a vote, but is about to get one.
+// The removal of one of five masters resynchronizes others in turn.
+func (r *round) metAdmission() bool {
+	q := r.o.q
+	admitted := func(i int) bool {
+		_, opens := q.at(r.voters, i).(optional.Opener)
+		return opens && r.voted[i] && r.votes[i].Status == Answered && !r.votes[i].Votes && q.expectsVote(r.voters, i)
+	}
+	return r.countVotes(admitted) > 0 && !q.off.Outlasted
+}
+
+// awaitChange prepares that repetition. It keeps the first grants that any answer shows for the
+// token of an extend, with or without a vote.
+func (o *operation) awaitChange(r *round) {
+	if o.changing = true; o.shown != nil || r.class != classModify || o.q.off.Shown {
+		return
+	}
+	for i := range r.votes {
+		for k := range r.table.Keys() {
+			if p := r.table.Part(k); p.HasToken && r.voted[i] && r.votes[i].Status == Answered && bytes.Equal(r.valueAt(i, k), p.Token) {
+				o.shown = append(o.shown, Grant{p.Key, p.Token, r.saw(i, k).ID})
+			}
+		}
+	}
+}
+
+// mayName reports whether a grant may become the target. One that was not shown before the wait can
+// belong to the next holder of the token.
+func (o *operation) mayName(key []byte, id GrantID) bool {
+	return o.shown == nil || slices.ContainsFunc(o.shown, func(g Grant) bool { return g.ID == id && bytes.Equal(g.Key, key) })
 }

@@ -34,6 +34,7 @@ var slowTests = []string{
 	"TestSimulatedDelayedRestart.*",
 	"TestSimulated(Zone)?Loss(During|While).*",
 	"TestSimulated(Keyspace|Renewal|Stamp|Token|Withdrawal)Rules",
+	"TestSimulatedHangDuringAChange",
 	"TestSimulatedOKToStopAwaitsAVanishedProxy",
 	"TestSimulatedReleasesInStalls",
 	"TestSimulatedTieAfterAJoin",

@@ -12,6 +12,8 @@ func knownSeeds(test string) []uint64 {
 
 // defaultRegressionSeeds select their schedules without -sim.older. New seeds belong here.
 var defaultRegressionSeeds = map[string][]uint64{
+	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
+
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {230000045},

@@ -32,6 +32,8 @@ var singleFaults = map[string]func(*oneFault){
 	"add":     func(f *oneFault) { f.change(SetChange{Add: f.spare()}) },
 	"replace": func(f *oneFault) { f.change(SetChange{Add: f.spare(), Remove: f.master.name()}) },
 	"remove":  (*oneFault).addAndRemove,
+
+	"replace hang": (*oneFault).hangInReplace,
 }
 
 func (f *oneFault) hangMaster() { f.stallMasters(f.length, f.master.index) }

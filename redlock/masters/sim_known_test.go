@@ -16,7 +16,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
-	"TestSimulationOfSlowKeyspace/transfer/disks": {230000045},
+	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
 }
 
 // regressionSeeds select their schedules only with -sim.older, and with the register workload

@@ -42,7 +42,7 @@
 // "redis", one plain Redis, must be clean, and "two-redises", which share nothing, must be caught.
 // A fault meets a race in flight only by chance, so repeat a cell before you trust it.
 //
-// -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an open bug
+// -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an expected failure
 // (package expected) only with evidence of its cause on that key (package cause), and print the
 // counts. The evidence is the masters' writes.
 // Any other finding fails the run, and is printed with the history of its key.

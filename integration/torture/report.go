@@ -23,7 +23,7 @@ type result struct {
 	replies    map[string]map[string]int
 	checked    map[string]int
 	violations []ledger.Violation
-	expected   []string // open bugs
+	expected   []string // expected failures
 	excused    []string
 	exceeded   []string // ceilings; no violations, so they never count as finding a planted bug
 	notRun     string

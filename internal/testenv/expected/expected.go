@@ -1,14 +1,16 @@
-// Package expected is the one list of product bugs that the checks find and that are not fixed yet.
+// Package expected is the one list of the product's failures that the checks find.
 //
-// An expected failure is not an accepted limit. A check may attribute a finding to an entry only
-// with evidence of the entry's cause on the same key; any other finding fails the check. Each entry
-// has a scene in the gate that must fail, so a fix must delete the entry.
+// A check may attribute a finding to an entry only with evidence of the entry's cause on the same
+// key; any other finding fails the check. Each entry has a scene in the gate that must fail, so a
+// fix must delete the entry. docs/limits.md describes their effects.
 package expected
 
-// Failure names an open bug.
+// Failure names a cause of findings.
 type Failure string
 
-// The expected failures. docs/limits.md describes their effects.
+// Inherent in Redlock: two histories need different replies, and leave the same state on the
+// masters that a proxy can read. redlock/README.md lists them under "Limits of Redlock".
+// A further repair rule could only shorten the time in which they occur.
 const (
 	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
 	// its release was in flight. Only that master's vote could decide the key.
@@ -27,52 +29,35 @@ const (
 	// "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion"
 
-	// UnpinnedGrant: a contender gave way to a rival, although it had a majority with a master
-	// whose vote it had not received or had revoked. No read had pinned the grant, because it had
-	// no grant ID, or had only denied an acquire.
-	UnpinnedGrant Failure = "unpinned grant"
+	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
+	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
+	DividedZones Failure = "divided zones"
 
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release"
 
-	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
-	// the masters that the release had not reached, a quorum showed the lock again.
-	LateCopy Failure = "late copy"
-
-	// LateAcquire: under --unique-tokens, a release overtook its acquire on one master and missed another.
-	LateAcquire Failure = "late acquire"
-
-	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
-	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
-	DividedZones Failure = "divided zones"
-
-	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
-	DeleteInChange Failure = "delete in a membership change"
-
-	// ShortLease: a contended write in the register took longer than its TTL.
-	ShortLease Failure = "short lease"
+	// AdoptedLeftover: one master kept a frozen copy of a revoked attempt, and another lost its
+	// data. The register could not rule out a quorum of the two, and adopted the attempt.
+	AdoptedLeftover Failure = "adopted leftover"
 
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
-	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
-	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
-	WithdrawnVote Failure = "withdrawn vote"
-	RestartedVote Failure = "restarted vote"
+	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
+	// so the delayed restart did not wait for that key's hour.
+	ForgottenCounter Failure = "forgotten counter"
+)
 
+// Only in record format 3, or without grant IDs. The default mode is their remedy.
+const (
 	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
 	// had deleted the key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
 
-	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
-	// so the delayed restart did not wait for that key's hour.
-	ForgottenCounter Failure = "forgotten counter"
-
-	// AdoptedLeftover: one master kept a frozen copy of a revoked attempt, and another lost its
-	// data. The register could not rule out a quorum of the two, and adopted the attempt.
-	AdoptedLeftover Failure = "adopted leftover"
+	// LateAcquire: under --unique-tokens, a release overtook its acquire on one master and missed another.
+	LateAcquire Failure = "late acquire"
 
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
@@ -81,6 +66,28 @@ const (
 	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
 	// attempts, neither of which had a quorum. The proxy then rolled them back.
 	SummedAttempts Failure = "summed attempts"
+)
+
+// Open bugs.
+const (
+	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
+	// whose vote it had not received or had revoked. Another proxy may have shown the lock as held meanwhile.
+	RolledBackGrant Failure = "rolled-back grant"
+
+	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
+	// the masters that the release had not reached, a quorum showed the lock again.
+	LateCopy Failure = "late copy"
+
+	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
+	DeleteInChange Failure = "delete in a membership change"
+
+	// ShortLease: a contended write in the register took longer than its TTL.
+	ShortLease Failure = "short lease"
+
+	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
+	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
+	WithdrawnVote Failure = "withdrawn vote"
+	RestartedVote Failure = "restarted vote"
 
 	// ReplacedSource: the old server at a moved address missed a release, and kept running while
 	// the members restarted. A resync copied its leftover to an intact master.

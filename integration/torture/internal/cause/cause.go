@@ -1,4 +1,4 @@
-// Package cause attributes findings to the open bugs of package expected.
+// Package cause attributes findings to the failures of package expected.
 //
 // A recognizer requires both the bug's symptom and its cause, in the history of the same key.
 package cause

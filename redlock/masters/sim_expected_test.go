@@ -30,7 +30,7 @@ var failureRates = failureCounts{
 	expected.ShortLease: 15, expected.LateCompletion: 3, expected.UnpinnedGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4, expected.ErasedVote: 1,
 	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
-	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1,
+	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1, expected.YieldedGrant: 2, expected.PinnedContender: 1,
 }
 
 // higherFailureRates are for tests whose workloads all meet a failure. One long cut affects about
@@ -147,10 +147,10 @@ func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 	}
 }
 
-// readsUnpinnedGrant notes that the client has read its own grant, and reports whether its proxy gave way.
+// readsUnpinnedGrant notes that the client has read its own grant without an ID, and reports whether its proxy gave way.
 func (c *simClient) readsUnpinnedGrant(id redlock.GrantID) bool {
 	a := &c.lastAttempt
-	if a.seen = id == a.id && a.token == string(c.token) && (id != 0 || c.s.cfg.tokens == uniqueTokens); !a.seen || !a.gaveWayUnheard() {
+	if a.seen = id == 0 && a.id == 0 && a.token == string(c.token) && c.s.cfg.tokens == uniqueTokens; !a.seen || !a.gaveWayUnheard() {
 		return false
 	}
 	c.s.expectFailure(expected.UnpinnedGrant, string(simKey))

@@ -162,6 +162,30 @@ func TestSimulatedSummedAttempts(t *testing.T) {
 	wantOnlyFailure(t, s, expected.SummedAttempts)
 }
 
+// The attempt gets m0 and m2, but its proxy does not hear m2, and gives way to a copy on m1.
+func TestSimulatedUnpinnedGrant(t *testing.T) {
+	s := format4.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			client := newSimClient(s, 0)
+			client.token, s.clients = []byte("a"), []*simClient{client}
+			s.lasts(3000)
+			s.at(100, func() {
+				s.masters[1].plant("rival")
+				s.delayAnswers(0, 20, 2)
+				s.sendUnread(s.acquireForLong("a")).Follow()
+				s.at(15, func() { s.cut(0, 2, 2000) })
+				s.ask(millis(5), 1, readSwap(client.token), func(out *redlock.Outcome) {
+					if out.Case == redlock.CaseMine && !client.readsUnpinnedGrant(out.State.ID) {
+						client.entitle(s.now, millis(100), lastTTL, "own token read")
+					}
+				})
+			})
+		})
+		c.unique, c.tokens = true, uniqueTokens
+	})
+	wantOnlyFailure(t, s, expected.UnpinnedGrant)
+}
+
 func wantOnlyFailure(t *testing.T, s *sim, f expected.Failure) {
 	t.Helper()
 	if report(t, 1, s); !maps.Equal(s.count.failures, failureCounts{f: 1}) {

@@ -33,6 +33,10 @@ const (
 	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"
 
+	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
+	// would decide between it and a rival's copy, so the acquire failed, but its lock stayed held.
+	PinnedContender Failure = "pinned contender"
+
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release"
@@ -63,6 +67,10 @@ const (
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
 	OvertakenGrant Failure = "overtaken grant"
 
+	// UnpinnedGrant: a client read its own token from a grant without an ID, which is never pinned. Its
+	// proxy then gave way to a rival, because it had not received or had revoked one of the votes.
+	UnpinnedGrant Failure = "unpinned grant"
+
 	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
 	// attempts, neither of which had a quorum. The proxy then rolled them back.
 	SummedAttempts Failure = "summed attempts"
@@ -70,9 +78,9 @@ const (
 
 // Open bugs.
 const (
-	// RolledBackGrant: a contender gave way to a rival, although it had a majority with a master
-	// whose vote it had not received or had revoked. Another proxy may have shown the lock as held meanwhile.
-	RolledBackGrant Failure = "rolled-back grant"
+	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
+	// received or had revoked one of its votes. The denied client then read the lock as free.
+	YieldedGrant Failure = "yielded grant"
 
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
 	// the masters that the release had not reached, a quorum showed the lock again.

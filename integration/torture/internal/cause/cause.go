@@ -23,7 +23,7 @@ var recognizers = []struct {
 	{expected.OrphanedAttempt, orphanedAttempt},
 	{expected.OrphanedAttempt, bareMajority},
 	{expected.OrphanedAttempt, outwaitedBareMajority},
-	{expected.UnpinnedGrant, unpinnedGrant},
+	{expected.YieldedGrant, yieldedGrant},
 }
 
 // Of returns the expected failure that explains a finding, if there is one.

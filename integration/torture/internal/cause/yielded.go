@@ -6,9 +6,9 @@ import (
 	"redlock-proxy/integration/torture/ledger"
 )
 
-// unpinnedGrant recognizes a loser that finds the lock free after its denial. The rival had a
+// yieldedGrant recognizes a loser that finds the lock free after its denial. The rival had a
 // quorum only with the absent master, and gave way before it heard that vote.
-func unpinnedGrant(f ledger.Finding, h *history) bool {
+func yieldedGrant(f ledger.Finding, h *history) bool {
 	own, rival, raced := h.contenders(f.Op)
 	outage, absent := h.absentDuring(f.Op)
 	free := f.Op.Reply == "$-1" || f.Op.Reply == ":-2"

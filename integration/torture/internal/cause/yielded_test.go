@@ -7,7 +7,7 @@ import (
 	"redlock-proxy/internal/testenv/expected"
 )
 
-func TestUnpinnedGrant(t *testing.T) {
+func TestYieldedGrant(t *testing.T) {
 	unheard := scene{kind: ledger.Wrong, text: `
 		absent 3 5 60
 		proxy 1 10 90 SET k a NX -> +OK
@@ -15,7 +15,7 @@ func TestUnpinnedGrant(t *testing.T) {
 		found 2 10 80 PTTL k -> :-2` + split + `
 		master 3 50 stores a
 		master 1 60 DEL k`}
-	check(t, expected.UnpinnedGrant, scenes{"PTTL": unheard, "GET": unheard.with("PTTL k -> :-2", "GET k -> $-1")})
+	check(t, expected.YieldedGrant, scenes{"PTTL": unheard, "GET": unheard.with("PTTL k -> :-2", "GET k -> $-1")})
 	check(t, unexplained, scenes{
 		"no outage":               unheard.with("absent 3 5 60", "absent 3 1 2"),
 		"no quorum":               unheard.with("3 50 stores a", "3 50 refuses a"),

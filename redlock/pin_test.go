@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -242,6 +243,32 @@ func TestGuardedWritePinsItsGuard(t *testing.T) {
 		}
 		if out := op.Outcome; h.done != 1 || out.Applied != pinned || (out.Err == nil) != pinned {
 			t.Errorf("pinned %v: got %+v", pinned, out)
+		}
+	}
+}
+
+// The attempt has m0 and m2, gives way to a rival on m1, and loses the answer of m2. A reader pins it.
+func TestRollbackSparesTheCopyOfAResync(t *testing.T) {
+	for _, resynced := range []bool{false, true} {
+		h := newHandDriven(t, 3)
+		h.start(acquireOf("a")).Follow()
+		call := h.masters[2].calls[0]
+		held := State{Kind: Text, Value: []byte("a"), TTL: 20_000, ID: call.Table.Absent.ID}
+		end := call.EndOf(call.Table.Absent.TTL)
+		h.created(0)
+		h.holds(1, "rival")
+		h.take(2).Deliver(Answer{Status: Lost})
+		h.wantUndo(0).Deliver(Answer{Status: Answered, Votes: true, Mine: true, Before: held})
+		if h.pass(50 * time.Millisecond); resynced {
+			h.q.revocations.Revoke(2)
+			h.q.revocations.Decided(1, h.now)
+		}
+		h.untilLook()
+		h.take(0).Deliver(Answer{Status: Answered, Votes: true, Before: held, End: end + 1})
+		h.absent(1)
+		h.take(2).Deliver(Answer{Status: Answered, Votes: true, Before: held, End: end})
+		if changes := h.changes(); strings.Contains(changes, "2-a") == resynced {
+			t.Errorf("resynchronized %v: got the changes %q", resynced, changes)
 		}
 	}
 }

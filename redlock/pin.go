@@ -172,6 +172,25 @@ func (p *pin) noQuorum() error {
 // have a quorum. No further attempt can win then.
 func (o *operation) isPinned() bool { return o.extended && o.mayRemain() }
 
+// survivor is a copy that a rollback has missed, because its expiry had changed.
+type survivor struct {
+	piece
+	master int
+}
+
+// removeSurvivors deletes such copies once the rollback has ruled out a quorum, as after a pin that
+// came too late for some of them. It ends before repair or a resync can have spread them.
+func (r *round) removeSurvivors(do *actions) {
+	o, deadline := r.o, r.started+r.o.q.times.Timeout()
+	if len(r.survivors) == 0 || r.phase != failed || o.mayRemain() || o.q.clock.Now() >= deadline {
+		return
+	}
+	for _, s := range r.survivors {
+		do.send(s.master, &Call{Table: removalOf(s.key, s.value, s.id), Deadline: deadline, side: func(Answer) {}})
+	}
+	r.survivors = nil
+}
+
 // exemptTargets spares the grants that a pipelined release names their pins. A read before it on
 // the same connection must show them, although the release may overtake the pin.
 func (r *round) exemptTargets() {

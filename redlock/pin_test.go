@@ -272,3 +272,25 @@ func TestRollbackSparesTheCopyOfAResync(t *testing.T) {
 		}
 	}
 }
+
+// The attempt has m0 and m1, and loses the answer of m4. A pin reaches one or both copies in time.
+func TestPinnedCopyWithoutAQuorumIsRemoved(t *testing.T) {
+	for _, pinnedOnBoth := range []bool{false, true} {
+		h := newHandDriven(t, 5)
+		h.start(acquireOf("a")).Follow()
+		held := State{Kind: Text, Value: []byte("a"), TTL: 20_000, ID: h.masters[0].calls[0].Table.Absent.ID}
+		h.created(0)
+		h.created(1)
+		h.holds(2, "rival")
+		h.holds(3, "rival")
+		h.take(4).Deliver(Answer{Status: Lost})
+		h.wantUndo(0).Deliver(Answer{Status: Answered, Votes: true, Mine: true, Before: held})
+		h.wantUndo(1).Deliver(Answer{Status: Answered, Votes: true, Mine: true, Before: held, Applied: !pinnedOnBoth})
+		if !pinnedOnBoth {
+			if c := h.wantUndo(0); c.End != 0 || c.Table.ID != held.ID || !c.Bounded() {
+				t.Errorf("got %+v, want a bounded removal of the grant", c)
+			}
+		}
+		h.wantNoCalls()
+	}
+}

@@ -2,9 +2,11 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/resp/keyspace"
@@ -247,8 +249,51 @@ func (f *oneFault) hangInReplace() {
 	victims := [][]int{{f.master.index}, {f.cfg.masters}, {f.master.index, f.cfg.masters}}[f.rand.IntN(3)]
 	f.cfg.length += delay
 	f.change(SetChange{Add: f.spare(), Remove: f.master.name()})
-	f.AfterFunc(delay, func() { f.stallMasters(f.length, victims...) })
+	f.AfterFunc(delay, func() { f.hang(victims...) })
 	for _, workload := range []func(*episode){raceWorkload, renewingRace, pairRace} {
 		f.AfterFunc(delay-f.between(0, 20), func() { f.begin(workload) })
 	}
+}
+
+func (f *oneFault) hang(victims ...int) {
+	f.hanging = victims
+	f.stallMasters(f.length, victims...)
+}
+
+// tied recognizes [expected.TiedContender].
+func (f *oneFault) tied(a *attemptLog) bool {
+	copies := a.granted &^ (1 << f.cfg.masters) // the joiner has no vote
+	return f.hanging != nil && 2*countOf(copies) == f.cfg.masters+1 && a.rivals != 0 && a.rolledBack && !a.pinned
+}
+
+// frozenContenders recognizes [expected.FrozenContenders].
+func (f *oneFault) frozenContenders(key string) bool {
+	spared := 0
+	for _, a := range f.attempts[key] {
+		frozen := slices.ContainsFunc(f.masters, func(m *simMaster) bool { return a.granted.Has(m.index) && m.recordAt(key) != nil })
+		if frozen && !a.rolledBack && a.deleted == 0 && countOf(a.granted) < a.need {
+			spared++
+		}
+	}
+	return len(f.hanging) == 2 && spared >= 2
+}
+
+// discardLeaversVote notes that some keys can stay disputed once the leaver has been removed.
+func (f *oneFault) discardLeaversVote(keys ...string) {
+	for _, key := range keys {
+		f.end.discarded[key], f.end.counted[key] = expected.FrozenContenders, true
+	}
+}
+
+// racesInHungReplacement runs many episodes of a workload just after some masters begin to hang.
+func racesInHungReplacement(workload func(*episode), victims ...int) keyspaceSchedule {
+	return stagedFault(func(e *episode) {
+		f := e.one
+		f.begins, f.length = f.now+millis(1000), millis(2000)
+		f.at(1000, func() { f.change(SetChange{Add: f.spare(), Remove: f.master.name()}) })
+		f.at(1500, func() { f.hang(victims...) })
+		for i := range 24 {
+			f.at(1501+2*i, func() { f.begin(workload) })
+		}
+	})
 }

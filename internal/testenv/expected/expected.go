@@ -33,6 +33,10 @@ const (
 	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"
 
+	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
+	// undecided. The register froze both, and only the leaver's vote could decide between them.
+	FrozenContenders Failure = "frozen contenders"
+
 	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
 	// would decide between it and a rival's copy, so the acquire failed, but its lock stayed held.
 	PinnedContender Failure = "pinned contender"
@@ -81,6 +85,10 @@ const (
 	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
 	// received or had revoked one of its votes. The denied client then read the lock as free.
 	YieldedGrant Failure = "yielded grant"
+
+	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
+	// denied another acquire. It then gave way, and the denied client read the lock as free.
+	TiedContender Failure = "tied contender"
 
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
 	// the masters that the release had not reached, a quorum showed the lock again.

@@ -3,6 +3,7 @@ package masters
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"redlock-proxy/redlock/internal/rules"
 )
@@ -30,5 +31,27 @@ func TestSimulatedStuckLockNeedsItsCause(t *testing.T) {
 				t.Errorf("got %v, want %v of %q", s.count.harm[inFlight].harmed, tt.want, harmNames)
 			}
 		})
+	}
+}
+
+// A plain DEL must first read the lock, which fails across the cut. A release with the token need not.
+func TestSimulatedLongCutBetweenZones(t *testing.T) {
+	const length = 6 * time.Second
+	cut := func(f *oneFault) {
+		f.cfg.length, f.length = f.cfg.length-f.length+length, length
+		f.cutZones()
+	}
+	harmOf := func(workload func(*episode)) (total harmTable) {
+		for _, seed := range selectedSeeds(*simKeyspace) {
+			s := oneFaultSchedule(cut, workload)(seed, rules.Off{})
+			report(t, seed, s)
+			total.addAll(s.count.harm)
+		}
+		return total
+	}
+	byToken, byDEL := harmOf(constantTokenRace)[anyExpected], harmOf(deletingRace)[anyExpected]
+	t.Log("\n" + formatHarm("release", map[string]harmRow{"with the token": byToken, "DEL": byDEL}))
+	if byToken.harmed[harmStuck] > 0 || byDEL.harmed[harmStuck] == 0 {
+		t.Error("want stuck locks only after DEL; correct docs/guarantees.md if that has changed")
 	}
 }

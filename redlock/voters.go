@@ -83,12 +83,17 @@ func (r *round) metChange() bool {
 
 // outlastsChange reports whether a round that lacks a quorum in a change may be repeated at a Clock time.
 func (r *round) outlastsChange(t *tally, at time.Duration) bool {
-	o, q := r.o, r.o.q
-	if o.op == nil || o.look != nil || r.class == classDelete || at+q.times.LastTry() > o.limit || !r.metStall(t) {
+	o, q, repeated := r.o, r.o.q, r
+	if o.op == nil || r.class == classDelete || at+q.times.LastTry() > o.limit || !r.metStall(t) {
 		return false
 	}
+	if o.look != nil { // an extend starts again, unless its shortening may still be on its way
+		if repeated = &o.first; !o.look.shortens || r.unheard() {
+			return false
+		}
+	}
 	// Some masters may have applied the round, so a condition on the TTL would see its own effect.
-	safe := r.repeatable() && r.table.Other.Effect != Set && !r.table.timed()
+	safe := repeated.repeatable() && repeated.table.Other.Effect != Set && !repeated.table.timed()
 	return (safe || q.off.Untimed) && (r.metChange() || r.metAdmission())
 }
 
@@ -106,7 +111,7 @@ func (r *round) metAdmission() bool {
 // awaitChange prepares that repetition. It keeps the first grants that any answer shows for the
 // token of an extend, with or without a vote.
 func (o *operation) awaitChange(r *round) {
-	if o.changing = true; o.shown != nil || r.class != classModify || o.q.off.Shown {
+	if o.changing, o.look = true, nil; o.shown != nil || r.class != classModify || o.q.off.Shown {
 		return
 	}
 	for i := range r.votes {

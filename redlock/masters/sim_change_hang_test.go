@@ -262,8 +262,9 @@ func (f *oneFault) hang(victims ...int) {
 
 // tied recognizes [expected.TiedContender].
 func (f *oneFault) tied(a *attemptLog) bool {
-	copies := a.granted &^ (1 << f.cfg.masters) // the joiner has no vote
-	return f.hanging != nil && 2*countOf(copies) == f.cfg.masters+1 && a.rivals != 0 && a.rolledBack && !a.pinned
+	half := (f.cfg.masters + 1) / 2
+	tie := countOf(a.granted) == half || countOf(a.granted&^(1<<f.cfg.masters)) == half // the joiner may have no vote
+	return f.hanging != nil && tie && a.rivals != 0 && a.rolledBack && !a.pinned
 }
 
 // frozenContenders recognizes [expected.FrozenContenders].

@@ -298,3 +298,9 @@ func racesInHungReplacement(workload func(*episode), victims ...int) keyspaceSch
 		}
 	})
 }
+
+// In this schedule, an extend is repeated and then shortened, just as the leaver is removed.
+func TestSimulatedShorteningMeetsARemoval(t *testing.T) {
+	const seed = 2193 + 17<<48
+	report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, contendedWorkloads...)(seed, rules.Off{}))
+}

@@ -12,7 +12,6 @@ func knownSeeds(test string) []uint64 {
 
 // defaultRegressionSeeds select their schedules without -sim.older. New seeds belong here.
 var defaultRegressionSeeds = map[string][]uint64{
-	"TestSimulationOfOneFault/replace_hang":          {2193}, // the shortening of a repeated extend meets the removal
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
 	"TestSimulationOfRacesAtARemoval":             {34, 155},

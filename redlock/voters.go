@@ -87,8 +87,8 @@ func (r *round) outlastsChange(t *tally, at time.Duration) bool {
 	if o.op == nil || r.class == classDelete || at+q.times.LastTry() > o.limit || !r.metStall(t) {
 		return false
 	}
-	if o.look != nil { // an extend starts again, unless its shortening may still be on its way
-		if repeated = &o.first; !o.look.shortens || r.unheard() {
+	if o.look != nil { // an extend starts again, or continues in the register: see undecided
+		if repeated = &o.first; !o.look.shortens || r.unheard() && !o.unified {
 			return false
 		}
 	}

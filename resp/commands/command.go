@@ -79,6 +79,9 @@ func (c *Command) Forget() {
 // the same swaps, where a grant came too late and was tried again.
 func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
 	c.plan.published, c.plan.cause, c.plan.queuedErrors = nil, fault.Client, nil
+	for i := range c.plan.lists {
+		c.plan.lists[i].signaled = false
+	}
 	for i := range outs {
 		if err := outs[i].Err; err != nil {
 			return resp.AppendError(dst, c.plan.fail(fault.Undecided(err))), false

@@ -12,8 +12,8 @@ import (
 // Some libraries wake up waiters through a list: the script that releases a lock
 // also pushes to it, and gives it an expiry. The list is no lock and takes no part in
 // the swap. What a script does to a list that it only pushes to, deletes and gives an
-// expiry is left out; who serves the command gives the list an element when the lock is
-// released, see [Command.Signals].
+// expiry is left out; who serves the command gives the list an element afterwards,
+// see [Command.Signaled].
 //
 // So such a key can serve as nothing else in the same script, and what was there
 // before can decide nothing: a reply that depends on it may only be ignored.
@@ -52,6 +52,8 @@ type modelList struct {
 	stays   bool  // it was pushed to, and has been given no expiry since
 	expires bool  // it was given one
 	lasting bool  // that was so at the end of some run
+
+	signaled bool // the run that was answered last left an element in it
 }
 
 const (
@@ -109,6 +111,9 @@ func (k *modelList) push(command []byte, n int64) lua.Value {
 	k.length += n
 	return lua.Num(float64(k.length))
 }
+
+// filled reports whether the current run has left an element in the list.
+func (k *modelList) filled() bool { return k.length > 0 || k.length == lengthSome }
 
 // remove is DEL. The number is how many it deletes.
 func (k *modelList) remove(command []byte) lua.Value {

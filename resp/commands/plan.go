@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"redlock-proxy/internal/fault"
@@ -264,7 +265,7 @@ func (p *plan) guess(m *machine, c redlock.Case) error {
 		*leaf = redlock.Leaf{Effect: redlock.Learn}
 		return nil
 	}
-	if err == nil && len(m.published) == 0 {
+	if err == nil && len(m.published) == 0 && !slices.ContainsFunc(m.model.lists, func(k modelList) bool { return k.filled() }) {
 		p.replies[c] = plainReplyOf(&v)
 	}
 	p.tells = p.tells || c == redlock.CaseAbsent && len(m.published) > 0

@@ -61,6 +61,9 @@ func (m *machine) appendResult(dst []byte, proto int, s *script, v *lua.Value, e
 	if m.said = nil; err == nil || err == lua.ErrThrown {
 		m.said = m.published // what a script did before its error is done
 		m.Cause, m.repliedErrors = m.causeOf(v), m.queuedErrors
+		for i := range m.model.lists {
+			m.model.lists[i].signaled = m.model.lists[i].filled()
+		}
 	}
 	switch err {
 	case nil:

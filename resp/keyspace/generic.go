@@ -35,6 +35,9 @@ func rename(k *Keys, e *entry, args [][]byte) Reply {
 	k.remove(args[1])
 	k.byName[string(args[2])] = e
 	k.touch(args[2])
+	if e.kind == kindList || e.kind == kindSorted {
+		k.pushed = append(k.pushed, args[2])
+	}
 	return status("OK")
 }
 

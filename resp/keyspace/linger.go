@@ -1,0 +1,25 @@
+package keyspace
+
+// Linger makes the lists and sorted sets for which awaited returns true live for at least ms
+// milliseconds, if this operation gave them an element or a TTL. keyType is what TYPE returns.
+// It is for use within this module.
+func (k *Keys) Linger(ms int64, awaited func(name []byte, keyType string) bool) {
+	if !k.changed {
+		return
+	}
+	extend := func(name []byte, e *entry) {
+		if e.ttl > 0 && e.left < ms && (e.kind == kindList || e.kind == kindSorted) && awaited(name, e.kind.String()) {
+			k.expire(name, e, ms)
+		}
+	}
+	for _, name := range k.pushed {
+		if e := k.byName[string(name)]; e != nil {
+			extend(name, e)
+		}
+	}
+	for _, name := range k.written {
+		if e := k.byName[string(name)]; e != nil && e.left == e.ttl {
+			extend(name, e)
+		}
+	}
+}

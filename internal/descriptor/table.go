@@ -74,7 +74,7 @@ var table = []Descriptor{
 	{"client|reply", 3, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "3.2.0", "Whether the server replies"}},
 	{"client|setinfo", 4, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "7.2.0", "Names the client library"}},
 	{"client|setname", 3, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "2.6.9", "Names the connection"}},
-	{"client|tracking", -3, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "6.0.0", "Refused: keys are not tracked"}},
+	{"client|tracking", -3, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "6.0.0", "Turns client-side caching on or off"}},
 	{"client|trackinginfo", 2, Sub, noKeys, 0, "", Doc{}},
 	{"client|unblock", -3, Sub, noKeys, 0, "admin dangerous", Doc{}},
 	{"client|unpause", 2, Sub, noKeys, 0, "admin dangerous", Doc{}},

@@ -31,7 +31,7 @@ func clientCommand() *Command {
 		&Command{Name: "tracking", run: clientTracking},
 		&Command{Name: "trackinginfo", run: clientTrackingInfo},
 		&Command{Name: "caching", run: clientCaching},
-		&Command{Name: "getredir", run: number(-1)},
+		&Command{Name: "getredir", run: clientGetRedir},
 		&Command{Name: "unblock", run: clientUnblock},
 		&Command{Name: "maint_notifications", run: text(errMaint)},
 		&Command{Name: "kill", run: refuse("CLIENT KILL", "closing a connection does not release its locks; delete the keys or wait for their TTL")},
@@ -41,7 +41,7 @@ func clientCommand() *Command {
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
 			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]] | UNBLOCK id [TIMEOUT|ERROR]",
 			"CLIENT NO-EVICT on|off | NO-TOUCH on|off | REPLY on | CAPA capability ...",
-			"CLIENT TRACKING on|off [OPTIN|OPTOUT] | CACHING yes|no: cached values are invalidated within 250 ms.",
+			"CLIENT TRACKING on|off [option ...] | CACHING yes|no: cached lock keys are invalidated within 250 ms.",
 			"Maintenance notifications are not supported.")},
 	)
 }
@@ -205,7 +205,7 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 		{"ssub", strconv.Itoa(c.shardChannels)},
 		{"multi", "-1"},
 		{"user", c.user},
-		{"redir", "-1"},
+		{"redir", strconv.FormatInt(c.redirect(), 10)},
 		{"resp", strconv.Itoa(c.Proto)},
 		{"lib-name", c.libName},
 		{"lib-ver", c.libVer},

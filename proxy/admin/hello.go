@@ -152,7 +152,8 @@ func (s *Commands) freshLogin(c *Client) {
 	open := s.IsOpen()
 	c.set(func(c *Client) {
 		c.name, c.user, c.Proto, c.DB = "", s.cfg.User, 2, 0
-		c.noEvict, c.noTouch, c.tracking = false, false, tracking{}
+		c.noEvict, c.noTouch = false, false
+		c.Tracking.Set(nil)
 		c.Account, c.Authed = s.Users.Find(s.cfg.User), open
 	})
 }

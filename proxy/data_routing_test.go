@@ -144,7 +144,7 @@ func TestSplitReadIsInvalidated(t *testing.T) {
 	_, addr := serveData(t)
 	c := dial(t, addr)
 	c.exchange("HELLO 3", "%", "CLIENT TRACKING ON OPTIN", "+OK", "CLIENT CACHING YES", "+OK", "MGET a lock:a", "*2 _ _")
-	c.want(">2", "$10", "invalidate", "_")
+	c.want(">2", "$10", "invalidate", "*2", "$1", "a", "$6", "lock:a")
 }
 
 func TestShardChannelsUseTheBackend(t *testing.T) {

@@ -22,6 +22,6 @@
 //     has the rules.
 //   - Nothing here shares a connection, a queue or a mutex with lock operations.
 //
-// It knows nothing of locks, nor of who may vote: every master that is listed carries
-// messages.
+// It knows nothing of locks, nor of who may vote. Every listed master carries messages, but
+// a quorum is a majority of the members ([Bus.SetMembers]).
 package pubsub

@@ -34,16 +34,16 @@ func (b *Bus) reportGap() {
 	}
 }
 
-// quorumInterrupted reports whether a quorum of links was interrupted at some time after t.
+// quorumInterrupted reports whether a quorum of members was interrupted at some time after t.
 // The lock is held.
 func (b *Bus) quorumInterrupted(t time.Duration) bool {
 	n := 0
-	for _, l := range b.links {
+	for _, l := range b.members {
 		if l.resumedAt > t {
 			n++
 		}
 	}
-	return n >= b.need
+	return n >= b.members.need()
 }
 
 // interrupt notes that the link has no connection, and reports whether a gap begins. The lock
@@ -53,7 +53,7 @@ func (l *link) interrupt() (gap bool) {
 		return false
 	}
 	l.resumedAt, l.broken = never, true
-	return l.bus.quorumInterrupted(l.confirmedAt)
+	return l.bus.members.has(l) && l.bus.quorumInterrupted(l.confirmedAt)
 }
 
 // probe sends a PING after the pending changes of topics. The lock is held.
@@ -71,7 +71,7 @@ func (l *link) confirm(q question) (gap bool) {
 		return false
 	}
 	now := b.now()
-	gap = b.quorumInterrupted(now)
+	gap = b.members.has(l) && b.quorumInterrupted(now)
 	l.resumedAt, l.broken = now, false
 	// Without a newer confirmation, the next loss of a link would seem to overlap this one.
 	for _, each := range b.links {

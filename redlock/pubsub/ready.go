@@ -43,8 +43,8 @@ func (b *Bus) startTimer(w *waiter) {
 
 // settled reports whether waiting for a quorum is over. The lock is held.
 func (b *Bus) settled(w *waiter) bool {
-	has, may := 0, 0
-	for _, l := range b.links {
+	has, may, need := 0, 0, b.members.need()
+	for _, l := range b.members {
 		switch {
 		case l.down || l.acked[w.topic] == withheld:
 		case l.synced >= w.version && !l.interrupted():
@@ -53,7 +53,7 @@ func (b *Bus) settled(w *waiter) bool {
 			may++
 		}
 	}
-	return has >= b.need || has+may < b.need
+	return has >= need || has+may < need
 }
 
 // giveUp ends a wait for a quorum. The links that lag count as interrupted, so that the

@@ -64,7 +64,7 @@ func (b *Bus) survey(query seats.Query) (map[string]int64, error) {
 	b.surveys <- struct{}{}
 	defer func() { <-b.surveys }()
 	b.mu.Lock()
-	interrupted := b.quorumInterrupted(b.now())
+	m, interrupted := b.members, b.quorumInterrupted(b.now())
 	b.mu.Unlock()
 	if interrupted {
 		return nil, errors.New("the pub/sub connections are interrupted")
@@ -72,17 +72,18 @@ func (b *Bus) survey(query seats.Query) (map[string]int64, error) {
 	synced := make(chan struct{})
 	b.await(b.presenceTopic(), &b.version, func() { close(synced) })
 	<-synced
-	s := &survey{Query: query, answers: make(chan answer, len(b.links))}
+	s := &survey{Query: query, members: m, answers: make(chan answer, len(m))}
 	defer s.ended.Store(true)
-	b.send(s)
-	tallies, err := s.collect(len(b.links), b.need)
-	return seats.Merge(tallies, b.need), err
+	b.send(s, m)
+	tallies, err := s.collect(len(m), m.need())
+	return seats.Merge(tallies, m.need()), err
 }
 
 // survey is the request for a query.
 type survey struct {
 	seats.Query
-	answers chan answer // has room for all masters
+	members members
+	answers chan answer // has room for all members
 	ended   atomic.Bool
 }
 
@@ -93,15 +94,17 @@ type answer struct {
 
 func (s *survey) size() int { return len(s.Commands[0]) } // the others have no channel names
 
-func (s *survey) appendTo(commands []byte, _ *link) ([]byte, int) {
-	if s.ended.Load() {
+func (s *survey) appendTo(commands []byte, l *link) ([]byte, int) {
+	if s.ended.Load() || !s.members.has(l) {
 		return commands, 0
 	}
 	return append(commands, slices.Concat(s.Commands...)...), len(s.Commands)
 }
 
 func (s *survey) missed(l *link, why string) {
-	s.answers <- answer{err: fmt.Errorf("%s: %s", l.addr.Address, why)}
+	if s.members.has(l) {
+		s.answers <- answer{err: fmt.Errorf("%s: %s", l.addr.Address, why)}
+	}
 }
 
 func (s *survey) answered(l *link, replies string) {

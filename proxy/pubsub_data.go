@@ -10,9 +10,9 @@ import (
 
 // dropDataSubscribers disconnects the clients that may have missed a message from the data
 // backend. As with Redis, the disconnect is their only sign of the gap.
-func (s *Server) dropDataSubscribers() {
+func (s *Server) dropDataSubscribers(affects func(pubsub.Topic) bool) {
 	onMasters := s.topicsOnMasters()
-	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return !onMasters(t) }) {
+	for _, sess := range s.hub.subscribersOf(func(t pubsub.Topic) bool { return affects(t) && !onMasters(t) }) {
 		sess.cutOff(status.CutGap, missedMessages)
 	}
 }

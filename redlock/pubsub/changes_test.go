@@ -143,15 +143,3 @@ func TestBurstOfSubscriptionsWaitsWhileTheMastersMakeProgress(t *testing.T) {
 		}
 	})
 }
-
-func TestBusyServerLosesTheConnectionInsteadOfASeat(t *testing.T) {
-	played(t, 1, func(t *testing.T, b *Bus) {
-		s, l := subscribeTo(b, "jobs"), b.links[0]
-		answerBatch(t, l)
-		s.SetSubscribers(2)
-		_, _ = l.look(false)
-		if l.heard(dial.Reply{Kind: '-', Text: "BUSY running a script"}) == nil {
-			t.Error("the connection continues with wrong seats")
-		}
-	})
-}

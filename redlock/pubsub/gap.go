@@ -1,6 +1,8 @@
 package pubsub
 
 import (
+	"iter"
+	"maps"
 	"math"
 	"time"
 )
@@ -25,25 +27,36 @@ func (c *continuity) interrupted() bool { return c.resumedAt == never }
 // OnGap sets a function that is called when subscriptions that are ready may have missed a
 // message. That is when the connections to a quorum are interrupted, and again when this ends,
 // because subscriptions become ready in between. f may be called from any goroutine.
-func (b *Bus) OnGap(f func()) { b.onGap.Store(&f) }
+func (b *Bus) OnGap(f func()) { b.OnTopicGap(func(func(Topic) bool) { f() }) }
 
-// reportGap must be called without the lock.
-func (b *Bus) reportGap() {
-	if f := b.onGap.Load(); f != nil && b.ctx.Err() == nil {
-		(*f)()
+// OnTopicGap replaces [Bus.OnGap], and says which topics are affected. Refusals can affect only some.
+func (b *Bus) OnTopicGap(f func(affects func(Topic) bool)) { b.onGap.Store(&f) }
+
+// unlockAndReport releases the lock, and reports a gap of all topics or of those in b.gaps.
+func (b *Bus) unlockAndReport(all bool) {
+	var some map[Topic]bool
+	if len(b.gaps) > 0 {
+		some, b.gaps = b.gaps, map[Topic]bool{}
+	}
+	b.mu.Unlock()
+	if f := b.onGap.Load(); (all || some != nil) && f != nil && b.ctx.Err() == nil {
+		(*f)(func(t Topic) bool { return all || some[t] })
 	}
 }
 
-// quorumInterrupted reports whether a quorum of members was interrupted at some time after t.
-// The lock is held.
-func (b *Bus) quorumInterrupted(t time.Duration) bool {
-	n := 0
-	for _, l := range b.members {
-		if l.resumedAt > t {
-			n++
+// review notes the topics that a quorum has begun or ceased to lack. The lock is held.
+func (b *Bus) review(topics iter.Seq[Topic]) {
+	for topic := range topics {
+		lacks := func(l *link) bool { return l.interrupted() || l.acked[topic] < 0 && l.refused[topic] != "" }
+		if s := b.topics[topic]; s != nil && s.deaf != b.members.most(lacks) {
+			s.deaf, b.gaps[topic] = !s.deaf, true
 		}
 	}
-	return n >= b.members.need()
+}
+
+// quorumInterrupted reports whether a quorum was interrupted at some time after t. The lock is held.
+func (b *Bus) quorumInterrupted(t time.Duration) bool {
+	return b.members.most(func(l *link) bool { return l.resumedAt > t })
 }
 
 // interrupt notes that the link has no connection, and reports whether a gap begins. The lock
@@ -53,6 +66,7 @@ func (l *link) interrupt() (gap bool) {
 		return false
 	}
 	l.resumedAt, l.broken = never, true
+	l.bus.review(maps.Keys(l.bus.topics))
 	return l.bus.members.has(l) && l.bus.quorumInterrupted(l.confirmedAt)
 }
 
@@ -73,6 +87,7 @@ func (l *link) confirm(q question) (gap bool) {
 	now := b.now()
 	gap = b.members.has(l) && b.quorumInterrupted(now)
 	l.resumedAt, l.broken = now, false
+	b.review(maps.Keys(b.topics))
 	// Without a newer confirmation, the next loss of a link would seem to overlap this one.
 	for _, each := range b.links {
 		each.probe()

@@ -1,9 +1,8 @@
 package pubsub
 
 import (
+	"maps"
 	"slices"
-
-	"redlock-proxy/redlock/dial"
 )
 
 // members are the links whose answers count. The slice is never modified.
@@ -12,27 +11,34 @@ type members []*link
 func (m members) need() int        { return len(m)/2 + 1 }
 func (m members) has(l *link) bool { return slices.Contains(m, l) }
 
-// SetMembers sets the masters that form the quorum, by their index in [Open]. A negative index is
-// a member that this proxy does not list. At first, all masters are members. The others still
-// carry messages, because another proxy may count them.
+// most reports whether a quorum meets a condition.
+func (m members) most(meets func(*link) bool) bool {
+	missing := m.need()
+	for _, l := range m {
+		if meets(l) {
+			missing--
+		}
+	}
+	return missing <= 0
+}
+
+// SetMembers sets the quorum's members by their index in [Open], or -1 for one that is not listed.
+// At first, all masters are members. The others carry messages too, for proxies that count them.
 func (b *Bus) SetMembers(masters []int) {
-	m := make(members, len(masters))
+	m := slices.Repeat(members{{down: true, continuity: continuity{resumedAt: never}}}, len(masters))
 	for i, master := range masters {
 		if master >= 0 {
 			m[i] = b.links[master]
-		} else { // a link that is down for good
-			m[i] = &link{bus: b, place: -1, addr: &dial.Addr{Address: "a member"}, down: true, continuity: continuity{resumedAt: never}}
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.quorumInterrupted(b.now())
 	b.members = m
-	gap := before != b.quorumInterrupted(b.now())
-	go func() { // the caller may hold a mutex that a callback needs
-		if gap {
-			b.reportGap()
-		}
-		b.release()
-	}()
+	b.review(maps.Keys(b.topics))
+	go func(gap bool) { // the caller may hold a mutex that a callback needs
+		defer b.release()
+		b.mu.Lock()
+		b.unlockAndReport(gap)
+	}(before != b.quorumInterrupted(b.now()))
 }

@@ -8,9 +8,10 @@ const readyTimeout = 2 * time.Second
 
 // waiter waits until a quorum has all changes up to a version. It is guarded by Bus.mu.
 type waiter struct {
-	topic   Topic // a master that withholds it does not count
+	topic   Topic // a master that refuses it does not count
 	version int64
-	ready   func()
+	ready   func(refusal string)
+	refusal string // see [Subscription.WhenSettled]
 	timer   *time.Timer
 	over    bool
 }
@@ -18,10 +19,13 @@ type waiter struct {
 // WhenReady calls ready once: at once if a quorum of masters has the subscription
 // with its present subscribers; when it has; or when that cannot be had at present, because too
 // many masters are down, or after two seconds unless they are working through earlier subscriptions.
-func (s *Subscription) WhenReady(ready func()) { s.bus.await(s.topic, &s.version, ready) }
+func (s *Subscription) WhenReady(ready func()) { s.WhenSettled(func(string) { ready() }) }
+
+// WhenSettled is WhenReady with a member's error reply, if one refused and no quorum has the subscription.
+func (s *Subscription) WhenSettled(done func(refusal string)) { s.bus.await(s.topic, &s.version, done) }
 
 // await is WhenReady for any version, which it reads under the lock.
-func (b *Bus) await(topic Topic, version *int64, ready func()) {
+func (b *Bus) await(topic Topic, version *int64, ready func(string)) {
 	b.mu.Lock()
 	w := &waiter{topic: topic, version: *version, ready: ready}
 	wait := !b.settled(w)
@@ -31,7 +35,7 @@ func (b *Bus) await(topic Topic, version *int64, ready func()) {
 	}
 	b.mu.Unlock()
 	if !wait {
-		ready()
+		ready(w.refusal)
 	}
 }
 
@@ -46,12 +50,17 @@ func (b *Bus) settled(w *waiter) bool {
 	has, may, need := 0, 0, b.members.need()
 	for _, l := range b.members {
 		switch {
-		case l.down || l.acked[w.topic] == withheld:
+		case l.down:
+		case l.synced >= w.version && l.refused[w.topic] != "":
+			w.refusal = l.refused[w.topic]
 		case l.synced >= w.version && !l.interrupted():
 			has++
 		default:
 			may++
 		}
+	}
+	if has >= need {
+		w.refusal = ""
 	}
 	return has >= need || has+may < need
 }
@@ -80,7 +89,7 @@ func (b *Bus) giveUp(w *waiter) {
 // release ends the settled waits. Masters answer in order, so it stops at the first one that is
 // not settled. The lock is not held.
 func (b *Bus) release() {
-	var ready []func()
+	var ready []*waiter
 	b.mu.Lock()
 	for len(b.waiting) > 0 && (b.waiting[0].over || b.settled(b.waiting[0])) {
 		w := b.waiting[0]
@@ -88,12 +97,12 @@ func (b *Bus) release() {
 			w.timer.Stop()
 			w.over, b.progressAt = true, b.now()
 		}
-		ready = append(ready, w.ready)
+		ready = append(ready, w)
 		b.waiting[0] = nil
 		b.waiting = b.waiting[1:]
 	}
 	b.mu.Unlock()
-	for _, f := range ready {
-		f()
+	for _, w := range ready {
+		w.ready(w.refusal)
 	}
 }

@@ -66,23 +66,23 @@ func (b *Bus) survey(query seats.Query) (map[string]int64, error) {
 	b.mu.Lock()
 	m, interrupted := b.members, b.quorumInterrupted(b.now())
 	b.mu.Unlock()
-	if interrupted {
+	listed := slices.DeleteFunc(slices.Clone(m), func(l *link) bool { return l.addr == nil })
+	if interrupted || len(listed) < m.need() {
 		return nil, errors.New("the pub/sub connections are interrupted")
 	}
 	synced := make(chan struct{})
-	b.await(b.presenceTopic(), &b.version, func() { close(synced) })
+	b.await(b.presenceTopic(), &b.version, func(string) { close(synced) })
 	<-synced
-	s := &survey{Query: query, members: m, answers: make(chan answer, len(m))}
+	s := &survey{Query: query, answers: make(chan answer, len(m))}
 	defer s.ended.Store(true)
-	b.send(s, m)
-	tallies, err := s.collect(len(m), m.need())
+	send(s, listed)
+	tallies, err := s.collect(len(listed), m.need())
 	return seats.Merge(tallies, m.need()), err
 }
 
 // survey is the request for a query.
 type survey struct {
 	seats.Query
-	members members
 	answers chan answer // has room for all members
 	ended   atomic.Bool
 }
@@ -94,17 +94,15 @@ type answer struct {
 
 func (s *survey) size() int { return len(s.Commands[0]) } // the others have no channel names
 
-func (s *survey) appendTo(commands []byte, l *link) ([]byte, int) {
-	if s.ended.Load() || !s.members.has(l) {
+func (s *survey) appendTo(commands []byte, _ *link) ([]byte, int) {
+	if s.ended.Load() {
 		return commands, 0
 	}
 	return append(commands, slices.Concat(s.Commands...)...), len(s.Commands)
 }
 
 func (s *survey) missed(l *link, why string) {
-	if s.members.has(l) {
-		s.answers <- answer{err: fmt.Errorf("%s: %s", l.addr.Address, why)}
-	}
+	s.answers <- answer{err: fmt.Errorf("%s: %s", l.addr.Address, why)}
 }
 
 func (s *survey) answered(l *link, replies string) {

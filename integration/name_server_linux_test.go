@@ -9,8 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // inPrivateNetwork reports whether the test runs in its own mount and network namespaces.
@@ -38,21 +42,28 @@ func inPrivateNetwork(t *testing.T, resolvConf string) bool {
 	return false
 }
 
-// serveNames resolves the names in .test to 127.0.0.n. It is silent while n is 0.
-func serveNames(t *testing.T, host string) (n *atomic.Int32) {
+// nameServer resolves the names in .test to 127.0.0.n, where n is its value. It is silent while n is 0.
+type nameServer struct {
+	atomic.Int32
+	delay atomic.Int64 // of each answer
+	loses atomic.Bool  // the next query for an IPv4 address
+}
+
+func serveNames(t *testing.T, host string) (n *nameServer) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", host+":53")
 	noError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	n = new(atomic.Int32)
+	n = new(nameServer)
 	go func() {
 		for query := make([]byte, 2048); ; {
 			_, from, err := conn.ReadFrom(query)
 			if err != nil {
 				return
 			}
-			if last := byte(n.Load()); last != 0 {
-				_, _ = conn.WriteTo(nameReply(query, last), from)
+			last := byte(n.Load())
+			if reply := nameReply(query, last); last != 0 && (reply[7] == 0 || !n.loses.Swap(false)) {
+				time.AfterFunc(time.Duration(n.delay.Load()), func() { _, _ = conn.WriteTo(reply, from) })
 			}
 		}
 	}()
@@ -98,4 +109,64 @@ func TestOneSilentNameServerIsNotNoticed(t *testing.T) {
 	expect(t, successor, ":1", "RPUSH", "jobs", "fresh")
 	answer.Store(4)
 	expectPart(t, do(t, p.Addr, "BLPOP", "jobs", "1"), "fresh")
+}
+
+// The resolver itself would not repeat the query within the test's time.
+func TestOneLostNameQueryIsNotNoticed(t *testing.T) {
+	t.Parallel()
+	if !inPrivateNetwork(t, "nameserver 127.0.0.2\noptions timeout:30 attempts:1\n") {
+		return
+	}
+	names := serveNames(t, "127.0.0.2")
+	names.Store(1)
+	p := startProxy(t, startMasters(t, 3), "--data", fmt.Sprint("data.test:", startRedis(t).Port), "--lock-keys", "lock:*")
+	expectPart(t, do(t, p.Addr, "RPUSH", "jobs", "first"), ":1")
+	names.loses.Store(true)
+	expectPart(t, do(t, p.Addr, "BLPOP", "jobs", "1"), "first")
+	_, port, _ := net.SplitHostPort(p.Addr)
+	names.loses.Store(true)
+	if code, out := runProxy(t, nil, "run", "--url", "proxy.test:"+port, "lock:job", "--", "true"); code != 0 || names.loses.Load() {
+		t.Errorf("run: got exit code %d, want 0 after a lost query: %s", code, out)
+	}
+}
+
+func TestSlowNameServerOnlyDelaysConnections(t *testing.T) {
+	t.Parallel()
+	if !inPrivateNetwork(t, "nameserver 127.0.0.2\n") {
+		return
+	}
+	names := serveNames(t, "127.0.0.2")
+	names.Store(1)
+	named := func(port any) string { return fmt.Sprint("server.test:", port) }
+	m := startMasters(t, 3)
+	addrs := []string{named(m[0].Port), named(m[1].Port), named(m[2].Port)}
+	p := startProxyOn(t, addrs)
+	withData := startProxyOn(t, addrs, "--data", named(startRedis(t).Port), "--lock-keys", "lock:*")
+	_, port, _ := net.SplitHostPort(p.Addr)
+	expectPart(t, do(t, p.Addr, acquire("lock:held", "me", hourTTL)...), "+OK")
+	expectPart(t, do(t, withData.Addr, "RPUSH", "jobs", "first"), ":1")
+	names.delay.Store(int64(3500 * time.Millisecond))
+
+	expectPart(t, do(t, p.Addr, "KEYS", "*"), "lock:held")
+	expectPart(t, do(t, p.Addr, "REDLOCK", "LOCKS"), "lock:held")
+	expectPart(t, do(t, withData.Addr, "BLPOP", "jobs", "1"), "first")
+
+	// The job waits in the queue long enough for a probe, and then loses its connection to the proxy.
+	expectPart(t, do(t, p.Addr, acquire("lock:job", "other", "9000")...), "+OK")
+	job := fmt.Sprintf("redis-cli -p %s CLIENT KILL TYPE normal && sleep 16", port)
+	runner, err := harness.Start(binary, []string{"run", "--url", named(port), "--wait", "1m", "lock:job", "--", "sh", "-c", job})
+	noError(t, err)
+	defer runner.Kill()
+	if code, err := runner.Wait(time.Minute); code != 0 || err != nil || strings.Contains(runner.Log(), "no reply") {
+		t.Errorf("run: got exit code %d, %v, want 0: %s", code, err, runner.Log())
+	}
+
+	do(t, m[0].Addr(), "FLUSHALL")
+	eventually(t, time.Minute, func() error {
+		if got := do(t, m[0].Addr(), "EXISTS", "lock:held"); got != ":1" {
+			return fmt.Errorf("the flushed master lacks the lock: %s", do(t, p.Addr, "REDLOCK", "STATUS"))
+		}
+		return nil
+	})
+	waitReadmitted(t, p, m)
 }

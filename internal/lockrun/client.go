@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ type client struct {
 	current int
 	moved   *dial.Addr // where the current proxy has sent the client
 	conn    *dial.Conn
+	hurried bool // a timeout includes the name lookup, so that one bad name cannot delay a failover
 }
 
 // replyError is an error reply.
@@ -48,11 +50,6 @@ func noReply(timeout time.Duration) error {
 	return fmt.Errorf("no reply within %v", timeout.Round(time.Millisecond))
 }
 
-func isTimeout(err error) bool {
-	failed, ok := errors.AsType[*net.OpError](err)
-	return ok && failed.Timeout()
-}
-
 // monitor runs while a command waits for the proxy at addr. Its error ends the command.
 type monitor func(ctx context.Context, addr *dial.Addr) error
 
@@ -64,15 +61,22 @@ func (c *client) do(ctx context.Context, timeout time.Duration, command ...strin
 }
 
 func (c *client) doMonitored(ctx context.Context, timeout time.Duration, m monitor, command []string) (dial.Reply, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, noReply(timeout))
-	defer cancel()
+	if c.hurried {
+		limited, cancel := context.WithTimeoutCause(ctx, timeout, noReply(timeout))
+		defer cancel()
+		ctx = limited
+	}
 	for redirects := 0; ; redirects++ {
 		addr := cmp.Or(c.moved, &c.proxies[c.current])
 		attempt, end := context.WithCancelCause(ctx)
 		if m != nil {
 			go func() { end(m(attempt, addr)) }()
 		}
-		reply, err := c.exchange(attempt, addr, command)
+		reply, err := c.exchange(attempt, timeout, addr, command)
+		c.hurried = err == nil || c.hurried && !errors.As(err, new(*net.DNSError))
+		if c.conn != nil && errors.Is(err, os.ErrDeadlineExceeded) {
+			err = noReply(timeout)
+		}
 		cause := context.Cause(attempt)
 		if end(nil); err != nil || cause != nil {
 			c.close()
@@ -114,7 +118,7 @@ func (c *client) redirection(err error) *dial.Addr {
 	return &target
 }
 
-func (c *client) exchange(ctx context.Context, addr *dial.Addr, command []string) (dial.Reply, error) {
+func (c *client) exchange(ctx context.Context, timeout time.Duration, addr *dial.Addr, command []string) (dial.Reply, error) {
 	fresh := c.conn == nil
 	if fresh {
 		raw, err := dial.Open(ctx, addr)
@@ -124,7 +128,7 @@ func (c *client) exchange(ctx context.Context, addr *dial.Addr, command []string
 		c.conn = &dial.Conn{Conn: raw}
 	}
 	conn := c.conn
-	if err := conn.SetDeadline(time.Time{}); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return dial.Reply{}, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()

@@ -5,6 +5,7 @@ package lockrun
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -31,11 +32,8 @@ func (c *client) probe(ctx context.Context, addr *dial.Addr, key, token string) 
 		if pause(ctx, period); ctx.Err() != nil {
 			return nil
 		}
-		limited, cancel := context.WithTimeout(ctx, probeTimeout)
-		holder, err := c.exchange(limited, addr, []string{"GET", key})
-		silent := err != nil && (limited.Err() != nil || isTimeout(err))
-		cancel()
-		if silent {
+		holder, err := c.exchange(ctx, probeTimeout, addr, []string{"GET", key})
+		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return noReply(probeTimeout)
 		}
 		switch {

@@ -3,8 +3,7 @@ package discovery
 import (
 	"context"
 	"net"
-
-	"redlock-proxy/redlock/dial"
+	"time"
 )
 
 // Announced returns the address to give out for a listener. It calls host only if
@@ -20,7 +19,7 @@ func Announced(listening string, host func() string) string {
 // OwnHost returns the address by which other hosts probably reach this one: that of
 // the route to a remote master, or else of the first external interface.
 func OwnHost(ctx context.Context, masters []string) string {
-	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // both attempts of a default resolver
 	defer cancel()
 	for _, master := range masters {
 		if ip := routeTo(ctx, master); ip.IsGlobalUnicast() {

@@ -1,8 +1,6 @@
 package pubsub
 
 import (
-	"iter"
-	"maps"
 	"math"
 	"time"
 )
@@ -45,7 +43,7 @@ func (b *Bus) unlockAndReport(all bool) {
 }
 
 // review notes the topics that a quorum has begun or ceased to lack. The lock is held.
-func (b *Bus) review(topics iter.Seq[Topic]) {
+func review[V any](b *Bus, topics map[Topic]V) {
 	for topic := range topics {
 		lacks := func(l *link) bool { return l.interrupted() || l.acked[topic] < 0 && l.refused[topic] != "" }
 		if s := b.topics[topic]; s != nil && s.deaf != b.members.most(lacks) {
@@ -66,7 +64,7 @@ func (l *link) interrupt() (gap bool) {
 		return false
 	}
 	l.resumedAt, l.broken = never, true
-	l.bus.review(maps.Keys(l.bus.topics))
+	review(l.bus, l.bus.topics)
 	return l.bus.members.has(l) && l.bus.quorumInterrupted(l.confirmedAt)
 }
 
@@ -87,7 +85,7 @@ func (l *link) confirm(q question) (gap bool) {
 	now := b.now()
 	gap = b.members.has(l) && b.quorumInterrupted(now)
 	l.resumedAt, l.broken = now, false
-	b.review(maps.Keys(b.topics))
+	review(b, b.topics)
 	// Without a newer confirmation, the next loss of a link would seem to overlap this one.
 	for _, each := range b.links {
 		each.probe()

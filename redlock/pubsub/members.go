@@ -1,9 +1,6 @@
 package pubsub
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // members are the links whose answers count. The slice is never modified.
 type members []*link
@@ -35,7 +32,7 @@ func (b *Bus) SetMembers(masters []int) {
 	defer b.mu.Unlock()
 	before := b.quorumInterrupted(b.now())
 	b.members = m
-	b.review(maps.Keys(b.topics))
+	review(b, b.topics)
 	go func(gap bool) { // the caller may hold a mutex that a callback needs
 		defer b.release()
 		b.mu.Lock()

@@ -67,6 +67,6 @@ func (l *link) commit() {
 			delete(l.refused, topic)
 		}
 	}
-	l.bus.review(maps.Keys(l.outcomes))
+	review(l.bus, l.outcomes)
 	clear(l.outcomes)
 }

@@ -64,6 +64,16 @@ func TestSubscriptionsRefusedByFullServers(t *testing.T) {
 		expect(t, dial(t, p.Addr), ":1", "PUBLISH", "lock:a", "hello")
 		expectMessage(t, "lock:a", "hello", lock)
 	})
+	t.Run("status", func(t *testing.T) {
+		t.Parallel()
+		backend := startRedis(t)
+		p := startProxy(t, startMasters(t, 3), dataBackendFlags(backend)...)
+		setFull(t, true, backend)
+		expectPart(t, do(t, p.Addr, "SUBSCRIBE", "news"), "subscription refused by "+backend.Addr())
+		awaitFinding(t, p, wantedFinding{"subscriptions", "warning", "Subscriptions are refused by " + backend.Addr() + " (OOM).", "raise maxmemory"})
+		setFull(t, false, backend)
+		awaitResolved(t, p, "subscriptions")
+	})
 	t.Run("a proxy starts meanwhile", func(t *testing.T) {
 		t.Parallel()
 		m := startMasters(t, 3)

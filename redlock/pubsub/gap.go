@@ -7,7 +7,7 @@ import (
 
 // A published message is on a quorum of masters, so it can be lost only while the links to a
 // quorum are all interrupted. An interruption is noticed late, for example after a pause of this
-// process. It therefore counts from the last command that the master answered.
+// process. It therefore counts from the last command that the master answered. A refusal interrupts only its topic.
 
 // never is the resumedAt of a link that is still interrupted.
 const never time.Duration = math.MaxInt64

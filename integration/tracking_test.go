@@ -50,8 +50,8 @@ func expectNext(t *testing.T, c *harness.Conn, want ...string) {
 	}
 }
 
-// expectDisconnect reads until the proxy closes the connection.
-func expectDisconnect(t *testing.T, c *harness.Conn) {
+// readUntilDisconnect reads until the proxy closes the connection.
+func readUntilDisconnect(t *testing.T, c *harness.Conn) {
 	t.Helper()
 	for {
 		if _, err := c.Read(); os.IsTimeout(err) {
@@ -132,8 +132,8 @@ func TestCacheIsClearedWhenTheBackendIsLost(t *testing.T) {
 	}
 	expectNext(t, c, allStale)
 	expectNext(t, target, allStale)
-	expectDisconnect(t, broadcast)
-	expectDisconnect(t, listener)
+	readUntilDisconnect(t, broadcast)
+	readUntilDisconnect(t, listener)
 
 	awaitReplyAt(t, "+OK", s.proxy.Addr, "SET", "user", "old")
 	expect(t, c, `"old"`, "GET", "user")
@@ -213,7 +213,7 @@ func TestRedirectedInvalidations(t *testing.T) {
 	id := clientIDOf(t, target)
 	source = s.client("CLIENT TRACKING ON REDIRECT " + id + "; GET user")
 	on(t, target, "QUIT")
-	expectDisconnect(t, target)
+	readUntilDisconnect(t, target)
 	on(t, s.writer, "SET", "user", "newer")
 	expectNext(t, source, `["tracking-redir-broken" :`+id+"]")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -106,6 +107,32 @@ func TestReleaseWakesAWaiterAfterItsProxyHasEnded(t *testing.T) {
 				waiter = s.send("BLPOP", "list", "0")
 			}
 			s.expectElement(waiter)
+		})
+	}
+}
+
+// Other messages keep the connections to the masters busy.
+func TestMessageOfAReleaseSurvivesItsProxy(t *testing.T) {
+	for name, script := range map[string]string{
+		"string lock": `if redis.call('get', KEYS[1]) == '1' then redis.call('del', KEYS[1]) redis.call('publish', 'released', 'm') end return 0`,
+		"register":    `redis.call('hset', KEYS[2], 'f', 1) redis.call('del', KEYS[2]) redis.call('publish', 'released', 'm') return 0`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startWakeupSite(t)
+			subscriber, other := s.send("SUBSCRIBE", "released"), dial(t, s.holder.Addr)
+			nextReply(t, subscriber)
+			delayAll(s.holderToMasters, 100*time.Millisecond)
+			var publishing sync.WaitGroup
+			defer publishing.Wait()
+			publishing.Go(func() {
+				for other.Queue("PUBLISH", "noise", ""); other.Flush() == nil; other.Queue("PUBLISH", "noise", "") {
+					time.Sleep(5 * time.Millisecond)
+				}
+			})
+			time.Sleep(50 * time.Millisecond) // so that the release ends between two answers
+			s.release(script)
+			s.holder.Kill()
+			expectNext(t, subscriber, `["message" "released" "m"]`)
 		})
 	}
 }

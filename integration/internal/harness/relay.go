@@ -153,7 +153,8 @@ func (r *Relay) carry(p *pipe, direction int, to, from net.Conn) {
 		for c := range wire {
 			timer.sleepUntil(c.due)
 			if _, err := to.Write(c.data); err != nil {
-				from.Close()
+				// A reset follows the data that is under way in the other direction.
+				time.AfterFunc(2*time.Duration(r.delay.Load()), func() { _ = from.Close() })
 			}
 		}
 		if !p.broken[direction].Load() {

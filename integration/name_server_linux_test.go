@@ -151,10 +151,11 @@ func TestSlowNameServerOnlyDelaysConnections(t *testing.T) {
 	expectPart(t, do(t, p.Addr, "REDLOCK", "LOCKS"), "lock:held")
 	expectPart(t, do(t, withData.Addr, "BLPOP", "jobs", "1"), "first")
 
-	// The job waits in the queue long enough for a probe, and then loses its connection to the proxy.
+	// The job waits in the queue long enough for a probe, and then its proxy fails.
 	expectPart(t, do(t, p.Addr, acquire("lock:job", "other", "9000")...), "+OK")
-	job := fmt.Sprintf("redis-cli -p %s CLIENT KILL TYPE normal && sleep 16", port)
-	runner, err := harness.Start(binary, []string{"run", "--url", named(port), "--wait", "1m", "lock:job", "--", "sh", "-c", job})
+	_, firstPort, _ := net.SplitHostPort(withData.Addr)
+	job := fmt.Sprintf("kill -9 %d && sleep 16", withData.PID())
+	runner, err := harness.Start(binary, []string{"run", "--url", named(firstPort) + "," + named(port), "--wait", "1m", "lock:job", "--", "sh", "-c", job})
 	noError(t, err)
 	defer runner.Kill()
 	if code, err := runner.Wait(time.Minute); code != 0 || err != nil || strings.Contains(runner.Log(), "no reply") {

@@ -28,7 +28,7 @@ type client struct {
 	current int
 	moved   *dial.Addr // where the current proxy has sent the client
 	conn    *dial.Conn
-	hurried bool // a timeout includes the name lookup, so that one bad name cannot delay a failover
+	hurried bool // lookups were quick, so timeouts include them, and one bad name cannot delay a failover
 }
 
 // replyError is an error reply.
@@ -73,7 +73,6 @@ func (c *client) doMonitored(ctx context.Context, timeout time.Duration, m monit
 			go func() { end(m(attempt, addr)) }()
 		}
 		reply, err := c.exchange(attempt, timeout, addr, command)
-		c.hurried = err == nil || c.hurried && !errors.As(err, new(*net.DNSError))
 		if c.conn != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 			err = noReply(timeout)
 		}
@@ -121,7 +120,9 @@ func (c *client) redirection(err error) *dial.Addr {
 func (c *client) exchange(ctx context.Context, timeout time.Duration, addr *dial.Addr, command []string) (dial.Reply, error) {
 	fresh := c.conn == nil
 	if fresh {
+		began := now()
 		raw, err := dial.Open(ctx, addr)
+		c.hurried = (c.hurried || now()-began < time.Second/2) && !errors.As(err, new(*net.DNSError))
 		if err != nil {
 			return dial.Reply{}, err
 		}

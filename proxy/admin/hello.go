@@ -153,7 +153,7 @@ func (s *Commands) freshLogin(c *Client) {
 	c.set(func(c *Client) {
 		c.name, c.user, c.Proto, c.DB = "", s.cfg.User, 2, 0
 		c.noEvict, c.noTouch = false, false
-		c.Tracking.Set(nil)
+		c.tracking.Set(nil)
 		c.Account, c.Authed = s.Users.Find(s.cfg.User), open
 	})
 }

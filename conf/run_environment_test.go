@@ -8,7 +8,7 @@ import (
 )
 
 func TestRunVariablesDoNotBreakOtherSubcommands(t *testing.T) {
-	environ := []string{lockrun.FenceVariable + "=1"}
+	environ := []string{lockrun.FenceVariable + "=1", lockrun.SlotVariable + "=1"}
 	for _, o := range runOptions(&runParser{}) {
 		environ = append(environ, variable(o.name)+"=5m")
 	}

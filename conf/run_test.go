@@ -26,9 +26,10 @@ func TestRunSettings(t *testing.T) {
 		"--url p:1 --signal command job -- ls":         func(c *RunConfig) { c.Signal = "command" },
 		"--url p:1 --kill-after 2m job -- ls":          func(c *RunConfig) { c.KillAfter = 2 * time.Minute },
 		"--url p:1 --wait 2fa-sync -- ls":              func(c *RunConfig) { c.Key, c.Wait = "2fa-sync", longestRunWait },
+		"--url p:1 --wait --holders 3 job -- ls":       func(c *RunConfig) { c.Holders, c.Wait = 3, longestRunWait },
 		"--nonsense --help":                            func(c *RunConfig) { *c = RunConfig{Help: true} },
 	} {
-		want := RunConfig{Proxies: []Master{{Address: "p:1"}}, Key: "job", Command: []string{"ls"}, Lease: 15 * time.Second, Signal: "group", KillAfter: 30 * time.Second}
+		want := RunConfig{Proxies: []Master{{Address: "p:1"}}, Key: "job", Command: []string{"ls"}, Holders: 1, Lease: 15 * time.Second, Signal: "group", KillAfter: 30 * time.Second}
 		change(&want)
 		if got, err := parseRun(line); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v, want %+v", line, got, err, want)
@@ -38,7 +39,7 @@ func TestRunSettings(t *testing.T) {
 
 func TestRunVariables(t *testing.T) {
 	c, err := parseRun("job -- ls", `REDLOCK_URL="redis://p:1"`, "REDLOCK_PASSWORD_FILE=pw",
-		"REDLOCK_LISTEN=:6379", "REDLOCK_USER=x", "REDLOCK_PORT=tcp://10.0.0.1:1", "REDLOCK_HOLD_AT_LEST=1m")
+		"REDLOCK_LISTEN=:6379", "REDLOCK_USER=x", "REDLOCK_SLOT=2", "REDLOCK_PORT=tcp://10.0.0.1:1", "REDLOCK_HOLD_AT_LEST=1m")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,6 +60,8 @@ func TestRunFaults(t *testing.T) {
 		"--url p --leese=1s job -- ls":                "did you mean --lease?",
 		"--url p --wait 30 job -- ls":                 "is not a duration",
 		"--url p --signal TERM job -- ls":             "command",
+		"--url p --holders 0 job -- ls":               "out of range: 1 to 100",
+		"--url p --holders many job -- ls":            "not a whole number",
 		"--url p --lease 10ms job -- ls":              "out of range",
 		"--url redis://p/1,redis://q/2 job -- ls":     "item 2: names another database",
 		"--url redis://:se/cret@p job -- ls":          "percent-encode",

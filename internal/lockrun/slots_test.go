@@ -50,7 +50,7 @@ func TestUndecidedSlotIsReleasedAndSkipped(t *testing.T) {
 	for _, last := range []string{granted, denied} {
 		released := make(chan string, 10)
 		addr := slotServer(t, map[string]string{"job": unknown, "{job}:2": denied, "{job}:3": last}, released)
-		l := newLock(&Config{Key: "job", Holders: 3, Lease: time.Minute}, &client{proxies: []dial.Addr{addr}}, func(error) {})
+		l := &lock{cfg: &Config{Key: "job", Holders: 3, Lease: time.Minute}, key: "job", client: &client{proxies: []dial.Addr{addr}}}
 		f := l.acquireSlot(t.Context())
 		l.close()
 		if last == granted && (f != nil || l.key != "{job}:3" || l.fence != 7) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ func Advise(ctx context.Context, w io.Writer, addr dial.Addr, span time.Duration
 			return fmt.Errorf("%s: %w", addr.Address, err)
 		}
 	}
+	a.events = a.connected(context.WithoutCancel(ctx), a.findEventSubscribers) != nil || a.events
 	a.Advice = a.seen.Advice()
 	var text strings.Builder
 	a.write(&text)
@@ -83,6 +85,25 @@ func (a *adviser) findLibraries(_ context.Context, c *dial.Conn) error {
 		}
 	}
 	return nil
+}
+
+var (
+	anySubscription   = regexp.MustCompile(`pubsub_(channels|patterns):[1-9]`)
+	eventSubscription = regexp.MustCompile(`(?i)^\S+ \[\d+ \S+\] "p?subscribe" .*"__key`)
+)
+
+// findEventSubscribers notes whether a client may wait for keyspace events. What it cannot read counts as yes.
+func (a *adviser) findEventSubscribers(_ context.Context, c *dial.Conn) error {
+	replies, err := c.Do([]string{"INFO", "stats"})
+	if err != nil || !a.events && !anySubscription.MatchString(replies[0].Text) {
+		return err
+	}
+	replies, err = c.Do([]string{"CONFIG", "GET", "notify-keyspace-events"}, []string{"PUBSUB", "NUMPAT"}, []string{"PUBSUB", "CHANNELS", "__key*"})
+	if err == nil {
+		setting, subscribed := replies[0].Elements(), replies[1].IsError() || replies[1].Int() > 0 || replies[2].IsError() || len(replies[2].Elements()) > 0
+		a.events = (a.events || subscribed) && (len(setting) != 2 || strings.ContainsAny(setting[1].Text, "KE"))
+	}
+	return err
 }
 
 // sampleKeys finds idle locks, and the idle data that a pattern must not match.
@@ -161,6 +182,7 @@ func (a *adviser) readWindow(lines *bufio.Reader) error {
 			return nil
 		case a.seen.Line(line):
 			a.window.commands++
+			a.events = a.events || eventSubscription.Match(line)
 		}
 	}
 }

@@ -12,6 +12,7 @@ package keyshape
 import (
 	"slices"
 	"strings"
+	"unicode"
 )
 
 const (
@@ -100,6 +101,9 @@ var numberedNames = []string{"oauth2", "s3", "ec2", "k8s", "i18n"}
 
 // isRandom reports whether letters look generated rather than written.
 func isRandom(letters string) bool {
+	if n := len(strings.TrimRightFunc(letters, unicode.IsUpper)); n < len(letters) && 2*n >= len(letters) && isCamelCase(letters[:n]) {
+		letters = letters[:n+1] + strings.ToLower(letters[n+1:]) // a final acronym is one word
+	}
 	upper := countUpper(letters)
 	if upper == 0 || upper == len(letters) {
 		return len(letters) >= 20 || len(letters) >= 8 && isHex(letters)

@@ -1,6 +1,7 @@
 package keyshape
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -8,18 +9,25 @@ import (
 
 // SoundsLikeLock reports whether a key has a word such as "lock", "redlock" or
 // "mutex". Words that merely contain the letters, such as "blocklist", do not count.
-func SoundsLikeLock(key string) bool {
+func SoundsLikeLock(key string) bool { return hasWord(key, isLockWord) }
+
+// SoundsLikeLeader reports whether a key has the word "leader", "lease" or "election". Data has such names too.
+func SoundsLikeLeader(key string) bool { return hasWord(key, leaderWord.MatchString) }
+
+var leaderWord = regexp.MustCompile(`(?i)^(leader(ship|election)?|leases?|elections?)$`)
+
+func hasWord(key string, matches func(word string) bool) bool {
 	start, previous := 0, ' '
 	for i, c := range key {
 		if !unicode.IsLetter(c) || !unicode.IsLetter(previous) || unicode.IsUpper(c) && unicode.IsLower(previous) {
-			if isLockWord(key[start:i]) {
+			if matches(key[start:i]) {
 				return true
 			}
 			start = i
 		}
 		previous = c
 	}
-	return isLockWord(key[start:])
+	return matches(key[start:])
 }
 
 // MaySoundLikeLock rules out most keys for [SoundsLikeLock], quickly and without allocating.

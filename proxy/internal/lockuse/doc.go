@@ -16,7 +16,9 @@
 //  3. Keys with the same shape form a family. A family is a lock if it is acquired and also
 //     released or named like a lock, or if a unit checks the owner before it releases or extends.
 //     A family that is only acquired, or is also read like a cache entry, is a possible lock.
-//     One that is only named so is unverified.
+//     One that is only named so is unverified. A renewed family is a lock if it is named like a lock or
+//     a leader's key, and otherwise possible unless it has an ID. One that is claimed and then overwritten
+//     is possible. A family that only a lock's scripts write is private, and has that lock's rank.
 //  4. A family's pattern is its shape, or else the shape of its hash tag. Lock names that differ in
 //     one segment share a pattern.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
@@ -24,6 +26,6 @@
 //  6. A lock's pattern is widened to its shortest prefix that is named like a lock, holds nothing
 //     else, and shares no unit with a key outside it.
 //
-// Key and field names stay in memory and only key shapes are returned. Values are discarded.
+// Key and field names stay in memory and only key shapes are returned. Of a value, only a checksum is kept.
 // No window proves that a command never occurs; --try-lock-keys covers the rare ones.
 package lockuse

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -168,10 +169,12 @@ func TestRunReportsAnOutageWhilePolling(t *testing.T) {
 	for _, key := range keys {
 		expect(t, dial(t, a), "+OK", "SET", key, "other", "NX", "PX", "600000")
 	}
+	monitor := dial(t, a)
+	expect(t, monitor, "+OK", "MONITOR")
 	j := startJob(t, t.TempDir(), inSlot, holdersFlags(a+","+b, 2, "--wait")...)
 	eventually(t, soon, func() error {
-		if ttl := do(t, a, "PTTL", "{job}:turn"); ttl == ":-2" {
-			return fmt.Errorf("the turn has the TTL %s", ttl)
+		if line, err := monitor.Read(); !strings.Contains(line, `"MGET"`) {
+			return errors.Join(err, errors.New("the runner does not poll yet"))
 		}
 		return nil
 	})
@@ -179,6 +182,7 @@ func TestRunReportsAnOutageWhilePolling(t *testing.T) {
 	m[2].Freeze()
 	j.awaitMessage(t, `warning: still trying to acquire "job": `)
 	j.awaitMessage(t, "NOQUORUM")
+	startJob(t, t.TempDir(), "true", holdersFlags(b, 2, "--wait", "100ms")...).expect(t, exitUnavailable, `cannot acquire "job": `)
 	m[1].Thaw()
 	m[2].Thaw()
 	eventually(t, soon, func() error {

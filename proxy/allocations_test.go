@@ -5,18 +5,32 @@ package proxy
 import (
 	"io"
 	"testing"
+	"time"
 
+	"redlock-proxy/redlock"
 	dialer "redlock-proxy/redlock/dial"
 )
 
+// releasingQuorum is an instantQuorum whose releases find their token.
+type releasingQuorum struct{ instantQuorum }
+
+func (*releasingQuorum) Start(op *redlock.Op, _ time.Duration) {
+	if op.Swap.Mine.Effect != redlock.Delete {
+		done(op)
+		return
+	}
+	op.Outcome = redlock.Outcome{Case: redlock.CaseMine, Applied: true}
+	op.Done(op)
+}
+
 func TestAllocationsOfALockCycle(t *testing.T) {
 	const most = 3 // by the reader, for one batch of commands
-	_, addr := serveAny(t, Config{}, &instantQuorum{})
-	c, replies := dial(t, addr), make([]byte, len("+OK\r\n:0\r\n"))
+	_, addr := serveAny(t, Config{}, &releasingQuorum{})
+	c, replies := dial(t, addr), make([]byte, len("+OK\r\n:1\r\n"))
 	cycle := dialer.AppendCommand(dialer.AppendCommand(nil, "SET", "k", "t", "NX", "PX", "30000"), "DELEX", "k", "IFEQ", "t")
 	n := testing.AllocsPerRun(500, func() {
 		_, err := c.Write(cycle)
-		if _, failed := io.ReadFull(c, replies); err != nil || failed != nil || replies[0] != '+' || replies[5] != ':' {
+		if _, failed := io.ReadFull(c, replies); err != nil || failed != nil || replies[0] != '+' || string(replies[5:7]) != ":1" {
 			t.Fatalf("%q: %v, %v", replies, err, failed)
 		}
 	})

@@ -11,8 +11,12 @@ import (
 	"redlock-proxy/redlock/masters"
 )
 
+// overrunDelay is the longest wait before a proxy asks the others about a late command.
+const overrunDelay = 101 * time.Millisecond
+
 // overrunsOf returns the key, reason and text of each overrun.
 func overrunsOf(s *Server) (rows []string) {
+	time.Sleep(overrunDelay)
 	for _, o := range shown(s.journal.OverrunsTable(10)) {
 		rows = append(rows, strings.Join([]string{o[4], o[2], o[6]}, " "))
 	}
@@ -56,7 +60,7 @@ func TestLateDelIsAnOverrun(t *testing.T) {
 		"it removes the next lock":     {"b SET job b NX PX 9000,a DEL job", []string{stolen}},
 		"the token is shared":          {"b SET job a NX PX 9000,a DEL job", []string{stolen}},
 		"the key is in the register":   {"b SET job x NX PX 9000,b SET job b PX 9000,a DEL job", []string{stolen}},
-		"it finds nothing, twice":      {"a DEL job,a DEL job", []string{"job lapsed 400ms late; no other client acquired it through this proxy"}},
+		"it finds nothing, twice":      {"a DEL job,a DEL job", []string{"job lapsed 400ms late; no other client is known to have acquired it"}},
 		"the next holder releases":     {"b SET job b NX PX 9000,b DEL job", nil},
 		"an operator deletes the lock": {"b SET job b NX PX 9000,c DEL job", nil},
 		"the client acquires again":    {"a SET job c NX PX 9000,a DEL job,a DEL job", nil},

@@ -26,6 +26,7 @@ func TestMetricsByKeyPattern(t *testing.T) {
 				w.b.run(lock.release, 1000)
 				w.a.do("SET unmatched a NX PX 1000")
 				w.b.do("SET unmatched b NX PX 1000")
+				time.Sleep(overrunDelay)
 				for name, want := range map[string]string{
 					`key_hold_seconds_count{pattern="j*"}`:             "2",
 					`key_hold_seconds_sum{pattern="j*"}`:               "5",

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"maps"
 	"math/bits"
 	"slices"
 	"sync"
@@ -81,50 +82,41 @@ func (s *contendedSet) advance(now time.Time) {
 
 // contendedCount is what was counted of one key.
 type contendedCount struct {
-	db      int
-	key     string // its beginning, see cut
-	count   uint64 // denied acquires in the last one to two minutes, at most
-	surplus uint64 // count less this is the least it can be
-	clients uint64 // see denied
+	DB      int
+	Key     string // its beginning, quoted
+	Count   uint64 // denied acquires in the last one to two minutes, at most
+	Surplus uint64 // Count less this is the least it can be
+	Clients uint64 // see denied
 }
 
 // waiting is about how many clients were denied it: ids follow each other, so that a
 // few rarely share a bit. With 64 it may be more.
-func (k *contendedCount) waiting() int { return bits.OnesCount64(k.clients) }
+func (k *contendedCount) waiting() int { return bits.OnesCount64(k.Clients) }
 
 // top returns the keys that were denied most, the first n.
 func (c *contended) top(n int, now time.Time) (all []contendedCount) {
 	for i := range c {
-		all = append(all, c[i].list(now)...)
-	}
-	slices.SortFunc(all, func(a, b contendedCount) int {
-		return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.key, b.key), cmp.Compare(a.db, b.db))
-	})
-	return all[:min(n, len(all))]
-}
-
-// list returns the keys of one set, whose counts of two minutes are added up.
-func (s *contendedSet) list(now time.Time) (all []contendedCount) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.advance(now)
-	index := make(map[uint64]int)
-	for m := range s.counts {
-		for i := range s.counts[m] {
-			d := &s.counts[m][i]
-			if d.count == 0 {
-				continue
+		c[i].mu.Lock()
+		c[i].advance(now)
+		counts := slices.Concat(c[i].counts[0][:], c[i].counts[1][:])
+		c[i].mu.Unlock()
+		for _, d := range counts {
+			if d.count > 0 {
+				all = append(all, contendedCount{d.db, quote(string(shown(d.key[:d.length]))), d.count, d.surplus, d.clients})
 			}
-			at, known := index[d.hash]
-			if !known {
-				at = len(all)
-				index[d.hash] = at
-				all = append(all, contendedCount{db: d.db, key: string(shown(d.key[:d.length]))})
-			}
-			all[at].count += d.count
-			all[at].surplus += d.surplus
-			all[at].clients |= d.clients
 		}
 	}
-	return all
+	return mostContended(all, n)
+}
+
+// mostContended adds up the counts of each key, and returns the n largest.
+func mostContended(counts []contendedCount, n int) []contendedCount {
+	sums := map[wantedKey]contendedCount{}
+	for _, k := range counts {
+		sum := sums[wantedKey{k.DB, k.Key}]
+		sums[wantedKey{k.DB, k.Key}] = contendedCount{k.DB, k.Key, sum.Count + k.Count, sum.Surplus + k.Surplus, sum.Clients | k.Clients}
+	}
+	return slices.SortedFunc(maps.Values(sums), func(a, b contendedCount) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB))
+	})[:min(n, len(sums))]
 }

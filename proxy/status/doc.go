@@ -8,9 +8,9 @@
 //
 // The rules a reader needs:
 //
-//   - The [Journal] is told what happens and asks nobody. It is bounded, and an
-//     operation that succeeds costs it no memory. The state of the masters is read
-//     when somebody looks.
+//   - The [Journal] is told what happens. It is bounded, and an operation that
+//     succeeds costs it no memory and no message. The state of the masters, and the
+//     lists of the other proxies, are read when somebody looks.
 //   - What is shown is made here, in words: lines for REDLOCK and fields for INFO,
 //     which package proxy only puts into replies.
 //   - No token or value is in it. A token is known by a mark, and shown as a mask.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -159,4 +160,53 @@ func shown(key []byte) []byte {
 func keyOf(args [][]byte) []byte {
 	key, _ := descriptor.FirstKey(args)
 	return key
+}
+
+// report holds the failures, overruns and contended keys of one proxy, or of several.
+type report struct {
+	Failures, Overruns []failureRow      // newest first
+	Lately             map[string]uint64 // their number in the last minutes, by reason
+	Contended          []contendedCount
+}
+
+// failureRow is a [failure] as it is shown. Its key is quoted, so JSON preserves it.
+type failureRow struct {
+	At                              time.Time
+	Times                           uint64
+	Reason, Kind, Key, Client, Text string
+}
+
+func (f *failures) rows(n int, through string) (rows []failureRow) {
+	for _, f := range f.latest(n) {
+		rows = append(rows, failureRow{f.at, f.times, f.reason, f.kind, keyOrDash(f.key), dash(f.client) + through, f.text})
+	}
+	return rows
+}
+
+// report returns n entries of each of this proxy's lists, merged with the other proxies' answers.
+// through is appended to this proxy's clients.
+func (j *Journal) report(n int, through string, others []note) report {
+	now := time.Now()
+	r := report{j.failures.rows(n, through), j.overran.rows(n, through), j.failures.lately(now), j.contended.top(n, now)}
+	maps.Copy(r.Lately, j.overran.lately(now))
+	for _, o := range others {
+		r.Failures, r.Overruns = append(r.Failures, o.Report.Failures...), append(r.Overruns, o.Report.Overruns...)
+		r.Contended = append(r.Contended, o.Report.Contended...)
+		for reason, times := range o.Report.Lately {
+			r.Lately[reason] += times
+		}
+	}
+	for _, rows := range [][]failureRow{r.Failures, r.Overruns} {
+		slices.SortStableFunc(rows, func(a, b failureRow) int { return b.At.Compare(a.At) })
+	}
+	return r
+}
+
+// askReports asks the other proxies for n entries of each list. gap is a suffix for the list's title.
+func (j *Journal) askReports(n int) (answers []note, gap string) {
+	answers, complete := j.ask(note{Entries: n}, reportPatience)
+	if !complete || slices.ContainsFunc(answers, func(a note) bool { return a.Report.Lately == nil }) {
+		gap = "; INCOMPLETE: a proxy did not answer or runs an older release, or there is no quorum"
+	}
+	return answers, gap
 }

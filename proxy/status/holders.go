@@ -59,6 +59,11 @@ type note struct {
 	DB      int
 	Keys    [][]byte         // of the question
 	Holders map[int]*holding // of the answer, by place in Keys
+	Entries int              // asks for a Report with lists of this length
+	Report  report           `json:",omitzero"`
+	Misses  []miss           // asks for their Times
+	Times   map[int][]lockTimes
+	Now     time.Duration // on the clock of the asking proxy's grants
 }
 
 func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Keys != nil }
@@ -66,7 +71,16 @@ func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Keys != nil
 const (
 	mostAsked      = 500 // keys in a question
 	answersAwaited = 200 * time.Millisecond
+	reportPatience = 500 * time.Millisecond
 )
+
+// ask sends a question that names no keys. Release 0.6.0 answers it at once, without a Report or Times.
+func (j *Journal) ask(question note, patience time.Duration) (answers []note, complete bool) {
+	if question.ID, question.Keys = rand.Text(), [][]byte{}; j.others != nil {
+		answers, complete, _ = j.others.Ask(question, patience)
+	}
+	return answers, complete || j.others == nil
+}
 
 // holders returns the holders that a lock's token does not show: those of collections, and those
 // that other proxies know. The locks were read after the given time.
@@ -97,10 +111,16 @@ func (j *Journal) holders(db int, locks []masters.SurveyedLock, read time.Time) 
 	return known
 }
 
-// answerHolders looks who holds the keys that were granted here.
-func (j *Journal) answerHolders(question note) note {
-	answer := note{ID: question.ID, Holders: make(map[int]*holding)}
-	if !slices.Contains(j.cfg.Locks.Databases(), question.DB) {
+// answer answers another proxy. For its keys, it looks who holds those that were granted here.
+func (j *Journal) answer(question note) note {
+	answer := note{ID: question.ID, Holders: make(map[int]*holding), Times: make(map[int][]lockTimes)}
+	for i, m := range question.Misses {
+		answer.Times[i] = []lockTimes{j.recall(grants.LockOf(m.DB, m.Key, m.Token), j.grants.Now()-(question.Now-m.At))}
+	}
+	if question.Entries > 0 {
+		answer.Report = j.report(question.Entries, ", through "+j.cfg.Name, nil)
+	}
+	if len(question.Keys) == 0 || !slices.Contains(j.cfg.Locks.Databases(), question.DB) {
 		return answer
 	}
 	q, err := j.cfg.Locks.DB(question.DB)

@@ -93,12 +93,12 @@ func TestContendedKeysAreFoundAmongMany(t *testing.T) {
 		}
 	}
 	top := c.top(2, now)
-	if len(top) != 2 || top[0].key != long[:maxShownKey]+"…" || top[1].key != "often" {
+	if len(top) != 2 || top[0].Key != long[:maxShownKey]+"…" || top[1].Key != "often" {
 		t.Fatalf("%+v", top)
 	}
 	for i, real := range []uint64{2000, 1000} {
-		if got := top[i]; got.count < real || got.count-got.surplus > real {
-			t.Errorf("%s: %s denials, it was %d", got.key, got.denials(), real)
+		if got := top[i]; got.Count < real || got.Count-got.Surplus > real {
+			t.Errorf("%s: %s denials, it was %d", got.Key, got.denials(), real)
 		}
 	}
 	if n := top[1].waiting(); n != 10 {

@@ -29,6 +29,8 @@ type lockSnapshot struct {
 type snapshot struct {
 	at        time.Time // zero: never
 	databases []databaseLocks
+	reports   []note // of the other proxies
+	reportGap string
 }
 
 type databaseLocks struct {
@@ -39,11 +41,12 @@ type databaseLocks struct {
 }
 
 const (
-	snapshotLocks  = 500 // of each database
-	snapshotPeriod = 2 * time.Second
-	snapshotShare  = 20
-	snapshotWait   = time.Second // for the first one, or if nobody has looked for long
-	snapshotOld    = 10 * time.Second
+	snapshotLocks   = 500 // of each database
+	snapshotEntries = 32  // of each list of another proxy
+	snapshotPeriod  = 2 * time.Second
+	snapshotShare   = 20
+	snapshotWait    = time.Second // for the first one, or if nobody has looked for long
+	snapshotOld     = 10 * time.Second
 )
 
 // get returns the latest snapshot. It begins a new one if that is old; ctx is
@@ -78,9 +81,10 @@ func (l *lockSnapshot) read(ctx context.Context) {
 	for i := range all {
 		all[i].others = j.holders(all[i].db, all[i].survey.Locks, began)
 	}
+	reports, gap := j.askReports(snapshotEntries)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.took, l.seen = read.Sub(began), snapshot{read, all}
+	l.took, l.seen = read.Sub(began), snapshot{read, all, reports, gap}
 	close(l.reading)
 	l.reading = nil
 }

@@ -47,10 +47,10 @@ type wantedKey struct {
 
 // showLocks lists held locks before free ones, each by contention and then by
 // remaining TTL.
-func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
+func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, now time.Time) {
 	wanted := map[wantedKey]contendedCount{}
-	for _, k := range j.contended.top(pageWanted, now) {
-		wanted[wantedKey{k.db, k.key}] = k
+	for _, k := range contended {
+		wanted[wantedKey{k.DB, k.Key}] = k
 	}
 	held, more := 0, ""
 	if !seen.whole() {
@@ -65,9 +65,9 @@ func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 		} else {
 			more = "+"
 		}
-		row, id := j.viewLock(d, l, now), wantedKey{d.db, string(shown([]byte(l.Key)))}
+		row, id := j.viewLock(d, l, now), wantedKey{d.db, quote(string(shown([]byte(l.Key))))}
 		if k, denied := wanted[id]; denied {
-			row.denied, row.Denied = k.count, k.shown()
+			row.denied, row.Denied = k.Count, k.shown()
 			delete(wanted, id)
 		}
 		if w := j.waiting(d.db, l.Key); w != "" {
@@ -78,14 +78,14 @@ func (p *view) showLocks(j *Journal, seen snapshot, now time.Time) {
 		p.Locks = append(p.Locks, row)
 	}
 	for id, k := range wanted {
-		if k.count < pageUnheld {
+		if k.Count < pageUnheld {
 			continue
 		}
 		holder := "unknown"
 		if seen.whole() {
 			holder = "free at the last scan"
 		}
-		p.Locks = append(p.Locks, lockView{Key: quote(id.key), DB: id.db, Left: "–", Bar: -1, Holder: holder, Denied: k.shown(), denied: k.count, rank: rankFree})
+		p.Locks = append(p.Locks, lockView{Key: id.key, DB: id.db, Left: "–", Bar: -1, Holder: holder, Denied: k.shown(), denied: k.Count, rank: rankFree})
 	}
 	p.LocksNote = seen.gaps()
 	p.Facts = append(p.Facts, fact{fmt.Sprint(held, more), "locks held"})

@@ -28,6 +28,7 @@ type view struct {
 	LocksNote    string
 	Locks        []lockView
 	Failures     []failureView
+	FailuresNote string
 }
 
 // fact is a number of the last seconds, and of what.
@@ -47,10 +48,12 @@ func (p *statusPage) look() view {
 	page.Data = strings.Join(j.dataLines(verdict), " ")
 	page.showCommands(samples)
 	page.showMasters(j.cfg.Locks, verdict, samples)
-	page.showLocks(j, p.locks.get(p.ctx), now)
+	seen := p.locks.get(p.ctx)
+	all := j.report(failuresKept, "", seen.reports)
+	page.showLocks(j, seen, mostContended(all.Contended, pageWanted), now)
 	page.Facts = append(page.Facts, fact{fmt.Sprint(j.cfg.Clients.Count()), "clients"})
-	page.showFailures(&j.failures, now)
-	page.showFailures(&j.overran, now)
+	page.showFailures(&all, now)
+	page.FailuresNote = strings.TrimPrefix(seen.reportGap, "; ")
 	return page
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"redlock-proxy/internal/grants"
@@ -31,11 +32,10 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 		case locktrace.Denied:
 			j.restarted(c, u)
 		case locktrace.Missed:
-			var found redlock.State
-			if u.Exists {
-				found.Kind = redlock.Text
+			// A script that succeeds may also look up owners that hold nothing.
+			if _, known := j.Left(c.DB, u.Key, u.Owner); known || !slices.ContainsFunc(uses, func(u locktrace.Use) bool { return u.Action <= locktrace.Released }) {
+				j.noteMiss(c, u.Key, u.Owner, u.Exists)
 			}
-			j.returned(c, u.Key, u.Owner, redlock.Keep, &found, &redlock.Outcome{Case: redlock.CaseAbsent})
 		}
 	}
 }

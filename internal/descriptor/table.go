@@ -65,7 +65,7 @@ var table = []Descriptor{
 	{"client|help", 2, Sub, noKeys, 0, "", Doc{"loading stale", "connection", "5.0.0", "Lists the subcommands"}},
 	{"client|id", 2, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "5.0.0", "Number of the connection"}},
 	{"client|info", 2, Sub, noKeys, 0, "", Doc{"noscript loading stale", "connection", "6.2.0", "Information about the connection"}},
-	{"client|kill", -3, Sub, noKeys, 0, "admin dangerous", Doc{}},
+	{"client|kill", -3, Sub, noKeys, 0, "admin dangerous", Doc{"admin noscript loading stale", "connection", "2.4.0", "Closes connections to this proxy"}},
 	{"client|list", -2, Sub, noKeys, 0, "admin dangerous", Doc{"admin noscript loading stale", "connection", "2.4.0", "Information about all connections"}},
 	{"client|maint_notifications", -2, Sub, noKeys, 0, "", Doc{}},
 	{"client|no-evict", 3, Sub, noKeys, 0, "admin dangerous", Doc{"admin noscript loading stale", "connection", "7.0.0", "Accepted, without effect"}},

@@ -34,12 +34,13 @@ func clientCommand() *Command {
 		&Command{Name: "getredir", run: clientGetRedir},
 		&Command{Name: "unblock", run: clientUnblock},
 		&Command{Name: "maint_notifications", run: text(errMaint)},
-		&Command{Name: "kill", run: refuse("CLIENT KILL", "closing a connection does not release its locks; delete the keys or wait for their TTL")},
+		&Command{Name: "kill", run: clientKill},
 		&Command{Name: "pause", run: refuse("CLIENT PAUSE", "paused clients could not extend their locks before they expire")},
 		&Command{Name: "unpause", run: ok},
 		&Command{Name: "help", run: help(
 			"CLIENT ID | GETNAME | SETNAME name | SETINFO lib-name|lib-ver value",
 			"CLIENT INFO | LIST [TYPE type] [ID id [id ...]] | UNBLOCK id [TIMEOUT|ERROR]",
+			"CLIENT KILL addr | KILL ID|ADDR|LADDR|TYPE|USER|MAXAGE|SKIPME value ...: closes clients of this proxy; their locks stay held.",
 			"CLIENT NO-EVICT on|off | NO-TOUCH on|off | REPLY on | CAPA capability ...",
 			"CLIENT TRACKING on|off [option ...] | CACHING yes|no: cached lock keys are invalidated within 250 ms.",
 			"Maintenance notifications are not supported.")},
@@ -180,6 +181,67 @@ func parseClientList(args [][]byte) (want func(*Client) bool, fault string) {
 	return nil, errSyntax
 }
 
+// clientKill answers CLIENT KILL addr, and CLIENT KILL filter value [filter value ...].
+func clientKill(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
+	pairs, oldForm := append([][]byte{[]byte("skipme"), []byte("yes")}, args[2:]...), len(args) == 3
+	if oldForm {
+		pairs = [][]byte{[]byte("addr"), args[2]}
+	}
+	filters := map[string]func(*Client) bool{} // a repeated filter replaces the earlier one
+	for pair := range slices.Chunk(pairs, 2) {
+		var errText string
+		if filters[strings.ToLower(string(pair[0]))], errText = s.killFilter(c, pair); errText != "" {
+			return resp.AppendError(dst, errText)
+		}
+	}
+	victims := s.cfg.Clients.all()
+	for _, matches := range filters {
+		victims = slices.DeleteFunc(victims, func(other *Client) bool { return !matches(other) })
+	}
+	for _, victim := range victims {
+		if s.Goodbye(victim); victim == c {
+			c.Killed = true
+		} else if victim.Killer != nil {
+			victim.Killer.Kill()
+		}
+	}
+	switch {
+	case !oldForm:
+		return resp.AppendInt(dst, int64(len(victims)))
+	case len(victims) == 0:
+		return resp.AppendError(dst, "ERR No such client")
+	}
+	return resp.AppendStatus(dst, "OK")
+}
+
+func (s *Commands) killFilter(self *Client, pair [][]byte) (matches func(*Client) bool, errText string) {
+	name, value := pair[0], pair[len(pair)-1]
+	switch n, isNumber := keyspace.ParseInt(value); {
+	case len(pair) < 2:
+	case is(name, "id") && (!isNumber || n < 1):
+		return nil, "ERR client-id should be greater than 0"
+	case is(name, "id"), is(name, "type"):
+		return parseClientList(pair)
+	case is(name, "maxage") && !isNumber:
+		return nil, "ERR maxage is not an integer or out of range"
+	case is(name, "maxage") && n < 1:
+		return nil, "ERR maxage should be greater than 0"
+	case is(name, "maxage"):
+		return func(c *Client) bool { return int64(time.Since(c.created)/time.Second) >= n }, ""
+	case is(name, "addr"):
+		return func(c *Client) bool { return c.addr == string(value) }, ""
+	case is(name, "laddr"):
+		return func(c *Client) bool { return c.laddr == string(value) }, ""
+	case is(name, "user") && !slices.Contains(s.Users.Names(), string(value)):
+		return nil, "ERR No such user '" + cString(value, 128) + "'"
+	case is(name, "user"):
+		return func(c *Client) bool { account, _ := c.Login(); return account.Name == string(value) }, ""
+	case is(name, "skipme") && (is(value, "yes") || is(value, "no")):
+		return func(c *Client) bool { return c != self || is(value, "no") }, ""
+	}
+	return nil, errSyntax
+}
+
 // subscribes reports whether the client subscribes to anything.
 func (c *Client) subscribes() bool {
 	c.mu.Lock()
@@ -204,6 +266,7 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 		{"psub", strconv.Itoa(c.patterns)},
 		{"ssub", strconv.Itoa(c.shardChannels)},
 		{"multi", "-1"},
+		{"cmd", cmp.Or(*cmp.Or(c.Command.Load(), new(string)), "NULL")},
 		{"user", c.user},
 		{"redir", strconv.FormatInt(c.redirect(), 10)},
 		{"resp", strconv.Itoa(c.Proto)},

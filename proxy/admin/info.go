@@ -113,11 +113,12 @@ func infoClients(s *Commands, _ *Client, b *strings.Builder) {
 		"tracking_clients", tracking)
 }
 
-func infoMemory(_ *Commands, _ *Client, b *strings.Builder) {
+func infoMemory(s *Commands, _ *Client, b *strings.Builder) {
 	used := heapBytes()
 	fields(b,
 		"used_memory", used,
 		"used_memory_human", fmt.Sprintf("%.2fM", float64(used)/(1<<20)),
+		"number_of_cached_scripts", s.cfg.Scripts.Len(),
 		"maxmemory", 0,
 		"maxmemory_human", "0B",
 		"maxmemory_policy", "noeviction")

@@ -169,6 +169,13 @@ func (s *Scripts) find(sha []byte) *script {
 	return s.bySHA[string(folded)]
 }
 
+// Len returns the number of cached scripts.
+func (s *Scripts) Len() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.bySHA)
+}
+
 // Flush forgets all scripts. Runs that have begun go on.
 func (s *Scripts) Flush() {
 	s.mu.Lock()

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,10 +70,11 @@ func TestClientKillIsLikeRedis8(t *testing.T) {
 func TestConfigSetCannotCutOffTheBackend(t *testing.T) {
 	t.Parallel()
 	backend := startRedis(t)
-	p := startProxy(t, startMasters(t, 3), "--data", "redis://"+backend.Addr(), "--lock-keys", "lock:*")
+	_, nat := relayed(t, masters{backend}) // so the proxy's address has another port
+	p := startProxy(t, startMasters(t, 3), "--data", "redis://"+nat[0], "--lock-keys", "lock:*")
 	c := dial(t, p.Addr)
 	for _, before := range [][]string{nil, {"MULTI"}, {"MULTI", "SET page 1"}} {
-		for _, pairs := range []string{"requirepass secret", "hz 11 port 0", "bind ::1"} {
+		for _, pairs := range []string{"RequirePass secret", "hz 11 port 0", "bind ::1"} {
 			for _, command := range before {
 				on(t, c, strings.Fields(command)...)
 			}
@@ -85,6 +87,7 @@ func TestConfigSetCannotCutOffTheBackend(t *testing.T) {
 		}
 	}
 	expect(t, c, "+OK", "CONFIG", "SET", "requirepass", "", "bind", "127.0.0.1", "protected-mode", "yes", "hz", "12")
+	expect(t, c, "+OK", "CONFIG", "SET", "masterauth", "requirepass", "port", fmt.Sprint(backend.Port))
 	expect(t, dial(t, backend.Addr()), ":0", "EXISTS", "page")
 	expect(t, dial(t, p.Addr), "+OK", "WATCH", "page")
 }

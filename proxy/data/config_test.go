@@ -1,8 +1,8 @@
 package data
 
 import (
-	"bytes"
 	"crypto/tls"
+	"strings"
 	"testing"
 
 	"redlock-proxy/redlock/dial"
@@ -14,11 +14,11 @@ func TestConfigSetIsRefusedOnlyIfItCutsTheProxyOff(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		addr             dial.Addr
-		refused, allowed []string // arguments, separated by commas
+		refused, allowed []string // a parameter and its value, separated by a comma
 	}{
 		"loopback": {dial.Addr{Address: "localhost:6379"},
-			[]string{"requirepass,x", "RequirePass,x", "hz,20,port,0", "port,6380", "bind,10.0.0.1", "bind,", "bind,::* ::1"},
-			[]string{"requirepass,", "port,6379", "tls-port,1", "tls-auth-clients,yes", "protected-mode,yes", "bind,::1 -127.0.0.1", "bind,* -::*", "bind,0.0.0.0", "masterauth,requirepass,hz,9", "requirepass"}},
+			[]string{"requirepass,x", "port,0", "port,6380", "bind,10.0.0.1", "bind,", "bind,::* ::1"},
+			[]string{"requirepass,", "port,6379", "tls-port,1", "tls-auth-clients,yes", "protected-mode,yes", "bind,::1 -127.0.0.1", "bind,* -::*", "bind,0.0.0.0"}},
 		"remote": {dial.Addr{Address: "[fd00::1]:6379"},
 			[]string{"protected-mode,YES", "bind,*", "bind,::1"}, []string{"protected-mode,no", "bind,::", "bind,* -::*", "bind,fd00::1"}},
 		"reloaded password": {dial.Addr{Address: "redis:6379", Password: "old", CurrentPassword: func() string { return "new" }},
@@ -33,8 +33,9 @@ func TestConfigSetIsRefusedOnlyIfItCutsTheProxyOff(t *testing.T) {
 		r := &Redis{cfg: Config{Addr: test.addr}}
 		for refused, all := range map[bool][]string{true: test.refused, false: test.allowed} {
 			for _, args := range all {
-				if _, errText := r.SideOf(bytes.Split([]byte("config,SET,"+args), []byte(","))); (errText != "") != refused {
-					t.Errorf("%s: CONFIG SET %s: got %q, want refused = %v", name, args, errText, refused)
+				parameter, value, _ := strings.Cut(args, ",")
+				if got := r.configuredReach().endsWith(parameter, value); got != refused {
+					t.Errorf("%s: CONFIG SET %s: got refused = %v, want %v", name, args, got, refused)
 				}
 			}
 		}

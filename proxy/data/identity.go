@@ -1,13 +1,10 @@
 package data
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"slices"
-	"strings"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -84,28 +81,4 @@ func (m *monitor) rejectMaster(runID string) error {
 	}
 	m.rejected.Store(nil)
 	return nil
-}
-
-// cutsOff reports whether the proxy could not connect after CONFIG SET of a parameter.
-func (r *Redis) cutsOff(name, value string) bool {
-	addr, tcp, yes := r.cfg.Addr, !strings.HasPrefix(r.Address(), "unix://"), strings.EqualFold(value, "yes")
-	if addr.CurrentPassword != nil {
-		addr.Password = addr.CurrentPassword()
-	}
-	host, port, _ := net.SplitHostPort(strings.Replace(r.Address(), "localhost:", "127.0.0.1:", 1))
-	isDefault, remote := cmp.Or(addr.Username, "default") == "default" || addr.Password == "", tcp && !net.ParseIP(host).IsLoopback()
-	switch name {
-	case "requirepass": // without one, protected mode may apply, and AUTH needs a user name
-		return value != addr.Password && (value == "" && (remote || addr.Username == "") || value != "" && isDefault)
-	case "protected-mode":
-		return yes && remote && (addr.Password == "" || !isDefault)
-	case "port", "tls-port":
-		return tcp && (name == "tls-port") == (addr.TLS != nil) && value != port
-	case "bind":
-		covers := func(h string) bool {
-			return strings.Trim(h, "-*:.0") == "" && strings.Contains(h, ":") == strings.Contains(host, ":")
-		} // a wildcard
-		return tcp && !slices.ContainsFunc(strings.Fields(value), func(h string) bool { return strings.TrimPrefix(h, "-") == host || covers(h) })
-	}
-	return name == "tls-auth-clients" && yes && addr.TLS != nil && len(addr.TLS().Certificates) == 0
 }

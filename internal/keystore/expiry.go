@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"slices"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -33,10 +32,16 @@ func (w *workspace) runHidingExpired(r *run, t *Task) error {
 	if ms := w.keys.Unhide(); ms > 0 && w.keys.Changed() && !w.s.r.Off.Grace {
 		return inGrace(ms)
 	}
-	// A TTL counts from the start of the millisecond in which it was set, so with 0 left it may not
-	// have ended. A client that has slept for the TTL must not find the key either.
-	if slices.ContainsFunc(r.Accessed, func(a Access) bool { return a.Hidden && a.left == 0 }) {
-		return inGrace(0)
+	// A TTL counts from the start of the millisecond in which it was set, and may have lost its margin
+	// in transit. A client that has slept for the TTL must not find the key either, so the task waits.
+	wait := int64(-1)
+	for i := range r.Accessed {
+		if a := &r.Accessed[i]; a.Hidden && (a.left == 0 || !w.s.r.Off.Margin) {
+			wait = max(wait, a.left+w.s.margin(a.ttl))
+		}
+	}
+	if wait >= 0 {
+		return inGrace(wait)
 	}
 	return nil
 }

@@ -38,6 +38,7 @@ var slowTests = []string{
 	"TestSimulatedOKToStopAwaitsAVanishedProxy",
 	"TestSimulatedReleasesInStalls",
 	"TestSimulatedTieAfterAJoin",
+	"TestSimulatedTTLs.*InBusyGroups",
 	"TestSimulatedLeftoversAreRemovedWhenTheirMasterReturns",
 	// Many cases or much data.
 	"TestCombinedCallsAnswerAsIfAlone",

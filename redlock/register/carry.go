@@ -9,19 +9,23 @@ import (
 
 // A proxy cannot see how long a value travels from and to the masters, so each write would
 // stop its TTLs for a round trip. A master that holds the previous value knows that time, and
-// adds it to the age. TTLs that the write sets lose it too, so it comes out of their slack.
+// adds it to the age. A record has one age, so the TTLs that the write sets lose that time too.
+// The caller pads them by [View.Transit], and any further time comes out of their slack.
 
-// carry describes the value that results make of st, whose TTLs they saw reduced by age.
-func (r *Register) carry(st *state, age time.Duration, results []Result) acceptor.Carry {
-	c := acceptor.Carry{From: st.ballot, Aged: age, Most: r.OpTimeout}
+// carry describes the value that results make of st, whose TTLs they saw reduced by age. lost is
+// the most that the TTLs which they set can lose beyond their padding.
+func (r *Register) carry(st *state, age, transit time.Duration, results []Result) (c acceptor.Carry, lost time.Duration) {
+	c = acceptor.Carry{From: st.ballot, Aged: age, Most: r.OpTimeout}
 	for i := range results {
 		switch result := &results[i]; {
 		case !result.Write:
-		case !result.Carries || st.value == nil:
-			return acceptor.Carry{}
+		case !result.Carries || st.value == nil || r.Off.Carried:
+			return acceptor.Carry{}, 0
+		case result.Padded:
+			c.Most = min(c.Most, transit+result.Margin)
 		case !redlock.IsForever(result.TTL):
-			c.Most = min(c.Most, r.quorum.Slack(result.TTL)/4)
+			c.Most, transit = min(c.Most, r.quorum.Slack(result.TTL)/4), 0
 		}
 	}
-	return c
+	return c, max(c.Most-transit, 0)
 }

@@ -16,6 +16,7 @@ type promise struct {
 	places membership.Bitset
 	record acceptor.Record
 	birth  time.Duration // of the value
+	exact  bool          // see state.exact
 	began  time.Duration // when it was asked for
 	paused time.Duration // [redlock.Config.Paused] by then
 

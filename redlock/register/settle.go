@@ -40,9 +40,7 @@ func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 		t.round = nil
 		return t.prepare
 	}
-	if st.stored = st.store(st.value); st.value != nil {
-		st.carry = t.r.carry(st, 0, nil) // or polling clients would keep a lock from expiring
-	}
+	st.stored = st.store(st.value)
 	return t.propose(rd, a, st)
 }
 

@@ -107,9 +107,12 @@ func (k *Keys) ttl(x *Expiry, command string) (ms int64, errText string) {
 func (k *Keys) wall() time.Time { return k.now }
 
 // shown is what PTTL returns of a key. One in its grace is there for the last moment.
-func (e *entry) shown() int64 {
+func (k *Keys) shown(e *entry) int64 {
 	if e.ttl == 0 {
 		return -1
+	}
+	if e.left < e.ttl && k.scope != nil && k.scope.Padding != nil {
+		return max(min(e.left, e.ttl-k.scope.Padding(e.ttl)), 1)
 	}
 	return max(e.left, 1)
 }
@@ -127,7 +130,7 @@ func ttlIn(u Unit) func(*Keys, [][]byte) Reply {
 		if k.scope != nil {
 			k.scope.ShowedTTL = true
 		}
-		ends := e.shown()
+		ends := k.shown(e)
 		if u.Absolute() {
 			ends += k.now.UnixMilli()
 		}
@@ -154,7 +157,7 @@ func expireBy(unit Unit, command string) func(*Keys, [][]byte) Reply {
 			return fault(errText)
 		}
 		e, _ := k.find(args[1], anyKind)
-		if e == nil || !flags.Met(e.shown(), ttl) {
+		if e == nil || !flags.Met(k.shown(e), ttl) {
 			return integer(0)
 		}
 		k.expire(args[1], e, ttl)

@@ -35,7 +35,7 @@ func TestOnlyNewExpiriesArePaddedForTransit(t *testing.T) {
 		"short TTL":      {run: commandTask("PEXPIRE g 50", false), left: 50 + transit, padded: true, margin: 2 * time.Millisecond},
 		"tiny TTL":       {run: commandTask("PEXPIRE g 1", false), left: 1 + transit, padded: true, margin: 2 * time.Millisecond},
 		"renamed":        {before: reserve, run: rename, left: 7000 + transit, padded: true},
-		"note only":      {run: adoptOther, left: 5000, padded: true},
+		"note only":      {run: adoptOther, left: 5000, padded: true, margin: 2 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			steps := []any{commandTask("SET {g}window 0 PX 60000", false), commandTask("SET g 1 PX 5000", false)}

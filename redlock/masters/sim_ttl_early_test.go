@@ -155,11 +155,11 @@ func TestSimulatedPTTLHidesTheTransitPadding(t *testing.T) {
 			defer e.tasks.stop()
 			var next func(n int)
 			next = func(n int) {
-				ttl := []int64{100 + 20*int64(roundTrip), 60_000}[n%2] // a shorter one is often late, and renewed with a larger allowance
+				ttl, renewed := []int64{100 + 20*int64(roundTrip), 60_000}[n%2], e.renewed
 				read := [][]string{{"PTTL {a}key"}, {"PTTL {a}key", "INCR {a}key"}, {"PTTL {a}key", "INCR {b}total"}}[n%3]
 				e.timely(e.pick(), []string{fmt.Sprint("SET {a}key 1 PX ", ttl)}, func([]keyspace.Reply, bool) {
 					e.timely(e.pick(), read, func(replies []keyspace.Reply, ok bool) {
-						if ok && replies[0].Int > ttl {
+						if ok && replies[0].Int > ttl && e.renewed == renewed { // a renewal has a larger allowance
 							e.fault("%v shows %d of %d ms at a round trip of %d ms", read, replies[0].Int, ttl, roundTrip)
 						}
 						next(n + 1)

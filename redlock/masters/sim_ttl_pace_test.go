@@ -43,6 +43,7 @@ func (e *episode) timely(p *simProxy, commands []string, then func(replies []key
 	var done func(keystore.Result, error)
 	done = func(r keystore.Result, err error) {
 		if late := r.Late(p.Now()); late && r.Renewable() {
+			e.renewed++
 			p.keys.Renew(r, done)
 		} else {
 			replies, _ := r.Reply.([]keyspace.Reply)

@@ -25,7 +25,7 @@ func TestOnlyNewExpiriesArePaddedForTransit(t *testing.T) {
 	})
 	for name, tt := range map[string]struct {
 		before, run any
-		left        int64 // of the key g, which had 5000 ms
+		left        int64 // of the key g, which had 5000 ms left
 		padded      bool
 		margin      time.Duration
 	}{
@@ -38,13 +38,13 @@ func TestOnlyNewExpiriesArePaddedForTransit(t *testing.T) {
 		"note only":      {run: adoptOther, left: 5000, padded: true, margin: 2 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
-			steps := []any{commandTask("SET {g}window 0 PX 60000", false), commandTask("SET g 1 PX 5000", false)}
+			steps := []any{commandTask("SET {g}window 0 PX 61000", false), commandTask("SET g 1 PX 6000", false)}
 			if tt.before != nil {
 				steps = append(steps, tt.before)
 			}
 			value := runTasks(steps, nil)[len(steps)-1].Value
 			view := &register.View{Group: []byte("g"), Unified: true, Transit: transit * time.Millisecond}
-			r := offline.runSteps([]any{tt.run}, value, 0, view)[0]
+			r := offline.runSteps([]any{tt.run}, value, time.Second, view)[0]
 			stored, err := Inspect(r.Value, 0, offline.q.Grace)
 			if err != nil {
 				t.Fatal(err)

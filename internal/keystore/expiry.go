@@ -32,12 +32,13 @@ func (w *workspace) runHidingExpired(r *run, t *Task) error {
 	if ms := w.keys.Unhide(); ms > 0 && w.keys.Changed() && !w.s.r.Off.Grace {
 		return inGrace(ms)
 	}
-	// A TTL counts from the start of the millisecond in which it was set, and may have lost its margin
-	// in transit. A client that has slept for the TTL must not find the key either, so the task waits.
+	// A TTL counts from the start of the millisecond in which it was set, so with 0 left it may not
+	// have ended. An odd one may also have lost its margin in transit: see [keyspace.Keys.PadNew].
+	// A client that has slept for the TTL must not find the key either.
 	wait := int64(-1)
 	for i := range r.Accessed {
 		if a := &r.Accessed[i]; a.Hidden && (a.left == 0 || !w.s.r.Off.Margin) {
-			wait = max(wait, a.left+w.s.margin(a.ttl))
+			wait = max(wait, a.left+(a.ttl%2)*w.s.margin(a.ttl))
 		}
 	}
 	if wait >= 0 {

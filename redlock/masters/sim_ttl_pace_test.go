@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/resp/keyspace"
@@ -104,7 +105,11 @@ func (b busyGroup) pace(seed uint64, off rules.Off) *sim {
 	e.runFor(length + millis(30*b.roundTrip))
 	after, ended := read()
 	lost := ended + after - (began + before)
-	if lost > length*3/100 {
+	switch allowed := length * 3 / 100; {
+	case lost <= allowed:
+	case b.zones && lost-allowed <= time.Duration(e.missedCarries)*millis(b.roundTrip)/2:
+		e.count.failures.add(expected.MissedCarry, 1)
+	default:
 		e.fault("the TTL stood still for %v of %v", lost, length)
 	}
 	if early := visibleUntil(sent, ttl) - (ended + after); early > 0 {
@@ -137,6 +142,18 @@ func TestSimulatedTransactionsKeepTTLsAtPaceBetweenZones(t *testing.T) {
 	b := busyTraffic["transaction"]
 	b.proxies, b.zones = 2, true
 	for _, b.roundTrip = range []int{2, 30} {
-		checkSeeds(t, 1, b.pace)
+		s := b.pace(1, rules.Off{})
+		if report(t, 1, s); s.count.failures != nil {
+			t.Errorf("got %v at %d ms, want the pace", s.count.failures, b.roundTrip)
+		}
+	}
+}
+
+func TestSimulatedMissedCarryStillSlowsATTL(t *testing.T) {
+	b := busyTraffic["short TTL"]
+	b.proxies, b.zones, b.roundTrip = 2, true, 30
+	s := b.pace(3, rules.Off{})
+	if report(t, 3, s); s.count.failures[expected.MissedCarry] == 0 {
+		t.Errorf("the TTL kept its pace; if %q is fixed, delete it", expected.MissedCarry)
 	}
 }

@@ -18,7 +18,7 @@ func (k *Keys) Linger(ms int64, awaited func(name []byte, keyType string) bool) 
 		}
 	}
 	for _, name := range k.written {
-		if e := k.byName[string(name)]; e != nil && e.left == e.ttl {
+		if e := k.byName[string(name)]; e != nil && !e.runs {
 			extend(name, e)
 		}
 	}

@@ -100,6 +100,10 @@ const (
 	// ShortLease: a contended write in the register took longer than its TTL.
 	ShortLease Failure = "short lease"
 
+	// MissedCarry: proxies near different masters contended for a group, so that masters often lacked
+	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
+	MissedCarry Failure = "missed carry"
+
 	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
 	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote"

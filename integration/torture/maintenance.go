@@ -35,6 +35,7 @@ type maintenance struct {
 	*trial
 	kinds    []persistence // repeated over the masters
 	load     *caller.Maintenance
+	waiters  *caller.Paced
 	restarts map[string]int
 	absences []ledger.Outage
 }
@@ -66,13 +67,19 @@ func (m *maintenance) run() (*result, error) {
 	if err := m.awaitOKToStop(m.stage.Proxies[0]); err != nil {
 		return nil, err
 	}
-	m.load = caller.NewMaintenance(m.crew)
+	m.load, m.waiters = caller.NewMaintenance(m.crew), caller.NewWaiters(m.crew)
 	ctx, stop := context.WithCancel(context.Background())
 	var callers sync.WaitGroup
 	callers.Go(func() { m.load.Run(ctx) })
-	err := m.roll()
-	stop()
+	var err error
+	_, waitersErr := m.waiters.During(func() {
+		err = m.roll()
+		stop()
+	})
 	callers.Wait()
+	if waitersErr != nil {
+		m.ledger.Violate("waiters", waitersErr.Error())
+	}
 	if err != nil {
 		m.ledger.Violate("maintenance", "the rolling restart cannot go on: "+err.Error())
 	}
@@ -119,13 +126,14 @@ func (m *maintenance) roll() error {
 func (m *maintenance) restart(master *stage.Master, proxy *stage.Proxy, both bool) error {
 	server, kind := master.Server(), m.kind(master.Place)
 	m.event("%s master %d stops", kind, master.Place+1)
+	m.waiters.Burst()
 	if err := server.Stop(); err != nil { // saves no snapshot
 		return err
 	}
 	time.Sleep(downtime)
 	if both {
 		m.event("proxy %d restarts", proxy.Number+1)
-		if err := m.load.Without(proxy.Number, proxy.RestartCleanly); err != nil {
+		if err := m.load.Without(proxy.Number, func() error { return m.restartProxy(proxy) }); err != nil {
 			return err
 		}
 		m.restarts["proxy restarted"]++
@@ -139,6 +147,14 @@ func (m *maintenance) restart(master *stage.Master, proxy *stage.Proxy, both boo
 		return err
 	}
 	return m.saveSnapshot(master)
+}
+
+// restartProxy stops a proxy just after it has answered releases, while waiters are blocked on it.
+func (m *maintenance) restartProxy(proxy *stage.Proxy) error {
+	m.waiters.Burst()
+	m.waiters.Drain(proxy.Number)
+	defer m.waiters.Restore(proxy.Number)
+	return proxy.RestartCleanly()
 }
 
 func (m *maintenance) saveSnapshot(master *stage.Master) error {

@@ -96,9 +96,10 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 		o.proxies = 0
 	}
 	t = &trial{options: o, ledger: ledger.NewStrict()}
-	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining, Restricted: o.restricted,
+	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining, Restricted: o.restricted && !cell.Direct,
 		Monitor: true, KeepWrites: true, Durable: func(int) bool { return cell.Durable }})
 	if err == nil && cell.Direct {
+		t.crew.Direct = true
 		t.crew.Proxies = []string{t.stage.Masters[0].Server().Addr(), t.stage.Masters[cell.Masters-1].Server().Addr()}
 	}
 	return t, err
@@ -107,6 +108,9 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 // inject runs the cell's fault under load.
 func (t *trial) inject(cell fault.Cell) cellResult {
 	load := caller.NewPaced(t.crew)
+	if cell.Waiters {
+		load = caller.NewWaiters(t.crew)
+	}
 	site := &fault.Site{Stage: t.stage, Clients: load, Ledger: t.ledger, Victim: t.victim - 1, Events: t.event}
 	var faultErr error
 	totals, loadErr := load.During(func() {

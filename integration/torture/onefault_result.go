@@ -21,7 +21,7 @@ type cellResult struct {
 
 func (r cellResult) passed() bool {
 	if r.cell.MustFail() {
-		return len(r.expected) == 0 && r.kinds[ledger.Lost] > 0 && r.kinds[ledger.Wrong] > 0 && r.kinds[ledger.Second] > 0
+		return len(r.expected) == 0 && r.kinds[ledger.Lost] > 0 && r.kinds[ledger.Wrong] > 0 && r.kinds[ledger.Second] > 0 && r.kinds[ledger.Asleep] > 0
 	}
 	return r.err == nil && len(r.unexplained) == 0
 }
@@ -31,7 +31,7 @@ func (r cellResult) verdict() string {
 	case r.cell.MustFail() && r.passed():
 		return "ok, caught"
 	case r.cell.MustFail():
-		return "FAILED: the checker must find lost locks, wrong replies and second holders"
+		return "FAILED: the checker must find lost locks, wrong replies, second holders and sleeping waiters"
 	case r.err != nil:
 		return "FAILED: " + r.err.Error()
 	case !r.passed():
@@ -41,7 +41,7 @@ func (r cellResult) verdict() string {
 }
 
 func printCellHeader(w io.Writer) {
-	row := fmt.Sprintf("%-16s%9s%8s", "cell", "commands", "unknown")
+	row := fmt.Sprintf("%-16s%9s%8s%7s", "cell", "commands", "unknown", "woken")
 	for _, kind := range ledger.Kinds {
 		row += fmt.Sprintf("%7s", kind)
 	}
@@ -49,7 +49,7 @@ func printCellHeader(w io.Writer) {
 }
 
 func (r cellResult) print(w io.Writer) {
-	row := fmt.Sprintf("%-16s%9d%8d", r.cell.Name, r.totals.Commands, r.totals.Unknown)
+	row := fmt.Sprintf("%-16s%9d%8d%7d", r.cell.Name, r.totals.Commands, r.totals.Unknown, r.totals.HandOvers)
 	for _, kind := range ledger.Kinds {
 		row += fmt.Sprintf("%7d", r.kinds[kind])
 	}

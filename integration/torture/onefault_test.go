@@ -23,8 +23,9 @@ func TestCellVerdicts(t *testing.T) {
 		{name: "clean", want: true},
 		{name: "one error", findings: []ledger.Finding{{Kind: ledger.Error}}},
 		{name: "no recovery", err: errors.New("2 votes")},
-		{name: "control caught", cell: control, findings: []ledger.Finding{{Kind: ledger.Lost}, {Kind: ledger.Wrong}, {Kind: ledger.Second}}, want: true},
-		{name: "control without a second holder", cell: control, findings: []ledger.Finding{{Kind: ledger.Lost}, {Kind: ledger.Wrong}}},
+		{name: "control caught", cell: control, findings: []ledger.Finding{{Kind: ledger.Lost}, {Kind: ledger.Wrong}, {Kind: ledger.Second}, {Kind: ledger.Asleep}}, want: true},
+		{name: "control without a sleeping waiter", cell: control, findings: []ledger.Finding{{Kind: ledger.Lost}, {Kind: ledger.Wrong}, {Kind: ledger.Second}}},
+		{name: "control without a second holder", cell: control, findings: []ledger.Finding{{Kind: ledger.Lost}, {Kind: ledger.Wrong}, {Kind: ledger.Asleep}}},
 	} {
 		run := &trial{ledger: ledger.NewStrict(), stage: new(stage.Stage)}
 		r := cellResult{cell: tt.cell, attribution: run.attribute(tt.findings, ledger.Timeline{}), err: tt.err}

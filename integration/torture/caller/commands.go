@@ -31,6 +31,7 @@ var names = map[string]string{
 	hashLockScript: "hash-lock", windowScript: "count",
 	reentrantAcquireScript: "hash-acquire", reentrantExtendScript: "hash-extend", reentrantReleaseScript: "hash-release",
 	pairAcquireScript: "pair-acquire", pairExtendScript: "pair-extend", pairReleaseScript: "pair-release",
+	signalReleaseScript: "signal-release", listReleaseScript: "list-release", publishReleaseScript: "publish-release",
 }
 
 func millis(ttl time.Duration) string { return strconv.FormatInt(ttl.Milliseconds(), 10) }

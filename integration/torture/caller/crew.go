@@ -26,6 +26,7 @@ const LongestTTL = 3 * time.Second
 type Crew struct {
 	Ledger    *ledger.Ledger
 	Proxies   []string // addresses
+	Direct    bool     // those are plain Redis servers
 	Seed      uint64
 	OpTimeout time.Duration // of the proxies
 	Slack     time.Duration // for which the proxies pad a TTL

@@ -23,26 +23,44 @@ const (
 // as findings. Only commands in flight on a failing proxy have an unknown outcome.
 type Paced struct {
 	*pool
-	crew    *Crew
-	bursts  *rand.Rand
-	running sync.WaitGroup
+	crew      *Crew
+	workloads []workload
+	leaders   int
+	bursts    *rand.Rand
+	running   sync.WaitGroup
+	stopped   chan struct{} // closed when no more jobs start
+	releases  chan struct{} // see released
 
-	mu       sync.Mutex
-	started  int
-	finished map[string]int // jobs by workload
-	totals   Totals
+	mu        sync.Mutex
+	started   int
+	finished  map[string]int // jobs by workload
+	handOvers map[string]int // by style of waiting
+	totals    Totals
+	burst     chan struct{} // closed at the next burst
+	delays    *rand.Rand    // of the releases in a burst
 }
 
 // Totals summarizes the commands of a [Paced] load.
 type Totals struct {
-	Commands int
-	Unknown  int           // in flight on a failing proxy
-	Worst    time.Duration // the longest wait for a reply
+	Commands  int
+	Unknown   int           // in flight on a failing proxy
+	HandOvers int           // releases that woke their waiters
+	Worst     time.Duration // the longest wait for a reply, apart from waiters
 }
 
 // NewPaced returns a load on the crew's two proxies.
 func NewPaced(c *Crew) *Paced {
-	return &Paced{pool: newPool(c.Proxies), crew: c, bursts: rand.New(rand.NewPCG(c.Seed, 0)), finished: map[string]int{}}
+	p := NewWaiters(c)
+	p.workloads, p.leaders = slices.Concat(workloads, p.workloads), leaders
+	return p
+}
+
+// NewWaiters returns a load that has only the workloads with waiters.
+func NewWaiters(c *Crew) *Paced {
+	return &Paced{pool: newPool(c.Proxies), crew: c, workloads: c.waitWorkloads(),
+		bursts: rand.New(rand.NewPCG(c.Seed, 0)), delays: rand.New(rand.NewPCG(c.Seed, 2)),
+		stopped: make(chan struct{}), releases: make(chan struct{}), burst: make(chan struct{}),
+		finished: map[string]int{}, handOvers: map[string]int{}}
 }
 
 // During starts jobs while a function runs, and then waits for them. It returns an error if a
@@ -51,14 +69,21 @@ func (p *Paced) During(run func()) (Totals, error) {
 	defer p.close()
 	p.fill(idleConnections)
 	ctx, stop := context.WithCancel(context.Background())
-	for range leaders {
+	for range p.leaders {
 		p.start(workload{name: "leader", run: func(j *job) { j.lead(ctx) }})
 	}
+	p.startStandingWaiters(ctx)
 	p.running.Go(func() { p.pace(ctx) })
 	run()
 	stop()
+	close(p.stopped)
 	p.running.Wait()
-	for _, w := range workloads {
+	for _, s := range p.crew.usableWaitStyles() {
+		if n := p.handOvers[s.name]; n < leastJobs {
+			return p.totals, fmt.Errorf("workload %s woke its waiters only %d times", s.name, n)
+		}
+	}
+	for _, w := range p.workloads {
 		if n := p.finished[w.name]; n < leastJobs {
 			return p.totals, fmt.Errorf("workload %s ran only %d times", w.name, n)
 		}
@@ -69,7 +94,7 @@ func (p *Paced) During(run func()) (Totals, error) {
 // pace starts each workload at its rate, in random order.
 func (p *Paced) pace(ctx context.Context) {
 	var second []workload
-	for _, w := range workloads {
+	for _, w := range p.workloads {
 		second = append(second, slices.Repeat([]workload{w}, w.perSecond)...)
 	}
 	random, ticks := rand.New(rand.NewPCG(p.crew.Seed, 1)), time.Tick(time.Second/time.Duration(len(second)))
@@ -85,9 +110,11 @@ func (p *Paced) pace(ctx context.Context) {
 	}
 }
 
-// Burst starts every workload, and returns while their first commands are in flight.
+// Burst releases the locks that have waiters, and starts every workload. It returns while their
+// first commands are in flight.
 func (p *Paced) Burst() {
-	for _, w := range workloads {
+	p.releaseToWaiters()
+	for _, w := range p.workloads {
 		p.start(w)
 	}
 	time.Sleep(between(p.bursts, time.Millisecond, 3*time.Millisecond))

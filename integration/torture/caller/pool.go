@@ -15,6 +15,7 @@ import (
 type pool struct {
 	mu        sync.Mutex
 	endpoints []*endpoint // by proxy
+	paused    bool        // the proxy that is out of service will continue
 }
 
 // endpoint is a proxy until it fails. A restored proxy gets a new one.
@@ -22,7 +23,9 @@ type endpoint struct {
 	proxy     int
 	addr      string
 	failed    atomic.Bool
-	all, idle []*pooled // guarded by pool.mu
+	busy      sync.WaitGroup // the connections between get and put
+	draining  bool           // guarded by pool.mu
+	all, idle []*pooled      // guarded by pool.mu
 }
 
 // pooled is a connection of the pool, or a failed attempt to open one.
@@ -40,25 +43,35 @@ func newPool(addrs []string) *pool {
 	return p
 }
 
-// get returns a connection to a proxy, modulo their number, or to the next one if it has failed.
-func (p *pool) get(proxy int) *pooled {
+// reach calls connect with a proxy, modulo their number, or with the next one if it is out of
+// service. The proxy cannot fail meanwhile.
+func (p *pool) reach(proxy int, connect func(*endpoint)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e := p.endpoints[proxy%len(p.endpoints)]
-	if e.failed.Load() {
+	if e.draining || e.failed.Load() {
 		e = p.endpoints[(proxy+1)%len(p.endpoints)]
 	}
-	if len(e.idle) == 0 {
-		return e.dial() // under the lock, so that the proxy cannot fail meanwhile
-	}
-	c := e.idle[len(e.idle)-1]
-	e.idle = e.idle[:len(e.idle)-1]
+	connect(e)
+}
+
+// get returns a connection to the proxy that reach selects.
+func (p *pool) get(proxy int) (c *pooled) {
+	p.reach(proxy, func(e *endpoint) {
+		e.busy.Add(1)
+		if last := len(e.idle) - 1; last < 0 {
+			c = e.dial()
+		} else {
+			c, e.idle = e.idle[last], e.idle[:last]
+		}
+	})
 	return c
 }
 
 func (p *pool) put(c *pooled) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	c.to.busy.Done()
 	if c.err == nil {
 		c.to.idle = append(c.to.idle, c)
 	}
@@ -80,10 +93,36 @@ func (p *pool) FailOver(proxy int, fail func()) {
 	p.endpoints[proxy].close()
 }
 
+// Pause is FailOver for a proxy that will continue.
+func (p *pool) Pause(proxy int, pause func()) {
+	p.FailOver(proxy, func() {
+		p.paused = true
+		pause()
+	})
+}
+
+func (p *pool) isPaused() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.paused
+}
+
+// Drain is FailOver for a proxy that is about to stop. It first waits for the commands in flight,
+// but not for waiters.
+func (p *pool) Drain(proxy int) {
+	p.mu.Lock()
+	e := p.endpoints[proxy]
+	e.draining = true
+	p.mu.Unlock()
+	e.busy.Wait()
+	p.FailOver(proxy, func() {})
+}
+
 // Restore lets clients use a proxy again.
 func (p *pool) Restore(proxy int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.paused = false
 	p.endpoints[proxy] = &endpoint{proxy: proxy, addr: p.endpoints[proxy].addr}
 }
 
@@ -118,6 +157,9 @@ func (c *pooled) send(commands [][]string) {
 	}
 	c.err = c.conn.Flush()
 }
+
+// closedByServer is how receive shows an orderly end of the connection.
+const closedByServer = "-IOERR EOF"
 
 // receive returns the next reply. It shows an I/O error as an error reply, unless the proxy has failed.
 func (c *pooled) receive() (text string) {

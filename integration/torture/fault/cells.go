@@ -14,6 +14,7 @@ import (
 
 const (
 	outageLength  = 7 * time.Second // outlasts a lease
+	distantLength = 4 * time.Second
 	quickRestart  = 500 * time.Millisecond
 	operatorDelay = 2 * time.Second
 	slowRoundTrip = 200 * time.Millisecond
@@ -27,6 +28,7 @@ type Cell struct {
 	Joining int
 	Durable bool
 	Direct  bool // a control: clients use the servers without a proxy
+	Waiters bool // only the workloads with waiters run
 
 	leaving int
 	run     func(*Site) error
@@ -41,6 +43,7 @@ func Cells() []Cell {
 		{Name: "redis", Masters: 1, Direct: true, run: idle(outageLength)},
 		{Name: "two-redises", Masters: 2, Direct: true, run: idle(0)},
 		{Name: "none", Masters: 3, run: idle(outageLength)},
+		{Name: "distant", Masters: 3, Waiters: true, run: delayAllMasters},
 		{Name: "kill", Masters: 3, run: killFor(outageLength)},
 		{Name: "empty-restart", Masters: 3, run: killFor(quickRestart)},
 		{Name: "durable-restart", Masters: 3, Durable: true, run: killFor(quickRestart)},
@@ -115,6 +118,20 @@ func delayMaster(s *Site) error {
 	}
 	time.Sleep(outageLength)
 	s.victim().ResetDelays()
+	return nil
+}
+
+// delayAllMasters makes a pop so long that its client can leave well before the reply.
+func delayAllMasters(s *Site) error {
+	s.Events("all masters are %v away", slowRoundTrip)
+	for _, m := range s.Stage.Masters {
+		defer m.ResetDelays()
+		for _, network := range m.Networks() {
+			network.Delay(slowRoundTrip / 2)
+		}
+	}
+	s.Clients.Burst()
+	time.Sleep(distantLength)
 	return nil
 }
 

@@ -16,10 +16,12 @@ import (
 
 // Clients is the load that a single fault interrupts.
 type Clients interface {
-	// Burst starts every workload, and returns while their first commands are in flight.
+	// Burst wakes waiters and starts every workload. It returns while their commands are in flight.
 	Burst()
 	// FailOver calls fail, and moves the proxy's clients to another proxy.
 	FailOver(proxy int, fail func())
+	// Pause is FailOver for a proxy that will continue. Its waiters stay connected.
+	Pause(proxy int, pause func())
 	// Restore lets clients use the proxy again.
 	Restore(proxy int)
 }
@@ -82,7 +84,15 @@ func (s *Site) start(m *stage.Master) error {
 func (s *Site) failProxy(signal syscall.Signal) {
 	s.Events("proxy 1 is %v", signal)
 	s.FailedProxies = append(s.FailedProxies, 0)
-	s.Clients.FailOver(0, func() { s.Stage.Proxies[0].Process().Signal(signal) })
+	send := func() { s.Stage.Proxies[0].Process().Signal(signal) }
+	if signal == syscall.SIGSTOP {
+		s.Clients.Pause(0, send)
+		return
+	}
+	s.Clients.FailOver(0, func() {
+		send()
+		s.Deaths = append(s.Deaths, ledger.Death{Proxy: 0, At: s.Ledger.Now()})
+	})
 }
 
 func (s *Site) restartProxy() error {

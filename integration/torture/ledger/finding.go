@@ -17,10 +17,11 @@ const (
 	Wrong  Kind = "wrong"  // another reply that Redis cannot give
 	Second Kind = "second" // a grant during another holder's lease
 	Slow   Kind = "slow"   // a reply took more than half a lease
+	Asleep Kind = "asleep" // a connected waiter was not woken although its lock was free
 )
 
 // Kinds lists the kinds in the order of a report.
-var Kinds = []Kind{Error, Lost, Stuck, Wrong, Second, Slow}
+var Kinds = []Kind{Error, Lost, Stuck, Wrong, Second, Slow, Asleep}
 
 // Descriptions of wrong replies in a race.
 const (
@@ -56,10 +57,17 @@ type Outage struct {
 	From, To time.Duration
 }
 
+// Death is the moment at which a proxy was killed.
+type Death struct {
+	Proxy int
+	At    time.Duration
+}
+
 // Timeline is what happened to the servers.
 type Timeline struct {
 	Outages       []Outage
-	FailedProxies []int
+	FailedProxies []int // killed or paused
+	Deaths        []Death
 }
 
 // Find records a finding.

@@ -58,6 +58,9 @@ func (l *Ledger) History(name string) []Op {
 // Interrupted stands for the reply to a command that was in flight on a failing proxy.
 const Interrupted = "unknown: the proxy failed"
 
+// Blocked stands for a reply to CLIENT LIST that shows the operation's client as blocked.
+const Blocked = "blocked"
+
 // Failed reports whether the reply is an error, or the result of EXEC that begins with one.
 func (op Op) Failed() bool { return strings.HasPrefix(strings.TrimPrefix(op.Reply, "["), "-") }
 

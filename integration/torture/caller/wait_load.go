@@ -32,7 +32,10 @@ func (c *Crew) waitWorkloads() (all []workload) {
 func (p *Paced) startStandingWaiters(ctx context.Context) {
 	for _, s := range p.crew.usableWaitStyles() {
 		start := func(due func() <-chan struct{}) {
-			p.start(workload{name: s.name, run: func(j *job) { j.newWaiting(s, true).run(due) }})
+			p.start(workload{name: s.name, run: func(j *job) {
+				j.sleep(0, time.Second) // spreads the connections and first rounds
+				j.newWaiting(s, true).run(due)
+			}})
 		}
 		for range aimedJobs {
 			start(func() <-chan struct{} { return p.nextBurst(waitedTTL) })

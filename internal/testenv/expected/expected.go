@@ -82,6 +82,14 @@ const (
 
 // Open bugs.
 const (
+	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
+	// message did not reach the waiters.
+	UnansweredRelease Failure = "unanswered release"
+
+	// UnannouncedWaiter: a proxy answered a release before it wrote the signal, because it had not yet
+	// heard of another proxy's waiter. It died before that write.
+	UnannouncedWaiter Failure = "unannounced waiter"
+
 	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
 	// received or had revoked one of its votes. The denied client then read the lock as free.
 	YieldedGrant Failure = "yielded grant"

@@ -24,6 +24,8 @@ var recognizers = []struct {
 	{expected.OrphanedAttempt, bareMajority},
 	{expected.OrphanedAttempt, outwaitedBareMajority},
 	{expected.YieldedGrant, yieldedGrant},
+	{expected.UnansweredRelease, unansweredRelease},
+	{expected.UnannouncedWaiter, unannouncedWaiter},
 }
 
 // Of returns the expected failure that explains a finding, if there is one.

@@ -49,8 +49,7 @@ func (q *waiting) awaitWakeUps(release ledger.Op) (woken []*waiter) {
 		if !ok {
 			return nil
 		}
-		w := a.waiter
-		isMessage := q.style.mechanism == wakeup.Message && (ledger.Op{Reply: a.text}).Answered() && w.Left == 0
+		w, isMessage := a.waiter, q.isMessage(a)
 		if isMessage && (a.at < release.Sent || !slices.Contains(subscribers, w)) {
 			continue // a duplicate
 		}
@@ -81,7 +80,7 @@ func (q *waiting) proceeds(w *waiter, release ledger.Op) bool {
 		return w.Outcome != wakeup.Nothing
 	}
 	q.unsure = q.unsure || m == wakeup.Queue && w.Outcome == wakeup.Unknown && w.Arrived >= release.Sent
-	if w.Left == 0 && w.disturbed() {
+	if w.Left == 0 && w.interrupted() {
 		q.join()
 	}
 	return false
@@ -95,7 +94,7 @@ func (q *waiting) nextArrival() (arrival, bool) {
 		select {
 		case a := <-q.arrivals:
 			return a, true
-		case <-time.After(probeInterval):
+		case <-time.After(q.interval):
 		}
 		if same == probes {
 			q.audit()

@@ -12,9 +12,13 @@ import (
 	"redlock-proxy/integration/torture/ledger"
 )
 
-// noticeTime is how long a running server may still write to a client that has left. It covers a
-// thread that loses its CPU between its check of the connection and the write.
-const noticeTime = 150 * time.Millisecond
+const (
+	// noticeTime is how long a running server may still write to a client that has left. It covers a
+	// thread that loses its CPU between its check of the connection and the write.
+	noticeTime = 150 * time.Millisecond
+	// hangTimeout is how long a server may take to block a client, or to close its connection.
+	hangTimeout = 30 * time.Second
+)
 
 // waiter is a client that waits without a timeout. Its connections are not in the pool, so
 // they stay open while its proxy is paused or stops.
@@ -22,7 +26,7 @@ type waiter struct {
 	wakeup.Wait
 	job     *job
 	token   string
-	socket  *harness.ArrivalConn
+	socket  patientConn
 	waiting *pooled
 	control *pooled       // to the same proxy
 	replied chan struct{} // closed at the first reply or error
@@ -35,11 +39,18 @@ type arrival struct {
 	at     time.Duration
 }
 
-// patientConn has no read timeout.
-type patientConn struct{ *harness.ArrivalConn }
+// patientConn has no read timeout once the wait has begun.
+type patientConn struct {
+	*harness.ArrivalConn
+	patient bool
+}
 
-func (c patientConn) SetReadDeadline(time.Time) error {
-	return c.ArrivalConn.SetReadDeadline(time.Time{})
+func (c *patientConn) SetReadDeadline(t time.Time) error {
+	if c.patient {
+		t = time.Time{}
+	}
+
+	return c.ArrivalConn.SetReadDeadline(t)
 }
 
 // newWaiter connects to a proxy. The first command shows whether that failed.
@@ -48,8 +59,8 @@ func (j *job) newWaiter(proxy int) *waiter {
 	j.load.reach(proxy, func(e *endpoint) {
 		w.waiting, w.control = &pooled{to: e}, &pooled{to: e}
 		w.control.conn, w.control.err = harness.Dial(e.addr)
-		if w.socket, w.waiting.err = harness.DialArrival(e.addr); w.waiting.err == nil {
-			w.waiting.conn = harness.NewConn(w.socket)
+		if w.socket.ArrivalConn, w.waiting.err = harness.DialArrival(e.addr); w.waiting.err == nil {
+			w.waiting.conn = harness.NewConn(&w.socket)
 		}
 	})
 	w.Client, w.Proxy = w.token, w.waiting.to.proxy
@@ -77,9 +88,7 @@ func (w *waiter) begin(m wakeup.Mechanism, args []string, deliver func(arrival))
 	} else if op := w.ask(w.waiting, args...); op.Answered() {
 		w.Blocked = op.Arrived
 	}
-	if w.waiting.err == nil {
-		w.waiting.conn = harness.NewConn(patientConn{w.socket}) // only a message could be buffered, and none is due
-	}
+	w.socket.patient = true
 	go w.read(m, deliver)
 	if m.Pops() {
 		w.awaitBlocked(id)
@@ -116,6 +125,10 @@ func (w *waiter) awaitBlocked(id string) {
 		if w.Blocked != 0 || !op.Answered() {
 			return
 		}
+		if op.Sent > w.Sent+hangTimeout {
+			w.job.find(ledger.Slow, op, "the waiter is neither blocked nor answered")
+			return
+		}
 	}
 }
 
@@ -123,8 +136,8 @@ func (w *waiter) awaitBlocked(id string) {
 // waiter still sees whatever is written to it.
 func (w *waiter) hangUp() {
 	w.Left = w.job.crew.Ledger.Now()
-	if w.socket != nil {
-		_ = w.socket.CloseWrite() // the reader reports a broken connection
+	if c := w.socket.ArrivalConn; c != nil { // the reader reports any error
+		_, _ = c.CloseWrite(), c.SetReadDeadline(time.Now().Add(hangTimeout))
 	}
 	op := w.ask(w.control, "PING")
 	if op.Answered() {
@@ -151,11 +164,11 @@ func (w *waiter) settle(m wakeup.Mechanism, a arrival) {
 	}
 }
 
-// disturbed reports whether the waiter left or its proxy failed. Otherwise only a release may end its wait.
-func (w *waiter) disturbed() bool { return w.Left != 0 || w.waiting.to.failed.Load() }
+// interrupted reports whether the waiter's proxy has failed, paused or stopped since it connected.
+func (w *waiter) interrupted() bool { return w.waiting.to.failed.Load() }
 
 func (w *waiter) close() {
-	if w.socket != nil {
+	if w.socket.ArrivalConn != nil {
 		_ = w.socket.Close()
 	}
 	if w.control.conn != nil {

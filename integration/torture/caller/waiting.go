@@ -23,7 +23,8 @@ const (
 type waiting struct {
 	*job
 	style    waitStyle
-	apart    bool // all waiters use the proxy that the first holder does not
+	apart    bool          // all waiters use the proxy that the first holder does not
+	interval time.Duration // between probes
 	arrivals chan arrival
 	ended    chan struct{}
 
@@ -40,7 +41,8 @@ type holder struct {
 }
 
 func (j *job) newWaiting(s waitStyle, apart bool) *waiting {
-	return &waiting{job: j, style: s, apart: apart, arrivals: make(chan arrival), ended: make(chan struct{}), history: wakeup.History{Mechanism: s.mechanism}}
+	return &waiting{job: j, style: s, apart: apart, interval: probeInterval,
+		arrivals: make(chan arrival), ended: make(chan struct{}), history: wakeup.History{Mechanism: s.mechanism}}
 }
 
 // run keeps the lock until the first release is due, and then hands it over until nobody waits.
@@ -131,8 +133,7 @@ func (q *waiting) hold(due <-chan struct{}) bool {
 
 // wakeEarly handles an arrival while the lock is held. The history shows whether an element was left over.
 func (q *waiting) wakeEarly(a arrival) bool {
-	duplicate := q.style.mechanism == wakeup.Message && (ledger.Op{Reply: a.text}).Answered() && a.waiter.Left == 0
-	if duplicate || !q.end(a) {
+	if q.isMessage(a) || !q.end(a) { // a message may arrive twice
 		return true
 	}
 	w := a.waiter
@@ -141,13 +142,19 @@ func (q *waiting) wakeEarly(a arrival) bool {
 		q.grant(w.Op) // the ledger reports the second holder
 		return false
 	}
-	if !w.disturbed() && w.Outcome != wakeup.Woken {
+	if w.Left != 0 {
+		return true
+	}
+	if w.Outcome != wakeup.Woken && !w.interrupted() {
 		return false
 	}
-	if w.Left == 0 {
-		q.join()
-	}
+	q.join()
 	return true
+}
+
+// isMessage reports whether an arrival is a message to a subscriber that stays.
+func (q *waiting) isMessage(a arrival) bool {
+	return q.style.mechanism == wakeup.Message && ledger.Op{Reply: a.text}.Answered() && a.waiter.Left == 0
 }
 
 // leave disconnects the oldest waiter, who is most likely to get the next element.
@@ -166,10 +173,11 @@ func (q *waiting) end(a arrival) bool {
 	w.settle(q.style.mechanism, a)
 	q.remove(w)
 	switch {
-	case w.disturbed() || q.unsure:
+	case w.interrupted() || q.unsure:
+	case w.Left != 0 && q.style.mechanism == wakeup.Queue: // the proxy abandons the acquire with an error
 	case w.Outcome == wakeup.Unknown:
 		q.find(ledger.Error, w.Op, "the wait fails")
-	case w.Outcome == wakeup.Nothing:
+	case w.Outcome == wakeup.Nothing && w.Left == 0:
 		q.find(ledger.Wrong, w.Op, "a wait without a timeout ends")
 	}
 	return true

@@ -86,8 +86,8 @@ const (
 	// message did not reach the waiters.
 	UnansweredRelease Failure = "unanswered release"
 
-	// UnannouncedWaiter: a proxy answered a release before it wrote the signal, because it had not yet
-	// heard of another proxy's waiter. It died before that write.
+	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
+	// It died before it had written the signal and notified that proxy.
 	UnannouncedWaiter Failure = "unannounced waiter"
 
 	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not

@@ -16,6 +16,7 @@ import (
 //	found NUMBER SENT ARRIVED COMMAND -> REPLY   (the command of the finding)
 //	master NUMBER TIME stores TOKEN [ID] | refuses TOKEN | COMMAND
 //	absent|failed NUMBER FROM TO                 (a master, or a proxy)
+//	killed NUMBER TIME 0                         (a proxy)
 type scene struct {
 	kind ledger.Kind
 	text string
@@ -41,6 +42,8 @@ func (s scene) parse() (ledger.Finding, Evidence) {
 			e.Outages = append(e.Outages, ledger.Outage{Master: index, From: from, To: to})
 		case "failed":
 			e.FailedProxies = append(e.FailedProxies, index)
+		case "killed":
+			e.Deaths = append(e.Deaths, ledger.Death{Proxy: index, At: from})
 		default:
 			op := ledger.Op{Proxy: index, Sent: from, Arrived: to}
 			op.Command, op.Reply, _ = strings.Cut(strings.Join(words[4:], " "), " -> ")

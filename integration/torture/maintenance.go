@@ -67,7 +67,7 @@ func (m *maintenance) run() (*result, error) {
 	if err := m.awaitOKToStop(m.stage.Proxies[0]); err != nil {
 		return nil, err
 	}
-	m.load, m.waiters = caller.NewMaintenance(m.crew), caller.NewWaiters(m.crew)
+	m.load, m.waiters = caller.NewMaintenance(m.crew), caller.NewWaiters(m.crew, 1)
 	ctx, stop := context.WithCancel(context.Background())
 	var callers sync.WaitGroup
 	callers.Go(func() { m.load.Run(ctx) })

@@ -19,6 +19,9 @@ import (
 const (
 	beforeFault   = 2500 * time.Millisecond
 	afterRecovery = time.Second
+
+	// waitersAlone multiplies the waiters of a cell that has no other load.
+	waitersAlone = 3
 )
 
 // zoneRoundTrips is indexed by proxy and master. Only membership changes use the fourth master.
@@ -109,7 +112,7 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 func (t *trial) inject(cell fault.Cell) cellResult {
 	load := caller.NewPaced(t.crew)
 	if cell.Waiters {
-		load = caller.NewWaiters(t.crew)
+		load = caller.NewWaiters(t.crew, waitersAlone)
 	}
 	site := &fault.Site{Stage: t.stage, Clients: load, Ledger: t.ledger, Victim: t.victim - 1, Events: t.event}
 	var faultErr error

@@ -26,6 +26,7 @@ type Paced struct {
 	crew      *Crew
 	workloads []workload
 	leaders   int
+	scale     int // of the waiters
 	bursts    *rand.Rand
 	running   sync.WaitGroup
 	stopped   chan struct{} // closed when no more jobs start
@@ -50,14 +51,14 @@ type Totals struct {
 
 // NewPaced returns a load on the crew's two proxies.
 func NewPaced(c *Crew) *Paced {
-	p := NewWaiters(c)
-	p.workloads, p.leaders = slices.Concat(workloads, p.workloads), leaders
+	p := NewWaiters(c, 1)
+	p.workloads, p.leaders = workloads, leaders
 	return p
 }
 
-// NewWaiters returns a load that has only the workloads with waiters.
-func NewWaiters(c *Crew) *Paced {
-	return &Paced{pool: newPool(c.Proxies), crew: c, workloads: c.waitWorkloads(),
+// NewWaiters returns a load that has only waiters, scale times as many as [NewPaced] has.
+func NewWaiters(c *Crew, scale int) *Paced {
+	return &Paced{pool: newPool(c.Proxies), crew: c, scale: scale,
 		bursts: rand.New(rand.NewPCG(c.Seed, 0)), delays: rand.New(rand.NewPCG(c.Seed, 2)),
 		stopped: make(chan struct{}), releases: make(chan struct{}), burst: make(chan struct{}),
 		finished: map[string]int{}, handOvers: map[string]int{}}
@@ -72,8 +73,10 @@ func (p *Paced) During(run func()) (Totals, error) {
 	for range p.leaders {
 		p.start(workload{name: "leader", run: func(j *job) { j.lead(ctx) }})
 	}
-	p.startStandingWaiters(ctx)
-	p.running.Go(func() { p.pace(ctx) })
+	p.startWaiters(ctx)
+	if len(p.workloads) > 0 {
+		p.running.Go(func() { p.pace(ctx) })
+	}
 	run()
 	stop()
 	close(p.stopped)

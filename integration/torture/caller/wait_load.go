@@ -4,45 +4,46 @@ package caller
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 )
 
 const (
-	// aimedJobs is how many jobs of each style keep their lock until the first burst.
-	aimedJobs = 6
 	// aimSpread is the time over which a burst's releases are spread, so that a fault meets each step.
 	aimSpread = 4 * time.Millisecond
 	// aimTimeout ends a burst's wait for a release, if there is none to make.
 	aimTimeout = 100 * time.Millisecond
 )
 
-// waitWorkloads returns a workload for each style of waiting.
-func (c *Crew) waitWorkloads() (all []workload) {
-	for _, s := range c.usableWaitStyles() {
-		all = append(all, workload{s.name, s.perSecond, func(j *job) {
-			q := j.newWaiting(s, j.chance(50))
-			q.run(q.shortly)
-		}})
-	}
-	return all
-}
-
-// startStandingWaiters starts the jobs whose waiters are blocked long before a fault. The release
-// comes either as the fault begins, or after the recovery, when the context ends.
-func (p *Paced) startStandingWaiters(ctx context.Context) {
-	for _, s := range p.crew.usableWaitStyles() {
-		start := func(due func() <-chan struct{}) {
+// startWaiters starts the jobs of each style. Their number is fixed, so that a slow machine gets
+// less work from them.
+func (p *Paced) startWaiters(ctx context.Context) {
+	for _, s := range slices.Repeat(p.crew.usableWaitStyles(), p.scale) {
+		start := func(run func(*job)) {
 			p.start(workload{name: s.name, run: func(j *job) {
 				j.sleep(0, time.Second) // spreads the connections and first rounds
-				j.newWaiting(s, true).run(due)
+				run(j)
 			}})
 		}
-		for range aimedJobs {
-			start(func() <-chan struct{} { return p.nextBurst(waitedTTL) })
+		for range s.aimed { // these release as the fault begins
+			start(func(j *job) { j.newWaiting(s, true).run(p.nextBurst(waitedTTL)) })
 		}
-		for range p.crew.Proxies {
-			start(ctx.Done)
-		}
+		start(func(j *job) { // these waiters stay blocked until after the recovery
+			j.home = j.proxy()
+			j.newWaiting(s, true).run(ctx.Done())
+		})
+		start(func(j *job) { j.keepWaiting(ctx, s) })
+	}
+}
+
+// keepWaiting runs one job after another, each on a new key.
+func (j *job) keepWaiting(ctx context.Context, s waitStyle) {
+	for n, name := 1, j.key; ctx.Err() == nil; n++ {
+		j.key, j.home = fmt.Sprintf("%s.%d", name, n), j.proxy()
+		q := j.newWaiting(s, j.chance(50))
+		q.run(q.shortly())
+		j.sleep(leastPatience, mostPatience)
 	}
 }
 

@@ -47,7 +47,7 @@ func (j *job) newWaiting(s waitStyle, apart bool) *waiting {
 
 // run keeps the lock until the first release is due, and then hands it over until nobody waits.
 // A method that returns false ends the job.
-func (q *waiting) run(due func() <-chan struct{}) {
+func (q *waiting) run(due <-chan struct{}) {
 	defer q.judge()
 	if !q.take(q.home, ledger.Wrong) {
 		return
@@ -55,12 +55,12 @@ func (q *waiting) run(due func() <-chan struct{}) {
 	for range 1 + q.wakesAtOnce() + q.rand.IntN(2) {
 		q.join()
 	}
-	for q.hold(due()) && q.handOver() {
+	for q.hold(due) && q.handOver() {
 		if q.load.countHandOver(q.style.name); len(q.waiters) < q.wakesAtOnce() {
 			q.finish()
 			return
 		}
-		due = q.shortly
+		due = q.shortly()
 	}
 }
 
@@ -69,7 +69,7 @@ func (q *waiting) wakesAtOnce() int { return max(1, len(q.style.commands(q.key, 
 
 // shortly returns a channel that is closed after a random time, or at the next burst.
 func (q *waiting) shortly() <-chan struct{} {
-	return q.load.nextBurst(between(q.rand, 50*time.Millisecond, time.Second))
+	return q.load.nextBurst(between(q.rand, 50*time.Millisecond, 2*time.Second))
 }
 
 // take acquires the free lock with a new token. A denial is a finding of the given kind.

@@ -31,7 +31,7 @@ func styleNamed(name string) waitStyle {
 // runAtOnce runs a job whose holders release immediately.
 func (q *waiting) runAtOnce() {
 	close(q.load.stopped)
-	q.run(q.shortly)
+	q.run(q.shortly())
 }
 
 func TestWaitersFindNothingOnRedis(t *testing.T) {

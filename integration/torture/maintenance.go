@@ -126,7 +126,7 @@ func (m *maintenance) roll() error {
 func (m *maintenance) restart(master *stage.Master, proxy *stage.Proxy, both bool) error {
 	server, kind := master.Server(), m.kind(master.Place)
 	m.event("%s master %d stops", kind, master.Place+1)
-	m.waiters.Burst()
+	m.waiters.Release()
 	if err := server.Stop(); err != nil { // saves no snapshot
 		return err
 	}
@@ -151,7 +151,7 @@ func (m *maintenance) restart(master *stage.Master, proxy *stage.Proxy, both boo
 
 // restartProxy stops a proxy just after it has answered releases, while waiters are blocked on it.
 func (m *maintenance) restartProxy(proxy *stage.Proxy) error {
-	m.waiters.Burst()
+	m.waiters.Release()
 	m.waiters.Drain(proxy.Number)
 	defer m.waiters.Restore(proxy.Number)
 	return proxy.RestartCleanly()

@@ -116,7 +116,7 @@ func (p *Paced) pace(ctx context.Context) {
 // Burst releases the locks that have waiters, and starts every workload. It returns while their
 // first commands are in flight.
 func (p *Paced) Burst() {
-	p.releaseToWaiters()
+	p.beginReleases()
 	for _, w := range p.workloads {
 		p.start(w)
 	}

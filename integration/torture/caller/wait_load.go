@@ -12,7 +12,7 @@ import (
 const (
 	// aimSpread is the time over which a burst's releases are spread, so that a fault meets each step.
 	aimSpread = 4 * time.Millisecond
-	// aimTimeout ends a burst's wait for a release, if there is none to make.
+	// aimTimeout ends the wait for a release, if there is none to make.
 	aimTimeout = 100 * time.Millisecond
 )
 
@@ -64,19 +64,24 @@ func (p *Paced) nextBurst(atMost time.Duration) <-chan struct{} {
 	return due
 }
 
-// releaseToWaiters makes the holders release their locks, and returns when the first has its reply.
-func (p *Paced) releaseToWaiters() {
+// beginReleases makes the holders of all locks with waiters release them.
+func (p *Paced) beginReleases() {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	close(p.burst)
 	p.burst = make(chan struct{})
-	p.mu.Unlock()
+}
+
+// Release makes the holders release their locks to the waiters, and returns at the first reply.
+func (p *Paced) Release() {
+	p.beginReleases()
 	select {
 	case <-p.releases:
 	case <-time.After(aimTimeout):
 	}
 }
 
-// released tells a waiting burst that a release has ended.
+// released tells [Paced.Release] that a release has ended.
 func (p *Paced) released() {
 	select {
 	case p.releases <- struct{}{}:

@@ -152,7 +152,7 @@ func flapLinks(s *Site) error {
 // a machine without power closes no connections.
 func powerOffHost(s *Site) error {
 	m := s.Stage.Masters[0]
-	s.Clients.Burst()
+	s.aimAtProxy()
 	s.beginOutage(m)
 	m.Server().Freeze()
 	s.failProxy(syscall.SIGKILL)
@@ -162,14 +162,14 @@ func powerOffHost(s *Site) error {
 }
 
 func killProxy(s *Site) error {
-	s.Clients.Burst()
+	s.aimAtProxy()
 	s.failProxy(syscall.SIGKILL)
 	time.Sleep(outageLength)
 	return s.restartProxy()
 }
 
 func pauseProxy(s *Site) error {
-	s.Clients.Burst()
+	s.aimAtProxy()
 	s.failProxy(syscall.SIGSTOP)
 	time.Sleep(outageLength)
 	s.Stage.Proxies[0].Thaw()

@@ -18,6 +18,8 @@ import (
 type Clients interface {
 	// Burst wakes waiters and starts every workload. It returns while their commands are in flight.
 	Burst()
+	// Release only wakes waiters. It returns when the first release has been answered.
+	Release()
 	// FailOver calls fail, and moves the proxy's clients to another proxy.
 	FailOver(proxy int, fail func())
 	// Pause is FailOver for a proxy that will continue. Its waiters stay connected.
@@ -78,6 +80,13 @@ func kill(m *stage.Master) {
 func (s *Site) start(m *stage.Master) error {
 	s.Events("master %d starts", m.Place+1)
 	return errors.Join(m.Server().Start(), m.Gateway.Listen())
+}
+
+// aimAtProxy puts commands in flight just after releases were answered, so that their signals
+// and messages may be in flight too.
+func (s *Site) aimAtProxy() {
+	s.Clients.Release()
+	s.Clients.Burst()
 }
 
 // failProxy sends a signal to the first proxy.

@@ -3,8 +3,10 @@
 package caller
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
+	"time"
 
 	"redlock-proxy/integration/torture/ledger"
 )
@@ -14,7 +16,8 @@ type job struct {
 	*caller
 	load *Paced
 	key  string
-	home int // the proxy of the first client
+	home int           // the proxy of the first client
+	ttl  time.Duration // of its locks, if that is not lease
 }
 
 // pipeline is commands that are sent in one write.
@@ -65,7 +68,7 @@ func (j *job) record(op ledger.Op) {
 	if op.Failed() {
 		j.find(ledger.Error, op, "the command fails")
 	}
-	if took := op.Arrived - op.Sent; took > lease/2 {
+	if took := op.Arrived - op.Sent; took > cmp.Or(j.ttl, lease)/2 {
 		j.find(ledger.Slow, op, fmt.Sprint("the reply takes ", took))
 	}
 }

@@ -30,15 +30,14 @@ type Paced struct {
 	bursts    *rand.Rand
 	running   sync.WaitGroup
 	stopped   chan struct{} // closed when no more jobs start
-	releases  chan struct{} // see released
 
-	mu        sync.Mutex
-	started   int
-	finished  map[string]int // jobs by workload
-	handOvers map[string]int // by style of waiting
-	totals    Totals
-	burst     chan struct{} // closed at the next burst
-	delays    *rand.Rand    // of the releases in a burst
+	mu         sync.Mutex
+	started    int
+	finished   map[string]int // jobs by workload
+	handOvers  map[string]int // by style of waiting
+	totals     Totals
+	last, next *trigger
+	delays     *rand.Rand // of the releases in a burst
 }
 
 // Totals summarizes the commands of a [Paced] load.
@@ -60,7 +59,7 @@ func NewPaced(c *Crew) *Paced {
 func NewWaiters(c *Crew, scale int) *Paced {
 	return &Paced{pool: newPool(c.Proxies), crew: c, scale: scale,
 		bursts: rand.New(rand.NewPCG(c.Seed, 0)), delays: rand.New(rand.NewPCG(c.Seed, 2)),
-		stopped: make(chan struct{}), releases: make(chan struct{}), burst: make(chan struct{}),
+		stopped: make(chan struct{}), last: newTrigger(), next: newTrigger(),
 		finished: map[string]int{}, handOvers: map[string]int{}}
 }
 
@@ -127,7 +126,7 @@ func (p *Paced) start(w workload) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.started++
-	j := &job{p.crew.newCallers(w.name, 1)[0], p, fmt.Sprintf("%s:%d", w.name, p.started), p.started}
+	j := &job{caller: p.crew.newCallers(w.name, 1)[0], load: p, key: fmt.Sprintf("%s:%d", w.name, p.started), home: p.started}
 	p.running.Go(func() {
 		w.run(j)
 		p.mu.Lock()

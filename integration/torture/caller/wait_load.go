@@ -6,14 +6,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
 const (
 	// aimSpread is the time over which a burst's releases are spread, so that a fault meets each step.
 	aimSpread = 4 * time.Millisecond
-	// aimTimeout ends the wait for a release, if there is none to make.
-	aimTimeout = 100 * time.Millisecond
+	// aimTimeout ends the wait for those releases.
+	aimTimeout  = 500 * time.Millisecond
+	mostHolders = 256
 )
 
 // startWaiters starts the jobs of each style. Their number is fixed, so that a slow machine gets
@@ -47,44 +49,64 @@ func (j *job) keepWaiting(ctx context.Context, s waitStyle) {
 	}
 }
 
+// trigger makes the holders of locks with waiters release them together.
+type trigger struct {
+	fired   chan struct{}
+	holders atomic.Int64  // that wait for it
+	replies chan struct{} // one for each release that has ended since it fired
+}
+
+func newTrigger() *trigger {
+	return &trigger{fired: make(chan struct{}), replies: make(chan struct{}, mostHolders)}
+}
+
 // nextBurst returns a channel that is closed at the next burst, after a time, or when the load stops.
 func (p *Paced) nextBurst(atMost time.Duration) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	due, burst, delay := make(chan struct{}), p.burst, between(p.delays, 0, aimSpread)
+	due, t, delay := make(chan struct{}), p.next, between(p.delays, 0, aimSpread)
+	t.holders.Add(1)
 	go func() {
 		defer close(due)
 		select {
-		case <-burst:
+		case <-t.fired:
 			time.Sleep(delay)
 		case <-time.After(atMost):
+			t.holders.Add(-1)
 		case <-p.stopped:
 		}
 	}()
 	return due
 }
 
-// beginReleases makes the holders of all locks with waiters release them.
-func (p *Paced) beginReleases() {
+// beginReleases fires the trigger, and returns it.
+func (p *Paced) beginReleases() *trigger {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	close(p.burst)
-	p.burst = make(chan struct{})
+	p.last, p.next = p.next, newTrigger()
+	close(p.last.fired)
+	return p.last
 }
 
-// Release makes the holders release their locks to the waiters, and returns at the first reply.
+// Release makes the holders release their locks to the waiters, and returns when half of them
+// have their reply.
 func (p *Paced) Release() {
-	p.beginReleases()
-	select {
-	case <-p.releases:
-	case <-time.After(aimTimeout):
+	t, timeout := p.beginReleases(), time.After(aimTimeout)
+	for range t.holders.Load() / 2 {
+		select {
+		case <-t.replies:
+		case <-timeout:
+			return
+		}
 	}
 }
 
 // released tells [Paced.Release] that a release has ended.
 func (p *Paced) released() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	select {
-	case p.releases <- struct{}{}:
+	case p.last.replies <- struct{}{}:
 	default:
 	}
 }

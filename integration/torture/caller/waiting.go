@@ -41,6 +41,7 @@ type holder struct {
 }
 
 func (j *job) newWaiting(s waitStyle, apart bool) *waiting {
+	j.ttl = waitedTTL
 	return &waiting{job: j, style: s, apart: apart, interval: probeInterval,
 		arrivals: make(chan arrival), ended: make(chan struct{}), history: wakeup.History{Mechanism: s.mechanism}}
 }

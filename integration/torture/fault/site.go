@@ -18,7 +18,7 @@ import (
 type Clients interface {
 	// Burst wakes waiters and starts every workload. It returns while their commands are in flight.
 	Burst()
-	// Release only wakes waiters. It returns when the first release has been answered.
+	// Release only wakes waiters. It returns when half of the releases have been answered.
 	Release()
 	// FailOver calls fail, and moves the proxy's clients to another proxy.
 	FailOver(proxy int, fail func())

@@ -197,7 +197,10 @@ func (q *waiting) record(w *waiter) {
 
 // release reports false if it was denied.
 func (q *waiting) release() (ledger.Op, bool) {
-	c := q.style.commands(q.key, q.holder.token)
+	return q.releaseWith(q.style.commands(q.key, q.holder.token))
+}
+
+func (q *waiting) releaseWith(c waitCommands) (ledger.Op, bool) {
 	if q.holder.hold != nil {
 		q.holder.hold.GiveUp()
 	}
@@ -212,9 +215,13 @@ func (q *waiting) release() (ledger.Op, bool) {
 	return op, true
 }
 
-// finish ends a job whose waiters have all been served.
+// finish ends a job whose waiters have all been served. Its release pushes nothing, so that a
+// surplus signal stays in the list for the audit.
 func (q *waiting) finish() {
-	if q.style.mechanism != wakeup.Permit {
+	switch q.style.mechanism {
+	case wakeup.Signal:
+		q.releaseWith(waitCommands{release: releases[0](q.key, q.holder.token), released: ":1"})
+	case wakeup.Message, wakeup.Queue:
 		q.release()
 	}
 	q.audit()

@@ -218,6 +218,14 @@ func TestRedirectedInvalidations(t *testing.T) {
 	expectNext(t, source, `["tracking-redir-broken" :`+id+"]")
 }
 
+func TestTargetOutlivesAClientThatQuits(t *testing.T) {
+	s := startTrackingSite(t)
+	target := s.client("PING")
+	s.client("CLIENT TRACKING ON BCAST PREFIX user REDIRECT " + clientIDOf(t, target) + "; QUIT")
+	expectNext(t, target, allStale)
+	expect(t, target, "+PONG", "PING")
+}
+
 func TestRedirectionCountsAgainstMaxClients(t *testing.T) {
 	s := startTrackingSite(t, "--maxclients", "3")
 	target, source := s.client("PING"), s.client("PING")

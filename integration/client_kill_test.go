@@ -91,3 +91,11 @@ func TestConfigSetCannotCutOffTheBackend(t *testing.T) {
 	expect(t, dial(t, backend.Addr()), ":0", "EXISTS", "page")
 	expect(t, dial(t, p.Addr), "+OK", "WATCH", "page")
 }
+
+func TestSentinelPortRefusesClientKill(t *testing.T) {
+	t.Parallel()
+	p := startSentinelProxy(t, startMasters(t, 1).addrs())
+	if got := do(t, p.sentinel, "CLIENT", "KILL", "TYPE", "normal"); !strings.HasPrefix(got, "-ERR unknown command") {
+		t.Errorf("got %s, want a refusal", got)
+	}
+}

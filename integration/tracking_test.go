@@ -222,8 +222,38 @@ func TestTargetOutlivesAClientThatQuits(t *testing.T) {
 	s := startTrackingSite(t)
 	target := s.client("PING")
 	s.client("CLIENT TRACKING ON BCAST PREFIX user REDIRECT " + clientIDOf(t, target) + "; QUIT")
-	expectNext(t, target, allStale)
+	awaitReplyAt(t, "tracking_clients:0", s.backend.Addr(), "INFO", "clients")
 	expect(t, target, "+PONG", "PING")
+}
+
+// A second connection could deliver an invalidation before the reply that it concerns.
+func TestRedirectionToItselfUsesOneConnection(t *testing.T) {
+	s := startTrackingSite(t)
+	c := s.client("PING")
+	expectReplies(t, c, "CLIENT TRACKING ON REDIRECT "+clientIDOf(t, c)+"; GET user", "OK _")
+	if list := do(t, s.backend.Addr(), "CLIENT", "LIST"); !strings.Contains(list, " redir=0 ") {
+		t.Errorf("no connection gets its own invalidations: %s", list)
+	}
+	on(t, s.writer, "SET", "user", "new")
+	expectNext(t, c, staleKey("user"))
+}
+
+func TestTrackingStartsOnceABusyBackendAnswers(t *testing.T) {
+	s := startTrackingSite(t)
+	c := s.client("MULTI | GET user | EXEC; CLIENT TRACKING ON")
+	script := dial(t, s.backend.Addr())
+	on(t, script, "CONFIG", "SET", "lua-time-limit", "1")
+	if script.Queue("EVAL", "while true do end", "0"); script.Flush() != nil {
+		t.Fatal("cannot start the script")
+	}
+	awaitReplyAt(t, "-BUSY", s.backend.Addr(), "GET", "user")
+	expectReplies(t, c, "GET user", "-BUSY")
+	expectNext(t, c, allStale)
+	do(t, s.backend.Addr(), "SCRIPT", "KILL")
+	nextReply(t, script)
+	expect(t, c, "_", "GET", "user")
+	do(t, s.backend.Addr(), "SET", "user", "new")
+	expectNext(t, c, staleKey("user"))
 }
 
 func TestRedirectionCountsAgainstMaxClients(t *testing.T) {

@@ -115,6 +115,9 @@ func TestReleaseWakesAWaiterAfterItsProxyHasEnded(t *testing.T) {
 func TestMessageOfAReleaseSurvivesItsProxy(t *testing.T) {
 	for name, script := range map[string]string{
 		"string lock": `if redis.call('get', KEYS[1]) == '1' then redis.call('del', KEYS[1]) redis.call('publish', 'released', 'm') end return 0`,
+		"no key":      `redis.call('publish', 'released', 'm') return 0`,
+		"extension":   `if redis.call('get', KEYS[1]) == '1' then redis.call('pexpire', KEYS[1], 900000) redis.call('publish', 'released', 'm') end return 0`,
+		"two keys":    `if redis.call('get', KEYS[1]) == '1' then redis.call('del', KEYS[1], KEYS[2]) redis.call('publish', 'released', 'm') end return 0`,
 		"register":    `redis.call('hset', KEYS[2], 'f', 1) redis.call('del', KEYS[2]) redis.call('publish', 'released', 'm') return 0`,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -37,6 +38,14 @@ func withSlowRegister(t *testing.T, f func(t *testing.T, s *Server, other unifie
 	})
 }
 
+// pushUntilPopped pushes through a second proxy, whose notifications embedded masters do not carry.
+// It returns in the middle of the pop that follows the first poll of a client blocked at a time.
+func pushUntilPopped(t *testing.T, s *Server, blocked time.Time, push string) {
+	time.Sleep(lookAgain / 2)
+	unifiedClient{newKeeper(t, secondProxy(t, s))}.do(push)
+	time.Sleep(time.Until(blocked.Add(registerStep + lookAgain + registerStep/2)))
+}
+
 func flat(reply string) string { return strings.Join(strings.Fields(reply), " ") }
 
 func TestElementOfAClientThatLeavesIsPutBack(t *testing.T) {
@@ -49,10 +58,10 @@ func TestElementOfAClientThatLeavesIsPutBack(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ pop, push, meanwhile, read, want string }{
 		"head":           {"BLPOP q 0", "RPUSH q a b", "", list, "*2 *2 $1 a $1 b :-1"},
-		"tail":           {"BRPOP q other 0", "RPUSH q a b", "", list, "*2 *2 $1 a $1 b :-1"},
-		"expiry":         {"BLPOP q 0", expiring("'rpush',KEYS[1],'a'"), "", list, "*2 *1 $1 a :599"},
+		"tail":           {"BRPOP q 0", "RPUSH q a b", "", list, "*2 *2 $1 a $1 b :-1"},
+		"expiry":         {"BLPOP q 0", expiring("'rpush',KEYS[1],'a'"), "", list, "*2 *1 $1 a :598"},
 		"newer expiry":   {"BLPOP q 0", expiring("'rpush',KEYS[1],'a','b'"), "EXPIRE q 60", list, "*2 *2 $1 a $1 b :59"},
-		"score":          {"BZPOPMIN q 0", expiring("'zadd',KEYS[1],0.1,'a'"), "", sorted, "*2 *2 $1 a $3 0.1 :599"},
+		"score":          {"BZPOPMIN q 0", expiring("'zadd',KEYS[1],0.1,'a'"), "", sorted, "*2 *2 $1 a $3 0.1 :598"},
 		"infinite score": {"BZPOPMAX q 0", "ZADD q inf a", "", sorted, "*2 *2 $1 a $3 inf :-1"},
 		"newer score":    {"BZPOPMIN q 0", "ZADD q 1 a", "ZADD q 2 a", sorted, "*2 *2 $1 a $1 2 :-1"},
 		"another type":   {"BLPOP q 0", "RPUSH q a", "INCR q", "GET q", "$1 1"},
@@ -60,10 +69,8 @@ func TestElementOfAClientThatLeavesIsPutBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSlowRegister(t, func(t *testing.T, s *Server, other unifiedClient) {
-				waiter := blockedOn(t, s, tt.pop)
-				time.Sleep(lookAgain / 2)
-				other.do(tt.push)
-				time.Sleep(registerStep / 2)
+				began, waiter := time.Now(), blockedOn(t, s, tt.pop)
+				pushUntilPopped(t, s, began, tt.push)
 				_ = waiter.Close()
 				if tt.meanwhile != "" {
 					other.do(tt.meanwhile)
@@ -94,11 +101,11 @@ func TestFirstAttemptIsUndoneOnlyForAClientThatWaited(t *testing.T) {
 
 func TestKilledClientsElementGoesToTheNext(t *testing.T) {
 	withSlowRegister(t, func(t *testing.T, s *Server, other unifiedClient) {
+		began := time.Now()
 		blockedOn(t, s, "BLPOP q 0")
 		first := s.list()
 		next := blockedOn(t, s, "BLPOP q 0")
-		time.Sleep(lookAgain / 2)
-		other.do("RPUSH q a")
+		pushUntilPopped(t, s, began, "RPUSH q a")
 		for _, session := range first {
 			if session.pipeline.State().Pending > 0 {
 				session.pipeline.Kill()
@@ -107,6 +114,20 @@ func TestKilledClientsElementGoesToTheNext(t *testing.T) {
 		next.expect("*2 $1 q $1 a")
 		other.say("LLEN q", ":0")
 	})
+}
+
+func TestElementInItsLastMomentIsNotPutBackForGood(t *testing.T) {
+	for ttl := 40; ttl <= 120; ttl++ {
+		withSlowRegister(t, func(t *testing.T, s *Server, other unifiedClient) {
+			other.do(fmt.Sprintf(`EVAL "redis.call('rpush',KEYS[1],'a') redis.call('pexpire',KEYS[1],%d)" 1 q`, ttl))
+			c := newKeeper(t, s)
+			c.send("BLPOP q 0")
+			time.Sleep(registerStep - time.Millisecond)
+			_ = c.Close()
+			time.Sleep(lookAgain)
+			other.say("TTL q", ":-2")
+		})
+	}
 }
 
 func TestOnlyAnAwaitedKeyOutlivesItsTTL(t *testing.T) {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/internal/pipeline"
@@ -16,6 +17,9 @@ func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
 		return true
 	}
 	name := shortName(args[0])
+	if descriptor.For(args).Name == "client|kill" { // this port may be open, and its clients include the other proxies
+		name = "client kill"
+	}
 	switch name {
 	case "auth", "hello", "quit", "reset", "ping", "info", "client", "subscribe", "unsubscribe", "psubscribe", "punsubscribe":
 		return s.serveUtility(slot, args)

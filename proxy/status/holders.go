@@ -62,7 +62,7 @@ type note struct {
 	Entries int              // asks for a Report with lists of this length
 	Report  report           `json:",omitzero"`
 	Misses  []miss           // asks for their Times
-	Times   map[int][]lockTimes
+	Times   map[int]lockTimes
 	Now     time.Duration // on the clock of the asking proxy's grants
 }
 
@@ -103,7 +103,10 @@ func (j *Journal) holders(db int, locks []masters.SurveyedLock, read time.Time) 
 	answers, _, _ := j.others.Ask(n, answersAwaited)
 	for _, answer := range answers {
 		for place, h := range answer.Holders {
-			if h.since = time.Now().Add(-h.Age); place < len(n.Keys) && h.since.Before(read) { // else it has just changed hands
+			if h == nil || place < 0 || place >= len(n.Keys) {
+				continue
+			}
+			if h.since = time.Now().Add(-h.Age); h.since.Before(read) { // else it has just changed hands
 				known[string(n.Keys[place])] = h
 			}
 		}
@@ -113,9 +116,11 @@ func (j *Journal) holders(db int, locks []masters.SurveyedLock, read time.Time) 
 
 // answer answers another proxy. For its keys, it looks who holds those that were granted here.
 func (j *Journal) answer(question note) note {
-	answer := note{ID: question.ID, Holders: make(map[int]*holding), Times: make(map[int][]lockTimes)}
+	answer := note{ID: question.ID, Holders: make(map[int]*holding), Times: make(map[int]lockTimes)}
 	for i, m := range question.Misses {
-		answer.Times[i] = []lockTimes{j.recall(grants.LockOf(m.DB, m.Key, m.Token), j.grants.Now()-(question.Now-m.At))}
+		if t := j.recall(grants.LockOf(m.DB, m.Key, m.Token), j.grants.Now()-(question.Now-m.At)); t != (lockTimes{never, never, never, never}) {
+			answer.Times[i] = t
+		}
 	}
 	if question.Entries > 0 {
 		answer.Report = j.report(question.Entries, ", through "+j.cfg.Name, nil)

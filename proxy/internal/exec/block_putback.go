@@ -21,15 +21,17 @@ const halfCloseTime = 20 * time.Millisecond
 type element struct {
 	key   []byte
 	reply keyspace.Reply
-	left  int64     // milliseconds of the key's TTL, or 0 if it had none
-	at    time.Time // when that was read
+
+	expires bool
+	left    int64     // milliseconds of the key's TTL
+	at      time.Time // when that was read
 }
 
 // mustPutBack reports whether the reply has an element that the client will not receive. No byte
 // of it has been written yet.
 func (p *popper) mustPutBack() bool {
 	state := p.conn.pipe.State()
-	return p.taken != nil && (state.Dead || state.Gone && (p.blocked || p.stayed.Load())) && !p.slot.MayHaveMigrated()
+	return p.taken != nil && (state.Dead || state.Gone && (p.blocked || p.stayed.Load()))
 }
 
 // putBack returns the element to its key. It is not repeated, because a write that has failed may
@@ -37,7 +39,11 @@ func (p *popper) mustPutBack() bool {
 func (p *popper) putBack() {
 	e, done := p.taken, make(chan error, 1)
 	t := &keystore.Task{Keys: [][]byte{e.key}, Run: p.restore}
-	p.do(p.db, t, func(_ keystore.Result, err error) { done <- err })
+	if p.slot.MayHaveMigrated() {
+		done <- errors.New("its key may have migrated")
+	} else {
+		p.do(p.db, t, func(_ keystore.Result, err error) { done <- err })
+	}
 	if err := <-done; err != nil {
 		p.engine.Journal.Unreturned(p.conn.client, e.key, err)
 		return
@@ -49,14 +55,14 @@ func (p *popper) putBack() {
 func (p *popper) restore(keys *keyspace.Keys) any {
 	e, now := p.taken, time.Now()
 	left := e.left - now.Sub(e.at).Milliseconds()
-	if e.left != 0 && left <= 0 && !p.engine.blocked.awaits(p.db, e.key, p.keyType()) {
+	if e.expires && left <= 0 && !p.engine.blocked.awaits(p.db, e.key, p.keyType()) {
 		return nil // it has expired meanwhile
 	}
 	existed := keys.LifeOf(e.key) > 0
 	if r := keys.Do(p.inverse(), now); r.Kind == keyspace.Error {
 		return errors.New(string(r.Text))
 	}
-	if !existed && e.left != 0 {
+	if !existed && e.expires {
 		keys.Do([][]byte{[]byte("pexpire"), e.key, strconv.AppendInt(nil, max(left, 1), 10)}, now)
 	}
 	p.engine.blocked.linger(p.db, keys)

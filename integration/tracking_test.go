@@ -259,11 +259,12 @@ func TestTrackingStartsOnceABusyBackendAnswers(t *testing.T) {
 func TestRedirectionCountsAgainstMaxClients(t *testing.T) {
 	s := startTrackingSite(t, "--maxclients", "3")
 	target, source := s.client("PING"), s.client("PING")
-	redirect := []string{"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "user", "REDIRECT", clientIDOf(t, target)}
+	redirect := strings.Fields("CLIENT TRACKING ON BCAST PREFIX user REDIRECT " + clientIDOf(t, target))
+	back := strings.Fields("CLIENT TRACKING ON BCAST PREFIX user REDIRECT " + clientIDOf(t, source))
 	awaitReplyWith(t, source, "+OK", redirect...) // once the proxy has closed the harness's connections
-	expect(t, target, "-ERR max number of clients reached", redirect...)
+	expect(t, target, "-ERR max number of clients reached", back...)
 	expect(t, source, "+OK", "CLIENT", "TRACKING", "OFF")
-	expect(t, target, "+OK", redirect...)
+	expect(t, target, "+OK", back...)
 }
 
 func TestBroadcastIsRefusedWhereItWouldMislead(t *testing.T) {

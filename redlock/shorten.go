@@ -1,6 +1,10 @@
 package redlock
 
-import "redlock-proxy/internal/timing"
+import (
+	"time"
+
+	"redlock-proxy/internal/timing"
+)
 
 // Masters give a key more time, never less: what was sent to a slow master by one
 // extend may arrive there behind the next one, and would take away what that has given.
@@ -54,6 +58,23 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 	}
 	first := &keys[0]
 	return Swap{Key: first.Key, Token: first.Token, HasToken: true, ID: first.ID, TTLAtLeast: first.TTLAtLeast, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
+}
+
+// Extension is a TTL that an earlier round of an operation may have given to a lock. Once that TTL
+// has run out, a later round that misses the lock does not show that the client was no holder.
+// It is for use within this module.
+type Extension struct {
+	Key, Token []byte
+	ends       time.Duration // Clock time
+}
+
+// MayHaveEnded reports whether the operation itself may have ended the lock. x may be nil.
+func (x *Extension) MayHaveEnded(now time.Duration) bool { return x != nil && now >= x.ends }
+
+func (o *operation) noteExtension(key, token []byte) {
+	if ttl := min(shortestTTL(&o.op.Swap), MaxLife.Milliseconds()); !o.q.off.Shortened {
+		o.extension = &Extension{key, token, o.began + time.Duration(ttl)*time.Millisecond}
+	}
 }
 
 // shortestRenewed returns a lower bound for the TTLs that the round's voters had at key k. Every

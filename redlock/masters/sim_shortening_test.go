@@ -2,9 +2,11 @@ package masters
 
 import (
 	"testing"
+	"time"
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/resp/keyspace"
 )
 
 // overtakenExpiry changes a lock's TTL twice, through different proxies. The first command reaches m1
@@ -86,5 +88,47 @@ func TestSimulatedConcurrentShortenings(t *testing.T) {
 		if report(t, seed, s); applied != 2 {
 			t.Errorf("seed %d: %d of 2 commands were applied", seed, applied)
 		}
+	}
+}
+
+// A command that shortens a lock to a few milliseconds may have to run again after its own TTL has
+// ended the lock. It must not tell the holder that it was not one.
+func TestSimulatedShorteningOutlastsItsLock(t *testing.T) {
+	for name, disturb := range map[string]func(e *episode){
+		"a master is silent": func(e *episode) { e.block(0, 2, never) },
+		"a master is silent and another lags": func(e *episode) {
+			e.block(0, 2, never)
+			e.block(0, 1, 90)
+		},
+		"the register adopts the lock": func(e *episode) {
+			e.on(1).script([]string{"STRLEN " + e.key}, func([]keyspace.Reply, bool) { e.block(0, 2, 90) })
+		},
+		"two links break": func(e *episode) {
+			e.cut(0, 1, 90)
+			e.cut(0, 2, 90)
+		},
+	} {
+		scene := func(after time.Duration) func(uint64, rules.Off) *sim {
+			return keyspaceScene(func(e *episode) {
+				e.take(lastTTL, func() {
+					e.AfterFunc(millis(10)+after, func() { disturb(e) })
+					e.at(10, func() {
+						shorten := extendSwap(e.key, "a")
+						shorten.Mine.TTL = 5
+						e.pending++
+						e.proxies[0].run(shorten, func(out redlock.Outcome) {
+							if e.pending--; !out.Applied && out.Err == nil {
+								e.fault("a holder was told that it holds no lock, %v after the fault", after)
+							}
+						})
+					})
+				})
+			})
+		}
+		t.Run(name, func(t *testing.T) {
+			for after := time.Duration(0); after < millis(2); after += 200 * time.Microsecond {
+				checkSeeds(t, 2, scene(after))
+			}
+		})
 	}
 }

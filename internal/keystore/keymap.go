@@ -22,6 +22,13 @@ func (m keyMap) add(keys ...[]byte) keyMap {
 	return m
 }
 
+func (m keyMap) has(keys [][]byte) bool {
+	return !slices.ContainsFunc(keys, func(key []byte) bool {
+		_, ok := m[string(keyspace.Group(key))][string(key)]
+		return !ok
+	})
+}
+
 func (m keyMap) merge(other keyMap) {
 	for group := range other {
 		m.add(other.keys(group)...)

@@ -1,0 +1,94 @@
+package keystore
+
+import (
+	"time"
+
+	"redlock-proxy/redlock/register"
+)
+
+// A task takes its followers into a transaction, as one unit. They are collected before the task
+// is scheduled, so they read no group that the transaction held before they arrived. The rules of
+// [Followers] hold: only a prefix takes effect, and none is repeated after an uncertain commit.
+
+// minSpanning is how many followers on several groups make a transaction faster than running
+// each command on its own reads.
+const minSpanning = 2
+
+// isFollowed reports whether a task's followers are worth a transaction on the keys that it has used.
+func (s *Store) isFollowed(t *Task, used keyMap) bool {
+	if t.Followers == nil || int64(s.now()) < s.aloneUntil.Load() {
+		return false
+	}
+	spanning := 0
+	for _, f := range t.Followers.Tasks() {
+		if f.IfStored && !used.has(f.Keys) || f.unsettled() {
+			break
+		}
+		if _, one := commonGroup(f.Keys); !one {
+			spanning++
+		}
+	}
+	return spanning >= minSpanning
+}
+
+// collectUnit notes the followers that may join the task's transaction. It copies them, because
+// later leaders get the same tasks.
+func (t *Task) collectUnit() {
+	if t.unit = nil; t.Followers == nil {
+		return
+	}
+	reserved := keyMap{}
+	reserved.merge(t.wanted)
+	for _, original := range t.Followers.Tasks() {
+		if original.IfStored && !reserved.has(original.Keys) || original.unsettled() {
+			return // an intent must not freeze the key of a string lock
+		}
+		f := *original
+		f.leader, f.wanted, f.misses = t, keyMap{}.add(f.Keys...), 0
+		t.unit = append(t.unit, &f)
+		reserved.add(f.Keys...)
+	}
+}
+
+// prefix is the part of a unit that has run in one execution of a transaction.
+type prefix struct {
+	last   *run // nil once a follower has been left out
+	stored storedKeys
+	size   int
+	end    time.Duration
+}
+
+// admits reports whether the next follower may run. One that keeps using new keys must not,
+// because its clock has stopped before its leader's run: see [Task.missed].
+func (p *prefix) admits(w *workspace, t *Task) bool {
+	if p.last == nil || p.last.err != nil || t.misses > 1 || w.s.now() > p.end {
+		return false
+	}
+	if p.stored == nil { // the leader's keys do not count
+		p.stored = storedKeys{}
+		p.stored.add(p.last)
+	}
+	for i := range p.last.Accessed {
+		if a := &p.last.Accessed[i]; a.stored() && !p.stored[string(a.Key)] {
+			p.size += len(w.keys.Dump(a.Key)) // the commit record may have to hold it
+		}
+	}
+	p.stored.add(p.last)
+	p.size += t.leader.Followers.Size(p.last.Reply)
+	return p.size < maxChainReplies
+}
+
+// dissolve aborts a transaction that has failed to reserve a group, and starts its leaders over
+// alone. A follower may have named a foreign key, and full masters still serve reads.
+func (x *transaction) dissolve() {
+	x.s.aloneUntil.Store(int64(x.s.now() + x.s.times.RegisterOp()))
+	x.s.release(x.id, x.patches(nil), func([]register.Result, error) {
+		x.s.finished(x, nil)
+		for _, t := range x.tasks {
+			if t.leader == nil {
+				t.Followers, t.wanted = nil, nil
+				x.s.route(t)
+			}
+		}
+	})
+}

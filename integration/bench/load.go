@@ -38,6 +38,8 @@ const (
 	longHold    = 300 * time.Millisecond
 )
 
+var errAllFailed = errors.New("all cycles failed")
+
 // play lets callers work for a while.
 func play(l locker, what load, prefix string, callers int, length time.Duration) (sum outcome, err error) {
 	var over atomic.Bool
@@ -54,7 +56,7 @@ func play(l locker, what load, prefix string, callers int, length time.Duration)
 		sum.byCaller = append(sum.byCaller, len(o.latencies))
 	}
 	if len(sum.latencies) == 0 && sum.failed > 0 {
-		return sum, fmt.Errorf("all %d cycles failed: %w", sum.failed, sum.failure)
+		return sum, fmt.Errorf("%w (%d): %w", errAllFailed, sum.failed, sum.failure)
 	}
 	return sum, nil
 }

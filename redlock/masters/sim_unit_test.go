@@ -89,14 +89,14 @@ func TestSimulatedUnitsTakeEffectOnceAndInOrder(t *testing.T) {
 	for name, disturb := range map[string]func(*episode){
 		"answers are lost": func(e *episode) {
 			e.delayAnswers(0, 50, 0, 1, 2)
-			e.at(5, func() { e.cut(0, 0, 1300); e.cut(0, 1, 1300); e.cut(0, 2, 1300) })
+			e.at(5, func() { e.cut(0, 0, 1500); e.cut(0, 1, 1500); e.cut(0, 2, 1500) })
 		},
 		"the proxy stalls": func(e *episode) { e.isolate(0, 2500) },
 		"links break":      func(e *episode) { e.cut(0, 0, 4000); e.cut(0, 1, 4000) },
 		"the proxy dies":   func(e *episode) { e.proxies[0].die() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			for after := time.Duration(0); after < millis(16); after += 700 * time.Microsecond {
+			for after := time.Duration(0); after < millis(9); after += 200 * time.Microsecond {
 				report(t, *simFirst, keyspaceScene(unitsInAFault(after, disturb))(*simFirst, rules.Off{}))
 			}
 		})

@@ -3,7 +3,6 @@
 package lockrun
 
 import (
-	"context"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,12 +16,4 @@ func now() time.Duration {
 		panic(err) // the clock exists on every supported system
 	}
 	return time.Duration(t.Nano())
-}
-
-// pause waits for d, which may be negative, or until ctx ends. Unlike dial.Pause, it has no jitter.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -29,7 +30,7 @@ func (c *client) probe(ctx context.Context, addr *dial.Addr, key, token string) 
 	defer c.close()
 	var idleSince time.Time
 	for period := probePeriod; ; {
-		if pause(ctx, period); ctx.Err() != nil {
+		if _ = wait.Sleep(ctx, period); ctx.Err() != nil {
 			return nil
 		}
 		holder, err := c.exchange(ctx, probeTimeout, addr, []string{"GET", key})

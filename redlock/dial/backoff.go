@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"redlock-proxy/internal/wait"
 )
 
 // How long a server that is down is left alone: at first, and at most.
@@ -26,9 +28,4 @@ func Again(ctx context.Context, serve func() (lasted time.Duration)) {
 }
 
 // Pause waits for about d.
-func Pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d/2 + rand.N(d/2+1)):
-	case <-ctx.Done():
-	}
-}
+func Pause(ctx context.Context, d time.Duration) { _ = wait.Sleep(ctx, d/2+rand.N(d/2+1)) }

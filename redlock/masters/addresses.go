@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	"redlock-proxy/redlock/masters/internal/task"
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock/membership"
 )
 
 // watchAddresses closes the connections that were opened while an address led to the wrong server.
 // It asks on separate connections, so that it interrupts no resync or delayed restart.
 func (c *Cluster) watchAddresses(root *reconciler) {
-	for task.Sleep(c.ctx, redialPeriod) == nil {
+	for wait.Sleep(c.ctx, redialPeriod) == nil {
 		began, runs := root.clock.Now(), make([]string, len(root.ups))
 		root.tasks.All(len(runs), func(i int) {
 			if s, err := root.ups[i].openScanner(c.ctx, ""); err == nil {

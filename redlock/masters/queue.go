@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/prefetch"
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock"
 )
 
@@ -39,12 +40,7 @@ func (q *callQueue) push(c *redlock.Call) bool {
 }
 
 // nudge wakes the consumer.
-func (q *callQueue) nudge() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *callQueue) nudge() { wait.Notify(q.wake) }
 
 // prepend puts calls back that were taken.
 func (q *callQueue) prepend(calls []*redlock.Call) {

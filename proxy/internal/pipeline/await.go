@@ -3,6 +3,7 @@ package pipeline
 import (
 	"time"
 
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/resp"
 )
 
@@ -83,12 +84,7 @@ func (p *Pipeline) AwaitUnblocked() bool {
 	return true
 }
 
-func (p *Pipeline) wakeBlocked() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *Pipeline) wakeBlocked() { wait.Notify(p.wake) }
 
 // awaitHead commits and waits until head reaches seq. No slot may pause meanwhile, because
 // the client has sent a further command.

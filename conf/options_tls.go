@@ -18,15 +18,3 @@ func tlsOptions(p *parser) []*option {
 			usage: "allowed versions"},
 	}
 }
-
-// mastersTLSOptions are for connections to rediss:// masters.
-func mastersTLSOptions(p *parser, g string) []*option {
-	return []*option{
-		{group: g, name: "masters-tls-ca-cert-file", arg: "path", set: text(&p.mastersTLSFiles.CA),
-			usage: "PEM file with the CAs for rediss:// masters; if unset, the system CAs"},
-		{group: g, name: "masters-tls-cert-file", arg: "path", set: text(&p.mastersTLSFiles.Cert),
-			usage: "PEM file with the proxy's client certificate, for masters and the data backend"},
-		{group: g, name: "masters-tls-key-file", arg: "path", set: text(&p.mastersTLSFiles.Key),
-			usage: "PEM file with the private key of --masters-tls-cert-file"},
-	}
-}

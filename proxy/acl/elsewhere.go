@@ -1,6 +1,9 @@
 package acl
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Foreign is a command that another server runs for the user, as that server's COMMAND
 // describes it.
@@ -21,15 +24,11 @@ func (r *Rights) DeniesForeign(c *Foreign) Denial {
 	if !r.mayRunForeign(c) || c.Hidden && !r.allKeys || len(c.Runs) > 0 && r.databases != nil { // a script can SELECT
 		return DeniedCommand
 	}
-	for _, run := range c.Runs {
-		if !r.mayRunForeign(run) {
-			return DeniedCommand
-		}
+	if slices.ContainsFunc(c.Runs, func(run *Foreign) bool { return !r.mayRunForeign(run) }) {
+		return DeniedCommand
 	}
-	for _, key := range c.Keys {
-		if !r.mayTouch(key, true, c.Write) {
-			return DeniedKey
-		}
+	if slices.ContainsFunc(c.Keys, func(key []byte) bool { return !r.mayTouch(key, true, c.Write) }) {
+		return DeniedKey
 	}
 	return Allowed
 }

@@ -145,11 +145,9 @@ func (r *Rights) mayUseEach(name string, args [][]byte) bool {
 	case "publish":
 		return r.MayUse(string(args[1]))
 	case "subscribe", "psubscribe":
-		for _, arg := range args[1:] {
-			if !r.MayListen(pubsub.Topic{Name: string(arg), Pattern: name == "psubscribe"}) {
-				return false
-			}
-		}
+		return !slices.ContainsFunc(args[1:], func(arg []byte) bool {
+			return !r.MayListen(pubsub.Topic{Name: string(arg), Pattern: name == "psubscribe"})
+		})
 	}
 	return true
 }

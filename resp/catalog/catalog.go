@@ -4,7 +4,7 @@
 package catalog
 
 import (
-	"sort"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
@@ -41,7 +41,7 @@ func listed(subs bool) (list []Command) {
 
 // All lists the commands that are served, sorted by name and without
 // subcommands. The slice belongs to the caller.
-func All() []Command { return append([]Command(nil), commands[:]...) }
+func All() []Command { return slices.Clone(commands) }
 
 // Subcommands lists those of a command, sorted by name ("client|id"). The
 // slice belongs to the caller.
@@ -59,12 +59,12 @@ func Subcommands(command string) []Command {
 // name like "client|id".
 func Lookup(name string) (Command, bool) {
 	name = strings.ToLower(name)
-	table := commands[:]
+	table := commands
 	if strings.Contains(name, "|") {
-		table = subcommands[:]
+		table = subcommands
 	}
-	i := sort.Search(len(table), func(i int) bool { return table[i].Name >= name })
-	if i == len(table) || table[i].Name != name {
+	i, found := slices.BinarySearchFunc(table, name, func(c Command, name string) int { return strings.Compare(c.Name, name) })
+	if !found {
 		return Command{}, false
 	}
 	return table[i], true

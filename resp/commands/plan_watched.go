@@ -205,12 +205,8 @@ func (p *plan) lookedWatched(m *machine, dst []byte, proto int, out *redlock.Out
 // isAsWatched reports whether the states are those watched, but for TTLs. The
 // keys that are watched come first.
 func (p *plan) isAsWatched(states []redlock.State) bool {
-	for i := range p.script.tx.watched {
-		if !sameState(states[i], p.script.tx.watched[i].State) {
-			return false
-		}
-	}
-	return true
+	watched := p.script.tx.watched
+	return slices.EqualFunc(states[:len(watched)], watched, func(s redlock.State, w Watched) bool { return sameState(s, w.State) })
 }
 
 // sameState reports whether two states are the same, but for TTLs.

@@ -17,9 +17,7 @@ func Complain(w io.Writer, err error) int {
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		fmt.Fprintln(w, "redlock-proxy:", line)
 	}
-	var faults Faults
-	var wrong interface{ Misconfigured() }
-	if errors.As(err, &faults) || errors.As(err, &wrong) {
+	if errors.As(err, new(Faults)) || errors.As(err, new(interface{ Misconfigured() })) {
 		return 2
 	}
 	return 1

@@ -48,8 +48,7 @@ func Ask(ctx context.Context, address string, config *tls.Config, user, password
 // unlessAlert is nil if the peer speaks TLS, but not with who does not show a better
 // certificate.
 func unlessAlert(err error) error {
-	var told *net.OpError
-	if errors.As(err, &told) && told.Op == "remote error" { // crypto/tls's word for an alert
+	if told, ok := errors.AsType[*net.OpError](err); ok && told.Op == "remote error" { // crypto/tls's word for an alert
 		return nil
 	}
 	return err

@@ -116,11 +116,10 @@ func (r *Conn) Do(commands ...[]string) ([]Reply, error) {
 
 // WhyLost is why a connection ends on which an error happened.
 func WhyLost(err error) string {
-	var b breach
-	switch {
-	case errors.As(err, &b):
+	if b, ok := errors.AsType[breach](err); ok {
 		return b.Error()
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return "no answer in time"
 	}
 	return ErrLost.Error()

@@ -49,9 +49,7 @@ func clientCommand() *Command {
 
 // It is refused always: go-redis 9.16 to 9.20 treats a later refusal as fatal once
 // one was accepted.
-const (
-	errMaint = "ERR redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS is not served: there is no maintenance to announce"
-)
+var errMaint = Refusal("CLIENT MAINT_NOTIFICATIONS", "there is no maintenance to announce")
 
 func clientID(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendInt(dst, c.id)

@@ -129,9 +129,7 @@ func infoMemory(s *Commands, _ *Client, b *strings.Builder) {
 func heapBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
-	if sample[0].Value.Kind() != metrics.KindUint64 {
-		return 0
-	}
+
 	return sample[0].Value.Uint64()
 }
 

@@ -6,9 +6,7 @@ import "time"
 // a thousand times a second: refusals come later and later on a connection that has
 // never sent a lock command.
 
-const (
-	promptRefusals = 20 // that are answered at once
-)
+const promptRefusals = 20 // that are answered at once
 
 // noteData notes a command about data.
 func (s *Commands) noteData(c *Client, command string) {

@@ -1,5 +1,7 @@
 package redlock
 
+import "slices"
+
 // A swap of several keys has two cases in which it changes them, and changes
 // all of them:
 //
@@ -116,8 +118,13 @@ func (s *Swap) creates() bool {
 
 // changesPart reports whether a further key is changed in CaseMine.
 func (s *Swap) changesPart() bool {
-	for i := range s.And {
-		if s.And[i].Mine.writes() {
+	return slices.ContainsFunc(s.And, func(p Part) bool { return p.Mine.writes() })
+}
+
+// anyKey reports whether a condition holds for the index of some key.
+func (s *Swap) anyKey(holds func(k int) bool) bool {
+	for k := range s.Keys() {
+		if holds(k) {
 			return true
 		}
 	}

@@ -1,5 +1,7 @@
 package redlock
 
+import "slices"
+
 // summarize notes what the count asks of an answer again for each key.
 func (a *Answer) summarize() {
 	for k := range a.And {
@@ -103,10 +105,8 @@ func (r *round) partsOf(i int, t *tally) []State {
 // severalCase names the case that stands in the way where no quorum saw the same
 // at all keys. No quorum was in CaseMine then.
 func (r *round) severalCase(t *tally) Case {
-	for k := range r.table.Keys() {
-		if s := r.keyState(t, k); s.Kind != Absent {
-			return CaseOther
-		}
+	if r.table.anyKey(func(k int) bool { return r.keyState(t, k).Kind != Absent }) {
+		return CaseOther
 	}
 	return CaseAbsent
 }
@@ -121,9 +121,5 @@ func (r *round) severalVoteCase(i int) Case {
 
 // timed reports whether the swap expects a remaining TTL.
 func (s *Swap) timed() bool {
-	timed := s.TTLAtMost != 0
-	for i := range s.And {
-		timed = timed || s.And[i].TTLAtMost != 0
-	}
-	return timed
+	return s.TTLAtMost != 0 || slices.ContainsFunc(s.And, func(p Part) bool { return p.TTLAtMost != 0 })
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"math"
 
+	"redlock-proxy/internal/count"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
@@ -46,13 +47,7 @@ func perCase(absent, mine, other, wrong answer) answers {
 
 // sum counts the ones.
 func (c *Command) sum(outs []redlock.Outcome) int64 {
-	var n int64
-	for i := range outs {
-		if c.answers[outs[i].Case] == answerOne {
-			n++
-		}
-	}
-	return n
+	return int64(count.Func(outs, func(out *redlock.Outcome) bool { return c.answers[out.Case] == answerOne }))
 }
 
 // append appends one answer to the outcome of swap i.

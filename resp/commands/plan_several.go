@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"redlock-proxy/internal/count"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
@@ -130,12 +131,7 @@ func (p *plan) tokens(m *machine) ([]givenKey, error) {
 // overwrote reports whether the last run, in which every key held a string, has set all those
 // that the leaves create, without comparing them.
 func (l *lockModel) overwrote(absent []redlock.Leaf) bool {
-	created, blind := 0, 0
-	for i := range absent {
-		if absent[i].Effect == redlock.Set {
-			created++
-		}
-	}
+	created, blind := count.Func(absent, func(l *redlock.Leaf) bool { return l.Effect == redlock.Set }), 0
 	for i := range l.keys() {
 		k := l.at(i)
 		if k.isBound {

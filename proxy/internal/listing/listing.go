@@ -5,6 +5,7 @@ package listing
 import (
 	"context"
 
+	"redlock-proxy/internal/count"
 	"redlock-proxy/redlock/masters"
 )
 
@@ -40,10 +41,5 @@ func (p onePage) Scan(ctx context.Context, db int, cursor uint64, f masters.KeyF
 
 func (p onePage) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
 	keys, err := p.Keys(ctx, db, masters.KeyFilter{})
-	for _, key := range keys {
-		if counts(key) {
-			n++
-		}
-	}
-	return n, err
+	return int64(count.Func(keys, func(key *string) bool { return counts(*key) })), err
 }

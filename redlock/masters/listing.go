@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
+
 	"redlock-proxy/redlock/masters/internal/keyscan"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"time"
 )
 
 // errListing answers those for whom there was no room in Cluster.listing.
@@ -26,9 +27,8 @@ var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", keyscan.ErrTooMa
 // that a quorum may hold, because masters that were not read could have it, is listed too:
 // a list without it would call a lock free that may be held. An error that is no
 // [ErrTooManyKeys] says that fewer than a quorum were read.
-func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) ([]string, error) {
-	var keys []string
-	err := c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
+func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) (keys []string, err error) {
+	err = c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
 		keys, err = d.List(ctx, f)
 		return err
 	})

@@ -31,12 +31,7 @@ func (g signal) markReadiness(ctx context.Context) {
 		if !g.root.finding.Load().used {
 			continue // bootstrap needs empty masters
 		}
-		var connected []peer
-		for _, u := range s.ups {
-			if conn := u.snapshot().conn; conn != nil {
-				connected = append(connected, peer{u, conn})
-			}
-		}
+		connected := slices.Collect(s.connected)
 		blamed := g.blamed(ctx)
 		// A mark takes many round trips. This ends because a silent master loses its connection.
 		s.tasks.All(len(connected), func(i int) {

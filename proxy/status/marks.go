@@ -11,20 +11,14 @@ import (
 // marker stands for values without showing them: whoever sees a token can
 // release its lock. Equal values have equal masks as long as the
 // process runs; a mask does not tell what the value is.
-type marker struct {
-	key [32]byte
-}
+type marker []byte
 
-func newMarker() *marker {
-	m := &marker{}
-	rand.Read(m.key[:]) // never fails: crypto/rand ends the process instead
-	return m
-}
+func newMarker() marker { return marker(rand.Text()) }
 
 // mask is what people are shown of a value's [grants.Hash]: eight hexadecimal digits. It is a
 // keyed hash, so that nobody can try tokens against it.
-func (m *marker) mask(mark uint64) string {
-	h := hmac.New(sha256.New, m.key[:])
+func (m marker) mask(mark uint64) string {
+	h := hmac.New(sha256.New, m)
 	h.Write(binary.BigEndian.AppendUint64(nil, mark))
 	return hex.EncodeToString(h.Sum(nil)[:4])
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"redlock-proxy/proxy/internal/replication"
 )
 
 // workingMemory is what marks, scripts and connections take on a server.
@@ -21,15 +23,14 @@ func (k *Check) checkMemory(arriving int64) error {
 	if err != nil {
 		return err
 	}
-	fields := parseFields(info.Text, ":")
-	limit, _ := strconv.ParseInt(fields["maxmemory"], 10, 64)
-	used, _ := strconv.ParseInt(fields["used_memory"], 10, 64)
+	limit, _ := strconv.ParseInt(replication.Field(info.Text, "maxmemory"), 10, 64)
+	used, _ := strconv.ParseInt(replication.Field(info.Text, "used_memory"), 10, 64)
 	lacking := used + workingMemory + 2*arriving - limit // allocators round sizes up
 	if limit == 0 || lacking <= 0 {
 		return nil
 	}
 	err = fmt.Errorf("the data backend is nearly full, and could evict or reject locks. Raise its maxmemory, or free memory, by %d MiB", lacking>>20+1)
-	if !k.t.toMasters || fields["maxmemory_policy"] == "noeviction" {
+	if !k.t.toMasters || replication.Field(info.Text, "maxmemory_policy") == "noeviction" {
 		return err
 	}
 	k.risk = err.Error() + "; or append FORCE"
@@ -62,14 +63,4 @@ func (k *Check) fullMasters() string {
 	slices.Sort(full)
 	return fmt.Sprintf("the keys need up to %d MiB on each master, and held locks cannot be renewed once the masters are full. Raise maxmemory %s; or append FORCE",
 		needed>>20+1, strings.Join(full, ", "))
-}
-
-// parseFields reads the pairs of a reply to INFO, or of a line of CLIENT LIST.
-func parseFields(text, separator string) map[string]string {
-	fields := map[string]string{}
-	for field := range strings.FieldsSeq(text) {
-		name, value, _ := strings.Cut(field, separator)
-		fields[name] = value
-	}
-	return fields
 }

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"redlock-proxy/internal/clientlist"
 )
 
 // Plain must not begin with "redlock-proxy:". Release 0.4.0 could read the rest as a digest.
@@ -48,12 +50,12 @@ type Peers struct {
 func (p Proxy) Compare(clients string) (peers Peers) {
 	prefix, own, matched := p.prefix(), url.QueryEscape(p.Application), false
 	for line := range strings.Lines(clients) {
-		rest, ok := strings.CutPrefix(field(line, "name"), prefix)
+		rest, ok := strings.CutPrefix(clientlist.Field(line, "name"), prefix)
 		if !ok {
 			continue
 		}
 		application, digest, _ := strings.Cut(rest, ":")
-		switch address := field(line, "addr"); {
+		switch address := clientlist.Field(line, "addr"); {
 		case digest == p.Digest:
 			matched = matched || application == own && serves(line)
 		case application == own:
@@ -71,12 +73,6 @@ func (p Proxy) Compare(clients string) (peers Peers) {
 }
 
 func serves(line string) bool {
-	seconds, err := strconv.Atoi(field(line, "idle"))
+	seconds, err := strconv.Atoi(clientlist.Field(line, "idle"))
 	return err != nil || seconds <= int(maxIdle/time.Second)
-}
-
-func field(line, name string) string {
-	_, rest, _ := strings.Cut(line, " "+name+"=")
-	value, _, _ := strings.Cut(rest, " ")
-	return strings.TrimSpace(value)
 }

@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 
@@ -10,19 +11,19 @@ import (
 
 // Awaited returns the key for which a delayed restart waits longest, and that time in milliseconds.
 func (c *Contents) Awaited() (key string, longest int64) {
-	for name := range c.Keys.All() {
-		life := c.Keys.LifeOf([]byte(name))
+	var found []byte
+	c.Keys.EachLife(func(name []byte, life int64) {
 		if redlock.IsForever(life) {
-			if c.isKnownCounter(name) {
-				continue
+			if c.isKnownCounter(string(name)) {
+				return
 			}
 			life = timing.EndlessKeyWait
 		}
-		if life > longest || life == longest && name < key {
-			key, longest = name, life
+		if life > longest || life == longest && bytes.Compare(name, found) < 0 {
+			found, longest = name, life
 		}
-	}
-	return key, longest
+	})
+	return string(found), longest
 }
 
 // isKnownCounter recognizes the health check INCR ping and Redisson's fencing tokens. Any other

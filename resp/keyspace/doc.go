@@ -13,6 +13,7 @@
 //     which somebody else keeps; a command changes all or nothing of it.
 //   - Replies, errors and formats of numbers are those of Redis 7. Fields of hashes
 //     and members of sets keep the order in which they came.
+//   - Decode checks every key, but builds only those that are used (cold.go).
 //   - Time stands still between Decode and Encode.
 //   - For its client a key ends with its TTL; but here it is there until its grace
 //     is over too. Who is told that a lock is free must never be told so before its

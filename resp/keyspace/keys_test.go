@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -211,7 +212,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || string(again.Encode(nil)) != string(encoded) {
 			t.Fatalf("%q became %q: %v", value, encoded, err)
 		}
-		for name := range k.byName {
+		for name := range maps.Collect(k.All()) {
 			for _, command := range []string{"ZADD # 1 x", "ZREM # x y", "HSET # f v", "HDEL # f", "SPOP # 2", "LPOP # 2", "GET #", "ZRANGE # 0 -1", "ZREMRANGEBYSCORE # 0 5"} {
 				args := words(strings.Fields(command))
 				args[1] = []byte(name)

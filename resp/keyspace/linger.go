@@ -13,12 +13,12 @@ func (k *Keys) Linger(ms int64, awaited func(name []byte, keyType string) bool) 
 		}
 	}
 	for _, name := range k.pushed {
-		if e := k.byName[string(name)]; e != nil {
+		if e := k.get(name); e != nil {
 			extend(name, e)
 		}
 	}
 	for _, name := range k.written {
-		if e := k.byName[string(name)]; e != nil && !e.runs {
+		if e := k.get(name); e != nil && !e.runs {
 			extend(name, e)
 		}
 	}

@@ -151,5 +151,5 @@ func TestSimulatedSingleFaults(t *testing.T) {
 // In this schedule an acquire cannot be repeated, and has met only its own earlier attempts.
 func TestSimulatedAcquireBesideItsOwnAttempts(t *testing.T) {
 	const seed = 9600079
-	report(t, seed, oneFaultSchedule(singleFaults["add"], contendedWorkloads...)(seed, rules.Off{}))
+	report(t, seed, oneFaultSchedule(singleFaults["add"], askingRedlockFirst(contendedWorkloads)...)(seed, rules.Off{}))
 }

@@ -1,0 +1,161 @@
+package masters
+
+import (
+	"testing"
+
+	"redlock-proxy/internal/grants"
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// askRedlockFirst makes the proxies lose their entries of frozen keys, as if other keys took the slots.
+func (s *sim) askRedlockFirst() {
+	for _, p := range s.proxies {
+		p.register.Grants = grants.DB{Table: grants.New()} // the quorum reads another table
+	}
+}
+
+// askingRedlockFirst is for the seeds of schedules whose commands must meet the freeze in Redlock.
+func askingRedlockFirst(workloads []func(*episode)) (all []func(*episode)) {
+	for _, workload := range workloads {
+		all = append(all, func(e *episode) { e.askRedlockFirst(); workload(e) })
+	}
+	return all
+}
+
+// hasEntry reports whether proxy 0 expects the episode's key in the register.
+func (e *episode) hasEntry() bool {
+	p := e.proxies[0]
+	return grants.IsFrozen(p.register.Grants, []byte(e.key), p.Now())
+}
+
+// deleteCounter leaves the key absent and frozen, with an entry at proxy 0.
+func (e *episode) deleteCounter(then func()) {
+	e.on(0).script([]string{"INCR " + e.key, "DEL " + e.key}, func([]keyspace.Reply, bool) { e.at(10, then) })
+}
+
+// loseFreeze empties all masters, and calls then once they vote again. The entry is then wrong.
+func (e *episode) loseFreeze(then func()) {
+	e.healthyFrom = millis(6000)
+	e.deleteCounter(func() {
+		for _, m := range e.masters {
+			m.lose(m.restartEmpty)
+		}
+		var await func()
+		await = func() {
+			if !e.masters[0].lost && !e.masters[1].lost && !e.masters[2].lost && e.proxies[0].quorum.Ready() && e.proxies[1].quorum.Ready() {
+				e.at(300, then)
+			} else {
+				e.at(10, await)
+			}
+		}
+		await()
+	})
+}
+
+// skipping checks that the commands which send starts through proxy 0 take no Redlock round.
+func (e *episode) skipping(want bool, send func()) {
+	rounds := &e.on(0).via.quorum.Stats.Rounds
+	before := rounds.Load()
+	if send(); (rounds.Load() == before) != want {
+		e.fault("got %d Redlock rounds, want none: %v", rounds.Load()-before, want)
+	}
+}
+
+// wrongEntry sends a command past Redlock to a lock that another proxy has granted there.
+func wrongEntry(command func(key string) redlock.Swap, want redlock.Case, left string) func(*episode) {
+	return func(e *episode) {
+		e.loseFreeze(func() {
+			e.on(1).wantRounds(lockSwap(e.key, "holder"), 1)
+			e.at(10, func() {
+				e.skipping(true, func() {
+					e.swap("command", command(e.key), func(out redlock.Outcome, ok bool) {
+						if !ok || out.Case != want {
+							e.fault("got %+v, want case %v", out, want)
+						}
+						e.on(1).want(left)
+						if left != "" {
+							rivalAcquires(e)
+						}
+					})
+				})
+			})
+		})
+	}
+}
+
+// ownGrantEndsWrongEntry keeps a new lock out of the register.
+func ownGrantEndsWrongEntry(e *episode) {
+	e.loseFreeze(func() {
+		if !e.hasEntry() {
+			e.fault("the entry has ended too early for this scene")
+		}
+		e.on(0).wantRounds(lockSwap(e.key, "holder"), 1)
+		e.at(10, func() { e.wantRounds(unlockSwap(e.key, "holder"), 1) })
+	})
+}
+
+// releaseAfterStalledAcquire is a client that gives up on an acquire, and releases the lock over
+// another connection.
+func releaseAfterStalledAcquire(release func(key string) redlock.Swap) func(*episode) {
+	return func(e *episode) {
+		e.deleteCounter(func() {
+			e.stallMasters(millis(200), 0, 1, 2)
+			e.swap("acquire", lockSwap(e.key, "holder"), func(redlock.Outcome, bool) {})
+			e.at(100, func() { e.swap("release", release(e.key), func(redlock.Outcome, bool) {}) })
+		})
+		e.verify = func() { e.want("") }
+	}
+}
+
+// failureEndsEntry lets the next release reach the frozen copies again.
+func failureEndsEntry(e *episode) {
+	e.healthyFrom = millis(8000)
+	e.deleteCounter(func() {
+		e.cut(0, 1, 4000)
+		e.cut(0, 2, 4000)
+		e.script([]string{"INCR " + e.key}, func(_ []keyspace.Reply, ok bool) {
+			if ok || e.now > millis(4000) || e.hasEntry() {
+				e.fault("after the INCR: ok %v, entry %v; want neither", ok, e.hasEntry())
+			}
+		})
+	})
+}
+
+// entryKeepsConnectionOrder holds a connection's next command back, and lets none overtake an earlier one.
+func entryKeepsConnectionOrder(e *episode) {
+	read := redlock.Swap{Key: []byte(e.key), Shows: true}
+	e.deleteCounter(func() {
+		e.skipping(true, func() {
+			if op := e.swap("GET", read, func(redlock.Outcome, bool) {}); !op.Waiting() {
+				e.fault("the next command need not wait")
+			}
+		})
+		e.proxies[0].pipelines = true
+		e.skipping(false, func() { e.want("") })
+	})
+}
+
+func TestSimulatedEntriesOfFrozenKeys(t *testing.T) {
+	read := func(key string) redlock.Swap { return redlock.Swap{Key: []byte(key), Shows: true} }
+	del := func(key string) redlock.Swap {
+		return redlock.Swap{Key: []byte(key), Other: redlock.Leaf{Effect: redlock.Delete}}
+	}
+	by := func(swap func(key, token string) redlock.Swap, token string) func(string) redlock.Swap {
+		return func(key string) redlock.Swap { return swap(key, token) }
+	}
+	for name, scene := range map[string]func(*episode){
+		"wrong, GET":             wrongEntry(read, redlock.CaseOther, "holder"),
+		"wrong, DEL":             wrongEntry(del, redlock.CaseOther, ""),
+		"wrong, extend":          wrongEntry(by(extendSwap, "holder"), redlock.CaseMine, "holder"),
+		"wrong, release":         wrongEntry(by(unlockSwap, "holder"), redlock.CaseMine, ""),
+		"wrong, rival's release": wrongEntry(by(unlockSwap, "rival"), redlock.CaseOther, "holder"),
+		"wrong, own grant":       ownGrantEndsWrongEntry,
+		"stalled acquire":        releaseAfterStalledAcquire(by(unlockSwap, "holder")),
+		"stalled acquire, DEL":   releaseAfterStalledAcquire(del),
+		"failure":                failureEndsEntry,
+		"order":                  entryKeepsConnectionOrder,
+	} {
+		t.Run(name, func(t *testing.T) { checkSeeds(t, 8, keyspaceScene(scene)) })
+	}
+}

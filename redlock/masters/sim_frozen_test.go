@@ -2,6 +2,7 @@ package masters
 
 import (
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
@@ -35,21 +36,23 @@ func (e *episode) deleteCounter(then func()) {
 }
 
 // loseFreeze empties all masters, and calls then once they vote again. The entry is then wrong.
+// It outlasts the delayed restart only because the wait is limited, and its proxy's machine pauses.
 func (e *episode) loseFreeze(then func()) {
-	e.healthyFrom = millis(6000)
+	e.healthyFrom = millis(8000)
+	for _, p := range e.proxies {
+		p.reconciler.maxWait = time.Second
+	}
 	e.deleteCounter(func() {
 		for _, m := range e.masters {
 			m.lose(m.restartEmpty)
 		}
-		var await func()
-		await = func() {
-			if !e.masters[0].lost && !e.masters[1].lost && !e.masters[2].lost && e.proxies[0].quorum.Ready() && e.proxies[1].quorum.Ready() {
-				e.at(300, then)
-			} else {
-				e.at(10, await)
-			}
+	})
+	e.at(500, func() { e.proxies[0].stop(3 * time.Second) })
+	e.at(7500, func() {
+		if !e.bootstrapped() || !e.hasEntry() || e.masters[0].recordAt(e.key) != nil {
+			e.fault("the scene needs voting masters without the freeze, and an entry")
 		}
-		await()
+		then()
 	})
 }
 
@@ -87,9 +90,6 @@ func wrongEntry(command func(key string) redlock.Swap, want redlock.Case, left s
 // ownGrantEndsWrongEntry keeps a new lock out of the register.
 func ownGrantEndsWrongEntry(e *episode) {
 	e.loseFreeze(func() {
-		if !e.hasEntry() {
-			e.fault("the entry has ended too early for this scene")
-		}
 		e.on(0).wantRounds(lockSwap(e.key, "holder"), 1)
 		e.at(10, func() { e.wantRounds(unlockSwap(e.key, "holder"), 1) })
 	})
@@ -123,6 +123,7 @@ func failureEndsEntry(e *episode) {
 }
 
 // entryKeepsConnectionOrder holds a connection's next command back, and lets none overtake an earlier one.
+// A command on two keys never skips its round.
 func entryKeepsConnectionOrder(e *episode) {
 	read := redlock.Swap{Key: []byte(e.key), Shows: true}
 	e.deleteCounter(func() {
@@ -131,6 +132,7 @@ func entryKeepsConnectionOrder(e *episode) {
 				e.fault("the next command need not wait")
 			}
 		})
+		e.skipping(false, func() { e.swap("release", e.onPair(unlockSwap(e.key, "holder")), func(redlock.Outcome, bool) {}) })
 		e.proxies[0].pipelines = true
 		e.skipping(false, func() { e.want("") })
 	})

@@ -11,6 +11,8 @@ func TestMain(m *testing.M) {
 		// TestSimulationCatches and the scenes still run.
 		"TestSimulation",
 		"TestSimulationOfCrowds",
+		"TestSimulationOfManyProxies",
+		"TestSimulationOfAHotKeyOnManyProxies",
 	)
 	m.Run()
 }

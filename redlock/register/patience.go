@@ -84,6 +84,6 @@ func (t *turn) noteUnchosen(rd *round) {
 
 func (a *attempt) isMissingFrom(stored []byte) bool {
 	h, _, ok := parse(stored)
-	has, known := h.has(a.ballot, a.followed)
+	has, known := a.isIn(&h)
 	return ok && known && !has
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/redlock/register"
 )
 
 type resyncedLocks struct{ *locktest.Locks }
@@ -40,6 +41,31 @@ func TestCountersAppearInInfoAndMetrics(t *testing.T) {
 		}
 		if line := "\nredlock_proxy_" + name + "_total " + want + "\n"; !strings.Contains(page, line) {
 			t.Errorf("metrics lack %q", line)
+		}
+	}
+}
+
+// twoRegisters has two databases in use.
+type twoRegisters struct {
+	*locktest.Locks
+	registers map[int]*register.Register
+}
+
+func (twoRegisters) Databases() []int                              { return []int{0, 5} }
+func (l twoRegisters) Register(db int) (*register.Register, error) { return l.registers[db], nil }
+
+func TestRegisterCountersCoverAllDatabases(t *testing.T) {
+	locks := twoRegisters{locktest.Three(), map[int]*register.Register{0: {}, 5: {}}}
+	for _, r := range locks.registers {
+		r.Stats.Operations.Add(1)
+		r.Stats.Rounds.Add(4)
+		r.Stats.Retries.Add(2)
+	}
+	j := New(Config{Locks: locks})
+	info, page := infoFields(j), scrape(t, j)
+	for name, want := range map[string]string{"register_operations": "2", "register_rounds": "8", "register_retries": "4"} {
+		if line := "\nredlock_proxy_" + name + "_total " + want + "\n"; info[name] != want || !strings.Contains(page, line) {
+			t.Errorf("INFO has %s:%s; want %s there and in the metrics", name, info[name], want)
 		}
 	}
 }

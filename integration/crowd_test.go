@@ -1,0 +1,145 @@
+package integration
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+func TestRegisterMetricsShowContention(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	p, rival := startProxy(t, m), startProxy(t, m)
+	total := func(name string) float64 {
+		value, err := p.Metric("redlock_proxy_register_" + name + "_total")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return value
+	}
+	c := dial(t, p.Addr)
+	expect(t, c, "+OK", "SET", "string", "token", "NX", "PX", "60000")
+	if got := total("operations") + total("rounds") + total("retries"); got != 0 {
+		t.Errorf("a string lock was counted %v times", got)
+	}
+	expect(t, c, ":1", "INCR", "hits")
+	expect(t, c, "+OK", "SELECT", "1")
+	expect(t, c, ":1", "INCR", "hits")
+	if operations, rounds := total("operations"), total("rounds"); operations < 2 || rounds < 4 {
+		t.Errorf("first writes in two databases: got %v operations and %v rounds, want 2 and 4", operations, rounds)
+	}
+	before := total("retries")
+	eventually(t, soon, func() error { // the rival overtakes a promise that is kept for five seconds
+		do(t, p.Addr, "INCR", "hits")
+		do(t, rival.Addr, "INCR", "hits")
+		if total("retries") == before {
+			return fmt.Errorf("still %v retries", before)
+		}
+		return nil
+	})
+}
+
+// Release 0.6.0 can lose track of a write among so many proxies, so errors count as unknown outcomes.
+func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
+	m, programs := startMasters(t, 3), []string{binary, releasedBinary(t, harness.LastRelease)}
+	var distant []string
+	for _, r := range m {
+		relay, err := harness.StartRelay(r.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(relay.Close)
+		relay.Delay(2 * time.Millisecond)
+		distant = append(distant, relay.Addr())
+	}
+	var clients []*harness.Conn
+	for i := range 12 {
+		p := startProgram(t, programs[i%2], distant)
+		if err := p.WaitReady(soon); err != nil {
+			t.Fatal(err)
+		}
+		clients = append(clients, dial(t, p.Addr))
+	}
+	t.Run("counter", func(t *testing.T) { countTogether(t, clients, 40) })
+	t.Run("lock", func(t *testing.T) { lockInTurn(t, clients, 8) })
+}
+
+// unknownOutcome reports whether a reply is NOQUORUM. Any other failure fails the test.
+func unknownOutcome(t *testing.T, reply string, err error) bool {
+	t.Helper()
+	unknown := strings.HasPrefix(reply, "-NOQUORUM")
+	if err != nil || !unknown && strings.HasPrefix(reply, "-") {
+		t.Errorf("got %s, %v", reply, err)
+	}
+	return unknown
+}
+
+func countTogether(t *testing.T, clients []*harness.Conn, each int) {
+	t.Helper()
+	given := make([][]int, len(clients))
+	var running sync.WaitGroup
+	for i, c := range clients {
+		running.Go(func() {
+			for range each {
+				if reply, err := c.Do("INCR", "hits"); !unknownOutcome(t, reply, err) {
+					n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":"))
+					given[i] = append(given[i], n)
+				}
+			}
+		})
+	}
+	running.Wait()
+	all, sent := slices.Sorted(slices.Values(slices.Concat(given...))), each*len(clients)
+	last, _ := strconv.Atoi(strings.TrimPrefix(on(t, clients[0], "INCRBY", "hits", "0"), ":"))
+	if len(all) < sent/2 || len(slices.Compact(slices.Clone(all))) < len(all) || last < slices.Max(all) || last > sent {
+		t.Errorf("%d increments gave the counts %v, and left %d", sent, all, last)
+	}
+}
+
+// lockInTurn has each client poll a re-entrant lock until it has held it several times.
+func lockInTurn(t *testing.T, clients []*harness.Conn, each int) {
+	t.Helper()
+	var holders atomic.Int32
+	var running sync.WaitGroup
+	deadline := time.Now().Add(2 * time.Minute)
+	for i, c := range clients {
+		running.Go(func() {
+			for held := 0; held < each && !t.Failed(); time.Sleep(10 * time.Millisecond) {
+				if pollLock(t, c, strconv.Itoa(i), &holders) {
+					held++
+				} else if time.Now().After(deadline) {
+					t.Errorf("client %d has held the lock only %d times", i, held)
+				}
+			}
+		})
+	}
+	running.Wait()
+}
+
+// pollLock tries the lock once, and releases it if it may have been granted.
+func pollLock(t *testing.T, c *harness.Conn, owner string, holders *atomic.Int32) (granted bool) {
+	t.Helper()
+	reply, err := c.Do("EVAL", holdHash, "1", "lock", "600000", owner)
+	unknown := unknownOutcome(t, reply, err)
+	if granted = reply == "$-1"; granted {
+		if holders.Add(1) > 1 {
+			t.Error("the lock has two holders")
+		}
+		time.Sleep(5 * time.Millisecond)
+		holders.Add(-1)
+	}
+	for first := true; granted && first || unknown; first = false {
+		reply, err = c.Do("EVAL", dropHash, "1", "lock", owner)
+		if unknown = unknownOutcome(t, reply, err); granted && first && !unknown && reply != ":1" {
+			t.Errorf("the holder's release got %s", reply)
+		}
+	}
+	return granted
+}

@@ -33,10 +33,12 @@ func TestSimulationOfManyProxies(t *testing.T) {
 		for _, m := range s.masters {
 			s.AfterFunc(s.between(0, 3000), m.misbehave)
 		}
-		for i := range 10 * proxies {
-			s.count()
+		for i := range 2 * proxies {
 			s.look()
 			s.lock(fmt.Sprintf("c%d", i))
+		}
+		for range 50 * proxies {
+			s.count()
 		}
 		s.run(time.Second)
 		s.calm = true

@@ -119,7 +119,7 @@ func (d *directive) appendString(out, s []byte) []byte {
 	const verbatim = 100 // Lua does not pass longer strings to printf
 	switch {
 	case d.verb == 'q':
-		return appendQuoted(out, s)
+		return fmt.Appendf(out, `"%s"`, sourceEscapes.Replace(string(s)))
 	case d.precision >= 0:
 		s = s[:min(len(s), d.precision)]
 	case len(s) >= verbatim:
@@ -179,20 +179,5 @@ func (d *directive) appendFloat(out []byte, n float64) []byte {
 	return d.pad(out, sign, fmt.Sprintf(format+string(d.verb), precision, n), true)
 }
 
-// appendQuoted appends s as Lua source.
-func appendQuoted(out, s []byte) []byte {
-	out = append(out, '"')
-	for _, c := range s {
-		switch c {
-		case '"', '\\', '\n':
-			out = append(out, '\\', c)
-		case '\r':
-			out = append(out, "\\r"...)
-		case 0:
-			out = append(out, "\\000"...)
-		default:
-			out = append(out, c)
-		}
-	}
-	return append(out, '"')
-}
+// sourceEscapes makes a string fit between the double quotes of a Lua literal.
+var sourceEscapes = strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", "\\\n", "\r", `\r`, "\x00", `\000`)

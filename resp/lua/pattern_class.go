@@ -63,36 +63,27 @@ func inSet(set []byte, c byte) (found bool) {
 	return found
 }
 
-// inEscape is %x in the C locale. An upper-case class is the complement.
+// namedSets are the classes %a to %z in the C locale, as inSet takes them.
+var namedSets = [256][]byte{
+	'a': []byte("A-Za-z]"),
+	'c': []byte("\x00-\x1f\x7f]"),
+	'd': []byte("0-9]"),
+	'l': []byte("a-z]"),
+	'p': []byte("!-/:-@[-`{-~]"),
+	's': []byte("\t-\r ]"),
+	'u': []byte("A-Z]"),
+	'w': []byte("0-9A-Za-z]"),
+	'x': []byte("0-9A-Fa-f]"),
+	'z': []byte("\x00]"),
+}
+
+// inEscape is %x. An upper-case class is the complement.
 func inEscape(name, c byte) bool {
 	const lowerCase = 0x20
-	letter := 'a' <= c|lowerCase && c|lowerCase <= 'z'
-	var in bool
-	switch name | lowerCase {
-	case 'a':
-		in = letter
-	case 'c':
-		in = c < ' ' || c == 0x7f
-	case 'd':
-		in = isDecimal(c)
-	case 'l':
-		in = letter && c >= 'a'
-	case 'p':
-		in = '!' <= c && c <= '~' && !letter && !isDecimal(c)
-	case 's':
-		in = c == ' ' || '\t' <= c && c <= '\r'
-	case 'u':
-		in = letter && c < 'a'
-	case 'w':
-		in = letter || isDecimal(c)
-	case 'x':
-		in = isDecimal(c) || letter && c|lowerCase <= 'f'
-	case 'z':
-		in = c == 0
-	default:
-		return name == c
+	if set := namedSets[name|lowerCase]; set != nil {
+		return inSet(set, c) == (name >= 'a')
 	}
-	return in == (name >= 'a')
+	return name == c
 }
 
 func isDecimal(c byte) bool { return '0' <= c && c <= '9' }

@@ -78,18 +78,10 @@ func (t *Table) find(key *Value) int {
 	return -1
 }
 
-// getName is get for a key that is a string.
+// Field is get for a key that is a string.
 func (t *Table) Field(name string) Value {
-	if t.index != nil {
-		key := Str([]byte(name))
-		return t.get(&key)
-	}
-	for i := range t.fields {
-		if f := &t.fields[i]; f.key.Kind == KindString && string(f.key.Str) == name {
-			return f.val
-		}
-	}
-	return Value{}
+	key := Str([]byte(name))
+	return t.get(&key)
 }
 
 // Set stores val at key, which is known, not nil and not NaN.

@@ -66,41 +66,18 @@ func (v *Value) Unknown() bool {
 	return v.Kind == KindUnknownString || v.Kind == KindUnknownNumber
 }
 
-// typeName is what Lua's type returns.
-func (v *Value) typeName() string {
-	switch v.Kind {
-	case KindNil:
-		return "nil"
-	case KindBoolean:
-		return "boolean"
-	case KindNumber, KindUnknownNumber:
-		return "number"
-	case KindString, KindUnknownString:
-		return "string"
-	case KindTable:
-		return "table"
-	case KindNull:
-		return "userdata"
-	}
-	return "function"
+var typeNames = [...]string{
+	KindNil: "nil", KindBoolean: "boolean", KindNumber: "number", KindString: "string",
+	KindTable: "table", KindFunction: "function", KindNull: "userdata",
+	KindUnknownString: "string", KindUnknownNumber: "number", KindOutside: "function",
 }
 
-// rawEqual compares two values that are both known.
+// typeName is what Lua's type returns.
+func (v *Value) typeName() string { return typeNames[v.Kind] }
+
+// rawEqual compares two values that are both known. The fields that a kind does not use are zero.
 func rawEqual(a, b *Value) bool {
-	if a.Kind != b.Kind {
-		return false
-	}
-	switch a.Kind {
-	case KindBoolean, KindNumber:
-		return a.Num == b.Num
-	case KindString:
-		return bytes.Equal(a.Str, b.Str)
-	case KindTable:
-		return a.Table == b.Table
-	case KindFunction:
-		return a.Func == b.Func
-	}
-	return true
+	return a.Kind == b.Kind && a.Num == b.Num && a.Table == b.Table && a.Func == b.Func && bytes.Equal(a.Str, b.Str)
 }
 
 // Number converts as arithmetic does: strings that spell a number are one.
@@ -174,10 +151,7 @@ func parseNumber(b []byte) (float64, bool) {
 // string of a number, 17 where Redis makes an argument of it.
 func appendNumber(dst []byte, f float64, digits int) []byte {
 	switch {
-	case f == math.Trunc(f) && math.Abs(f) < 1e14:
-		if f == 0 && math.Signbit(f) {
-			return append(dst, "-0"...)
-		}
+	case f == math.Trunc(f) && math.Abs(f) < 1e14 && f != 0: // an integer has no -0
 		return strconv.AppendInt(dst, int64(f), 10)
 	case math.IsInf(f, 1):
 		return append(dst, "inf"...)

@@ -15,7 +15,7 @@ func (c *compiler) stmt(s ast.Stmt) stmt {
 	case *ast.FuncCallStmt:
 		return &callStmt{c.call(s.Expr.(*ast.FuncCallExpr))}
 	case *ast.DoBlockStmt:
-		return &doStmt{c.block(s.Stmts)}
+		return &ifStmt{[]ifClause{{&constExpr{Bool(true)}, c.block(s.Stmts)}}}
 	case *ast.IfStmt:
 		return c.ifStmt(s)
 	case *ast.WhileStmt:
@@ -122,7 +122,7 @@ func (c *compiler) ifStmt(s *ast.IfStmt) stmt {
 			}
 		}
 		if len(s.Else) > 0 {
-			compiled.clauses = append(compiled.clauses, ifClause{nil, c.block(s.Else)})
+			compiled.clauses = append(compiled.clauses, ifClause{&constExpr{Bool(true)}, c.block(s.Else)})
 		}
 		return compiled
 	}

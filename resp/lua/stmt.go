@@ -42,10 +42,9 @@ type (
 		line    int
 	}
 	callStmt struct{ call *callExpr }
-	doStmt   struct{ body []stmt }
 	ifStmt   struct{ clauses []ifClause }
 	ifClause struct {
-		condition expr // nil for else
+		condition expr // always true for else, and for a do block
 		body      []stmt
 	}
 	// loopStmt is while, or repeat if the condition comes last and ends it.
@@ -71,8 +70,6 @@ type (
 )
 
 func (breakStmt) exec(*Machine) (jump, error) { return flowBreak, nil }
-
-func (s *doStmt) exec(m *Machine) (jump, error) { return execBlock(m, s.body) }
 
 func (s *callStmt) exec(m *Machine) (jump, error) {
 	_, err := s.call.eval(m)
@@ -177,11 +174,7 @@ func (s *assignStmt) assign(m *Machine, target expr, at int, v Value) error {
 }
 
 func (s *ifStmt) exec(m *Machine) (jump, error) {
-	for i := range s.clauses {
-		c := &s.clauses[i]
-		if c.condition == nil {
-			return execBlock(m, c.body)
-		}
+	for _, c := range s.clauses {
 		v, err := c.condition.eval(m)
 		if err != nil {
 			return flowNext, err

@@ -138,8 +138,6 @@ func (r *Symbolic) exec(s stmt) (v Symbol, returned bool) {
 		r.assign(s)
 	case *callStmt:
 		r.eval(s.call)
-	case *doStmt:
-		return r.block(s.body)
 	case *ifStmt:
 		return r.branch(s)
 	case *returnStmt:
@@ -159,11 +157,7 @@ func (r *Symbolic) assign(s *assignStmt) {
 }
 
 func (r *Symbolic) branch(s *ifStmt) (v Symbol, returned bool) {
-	for i := range s.clauses {
-		c := &s.clauses[i]
-		if c.condition == nil {
-			return r.block(c.body)
-		}
+	for _, c := range s.clauses {
 		is := r.eval(c.condition)
 		if is.truthy() {
 			return r.block(c.body)

@@ -75,16 +75,6 @@ type compilation struct {
 
 func (c *compilation) fail(err error) { c.err = cmp.Or(c.err, err) }
 
-// compileChunk compiles a script.
-func compileChunk(chunk []ast.Stmt, globals *Table) (*Func, error) {
-	c := &compiler{compilation: &compilation{globals: globals}, proto: &proto{vararg: true, line: 1}}
-	c.proto.body = c.block(chunk)
-	if c.err != nil {
-		return nil, c.err
-	}
-	return &Func{proto: c.proto}, nil
-}
-
 // deeper is called for each part inside a part; undo with shallower.
 // It reports whether the compilation continues.
 func (c *compiler) deeper() bool {
@@ -118,22 +108,17 @@ func (c *compiler) open(stmts []ast.Stmt) []stmt {
 	return block
 }
 
-// local brings a local into scope.
-func (c *compiler) local(name string) *variable {
-	l := &variable{name: name, slot: len(c.scope), box: -1}
-	c.scope = append(c.scope, l)
-	c.proto.slots = max(c.proto.slots, len(c.scope))
-	return l
-}
-
+// locals brings locals into scope.
 func (c *compiler) locals(names ...string) []*variable {
 	if len(c.scope)+len(names) > maxLocals {
 		c.fail(fault.New(fault.Limit, fmt.Sprintf("has more than %d local variables in one function", maxLocals)))
 	}
 	all := make([]*variable, len(names))
 	for i, name := range names {
-		all[i] = c.local(name)
+		all[i] = &variable{name: name, slot: len(c.scope) + i, box: -1}
 	}
+	c.scope = append(c.scope, all...)
+	c.proto.slots = max(c.proto.slots, len(c.scope))
 	return all
 }
 

@@ -25,7 +25,12 @@ func Compile(text []byte, globals *Table) (*Func, error) {
 	if err != nil {
 		return nil, syntaxErrorOf(err, text)
 	}
-	return compileChunk(chunk, globals)
+	c := &compiler{compilation: &compilation{globals: globals}, proto: &proto{vararg: true, line: 1}}
+	c.proto.body = c.block(chunk)
+	if c.err != nil {
+		return nil, c.err
+	}
+	return &Func{proto: c.proto}, nil
 }
 
 // syntaxErrorOf translates an error of the parser, as far as it says what Lua

@@ -46,12 +46,9 @@ type lockModel struct {
 	bind   bool       // an unknown value is what it is compared with first
 	db     int
 
-	key     modelKey // the first one
-	touched bool
-	more    []*modelKey // further ones, and some to be used again
-	nmore   int
-	index   map[string]*modelKey // the keys after the first few
-	lists   []modelList          // that the script pushes to; the other keys are none
+	keys  []*modelKey          // in the order in which they were touched; those past its length are used again
+	index map[string]*modelKey // the keys after the first few
+	lists []modelList          // that the script pushes to; the other keys are none
 
 	// needsString is set when the run began its work on keys with a GET that ends
 	// it if there is anything but a string.
@@ -71,13 +68,12 @@ type givenKey struct {
 // start prepares a run that assumes a state of the keys that are not given.
 // With known false the value of a Text and every TTL is unknown.
 func (l *lockModel) start(assume redlock.State, known bool) {
-	l.assume, l.known, l.touched, l.needsString = assume, known, false, false
+	l.assume, l.known, l.needsString = assume, known, false
 	l.candidates = l.candidates[:0]
-	l.key = modelKey{}
-	for _, k := range l.more[:l.nmore] {
+	for _, k := range l.keys {
 		*k = modelKey{}
 	}
-	l.nmore, l.index = 0, nil
+	l.keys, l.index = l.keys[:0], nil
 	for i := range l.lists {
 		k := &l.lists[i]
 		k.length, k.stays, k.expires = lengthUnknown, false, false
@@ -86,34 +82,18 @@ func (l *lockModel) start(assume redlock.State, known bool) {
 
 // clear is the model without what refers to a script that was run.
 func (l *lockModel) clear() {
-	const keepKeys = 8
+	const keepKeys = 16
 	l.start(redlock.State{}, false)
 	clear(l.candidates[:cap(l.candidates)])
 	l.given, l.bind, l.lists = nil, false, nil
-	if len(l.more) > keepKeys {
-		l.more = nil
+	if cap(l.keys) > keepKeys {
+		l.keys = nil
 	}
-}
-
-// at is the key with a number.
-func (l *lockModel) at(i int) *modelKey {
-	if i == 0 {
-		return &l.key
-	}
-	return l.more[i-1]
-}
-
-// keys is how many were touched.
-func (l *lockModel) keys() int {
-	if !l.touched {
-		return 0
-	}
-	return 1 + l.nmore
 }
 
 // same is whether the unknown value of key i is b.
 func (l *lockModel) same(i int, b []byte) (bool, error) {
-	switch k := l.at(i); {
+	switch k := l.keys[i]; {
 	case !l.bind && i > 0:
 		return false, nil
 	case !l.bind:
@@ -144,7 +124,7 @@ func (l *lockModel) candidate(b []byte) error {
 // touch returns the key of that name.
 func (m *machine) touch(key []byte) (*modelKey, error) {
 	l := &m.model
-	n := l.keys()
+	n := len(l.keys)
 	if err := m.Step(min(n, fewKeys) * lua.StepsOf(len(key))); err != nil {
 		return nil, err
 	}
@@ -154,8 +134,8 @@ func (m *machine) touch(key []byte) (*modelKey, error) {
 		return nil, m.needsList(key, "pushes to %.64q and uses it in commands other than DEL and EXPIRE", key)
 	}
 	switch k := l.find(key); {
-	case n > 0 && l.key.db != l.db:
-		return nil, m.Refuse("uses keys in more than one database (%d and %d)", l.key.db, l.db)
+	case n > 0 && l.keys[0].db != l.db:
+		return nil, m.Refuse("uses keys in more than one database (%d and %d)", l.keys[0].db, l.db)
 	case k != nil:
 		return k, nil
 	case n == maxScriptKeys:
@@ -172,8 +152,8 @@ const fewKeys = 8
 
 // find returns a key that the run has touched, or nil.
 func (l *lockModel) find(key []byte) *modelKey {
-	for i := range min(l.keys(), fewKeys) {
-		if k := l.at(i); bytes.Equal(k.key, key) {
+	for _, k := range l.keys[:min(len(l.keys), fewKeys)] {
+		if bytes.Equal(k.key, key) {
 			return k
 		}
 	}
@@ -187,15 +167,12 @@ func (m *machine) reserved() error {
 
 // add puts a key into the model.
 func (l *lockModel) add(key []byte) *modelKey {
-	n := l.keys()
-	if l.touched {
-		if l.nmore == len(l.more) {
-			l.more = append(l.more, new(modelKey))
-		}
-		l.nmore++
+	n := len(l.keys)
+	l.keys = slices.Grow(l.keys, 1)[:n+1]
+	if l.keys[n] == nil {
+		l.keys[n] = new(modelKey)
 	}
-	l.touched = true
-	k := l.at(n)
+	k := l.keys[n]
 	if n == fewKeys {
 		l.index = map[string]*modelKey{}
 	}

@@ -91,7 +91,7 @@ func (m *machine) read(k *modelKey) (lua.Value, error) {
 }
 
 func modelGet(m *machine, args [][]byte) (lua.Value, error) {
-	first := !m.model.touched
+	first := len(m.model.keys) == 0
 	k, err := m.touch(args[1])
 	if err != nil {
 		return lua.Value{}, err

@@ -219,14 +219,14 @@ func (p *plan) derive(m *machine) error {
 	if err := p.guess(m, redlock.CaseAbsent); err != nil {
 		return err
 	}
-	if p.NoKey = !m.model.touched; p.NoKey {
+	if p.NoKey = len(m.model.keys) == 0; p.NoKey {
 		return m.onlyLists()
 	}
 	// Up to here no run knows anything of the key, so all touch the same one.
-	s.Key, p.DB = m.model.key.key, m.model.key.db
+	s.Key, p.DB = m.model.keys[0].key, m.model.keys[0].db
 	needsString := m.model.needsString && len(m.model.lists) == 0 // a list might be left to stay
 	for _, c := range [...]redlock.Case{redlock.CaseOther, redlock.CaseMine, redlock.CaseWrong} {
-		if m.model.nmore > 0 {
+		if len(m.model.keys) > 1 {
 			return p.deriveSeveral(m)
 		}
 		if c == redlock.CaseMine && !p.compared(m) || c == redlock.CaseWrong && needsString {
@@ -236,7 +236,7 @@ func (p *plan) derive(m *machine) error {
 			return err
 		}
 	}
-	if m.model.nmore > 0 {
+	if len(m.model.keys) > 1 {
 		return p.deriveSeveral(m)
 	}
 	return nil
@@ -277,7 +277,10 @@ func (p *plan) guess(m *machine, c redlock.Case) error {
 
 // effect is what the last run did to the key.
 func (p *plan) effect(m *machine) (redlock.Leaf, error) {
-	leaf, usedDefault, err := m.model.key.effect(m)
+	if len(m.model.keys) == 0 {
+		return redlock.Leaf{}, nil
+	}
+	leaf, usedDefault, err := m.model.keys[0].effect(m)
 	p.DefaultTTL = p.DefaultTTL || usedDefault
 	return leaf, err
 }
@@ -366,7 +369,7 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 	if err != nil && err != lua.ErrThrown {
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	}
-	if m.model.nmore > 0 {
+	if len(m.model.keys) > 1 {
 		p.names = append(p.names, p.Swap.Key)
 		return p.lookAtAll(m, dst, again)
 	}
@@ -377,7 +380,7 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 	if p.rounds++; p.rounds > maxRounds {
 		return m.appendUndecided(dst, tooManyRounds), false
 	}
-	p.expect(state, leaf, m.model.key.asked)
+	p.expect(state, leaf, m.model.keys[0].asked)
 	p.Swap.Shows = mayShowValue(&v)
 	*again = p.Swap
 	return dst, true

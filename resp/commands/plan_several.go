@@ -62,8 +62,7 @@ func (p *plan) leaves(m *machine, err error) ([]redlock.Leaf, error) {
 // collect adds the keys of the last run to p.names.
 func (p *plan) collect(m *machine) error {
 	before := p.names // the keys of one run are distinct
-	for i := range m.model.keys() {
-		k := m.model.at(i)
+	for i, k := range m.model.keys {
 		if k.db != p.DB {
 			return m.Refuse("uses keys in more than one database (%d and %d)", p.DB, k.db)
 		}
@@ -91,8 +90,7 @@ func placeOf(names [][]byte, key []byte, i int) int {
 // effects is what the last run did to the keys in p.names.
 func (p *plan) effects(m *machine) ([]redlock.Leaf, error) {
 	leaves := make([]redlock.Leaf, len(p.names))
-	for i := range m.model.keys() {
-		k := m.model.at(i)
+	for _, k := range m.model.keys {
 		leaf, usedDefault, err := k.effect(m)
 		if err != nil {
 			return nil, err
@@ -114,12 +112,11 @@ func (p *plan) tokens(m *machine) ([]givenKey, error) {
 	if bad := p.collect(m); bad != nil {
 		return nil, bad
 	}
-	if m.model.keys() < len(p.names) {
+	if len(m.model.keys) < len(p.names) {
 		return nil, nil
 	}
 	tokens := make([]givenKey, len(p.names))
-	for i := range m.model.keys() {
-		k := m.model.at(i)
+	for _, k := range m.model.keys {
 		if !k.isBound {
 			return nil, nil
 		}
@@ -132,8 +129,7 @@ func (p *plan) tokens(m *machine) ([]givenKey, error) {
 // that the leaves create, without comparing them.
 func (l *lockModel) overwrote(absent []redlock.Leaf) bool {
 	created, blind := count.Func(absent, func(l *redlock.Leaf) bool { return l.Effect == redlock.Set }), 0
-	for i := range l.keys() {
-		k := l.at(i)
+	for _, k := range l.keys {
 		if k.isBound {
 			return false
 		}
@@ -234,7 +230,7 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 	if err != nil && err != lua.ErrThrown {
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	}
-	if len(p.names) < m.model.keys() || p.isNew(m) {
+	if p.isNew(m) {
 		return p.lookAtAll(m, dst, again)
 	}
 	leaves, bad := p.leaves(m, nil)
@@ -251,8 +247,8 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 // isNew reports whether the last run touched a key that the present swap does
 // not have.
 func (p *plan) isNew(m *machine) bool {
-	for i := range m.model.keys() {
-		if placeOf(p.names, m.model.at(i).key, i) == len(p.names) {
+	for i, k := range m.model.keys {
+		if placeOf(p.names, k.key, i) == len(p.names) {
 			return true
 		}
 	}
@@ -282,8 +278,7 @@ func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []r
 	} else {
 		p.fill(nil, p.given(states), leaves)
 	}
-	for i := range m.model.keys() {
-		k := m.model.at(i)
+	for _, k := range m.model.keys {
 		switch {
 		case !k.asked:
 		case k.place == 0:

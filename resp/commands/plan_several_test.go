@@ -57,8 +57,8 @@ func checkSeveral(t *testing.T, s *script, p *plan, start redlock.State) {
 	v, err := p.run(m, start, true)
 	want := string(m.appendResult(nil, 2, s, &v, err))
 	effects := map[string]redlock.Leaf{}
-	for i := range m.model.keys() {
-		if k := m.model.at(i); err == nil || err == lua.ErrThrown {
+	for _, k := range m.model.keys {
+		if err == nil || err == lua.ErrThrown {
 			effects[string(k.key)], _, _ = k.effect(m)
 		}
 	}

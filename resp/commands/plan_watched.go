@@ -119,8 +119,8 @@ func (p *plan) limitTTLs(m *machine, states []redlock.State) {
 			*at = ttl
 		}
 	}
-	for i := range m.model.keys() {
-		if k := m.model.at(i); k.asked {
+	for _, k := range m.model.keys {
+		if k.asked {
 			limit(k.place, states[k.place].Longest)
 		}
 	}

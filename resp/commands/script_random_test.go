@@ -155,7 +155,7 @@ func checkTable(t *testing.T, e *Env, s *script, keys, args []string) {
 		}
 		m := p.machine()
 		v, err := p.run(m, start, true)
-		if len(p.Swap.And) > 0 || m.model.nmore > 0 {
+		if len(p.Swap.And) > 0 || len(m.model.keys) > 1 {
 			p.done(m)
 			checkSeveral(t, s, &p, start)
 			continue

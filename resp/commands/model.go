@@ -38,13 +38,21 @@ type modelKey struct {
 // are changed by one script at each master, which nothing can interrupt.
 const maxScriptKeys = 1000
 
+// premise is what a run assumes of the keys. The zero value says that none exists.
+type premise struct {
+	state   redlock.State // of the keys that are not given
+	unknown bool          // the value of a Text, and every TTL, is unknown in that state
+	given   []givenKey    // what is known better
+	bind    bool          // an unknown value is what it is compared with first
+}
+
+// anyText is the state of a key that holds some string.
+var anyText = redlock.State{Kind: redlock.Text, TTL: unknownTTL}
+
 // lockModel is all that a script can reach: the keys that it touches.
 type lockModel struct {
-	assume redlock.State
-	known  bool
-	given  []givenKey // what is known better
-	bind   bool       // an unknown value is what it is compared with first
-	db     int
+	premise
+	db int
 
 	keys  []*modelKey          // in the order in which they were touched; those past its length are used again
 	index map[string]*modelKey // the keys after the first few
@@ -65,10 +73,9 @@ type givenKey struct {
 	state redlock.State
 }
 
-// start prepares a run that assumes a state of the keys that are not given.
-// With known false the value of a Text and every TTL is unknown.
-func (l *lockModel) start(assume redlock.State, known bool) {
-	l.assume, l.known, l.needsString = assume, known, false
+// start prepares a run.
+func (l *lockModel) start(assume premise) {
+	l.premise, l.needsString = assume, false
 	l.candidates = l.candidates[:0]
 	for _, k := range l.keys {
 		*k = modelKey{}
@@ -83,9 +90,9 @@ func (l *lockModel) start(assume redlock.State, known bool) {
 // clear is the model without what refers to a script that was run.
 func (l *lockModel) clear() {
 	const keepKeys = 16
-	l.start(redlock.State{}, false)
+	l.start(premise{})
 	clear(l.candidates[:cap(l.candidates)])
-	l.given, l.bind, l.lists = nil, false, nil
+	l.lists = nil
 	if cap(l.keys) > keepKeys {
 		l.keys = nil
 	}
@@ -198,7 +205,7 @@ func (l *lockModel) assumed(key []byte, n int) (redlock.State, bool) {
 			return l.given[i].state, true
 		}
 	}
-	return l.assume, l.known
+	return l.state, !l.unknown
 }
 
 func (k *modelKey) exists() bool { return k.kind != redlock.Absent }

@@ -160,17 +160,11 @@ func (p *plan) done(m *machine) {
 }
 
 // run runs the script once. Its result is a reply only if err is nil or lua.ErrThrown.
-func (p *plan) run(m *machine, assume redlock.State, known bool) (lua.Value, error) {
-	m.model.given, m.model.bind = nil, false
-	return p.runGiven(m, assume, known)
-}
-
-// runGiven is run with what the model is given besides.
-func (p *plan) runGiven(m *machine, assume redlock.State, known bool) (lua.Value, error) {
+func (p *plan) run(m *machine, assume premise) (lua.Value, error) {
 	v, err := lua.Value{}, errList
 	for err == errList { // not more often than maxScriptLists in all runs together
 		m.model.db, m.readOnly = p.db, p.readOnly
-		v, err = m.run(p.script, p.keys, p.args, assume, known)
+		v, err = m.run(p.script, p.keys, p.args, assume)
 	}
 	if err != nil && err != lua.ErrThrown {
 		return v, err
@@ -185,18 +179,17 @@ func (p *plan) runGiven(m *machine, assume redlock.State, known bool) (lua.Value
 	return v, err
 }
 
-// assumed is what a run assumes in a case of the first table, and whether that
-// is all there is to know of the value. TTLs are not known.
-func (p *plan) assumed(c redlock.Case) (assume redlock.State, known bool) {
+// assumed is what a run assumes in a case of the first table. TTLs are not known.
+func (p *plan) assumed(c redlock.Case) premise {
 	switch c {
 	case redlock.CaseMine:
-		return redlock.State{Kind: redlock.Text, Value: p.Swap.Token, TTL: unknownTTL}, true
+		return premise{state: redlock.State{Kind: redlock.Text, Value: p.Swap.Token, TTL: unknownTTL}}
 	case redlock.CaseOther:
-		return redlock.State{Kind: redlock.Text, TTL: unknownTTL}, false
+		return premise{state: anyText, unknown: true}
 	case redlock.CaseWrong:
-		return redlock.State{Kind: redlock.WrongType, TTL: unknownTTL}, false
+		return premise{state: redlock.State{Kind: redlock.WrongType, TTL: unknownTTL}, unknown: true}
 	}
-	return redlock.State{}, true
+	return premise{}
 }
 
 // first derives the first swap, and again if that shows that the script pushes
@@ -258,9 +251,8 @@ func (p *plan) compared(m *machine) bool {
 
 // guess fills the leaf of a case by a run.
 func (p *plan) guess(m *machine, c redlock.Case) error {
-	assume, known := p.assumed(c)
 	leaf := p.Swap.Leaf(c)
-	v, err := p.run(m, assume, known)
+	v, err := p.run(m, p.assumed(c))
 	if err == lua.ErrUnknown {
 		*leaf = redlock.Leaf{Effect: redlock.Learn}
 		return nil
@@ -299,7 +291,7 @@ func (p *plan) Resolve(dst []byte, proto int, out *redlock.Outcome, again *redlo
 	defer p.done(m)
 	switch {
 	case p.NoKey:
-		return p.answer(m, dst, proto, redlock.State{}, true), false
+		return p.answer(m, dst, proto, premise{}), false
 	case out.Err != nil:
 		return m.appendUndecided(dst, fault.Undecided(out.Err).Text), false
 	case p.script.watches():
@@ -311,10 +303,9 @@ func (p *plan) Resolve(dst []byte, proto int, out *redlock.Outcome, again *redlo
 	case p.Swap.Leaf(out.Case).Effect == redlock.Learn:
 		return p.learn(m, dst, proto, out, again)
 	case p.rounds > 0:
-		return p.answer(m, dst, proto, p.learned, true), false
+		return p.answer(m, dst, proto, premise{state: p.learned}), false
 	}
-	assume, known := p.assumed(out.Case)
-	return p.answer(m, dst, proto, assume, known), false
+	return p.answer(m, dst, proto, p.assumed(out.Case)), false
 }
 
 // alike reports whether the reply is the same for an absent key and for somebody
@@ -354,8 +345,8 @@ func (p *plan) note(out *redlock.Outcome) {
 }
 
 // answer appends what the script returns in a state.
-func (p *plan) answer(m *machine, dst []byte, proto int, assume redlock.State, known bool) []byte {
-	v, err := p.run(m, assume, known)
+func (p *plan) answer(m *machine, dst []byte, proto int, assume premise) []byte {
+	v, err := p.run(m, assume)
 	return m.appendResult(dst, proto, p.script, &v, err)
 }
 
@@ -365,7 +356,7 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 	if out.Case == redlock.CaseMine && state.Value == nil {
 		state.Value = p.Swap.Token // implied
 	}
-	v, err := p.run(m, state, true)
+	v, err := p.run(m, premise{state: state})
 	if err != nil && err != lua.ErrThrown {
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	}

@@ -21,7 +21,7 @@ import (
 // is lua.ErrRefused.
 func (p *plan) deriveSeveral(m *machine) error {
 	p.names, p.DefaultTTL = nil, false
-	_, err := p.run(m, redlock.State{}, true)
+	_, err := p.run(m, premise{})
 	absent, err := p.leaves(m, err)
 	if err != nil {
 		return err
@@ -104,8 +104,7 @@ func (p *plan) effects(m *machine) ([]redlock.Leaf, error) {
 // tokens is what the script compares each key with first, by a run in which
 // they are equal; nil if it does not compare them all.
 func (p *plan) tokens(m *machine) ([]givenKey, error) {
-	m.model.given, m.model.bind = nil, true
-	_, err := p.runGiven(m, redlock.State{Kind: redlock.Text, TTL: unknownTTL}, false)
+	_, err := p.run(m, premise{state: anyText, unknown: true, bind: true})
 	if err == lua.ErrRefused {
 		return nil, err
 	}
@@ -143,19 +142,12 @@ func (l *lockModel) overwrote(absent []redlock.Leaf) bool {
 // guessMine runs the script where every key holds its token.
 func (p *plan) guessMine(m *machine, tokens []givenKey) ([]redlock.Leaf, error) {
 	n := len(p.names)
-	_, err := p.runOn(m, tokens)
+	_, err := p.run(m, premise{given: tokens})
 	mine, err := p.leaves(m, err)
 	if len(p.names) > n {
 		return nil, err // it went on to other keys
 	}
 	return mine, err
-}
-
-// runOn runs the script where every key is as given. Others, if it touches any,
-// do not exist.
-func (p *plan) runOn(m *machine, given []givenKey) (lua.Value, error) {
-	m.model.given, m.model.bind = given, false
-	return p.runGiven(m, redlock.State{}, true)
 }
 
 // fill makes the present swap of what is to be done if all keys are absent, and
@@ -219,14 +211,13 @@ func (p *plan) resolveSeveral(m *machine, dst []byte, proto int, out *redlock.Ou
 	case out.Case == redlock.CaseMine:
 		states = p.mineStates()
 	}
-	v, err := p.runOn(m, p.given(states))
-	return m.appendResult(dst, proto, p.script, &v, err), false
+	return p.answer(m, dst, proto, premise{given: p.given(states)}), false
 }
 
 // learnSeveral runs the script on what a quorum holds.
 func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outcome, again *redlock.Swap) ([]byte, bool) {
 	states := append([]redlock.State{out.State}, out.Parts...)
-	v, err := p.runOn(m, p.given(states))
+	v, err := p.run(m, premise{given: p.given(states)})
 	if err != nil && err != lua.ErrThrown {
 		return m.appendResult(dst, proto, p.script, &v, err), false
 	}

@@ -54,7 +54,7 @@ func holding(states map[string]redlock.State) *oneMaster {
 func checkSeveral(t *testing.T, s *script, p *plan, start redlock.State) {
 	t.Helper()
 	m := p.machine()
-	v, err := p.run(m, start, true)
+	v, err := p.run(m, premise{state: start})
 	want := string(m.appendResult(nil, 2, s, &v, err))
 	effects := map[string]redlock.Leaf{}
 	for _, k := range m.model.keys {

@@ -307,8 +307,7 @@ func TestCanonicalScriptsNeedNoAllocation(t *testing.T) {
 		if err := p.derive(m); err != nil {
 			t.Fatal(m.Refusal)
 		}
-		assume, known := p.assumed(redlock.CaseMine)
-		reply = p.answer(m, reply[:0], 2, assume, known)
+		reply = p.answer(m, reply[:0], 2, p.assumed(redlock.CaseMine))
 	}); n != 0 {
 		t.Errorf("%v allocations per run", n)
 	}

@@ -58,8 +58,7 @@ func (p *plan) deriveWatched(m *machine) error {
 		states[i] = w.assumed()
 		given[i] = givenKey{w.Key, states[i]}
 	}
-	m.model.given, m.model.bind = given, false
-	_, err := p.runGiven(m, redlock.State{Kind: redlock.Text, TTL: unknownTTL}, false)
+	_, err := p.run(m, premise{state: anyText, unknown: true, given: given})
 	leaves, err := p.leaves(m, err)
 	if err != nil {
 		return err
@@ -161,8 +160,7 @@ func (p *plan) resolveWatched(m *machine, dst []byte, proto int, out *redlock.Ou
 	case e.looking:
 		return p.lookedWatched(m, dst, proto, out, again)
 	case out.Case == e.in:
-		v, err := p.runOn(m, p.given(p.vector))
-		return m.appendResult(dst, proto, p.script, &v, err), false
+		return p.answer(m, dst, proto, premise{given: p.given(p.vector)}), false
 	case p.spent:
 		return m.appendUndecided(dst, doneTooLate), false
 	case len(p.names) == len(p.script.tx.watched):
@@ -184,7 +182,7 @@ func (p *plan) lookedWatched(m *machine, dst []byte, proto int, out *redlock.Out
 	if !p.isAsWatched(states) || p.expects.missed && slices.EqualFunc(states, p.vector, sameState) {
 		return resp.AppendNullArray(dst, proto), false
 	}
-	v, err := p.runOn(m, p.given(states))
+	v, err := p.run(m, premise{given: p.given(states)})
 	switch {
 	case err != nil:
 		return m.appendResult(dst, proto, p.script, &v, err), false

@@ -154,7 +154,7 @@ func checkTable(t *testing.T, e *Env, s *script, keys, args []string) {
 			return
 		}
 		m := p.machine()
-		v, err := p.run(m, start, true)
+		v, err := p.run(m, premise{state: start})
 		if len(p.Swap.And) > 0 || len(m.model.keys) > 1 {
 			p.done(m)
 			checkSeveral(t, s, &p, start)

@@ -264,23 +264,38 @@ func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []r
 	if p.rounds++; p.rounds > maxRounds {
 		return m.appendUndecided(dst, tooManyRounds), false
 	}
-	if !slices.ContainsFunc(states, func(s redlock.State) bool { return s.Kind != redlock.Absent }) {
-		p.fill(leaves, nil, nil)
-	} else {
+	p.expectStates(m, states, leaves)
+	*again = p.Swap
+	return dst, true
+}
+
+// expectStates makes the present swap one that applies the leaves to exactly these states, and
+// returns the case in which it finds them. A key whose TTL the last run has asked for must not
+// live longer than it did then.
+func (p *plan) expectStates(m *machine, states []redlock.State, leaves []redlock.Leaf) (in redlock.Case) {
+	if slices.ContainsFunc(states, func(s redlock.State) bool { return s.Kind != redlock.Absent }) {
+		in = redlock.CaseMine
 		p.fill(nil, p.given(states), leaves)
+	} else {
+		in = redlock.CaseAbsent
+		p.fill(leaves, nil, nil)
 	}
 	for _, k := range m.model.keys {
-		switch {
-		case !k.asked:
-		case k.place == 0:
-			p.Swap.TTLAtMost = states[0].Longest
-		default:
-			p.Swap.And[k.place-1].TTLAtMost = states[k.place].Longest
+		if _, atMost := p.ttlBounds(k.place); k.asked && states[k.place].Kind == redlock.Text {
+			*atMost = states[k.place].Longest
 		}
 	}
 	p.vector = states
-	*again = p.Swap
-	return dst, true
+	return in
+}
+
+// ttlBounds are the fields of the present swap that bound the TTL of a key in p.names.
+func (p *plan) ttlBounds(place int) (atLeast, atMost *int64) {
+	if place == 0 {
+		return &p.Swap.TTLAtLeast, &p.Swap.TTLAtMost
+	}
+	part := &p.Swap.And[place-1]
+	return &part.TTLAtLeast, &part.TTLAtMost
 }
 
 func anyWrites(leaves []redlock.Leaf) bool {

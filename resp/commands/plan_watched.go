@@ -74,68 +74,31 @@ func (p *plan) deriveWatched(m *machine) error {
 // expectWatched makes the present swap one that applies the leaves to exactly
 // these states, and nothing to any others. An error is lua.ErrRefused.
 func (p *plan) expectWatched(m *machine, states []redlock.State, leaves []redlock.Leaf) error {
-	in, absent := redlock.CaseMine, true
-	for i := range states {
-		absent = absent && states[i].Kind == redlock.Absent
-		if states[i].Kind == redlock.WrongType {
-			in = redlock.CaseWrong
-		}
-	}
-	switch {
-	case absent:
-		in = redlock.CaseAbsent
-		p.fill(leaves, nil, nil)
-	case in == redlock.CaseWrong && len(states) > 1:
+	wrong := slices.ContainsFunc(states, func(s redlock.State) bool { return s.Kind == redlock.WrongType })
+	if wrong && len(states) > 1 {
 		return p.allStrings(m, states)
-	default:
-		p.fill(nil, p.given(states), leaves)
 	}
-	s := &p.Swap
+	in := p.expectStates(m, states, leaves)
+	if wrong {
+		in, p.Swap.Wrong = redlock.CaseWrong, leaves[0]
+	}
 	for c := redlock.CaseAbsent; c <= redlock.CaseWrong; c++ {
 		if c != in {
-			*s.Leaf(c) = redlock.Leaf{}
+			*p.Swap.Leaf(c) = redlock.Leaf{}
 		}
 	}
-	if in == redlock.CaseWrong {
-		s.Wrong = leaves[0]
-	}
-	p.limitTTLs(m, states)
-	p.floorTTLs()
-	p.vector = states
+	p.boundWatchedTTLs(states)
 	p.expects = expectation{in: in}
 	return nil
 }
 
-// limitTTLs makes the present swap expect that what is watched has no longer
-// TTL than it should have, nor any key whose TTL the last run has asked for.
-func (p *plan) limitTTLs(m *machine, states []redlock.State) {
-	limit := func(place int, ttl int64) {
-		at := &p.Swap.TTLAtMost
-		if place > 0 {
-			at = &p.Swap.And[place-1].TTLAtMost
-		}
-		if states[place].Kind == redlock.Text && ttl > 0 && (*at == 0 || ttl < *at) {
-			*at = ttl
-		}
-	}
-	for _, k := range m.model.keys {
-		if k.asked {
-			limit(k.place, states[k.place].Longest)
-		}
-	}
-	for i := range p.script.tx.watched {
-		limit(i, p.script.tx.watched[i].ttlAtMost())
-	}
-}
-
-// floorTTLs makes the present swap expect that no watched TTL was shortened.
-func (p *plan) floorTTLs() {
-	for i := range p.script.tx.watched {
-		w, s := &p.script.tx.watched[i], &p.Swap
-		if i == 0 {
-			s.TTLAtLeast = w.ttlAtLeast()
-		} else {
-			s.And[i-1].TTLAtLeast = w.ttlAtLeast()
+// boundWatchedTTLs makes the present swap expect that no watched TTL was shortened or extended.
+func (p *plan) boundWatchedTTLs(states []redlock.State) {
+	for i, w := range p.script.tx.watched {
+		atLeast, atMost := p.ttlBounds(i)
+		*atLeast = w.ttlAtLeast()
+		if ttl := w.ttlAtMost(); states[i].Kind == redlock.Text && ttl > 0 && (*atMost == 0 || ttl < *atMost) {
+			*atMost = ttl
 		}
 	}
 }

@@ -33,9 +33,11 @@ func (s *script) refusal(reason string) string {
 	return aborted(refusedTransaction(reason))
 }
 
-// transact derives the first swap of a transaction. The reason is not empty if
-// it is outside what is modelled.
-func (p *plan) transact() (reason string) {
+// transact fills c with the first swap of a transaction. errText is not empty if
+// that is outside what is modelled.
+func (c *Command) transact(tx *transaction) (errText string) {
+	p := &c.plan
+	*p = plan{DB: c.DB, script: &script{machines: &c.env.Scripts.machines, tx: tx}, env: c.env, db: c.DB}
 	m := p.machine()
 	defer p.done(m)
 	derive := p.derive
@@ -43,8 +45,9 @@ func (p *plan) transact() (reason string) {
 		derive = p.deriveWatched
 	}
 	if p.first(m, derive) != nil {
-		return m.Refusal
+		return p.script.refusal(m.Refusal)
 	}
+	c.planned()
 	return ""
 }
 

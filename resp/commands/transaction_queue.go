@@ -81,11 +81,6 @@ func (c *queued) fill(e *Env, args [][]byte) *fault.Error {
 	return c.script.callError(len(c.keys) + len(c.argv))
 }
 
-// transaction makes a script of a transaction. It is not in the cache.
-func (s *Scripts) transaction(tx *transaction) *script {
-	return &script{machines: &s.machines, tx: tx}
-}
-
 // run runs the commands on the model. The result is the array of replies: an
 // error of one command is its reply, and the next one runs all the same.
 func (tx *transaction) run(m *machine) (lua.Value, error) {

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"math"
+	"time"
 
 	"redlock-proxy/internal/count"
 	"redlock-proxy/redlock"
@@ -19,10 +20,7 @@ const (
 	answerOne              // :1
 	answerMinusTwo         // :-2, Redis's TTL of a key that does not exist
 	answerValue            // the string that was there
-	answerTTL              // the remaining time in seconds, rounded as Redis does
-	answerPTTL             // in milliseconds
-	answerExpire           // the absolute time of expiry in seconds
-	answerPExpire          // in milliseconds
+	answerTTL              // when the key expires, in Command.unit
 	answerMemory           // about what the key and it take
 	answerEncoding         // how Redis keeps it
 	answerNone             // +none
@@ -85,15 +83,19 @@ func (c *Command) number(a answer, i int, out *redlock.Outcome) int64 {
 	case answerZero:
 		return 0
 	}
-	ttl := out.State.TTL
+	return reportedTTL(out.State.TTL, c.unit, c.env.Wall)
+}
+
+// reportedTTL is what TTL and its like reply for a key that has ttl milliseconds left.
+func reportedTTL(ttl int64, u keyspace.Unit, wall func() time.Time) int64 {
 	if ttl == redlock.NoTTL {
 		return -1
 	}
-	if a == answerExpire || a == answerPExpire {
-		now := c.env.Wall().UnixMilli()
+	if u.Absolute() {
+		now := wall().UnixMilli()
 		ttl = now + min(ttl, math.MaxInt64-now)
 	}
-	if a == answerTTL || a == answerExpire {
+	if u.InSeconds() {
 		return inSeconds(ttl)
 	}
 	return ttl

@@ -6,6 +6,7 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
+	"redlock-proxy/resp/keyspace"
 )
 
 // Command is one parsed command: what to ask of a quorum, and what to answer.
@@ -33,7 +34,8 @@ type Command struct {
 	first   [1]redlock.Swap // storage of Swaps for one key
 	answers answers         // what to answer in each case of every swap
 	shape   shape
-	fault   *fault.Error // of answerFault
+	unit    keyspace.Unit // of answerTTL
+	fault   *fault.Error  // of answerFault
 
 	isScript bool
 	plan     plan

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"bytes"
-	"math"
 	"strconv"
 
 	"redlock-proxy/internal/descriptor"
@@ -160,20 +159,10 @@ func modelTTLIn(u keyspace.Unit) modelRun {
 			return lua.Num(-2), err
 		}
 		ms := k.remaining()
-		switch ms {
-		case unknownTTL:
+		if ms == unknownTTL {
 			return lua.Value{Kind: lua.KindUnknownNumber}, nil
-		case redlock.NoTTL:
-			return lua.Num(-1), nil
 		}
-		if u.Absolute() {
-			now := m.wall().UnixMilli()
-			ms = now + min(ms, math.MaxInt64-now)
-		}
-		if u.InSeconds() {
-			ms = inSeconds(ms)
-		}
-		return lua.Num(float64(ms)), nil
+		return lua.Num(float64(reportedTTL(ms, u, m.wall))), nil
 	}
 }
 

@@ -3,6 +3,7 @@ package commands
 import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
 )
 
 // get is GET key.
@@ -32,9 +33,10 @@ func (e *Env) typeOf(c *Command, args [][]byte) (errText string) {
 }
 
 // timeAs is TTL and its like.
-func timeAs(a answer) fill {
+func timeAs(u keyspace.Unit) fill {
 	return func(_ *Env, c *Command, args [][]byte) (errText string) {
-		c.one(args[1], perCase(answerMinusTwo, a, a, a)).Timed = true
+		c.one(args[1], perCase(answerMinusTwo, answerTTL, answerTTL, answerTTL)).Timed = true
+		c.unit = u
 		return ""
 	}
 }

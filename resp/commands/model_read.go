@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"redlock-proxy/internal/descriptor"
@@ -215,22 +216,12 @@ func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
 	if m.listed[0] != string(args[1]) {
 		return lua.Value{}, m.Refuse("calls KEYS with more than one pattern")
 	}
-	t, err := m.NewTable()
-	if err != nil {
-		return lua.Value{}, err
-	}
-	for _, key := range m.listed[1:] {
-		if m.env.Forbids != nil && m.env.Forbids([][]byte{[]byte("exists"), []byte(key)}) != "" {
-			continue // as KEYS shows a client only what it may see
-		}
-		if err := m.Charge(len(key)); err != nil {
-			return lua.Value{}, err
-		}
-		if err := t.Push(m.Machine, lua.Str([]byte(key))); err != nil {
-			return lua.Value{}, err
-		}
-	}
-	return lua.Tab(t), nil
+	visible := slices.DeleteFunc(slices.Clone(m.listed[1:]), func(key string) bool { // as KEYS shows a client only what it may see
+		return m.env.Forbids != nil && m.env.Forbids([][]byte{[]byte("exists"), []byte(key)}) != ""
+	})
+	return m.array(len(visible), 0, func(i int) (lua.Value, error) {
+		return lua.Str([]byte(visible[i])), m.Charge(len(visible[i]))
+	})
 }
 
 // list returns a pattern, followed by the keys that match it.

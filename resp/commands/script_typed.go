@@ -115,7 +115,7 @@ func (m *machine) appendPairs(dst []byte, proto int, t *lua.Table, isMap bool) [
 // copyTyped is [machine.copyReply] for a typed reply.
 func (m *machine) copyTyped(field string, content lua.Value) (lua.Value, error) {
 	if content.Kind != lua.KindTable {
-		return m.wrapped(field, content)
+		return m.wrapped([]byte(field), content)
 	}
 	t, err := m.NewTable()
 	if err != nil {
@@ -137,5 +137,5 @@ func (m *machine) copyTyped(field string, content lua.Value) (lua.Value, error) 
 	if err != nil {
 		return lua.Value{}, err
 	}
-	return m.wrapped(field, lua.Tab(t))
+	return m.wrapped([]byte(field), lua.Tab(t))
 }

@@ -107,7 +107,7 @@ func (c *queued) reply(m *machine) (lua.Value, error) {
 	switch {
 	case c.fault != "":
 		m.Cause = fault.Client
-		return m.replyTable(fieldErr, []byte(c.fault))
+		return m.wrapped(fieldErr, lua.Str([]byte(c.fault)))
 	case c.script != nil:
 		return c.runScript(m)
 	}
@@ -131,7 +131,7 @@ func (c *queued) runScript(m *machine) (lua.Value, error) {
 	}
 	switch {
 	case err == lua.ErrThrown:
-		return m.replyTable(fieldErr, []byte(m.thrownText(c.script.sha, &v)))
+		return m.wrapped(fieldErr, lua.Str([]byte(m.thrownText(c.script.sha, &v))))
 	case err != nil:
 		return v, err
 	case v.Kind == lua.KindNil:

@@ -1,8 +1,8 @@
 package lockuse
 
 import (
-	"bytes"
 	"strconv"
+	"strings"
 )
 
 // entry is one line of MONITOR:
@@ -14,40 +14,23 @@ type entry struct {
 	args   [][]byte
 }
 
-func parseEntry(line []byte) (e entry, ok bool) {
-	_, line, _ = bytes.Cut(line, []byte(" ["))
-	source, line, found := bytes.Cut(line, []byte(`] "`))
-	db, client, _ := bytes.Cut(source, []byte(" "))
-	n, err := strconv.Atoi(string(db))
+// parseEntry decodes a line. Redis quotes arguments with a subset of Go's escapes.
+func parseEntry(line string) (e entry, ok bool) {
+	_, line, _ = strings.Cut(line, " [")
+	source, line, found := strings.Cut(line, `] "`)
+	db, client, _ := strings.Cut(source, " ")
+	n, err := strconv.Atoi(db)
 	if !found || err != nil {
 		return e, false
 	}
-	e.db, e.client = n, string(client)
-	for more := true; more; line, more = bytes.CutPrefix(line, []byte(` "`)) {
-		var arg []byte
-		if arg, line, ok = unquote(line); !ok {
+	e.db, e.client = n, strings.Clone(client) // it is kept longer than the line
+	for line = `"` + line; strings.HasPrefix(line, `"`); {
+		quoted, err := strconv.QuotedPrefix(line)
+		if err != nil {
 			return e, false
 		}
-		e.args = append(e.args, arg)
+		arg, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
+		e.args, line = append(e.args, []byte(arg)), strings.TrimPrefix(line[len(quoted):], " ")
 	}
 	return e, true
-}
-
-// unquote decodes an argument up to its closing quote.
-func unquote(s []byte) (arg, rest []byte, ok bool) {
-	for {
-		i := bytes.IndexAny(s, `"\`)
-		if i < 0 {
-			return nil, nil, false
-		}
-		if arg = append(arg, s[:i]...); s[i] == '"' {
-			return arg, s[i+1:], true
-		}
-		escape := string(s[i:min(i+len(`\xff`), len(s))])
-		c, _, tail, err := strconv.UnquoteChar(escape, '"')
-		if err != nil {
-			return nil, nil, false
-		}
-		arg, s = append(arg, byte(c&0xff)), s[i+len(escape)-len(tail):]
-	}
 }

@@ -10,6 +10,7 @@
 package keyshape
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -50,8 +51,8 @@ func split(tokens []token, key string) []token {
 		}
 		var t token
 		switch {
-		case startsWithUUID(key):
-			t = token{key[:len(uuidLayout)], "*"}
+		case leadingUUID.MatchString(key):
+			t = token{key[:uuidLength], "*"}
 		case n > 0:
 			t = token{key[:n], wordShape(key[:n])}
 		case key[0] < ' ' || key[0] > '~':
@@ -66,19 +67,9 @@ func split(tokens []token, key string) []token {
 	return tokens
 }
 
-const uuidLayout = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
+const uuidLength = 36
 
-func startsWithUUID(s string) bool {
-	if len(s) < len(uuidLayout) {
-		return false
-	}
-	for i := range len(uuidLayout) {
-		if uuidLayout[i] == '-' && s[i] != '-' || uuidLayout[i] == 'x' && !isHex(s[i:i+1]) {
-			return false
-		}
-	}
-	return true
-}
+var leadingUUID = regexp.MustCompile(`^[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
 
 // wordShape returns the shape of a run of letters and digits.
 func wordShape(word string) string {

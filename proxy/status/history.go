@@ -7,6 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"redlock-proxy/internal/wait"
 )
 
 // history is what the plots show: a sample of the metrics and of the masters every
@@ -49,14 +51,8 @@ func newHistory(m *metrics, locks Locks) *history {
 
 // run takes samples until ctx ends.
 func (h *history) run(ctx context.Context) {
-	tick := time.Tick(historyPeriod)
-	for {
-		select {
-		case now := <-tick:
-			h.take(h.read(), now)
-		case <-ctx.Done():
-			return
-		}
+	for wait.Sleep(ctx, historyPeriod) == nil {
+		h.take(h.read(), time.Now())
 	}
 }
 

@@ -368,11 +368,16 @@ func (p *plan) learn(m *machine, dst []byte, proto int, out *redlock.Outcome, ag
 	if bad != nil || leaf.Effect == redlock.Keep {
 		return m.appendResult(dst, proto, p.script, &v, cmp.Or(bad, err)), false
 	}
+	p.expect(state, leaf, m.model.keys[0].asked)
+	p.Swap.Shows = mayShowValue(&v)
+	return p.nextRound(m, dst, again)
+}
+
+// nextRound asks for the present swap, unless there have been too many.
+func (p *plan) nextRound(m *machine, dst []byte, again *redlock.Swap) ([]byte, bool) {
 	if p.rounds++; p.rounds > maxRounds {
 		return m.appendUndecided(dst, tooManyRounds), false
 	}
-	p.expect(state, leaf, m.model.keys[0].asked)
-	p.Swap.Shows = mayShowValue(&v)
 	*again = p.Swap
 	return dst, true
 }

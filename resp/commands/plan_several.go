@@ -227,9 +227,9 @@ func (p *plan) learnSeveral(m *machine, dst []byte, proto int, out *redlock.Outc
 	leaves, bad := p.leaves(m, nil)
 	if bad == nil && anyWrites(leaves) {
 		if bad = p.allStrings(m, states); bad == nil {
-			dst, more := p.commit(m, dst, states, leaves, again)
-			again.Shows = mayShowValue(&v)
-			return dst, more
+			p.expectStates(m, states, leaves)
+			p.Swap.Shows = mayShowValue(&v)
+			return p.nextRound(m, dst, again)
 		}
 	}
 	return m.appendResult(dst, proto, p.script, &v, cmp.Or(bad, err)), false
@@ -248,25 +248,11 @@ func (p *plan) isNew(m *machine) bool {
 
 // lookAtAll asks for the state of all keys, those of the last run too.
 func (p *plan) lookAtAll(m *machine, dst []byte, again *redlock.Swap) ([]byte, bool) {
-	if p.rounds++; p.rounds > maxRounds {
-		return m.appendUndecided(dst, tooManyRounds), false
-	}
 	if bad := p.collect(m); bad != nil {
 		return resp.AppendError(dst, p.script.refusal(m.Refusal)), false
 	}
 	p.fill(nil, nil, nil)
-	*again = p.Swap
-	return dst, true
-}
-
-// commit asks for a swap that applies the leaves to exactly these states.
-func (p *plan) commit(m *machine, dst []byte, states []redlock.State, leaves []redlock.Leaf, again *redlock.Swap) ([]byte, bool) {
-	if p.rounds++; p.rounds > maxRounds {
-		return m.appendUndecided(dst, tooManyRounds), false
-	}
-	p.expectStates(m, states, leaves)
-	*again = p.Swap
-	return dst, true
+	return p.nextRound(m, dst, again)
 }
 
 // expectStates makes the present swap one that applies the leaves to exactly these states, and

@@ -80,17 +80,15 @@ func (e *Env) store(c *Command, key []byte, o *keyspace.SetOptions, command stri
 }
 
 // writes reports whether the SET writes in a case. The case Mine exists only
-// if there is an operand to compare with.
+// if there is an operand to compare with. A SET that compares digests runs on the model.
 func writes(o *keyspace.SetOptions, c redlock.Case) bool {
 	switch o.When {
 	case keyspace.IfAbsent:
 		return c == redlock.CaseAbsent
 	case keyspace.IfEqual:
 		return c == redlock.CaseMine
-	case keyspace.IfNotEqual, keyspace.IfNotDigest:
+	case keyspace.IfNotEqual:
 		return c == redlock.CaseAbsent || c == redlock.CaseOther
-	case keyspace.IfDigest:
-		return c == redlock.CaseOther
 	case keyspace.IfExists:
 		return c == redlock.CaseOther || c == redlock.CaseWrong && !o.Get
 	}

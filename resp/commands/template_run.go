@@ -118,11 +118,12 @@ func (r *templateRun) command(args []lua.Symbol, raising bool) (lua.Symbol, erro
 		return r.expire(&args[2], keyspace.Millis)
 	case name == "setnx" && len(args) == 3:
 		stored := !r.exists()
-		return oneIf(stored), r.set(&args[2], noTemplateTTL, stored)
+		_, err := r.set(&args[2], nil, keyspace.NoUnit, stored)
+		return oneIf(stored), err
 	case name == "setex" && len(args) == 4:
-		return r.setWithExpiry(&args[3], &args[2], keyspace.Seconds, true)
+		return r.set(&args[3], &args[2], keyspace.Seconds, true)
 	case name == "psetex" && len(args) == 4:
-		return r.setWithExpiry(&args[3], &args[2], keyspace.Millis, true)
+		return r.set(&args[3], &args[2], keyspace.Millis, true)
 	case name == "set" && len(args) >= 3:
 		return r.setWithOptions(&args[2], args[3:])
 	}
@@ -233,12 +234,12 @@ func (r *templateRun) setWithOptions(value *lua.Symbol, options []lua.Symbol) (l
 	if conditions > 1 {
 		return *value, lua.ErrNotSymbolic
 	}
-	return r.setWithExpiry(value, expiry, u, write)
+	return r.set(value, expiry, u, write)
 }
 
-// setWithExpiry is a SET whose condition is met if it says write. Without an
+// set is a SET of an input, whose condition is met if it says write. Without an
 // expiry the unit is NoUnit.
-func (r *templateRun) setWithExpiry(value, expiry *lua.Symbol, u keyspace.Unit, write bool) (lua.Symbol, error) {
+func (r *templateRun) set(value, expiry *lua.Symbol, u keyspace.Unit, write bool) (lua.Symbol, error) {
 	ttl := noTemplateTTL
 	if u != keyspace.NoUnit {
 		var err error
@@ -246,21 +247,14 @@ func (r *templateRun) setWithExpiry(value, expiry *lua.Symbol, u keyspace.Unit, 
 			return *value, err
 		}
 	}
-	if err := r.set(value, ttl, write); err != nil || !write {
-		return lua.Known(lua.Bool(false)), err
+	switch {
+	case value.Sort != lua.SortInput:
+		return *value, lua.ErrNotSymbolic
+	case !write:
+		return lua.Known(lua.Bool(false)), nil
 	}
+	r.kind, r.value, r.ttl, r.wrote, r.timed = redlock.Text, *value, ttl, true, true
 	return lua.Symbol{Sort: lua.SortReply}, nil
-}
-
-// set stores an input.
-func (r *templateRun) set(value *lua.Symbol, ttl int, write bool) error {
-	if value.Sort != lua.SortInput {
-		return lua.ErrNotSymbolic
-	}
-	if write {
-		r.kind, r.value, r.ttl, r.wrote, r.timed = redlock.Text, *value, ttl, true, true
-	}
-	return nil
 }
 
 // effect is what the run did to the key, as [modelKey.effect] tells it.

@@ -171,12 +171,7 @@ func (r *Symbolic) branch(s *ifStmt) (v Symbol, returned bool) {
 func (r *Symbolic) list(l *exprList) []Symbol {
 	exprs := l.exprs
 	if l.rest != nil {
-		call, ok := l.rest.(*callExpr)
-		if !ok {
-			r.giveUp()
-			return nil
-		}
-		exprs = append(exprs[:len(exprs):len(exprs)], call)
+		exprs = append(exprs[:len(exprs):len(exprs)], l.rest)
 	}
 	values := make([]Symbol, len(exprs))
 	for i, e := range exprs {

@@ -9,12 +9,14 @@ import (
 	"redlock-proxy/resp/lua"
 )
 
-func modelSet(m *machine, args [][]byte) (lua.Value, error) {
-	o := keyspace.SetOptions{Value: args[2]}
-	if !o.Parse(args[3:]) {
-		return m.fail(keyspace.SyntaxError)
+func modelSetAs(command string) modelRun {
+	return func(m *machine, args [][]byte) (lua.Value, error) {
+		o, ok := parseSet(command, args)
+		if !ok {
+			return m.fail(keyspace.SyntaxError)
+		}
+		return m.store(args[1], &o, command)
 	}
-	return m.store(args[1], &o, "set")
 }
 
 func modelSetNX(m *machine, args [][]byte) (lua.Value, error) {
@@ -24,18 +26,6 @@ func modelSetNX(m *machine, args [][]byte) (lua.Value, error) {
 	}
 	k.set(lua.Str(args[2]), redlock.NoTTL, false)
 	return lua.Num(1), nil
-}
-
-func modelSetWithin(u keyspace.Unit, command string) modelRun {
-	return func(m *machine, args [][]byte) (lua.Value, error) {
-		o := keyspace.SetOptions{Value: args[3], Expiry: keyspace.Expiry{Unit: u, Arg: args[2]}}
-		return m.store(args[1], &o, command)
-	}
-}
-
-func modelGetSet(m *machine, args [][]byte) (lua.Value, error) {
-	o := keyspace.SetOptions{Value: args[2], Get: true}
-	return m.store(args[1], &o, "getset")
 }
 
 // store runs a SET on the model, and replies as SET does.

@@ -8,39 +8,42 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// set is SET key value with options in any order and case.
-func (e *Env) set(c *Command, args [][]byte) (errText string) {
-	o := keyspace.SetOptions{Value: args[2]}
-	if !o.Parse(args[3:]) {
-		return keyspace.SyntaxError
+// parseSet reads SET key value with options in any order and case, or one of the
+// commands that are short for a SET with options.
+func parseSet(command string, args [][]byte) (o keyspace.SetOptions, ok bool) {
+	o.Value, ok = args[2], true
+	switch command {
+	case "setnx":
+		o.When = keyspace.IfAbsent
+	case "getset":
+		o.Get = true
+	case "setex":
+		o.Unit, o.Arg, o.Value = keyspace.Seconds, args[2], args[3]
+	case "psetex":
+		o.Unit, o.Arg, o.Value = keyspace.Millis, args[2], args[3]
+	default:
+		ok = o.Parse(args[3:])
 	}
-	c.Kind = kindOfSet(&o)
-	if o.When == keyspace.IfDigest || o.When == keyspace.IfNotDigest {
-		return e.onModel(c, args)
-	}
-	return e.store(c, args[1], &o, "set")
+	return o, ok
 }
 
-// setNX is SETNX key value: SET … NX with integer answers.
-func (e *Env) setNX(c *Command, args [][]byte) (errText string) {
-	o := keyspace.SetOptions{Value: args[2], When: keyspace.IfAbsent}
-	errText = e.store(c, args[1], &o, "setnx")
-	c.answers = perCase(answerOne, answerZero, answerZero, answerZero)
-	return errText
-}
-
-// setWithin is SETEX and PSETEX key time value.
-func setWithin(u keyspace.Unit, command string) fill {
+// setAs is SET and its short forms.
+func setAs(command string) fill {
 	return func(e *Env, c *Command, args [][]byte) (errText string) {
-		o := keyspace.SetOptions{Value: args[3], Expiry: keyspace.Expiry{Unit: u, Arg: args[2]}}
-		return e.store(c, args[1], &o, command)
+		o, ok := parseSet(command, args)
+		if !ok {
+			return keyspace.SyntaxError
+		}
+		c.Kind = kindOfSet(&o)
+		if o.When == keyspace.IfDigest || o.When == keyspace.IfNotDigest {
+			return e.onModel(c, args)
+		}
+		errText = e.store(c, args[1], &o, command)
+		if command == "setnx" {
+			c.answers = perCase(answerOne, answerZero, answerZero, answerZero)
+		}
+		return errText
 	}
-}
-
-// getSet is GETSET key value.
-func (e *Env) getSet(c *Command, args [][]byte) (errText string) {
-	o := keyspace.SetOptions{Value: args[2], Get: true}
-	return e.store(c, args[1], &o, "getset")
 }
 
 // store fills c with the table of a SET.

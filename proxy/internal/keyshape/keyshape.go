@@ -92,25 +92,18 @@ var numberedNames = []string{"oauth2", "s3", "ec2", "k8s", "i18n"}
 
 // isRandom reports whether letters look generated rather than written.
 func isRandom(letters string) bool {
-	if n := len(strings.TrimRightFunc(letters, unicode.IsUpper)); n < len(letters) && 2*n >= len(letters) && isCamelCase(letters[:n]) {
+	if n := len(strings.TrimRightFunc(letters, unicode.IsUpper)); n < len(letters) && 2*n >= len(letters) && camelCase.MatchString(letters[:n]) {
 		letters = letters[:n+1] + strings.ToLower(letters[n+1:]) // a final acronym is one word
 	}
 	upper := countUpper(letters)
 	if upper == 0 || upper == len(letters) {
 		return len(letters) >= 20 || len(letters) >= 8 && isHex(letters)
 	}
-	return len(letters) >= 8 && 3*upper > len(letters) || len(letters) >= 20 && !isCamelCase(letters)
+	return len(letters) >= 8 && 3*upper > len(letters) || len(letters) >= 20 && !camelCase.MatchString(letters)
 }
 
-// isCamelCase reports whether every capital starts a word of at least two letters.
-func isCamelCase(letters string) bool {
-	for i := range len(letters) {
-		if isUpper(letters[i]) && (i+1 == len(letters) || isUpper(letters[i+1])) {
-			return false
-		}
-	}
-	return true
-}
+// camelCase matches letters in which every capital starts a word of at least two letters.
+var camelCase = regexp.MustCompile(`^(?:[A-Z]?[a-z])*$`)
 
 // hideAddresses replaces both sides of each e-mail address.
 func hideAddresses(tokens []token) {

@@ -114,24 +114,18 @@ func commandDocs(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 func appendDocs(dst []byte, proto int, list []catalog.Command) []byte {
 	dst = resp.AppendMap(dst, proto, len(list))
 	for _, one := range list {
+		subs, pairs := catalog.Subcommands(one.Name), 3
+		if len(subs) > 0 {
+			pairs++
+		}
 		dst = resp.AppendBulkString(dst, one.Name)
-		dst = appendDoc(dst, proto, one)
-	}
-	return dst
-}
-
-func appendDoc(dst []byte, proto int, one catalog.Command) []byte {
-	subs := catalog.Subcommands(one.Name)
-	pairs := 3
-	if len(subs) > 0 {
-		pairs++
-	}
-	dst = resp.AppendMap(dst, proto, pairs)
-	dst = appendPair(dst, "summary", one.Summary)
-	dst = appendPair(dst, "since", one.Since)
-	dst = appendPair(dst, "group", one.Group)
-	if len(subs) > 0 {
-		dst = appendDocs(resp.AppendBulkString(dst, "subcommands"), proto, subs)
+		dst = resp.AppendMap(dst, proto, pairs)
+		dst = appendPair(dst, "summary", one.Summary)
+		dst = appendPair(dst, "since", one.Since)
+		dst = appendPair(dst, "group", one.Group)
+		if len(subs) > 0 {
+			dst = appendDocs(resp.AppendBulkString(dst, "subcommands"), proto, subs)
+		}
 	}
 	return dst
 }

@@ -12,7 +12,7 @@ import (
 // told with the next line. Its zero value is empty.
 type notices struct {
 	mu   sync.Mutex
-	said map[notice]*tally
+	said map[notice]tally
 }
 
 // notice is something that may be said of an address.
@@ -41,26 +41,24 @@ func (n *notices) due(what, addr string, now time.Time, pause time.Duration) (mo
 	key := notice{what, host}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	t := n.said[key]
+	t, known := n.said[key]
 	switch {
-	case t == nil && len(n.said) >= maxNotices && !n.forget(now):
+	case !known && len(n.said) >= maxNotices && !n.forget(now):
 		return 0, false
-	case t == nil:
-		t = new(tally)
 	case now.Before(t.until):
-		t.more++
+		n.said[key] = tally{t.until, t.more + 1}
 		return 0, false
 	}
 	if n.said == nil {
-		n.said = map[notice]*tally{}
+		n.said = map[notice]tally{}
 	}
-	n.said[key] = &tally{until: now.Add(pause)}
+	n.said[key] = tally{until: now.Add(pause)}
 	return t.more, true
 }
 
 // forget makes room for other addresses, and reports whether it could.
 func (n *notices) forget(now time.Time) bool {
-	maps.DeleteFunc(n.said, func(_ notice, t *tally) bool { return !now.Before(t.until) })
+	maps.DeleteFunc(n.said, func(_ notice, t tally) bool { return !now.Before(t.until) })
 	return len(n.said) < maxNotices
 }
 

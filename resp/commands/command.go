@@ -90,7 +90,11 @@ func (c *Command) Reply(dst []byte, proto int, outs []redlock.Outcome, again *re
 		}
 	}
 	if c.isScript {
-		reply, more := c.replyScript(dst, proto, outs, again)
+		var out *redlock.Outcome // none if the script touches no key
+		if len(outs) > 0 {
+			out = &outs[0]
+		}
+		reply, more := c.plan.Resolve(dst, proto, out, again)
 		c.env.spare(again)
 		return reply, more
 	}

@@ -3,10 +3,12 @@ package resp
 import (
 	"math"
 	"strconv"
+
+	"github.com/tidwall/redcon"
 )
 
-// The writers of replies append to dst and return it, like append; nothing else
-// is allocated. Where RESP2 and RESP3 differ they take the version of the
+// The writers of replies append to dst and return it, like append; only replacing a
+// line break allocates. Where RESP2 and RESP3 differ they take the version of the
 // connection, proto: 3 is RESP3, anything else RESP2. A RESP2 client gets what
 // Redis sends for the same reply: maps as flat arrays, booleans as 0 or 1,
 // doubles and verbatim strings as bulk strings.
@@ -17,14 +19,14 @@ import (
 // AppendStatus appends a simple string, such as +OK. Line breaks in s become
 // spaces.
 func AppendStatus(dst []byte, s string) []byte {
-	return appendLine(append(dst, '+'), s)
+	return redcon.AppendString(dst, s)
 }
 
 // AppendError appends an error reply. s is the text without the leading '-',
 // starting with its code, such as "ERR syntax error". Line breaks in it become
 // spaces: errors quote what clients sent, and must not let them forge a reply.
 func AppendError(dst []byte, s string) []byte {
-	return appendLine(append(dst, '-'), s)
+	return redcon.AppendError(dst, s)
 }
 
 // AppendInt appends an integer.
@@ -34,16 +36,12 @@ func AppendInt(dst []byte, n int64) []byte {
 
 // AppendBulk appends b as a bulk string, also if it is nil: see [AppendNull].
 func AppendBulk(dst, b []byte) []byte {
-	dst = appendHeader(dst, '$', int64(len(b)))
-	dst = append(dst, b...)
-	return append(dst, '\r', '\n')
+	return redcon.AppendBulk(dst, b)
 }
 
 // AppendBulkString appends s as a bulk string.
 func AppendBulkString(dst []byte, s string) []byte {
-	dst = appendHeader(dst, '$', int64(len(s)))
-	dst = append(dst, s...)
-	return append(dst, '\r', '\n')
+	return redcon.AppendBulkString(dst, s)
 }
 
 // AppendNull appends the null that stands for a missing string.
@@ -134,19 +132,6 @@ func AppendBool(dst []byte, proto int, b bool) []byte {
 func appendHeader(dst []byte, kind byte, n int64) []byte {
 	dst = append(dst, kind)
 	dst = strconv.AppendInt(dst, n, 10)
-	return append(dst, '\r', '\n')
-}
-
-// appendLine appends s, each CR and LF in it replaced by a space, and the end
-// of the line.
-func appendLine(dst []byte, s string) []byte {
-	start := len(dst)
-	dst = append(dst, s...)
-	for i := start; i < len(dst); i++ {
-		if dst[i] == '\r' || dst[i] == '\n' {
-			dst[i] = ' '
-		}
-	}
 	return append(dst, '\r', '\n')
 }
 

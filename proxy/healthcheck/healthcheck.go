@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"time"
 
 	"redlock-proxy/internal/redact"
 	"redlock-proxy/redlock/dial"
@@ -18,31 +19,45 @@ import (
 //
 // A proxy that asks for a password or a certificate which is not known here is alive too.
 func Ask(ctx context.Context, address string, config *tls.Config, user, password string) error {
-	at := dial.Addr{Address: address}
+	at := dial.Addr{Address: address, Username: user, Password: password}
 	if config != nil {
 		at.TLS = func() *tls.Config { return config }
 	}
-	conn, err := dial.Open(ctx, &at)
+	_, err := query(ctx, &at, dial.Timeout, []string{"PING"}, func(text string) error {
+		if strings.HasPrefix(text, "NOAUTH ") {
+			return nil
+		}
+		return errors.New(redact.AuthReply(text))
+	})
+	return unlessAlert(err)
+}
+
+// query connects, logs in if there is a password, and returns the text of a command's reply.
+// It ends at the first error reply that toError does not accept.
+func query(ctx context.Context, proxy *dial.Addr, timeout time.Duration, command []string, toError func(text string) error) (string, error) {
+	conn, err := dial.Open(ctx, proxy)
 	if err != nil {
-		return unlessAlert(err)
+		return "", err
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	questions := [][]string{{"PING"}}
-	if password != "" {
-		questions = [][]string{{"AUTH", user, password}, {"PING"}}
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(timeout)) // Do reports a closed connection
+	commands := [][]string{command}
+	if proxy.Password != "" {
+		commands = [][]string{{"AUTH", proxy.Username, proxy.Password}, command}
 	}
-	c := dial.Conn{Conn: conn}
-	for _, question := range questions {
-		replies, err := c.Do(question)
+	c, text := dial.Conn{Conn: conn}, ""
+	for _, command := range commands {
+		replies, err := c.Do(command)
+		if err == nil && replies[0].IsError() {
+			err = toError(replies[0].Text)
+		}
 		if err != nil {
-			return unlessAlert(err)
+			return "", err
 		}
-		if r := replies[0]; r.IsError() && !strings.HasPrefix(r.Text, "NOAUTH ") {
-			return errors.New(redact.AuthReply(r.Text))
-		}
+		text = replies[0].Text
 	}
-	return nil
+	return text, nil
 }
 
 // unlessAlert is nil if the peer speaks TLS, but not with who does not show a better

@@ -40,7 +40,7 @@ func AwaitOKToStop(ctx context.Context, proxy dial.Addr, timeout time.Duration, 
 
 // askOKToStop returns nil for yes, and otherwise the reason.
 func askOKToStop(ctx context.Context, proxy *dial.Addr) error {
-	info, err := readInfo(ctx, proxy)
+	info, err := query(ctx, proxy, dial.Timeout+timing.MaxStopQuery, []string{"INFO", "redlock"}, replyError)
 	switch answer := replication.Field(info, "ok_to_stop"); {
 	case err != nil:
 		return err
@@ -50,31 +50,6 @@ func askOKToStop(ctx context.Context, proxy *dial.Addr) error {
 		return fmt.Errorf("%w: INFO has no field ok_to_stop; upgrade the proxy, or grant the user +redlock|status", errRefused)
 	}
 	return errors.New(replication.Field(info, "ok_to_stop_reason"))
-}
-
-func readInfo(ctx context.Context, proxy *dial.Addr) (string, error) {
-	conn, err := dial.Open(ctx, proxy)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = conn.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_ = conn.SetDeadline(time.Now().Add(dial.Timeout + timing.MaxStopQuery)) // Do reports a closed connection
-	commands := [][]string{{"INFO", "redlock"}}
-	if proxy.Password != "" {
-		commands = [][]string{{"AUTH", proxy.Username, proxy.Password}, commands[0]}
-	}
-	c, text := dial.Conn{Conn: conn}, ""
-	for _, command := range commands {
-		replies, err := c.Do(command)
-		if err != nil {
-			return "", err
-		}
-		if text = replies[0].Text; replies[0].IsError() {
-			return "", replyError(text)
-		}
-	}
-	return text, nil
 }
 
 func replyError(text string) error {

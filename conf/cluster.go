@@ -21,13 +21,13 @@ func clusterOptions(p *parser) []*option {
 	const g = "Cluster"
 	c := &p.Cluster
 	return []*option{
-		{group: g, name: "cluster-listen", arg: "host:port", set: p.orPort(addressOrOff(&c.Listen)),
+		{group: g, name: "cluster-listen", arg: "host:port", set: p.orPort(parsed(&c.Listen, addressOrOff)),
 			usage: "address for Redis Cluster clients, like :7000; if unset, off. Changes the default of --drain-time to 10s"},
-		{group: g, name: "cluster-announce", arg: "host:port", set: announced(&c.Announce),
+		{group: g, name: "cluster-announce", arg: "host:port", set: parsed(&c.Announce, announced),
 			usage: "address of this proxy's Cluster port, as given to clients and other proxies; if unset, detected"},
-		{group: g, name: "cluster-name", arg: "name", set: masterName(&c.Name),
+		{group: g, name: "cluster-name", arg: "name", set: parsed(&c.Name, masterName),
 			usage: "proxies with the same name share their Cluster clients; if unset, that of --application"},
-		{group: g, name: "cluster-tls", arg: "true|false", set: yesNo(&c.TLS),
+		{group: g, name: "cluster-tls", arg: "true|false", set: parsed(&c.TLS, yesNo),
 			usage: "use TLS on the Cluster port, with the settings of --tls-port; if unset, true with --listen off"},
 	}
 }

@@ -39,7 +39,7 @@ func (p *parser) orPort(set func(string) error) func(string) error {
 // setListen reads --listen. A bare port keeps the host of REDLOCK_LISTEN, so that
 // the proxy stays reachable in an image that sets it to every interface.
 func (p *parser) setListen(s string) error {
-	set := addressOrOff(&p.Listen)
+	set := parsed(&p.Listen, addressOrOff)
 	_ = set(unquote(p.option("listen").overridden)) // an overridden variable need not be valid
 	return set(p.onListenHost(s))
 }

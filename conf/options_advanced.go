@@ -30,7 +30,7 @@ func advanced(p *parser) []*option {
 			usage: "number of in-memory masters to run if --masters is unset"},
 		{group: g, name: "address", arg: "host:port", set: p.setHealthcheckAddress,
 			usage: "address or unix:///path that healthcheck connects to; if unset, derived from --listen or --unixsocket"},
-		{group: g, name: "ok-to-stop", arg: "true|false", set: yesNo(&p.OKToStop),
+		{group: g, name: "ok-to-stop", arg: "true|false", set: parsed(&p.OKToStop, yesNo),
 			usage: "make healthcheck wait until one master may be stopped"},
 		{group: g, name: "ok-to-stop-timeout", arg: "duration", def: "5m", set: duration(&p.OKToStopTimeout, 0, forever),
 			usage: "how long healthcheck --ok-to-stop waits before it fails; 0 asks once"},

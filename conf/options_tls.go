@@ -14,7 +14,7 @@ func tlsOptions(p *parser) []*option {
 			usage: "PEM file with the CAs for client certificates"},
 		{group: g, name: "tls-auth-clients", arg: "yes|no|optional", def: "yes", set: clientAuth(&p.tlsAuthClients),
 			usage: "require a client certificate; optional: verify it only if one is presented"},
-		{group: g, name: "tls-protocols", arg: "list", def: "TLSv1.2 TLSv1.3", set: protocols(&p.tlsProtocols),
+		{group: g, name: "tls-protocols", arg: "list", def: "TLSv1.2 TLSv1.3", set: parsed(&p.tlsProtocols, protocols),
 			usage: "allowed versions"},
 	}
 }

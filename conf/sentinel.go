@@ -32,13 +32,13 @@ func sentinelOptions(p *parser) []*option {
 	const g = "Sentinel"
 	s := &p.Sentinel
 	return []*option{
-		{group: g, name: "sentinel-listen", arg: "host:port", set: p.orPort(addressOrOff(&s.Listen)),
+		{group: g, name: "sentinel-listen", arg: "host:port", set: p.orPort(parsed(&s.Listen, addressOrOff)),
 			usage: "address for Redis Sentinel clients, like :26379; if unset, off. Changes the default of --drain-time to 5s"},
-		{group: g, name: "sentinel-name", arg: "name", def: "mymaster", set: masterName(&s.Name),
+		{group: g, name: "sentinel-name", arg: "name", def: "mymaster", set: parsed(&s.Name, masterName),
 			usage: "master name that Sentinel clients ask for; must be the same on all proxies"},
-		{group: g, name: "announce", arg: "host:port", set: announced(&s.Announce),
+		{group: g, name: "announce", arg: "host:port", set: parsed(&s.Announce, announced),
 			usage: "address of this proxy's client port, as given to Sentinel clients; if unset, detected"},
-		{group: g, name: "sentinel-announce", arg: "host:port", set: announced(&s.AnnounceSentinel),
+		{group: g, name: "sentinel-announce", arg: "host:port", set: parsed(&s.AnnounceSentinel, announced),
 			usage: "address of this proxy's Sentinel port, as given to clients and other proxies; if unset, detected"},
 		{group: g, name: "sentinel-user", arg: "name", def: "default", verbatim: true, set: p.userName("sentinel-user", &s.User),
 			usage: "user name for the Sentinel password"},
@@ -46,34 +46,27 @@ func sentinelOptions(p *parser) []*option {
 			usage: "password for the Sentinel port; visible in the process list, so prefer the file"},
 		{group: g, name: "sentinel-password-file", arg: "path", set: text(&s.passwordPath),
 			usage: "file with the Sentinel password; reloaded on change and on SIGHUP"},
-		{group: g, name: "sentinel-tls", arg: "true|false", set: yesNo(&s.TLS),
+		{group: g, name: "sentinel-tls", arg: "true|false", set: parsed(&s.TLS, yesNo),
 			usage: "use TLS on the Sentinel port and direct clients to --tls-port; if unset, true with --listen off"},
 	}
 }
 
 // masterName rejects what would split a Sentinel event into other words.
-func masterName(dst *string) func(string) error {
-	return func(s string) error {
-		if len(s) > 256 || strings.ContainsFunc(s, func(r rune) bool { return r == ' ' || r == ',' || !unicode.IsPrint(r) }) {
-			return fmt.Errorf("%q is not one name of at most 256 bytes, without spaces or commas", s)
-		}
-		*dst = s
-		return nil
+func masterName(s string) (string, error) {
+	if len(s) > 256 || strings.ContainsFunc(s, func(r rune) bool { return r == ' ' || r == ',' || !unicode.IsPrint(r) }) {
+		return "", fmt.Errorf("%q is not one name of at most 256 bytes, without spaces or commas", s)
 	}
+	return s, nil
 }
 
 // announced takes an address that a client can connect to.
-func announced(dst *string) func(string) error {
-	return func(s string) error {
-		if err := address(dst)(s); err != nil {
-			return err
-		}
-		host, port, _ := net.SplitHostPort(*dst)
-		if !validHost(host) || net.ParseIP(host).IsUnspecified() || port == "0" {
-			return fmt.Errorf("clients cannot connect to %q; give this proxy's host and port, like 10.0.0.5:6380", s)
-		}
-		return nil
+func announced(s string) (string, error) {
+	given, err := address(s)
+	host, port, _ := net.SplitHostPort(given)
+	if err == nil && (!validHost(host) || net.ParseIP(host).IsUnspecified() || port == "0") {
+		return "", fmt.Errorf("clients cannot connect to %q; give this proxy's host and port, like 10.0.0.5:6380", s)
 	}
+	return given, err
 }
 
 func (p *parser) finishSentinel() {

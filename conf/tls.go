@@ -18,7 +18,7 @@ func portOrAddress(dst *string) func(string) error {
 			*dst = s
 			return checkPort(s)
 		}
-		if address(dst)(s) != nil {
+		if parsed(dst, address)(s) != nil {
 			return fmt.Errorf("%q is neither a port nor host:port, like 6379 or 0.0.0.0:6379", s)
 		}
 		return nil
@@ -26,27 +26,23 @@ func portOrAddress(dst *string) func(string) error {
 }
 
 // protocols takes the versions that are left of TLS, in Redis's spelling.
-func protocols(dst *[]uint16) func(string) error {
-	return func(s string) error {
-		var versions []uint16
-		for _, word := range readList(s, wordEnd) {
-			switch strings.ToLower(word) {
-			case "tlsv1.2":
-				versions = append(versions, tls.VersionTLS12)
-			case "tlsv1.3":
-				versions = append(versions, tls.VersionTLS13)
-			case "tlsv1", "tlsv1.1":
-				return fmt.Errorf("%s is insecure; use TLSv1.2 or TLSv1.3", word)
-			default:
-				return fmt.Errorf("%q is neither TLSv1.2 nor TLSv1.3", word)
-			}
+func protocols(s string) (versions []uint16, err error) {
+	for _, word := range readList(s, wordEnd) {
+		switch strings.ToLower(word) {
+		case "tlsv1.2":
+			versions = append(versions, tls.VersionTLS12)
+		case "tlsv1.3":
+			versions = append(versions, tls.VersionTLS13)
+		case "tlsv1", "tlsv1.1":
+			return nil, fmt.Errorf("%s is insecure; use TLSv1.2 or TLSv1.3", word)
+		default:
+			return nil, fmt.Errorf("%q is neither TLSv1.2 nor TLSv1.3", word)
 		}
-		if len(versions) == 0 {
-			return errors.New("names no version; write TLSv1.2, TLSv1.3 or both")
-		}
-		*dst = versions
-		return nil
 	}
+	if len(versions) == 0 {
+		return nil, errors.New("names no version; write TLSv1.2, TLSv1.3 or both")
+	}
+	return versions, nil
 }
 
 // finishTLS makes what the TLS listener needs.
@@ -77,8 +73,7 @@ func (p *parser) finishTLS() {
 // clientAuth takes a boolean or "optional".
 func clientAuth(dst *string) func(string) error {
 	return func(s string) error {
-		var on bool
-		if yesNo(&on)(s) == nil {
+		if on, err := yesNo(s); err == nil {
 			s = map[bool]string{true: "yes", false: "no"}[on]
 		}
 		return oneOf(dst, "yes", "no", "optional")(s)

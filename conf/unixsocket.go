@@ -31,13 +31,12 @@ func (p *parser) setSocket(path string) error {
 	return checkSocketPath(path)
 }
 
-func (p *parser) setSocketPermissions(s string) error {
+func socketPermissions(s string) (fs.FileMode, error) {
 	mode, err := strconv.ParseUint(s, 8, 9)
 	if err != nil {
-		return fmt.Errorf("%q is not an octal mode from 0 to 777", s)
+		return 0, fmt.Errorf("%q is not an octal mode from 0 to 777", s)
 	}
-	p.UnixSocketPerm = fs.FileMode(mode)
-	return nil
+	return fs.FileMode(mode), nil
 }
 
 // addressOf returns the host:port or the socket that a URL names.
@@ -56,7 +55,7 @@ func addressOf(u *url.URL) (string, error) {
 
 func (p *parser) setHealthcheckAddress(s string) error {
 	if !isSocket(s) {
-		return p.orPort(address(&p.healthcheckAddress))(s)
+		return p.orPort(parsed(&p.healthcheckAddress, address))(s)
 	}
 	m, err := parseMaster(s, Master{})
 	p.healthcheckAddress = m.Address

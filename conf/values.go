@@ -12,8 +12,18 @@ import (
 	"time"
 )
 
-// Each function here makes the setter of an option: it stores a good value in
-// dst and leaves dst alone otherwise.
+// The setter of an option stores a good value in dst and leaves dst alone otherwise.
+
+// parsed makes a setter of a function that parses a value.
+func parsed[T any](dst *T, parse func(string) (T, error)) func(string) error {
+	return func(s string) error {
+		value, err := parse(s)
+		if err == nil {
+			*dst = value
+		}
+		return err
+	}
+}
 
 func text(dst *string) func(string) error {
 	return func(s string) error {
@@ -40,18 +50,14 @@ func oneOf(dst *string, allowed ...string) func(string) error {
 }
 
 // yesNo takes what Go and what redis.conf call a boolean.
-func yesNo(dst *bool) func(string) error {
-	return func(s string) error {
-		switch strings.ToLower(s) {
-		case "true", "yes", "on", "1":
-			*dst = true
-		case "false", "no", "off", "0":
-			*dst = false
-		default:
-			return fmt.Errorf("%q is neither true nor false", s)
-		}
-		return nil
+func yesNo(s string) (bool, error) {
+	switch strings.ToLower(s) {
+	case "true", "yes", "on", "1":
+		return true, nil
+	case "false", "no", "off", "0":
+		return false, nil
 	}
+	return false, fmt.Errorf("%q is neither true nor false", s)
 }
 
 func number(dst *int, low, high int) func(string) error {
@@ -105,30 +111,20 @@ func span(low, high time.Duration) string {
 
 // address takes host:port, where an empty host is every interface and the port
 // is a number. Names are not looked up here.
-func address(dst *string) func(string) error {
-	return func(s string) error {
-		host, port, err := net.SplitHostPort(s)
-		if err != nil || host != "" && host != "0" && !validHost(host) {
-			return fmt.Errorf("%q is not host:port, like 127.0.0.1:6380 or [::1]:6380", s)
-		}
-		if err := checkPort(port); err != nil {
-			return err
-		}
-		*dst = net.JoinHostPort(host, port)
-		return nil
+func address(s string) (string, error) {
+	host, port, err := net.SplitHostPort(s)
+	if err != nil || host != "" && host != "0" && !validHost(host) {
+		return "", fmt.Errorf("%q is not host:port, like 127.0.0.1:6380 or [::1]:6380", s)
 	}
+	return net.JoinHostPort(host, port), checkPort(port)
 }
 
 // addressOrOff takes host:port, or "off", which is empty.
-func addressOrOff(dst *string) func(string) error {
-	set := address(dst)
-	return func(s string) error {
-		if strings.EqualFold(s, "off") {
-			*dst = ""
-			return nil
-		}
-		return set(s)
+func addressOrOff(s string) (string, error) {
+	if strings.EqualFold(s, "off") {
+		return "", nil
 	}
+	return address(s)
 }
 
 func checkPort(port string) error {
@@ -141,33 +137,26 @@ func checkPort(port string) error {
 // It becomes part of key names on the masters, which people type.
 var goodName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-func quorumName(dst *string) func(string) error {
-	return func(s string) error {
-		if !goodName.MatchString(s) {
-			return fmt.Errorf("%q is not a name of 1 to 64 letters, digits, dots, dashes or underscores", s)
-		}
-		*dst = s
-		return nil
+func quorumName(s string) (string, error) {
+	if !goodName.MatchString(s) {
+		return "", fmt.Errorf("%q is not a name of 1 to 64 letters, digits, dots, dashes or underscores", s)
 	}
+	return s, nil
 }
 
 // logLevel also accepts the names that Redis uses.
-func logLevel(dst *slog.Level) func(string) error {
-	return func(s string) error {
-		switch strings.ToLower(s) {
-		case "debug", "verbose":
-			*dst = slog.LevelDebug
-		case "info", "notice":
-			*dst = slog.LevelInfo
-		case "warn", "warning":
-			*dst = slog.LevelWarn
-		case "error":
-			*dst = slog.LevelError
-		default:
-			return fmt.Errorf("%q is not one of debug, info, warn, error", s)
-		}
-		return nil
+func logLevel(s string) (slog.Level, error) {
+	switch strings.ToLower(s) {
+	case "debug", "verbose":
+		return slog.LevelDebug, nil
+	case "info", "notice":
+		return slog.LevelInfo, nil
+	case "warn", "warning":
+		return slog.LevelWarn, nil
+	case "error":
+		return slog.LevelError, nil
 	}
+	return 0, fmt.Errorf("%q is not one of debug, info, warn, error", s)
 }
 
 var (

@@ -32,13 +32,6 @@ func text(dst *string) func(string) error {
 	}
 }
 
-func command(dst *Command, c Command) func(string) error {
-	return func(string) error {
-		*dst = c
-		return nil
-	}
-}
-
 func oneOf(dst *string, allowed ...string) func(string) error {
 	return func(s string) error {
 		if s = strings.ToLower(s); !slices.Contains(allowed, s) {

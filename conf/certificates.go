@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -27,8 +28,7 @@ type Certificates struct {
 	files    CertificateFiles
 	readFile func(string) ([]byte, error)
 	base     *tls.Config // what does not come from files
-	server   bool        // CA is for clients' certificates
-	data     bool        // for the data backend only
+	shownTo  string      // see ShownTo
 
 	loading sync.Mutex
 	now     atomic.Pointer[loaded]
@@ -53,15 +53,7 @@ func (f *fileFault) Unwrap() error { return f.err }
 
 // ShownTo says at the other end of which connections they are seen: that of
 // "clients", of "masters" or of "data".
-func (c *Certificates) ShownTo() string {
-	if c.server {
-		return "clients"
-	}
-	if c.data {
-		return "data"
-	}
-	return "masters"
-}
+func (c *Certificates) ShownTo() string { return cmp.Or(c.shownTo, "masters") }
 
 // String says what they are, for the log.
 func (c *Certificates) String() string { return "certificates for " + c.ShownTo() }
@@ -74,8 +66,8 @@ func (c *Certificates) Expires() time.Time { return c.now.Load().expires }
 
 // Changed reports whether a file holds something else than was loaded.
 func (c *Certificates) Changed() bool {
-	content, err := c.read()
-	return err != nil || !slices.EqualFunc(content[:], c.now.Load().content[:], bytes.Equal)
+	content, faults := c.read()
+	return faults != nil || !slices.EqualFunc(content[:], c.now.Load().content[:], bytes.Equal)
 }
 
 // Reload reads the files again. If that fails, or would replace a certificate
@@ -83,9 +75,9 @@ func (c *Certificates) Changed() bool {
 func (c *Certificates) Reload() error {
 	c.loading.Lock()
 	defer c.loading.Unlock()
-	fresh, err := c.load()
-	if err != nil {
-		return err
+	fresh, faults := c.load()
+	if faults != nil {
+		return errors.Join(faults...)
 	}
 	if !fresh.expires.IsZero() && fresh.expires.Before(time.Now()) {
 		return fmt.Errorf("%s: the certificate expired at %s", c.files.Cert, fresh.expires.UTC().Format(time.RFC3339))
@@ -94,9 +86,9 @@ func (c *Certificates) Reload() error {
 	return nil
 }
 
-// read reads the files. Its errors are *fileFault, joined.
-func (c *Certificates) read() (content [3][]byte, err error) {
-	var faults []error
+// read reads the files. Each fault is a *fileFault.
+func (c *Certificates) read() (content [3][]byte, faults []error) {
+	var err error
 	for i, f := range [...]struct{ option, path string }{
 		{"cert-file", c.files.Cert}, {"key-file", c.files.Key}, {"ca-cert-file", c.files.CA},
 	} {
@@ -107,46 +99,31 @@ func (c *Certificates) read() (content [3][]byte, err error) {
 			faults = append(faults, &fileFault{f.option, err})
 		}
 	}
-	return content, errors.Join(faults...)
+	return content, faults
 }
 
-// load reads the files and makes the configuration of them. Its errors are
-// *fileFault, joined.
-func (c *Certificates) load() (*loaded, error) {
-	content, err := c.read()
-	if err != nil {
-		return nil, err
+// load reads the files and makes the configuration of them. Each fault is a *fileFault.
+func (c *Certificates) load() (*loaded, []error) {
+	content, faults := c.read()
+	if faults != nil {
+		return nil, faults
 	}
 	l := &loaded{content: content, config: c.base.Clone()}
-	return l, errors.Join(l.own(&c.files), l.authorities(c))
-}
-
-// own sets the own certificate.
-func (l *loaded) own(files *CertificateFiles) error {
-	if files.Cert == "" {
-		return nil
+	if c.files.Cert != "" {
+		if pair, err := tls.X509KeyPair(content[0], content[1]); err != nil {
+			faults = append(faults, &fileFault{"cert-file", fmt.Errorf("%s with %s: %w", c.files.Cert, c.files.Key, err)})
+		} else {
+			l.config.Certificates, l.expires = []tls.Certificate{pair}, pair.Leaf.NotAfter
+		}
 	}
-	pair, err := tls.X509KeyPair(l.content[0], l.content[1])
-	if err != nil {
-		return &fileFault{"cert-file", fmt.Errorf("%s with %s: %w", files.Cert, files.Key, err)}
-	}
-	l.config.Certificates, l.expires = []tls.Certificate{pair}, pair.Leaf.NotAfter
-	return nil
-}
-
-// authorities sets whom to trust.
-func (l *loaded) authorities(c *Certificates) error {
-	if c.files.CA == "" {
-		return nil
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(l.content[2]) {
-		return &fileFault{"ca-cert-file", fmt.Errorf("%s contains no PEM certificate", c.files.CA)}
-	}
-	if c.server {
+	switch pool := x509.NewCertPool(); {
+	case c.files.CA == "":
+	case !pool.AppendCertsFromPEM(content[2]):
+		faults = append(faults, &fileFault{"ca-cert-file", fmt.Errorf("%s contains no PEM certificate", c.files.CA)})
+	case c.shownTo == "clients":
 		l.config.ClientCAs = pool
-	} else {
+	default:
 		l.config.RootCAs = pool
 	}
-	return nil
+	return l, faults
 }

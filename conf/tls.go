@@ -55,7 +55,7 @@ func (p *parser) finishTLS() {
 		return
 	}
 	p.TLSListen = p.onListenHost(p.tlsPort)
-	c := &Certificates{files: p.tlsFiles, readFile: p.readFile, server: true, base: p.listenerTLS()}
+	c := &Certificates{files: p.tlsFiles, readFile: p.readFile, shownTo: "clients", base: p.listenerTLS()}
 	switch {
 	case p.tlsFiles.Cert == "":
 		p.fault(p.source("tls-port"), errors.New("needs --tls-cert-file and --tls-key-file"))
@@ -113,9 +113,12 @@ func (p *parser) loadCertificates(c *Certificates, prefix string) (ok bool) {
 		p.fault(p.source(key), fmt.Errorf("needs --%s too", cert))
 		return false
 	}
-	first, err := c.load()
-	if err != nil {
-		p.certificateFaults(prefix, err)
+	first, faults := c.load()
+	for _, err := range faults {
+		f, _ := errors.AsType[*fileFault](err)
+		p.fault(p.source(prefix+f.option), f.err)
+	}
+	if faults != nil {
 		return false
 	}
 	c.now.Store(first)
@@ -123,18 +126,6 @@ func (p *parser) loadCertificates(c *Certificates, prefix string) (ok bool) {
 		p.warn("%s: the certificate in %s expired at %s", p.source(prefix+"cert-file"), c.files.Cert, t.UTC().Format(time.RFC3339))
 	}
 	return true
-}
-
-func (p *parser) certificateFaults(prefix string, err error) {
-	var one *fileFault
-	switch joined, several := err.(interface{ Unwrap() []error }); {
-	case several:
-		for _, e := range joined.Unwrap() {
-			p.certificateFaults(prefix, e)
-		}
-	case errors.As(err, &one):
-		p.fault(p.source(prefix+one.option), one.err)
-	}
 }
 
 // Certificates are those that are in use.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/redlock/dial"
 )
 
 // Conn is a connection to a redis-server.
@@ -35,17 +37,12 @@ func (c *Conn) Do(commands ...[]string) []string {
 	c.T.Helper()
 	var b []byte
 	for _, args := range commands {
-		b = append(strconv.AppendInt(append(b, '*'), int64(len(args)), 10), "\r\n"...)
-		for _, a := range args {
-			b = append(strconv.AppendInt(append(b, '$'), int64(len(a)), 10), "\r\n"...)
-			b = append(append(b, a...), "\r\n"...)
-		}
+		b = dial.AppendCommand(b, args...)
 	}
 	go c.Write(b)
-	c.SetReadDeadline(time.Now().Add(30 * time.Second))
 	replies := make([]string, len(commands))
 	for i := range replies {
-		replies[i] = c.read()
+		replies[i] = c.Next()
 	}
 	return replies
 }
@@ -54,10 +51,6 @@ func (c *Conn) Do(commands ...[]string) []string {
 func (c *Conn) Next() string {
 	c.T.Helper()
 	c.SetReadDeadline(time.Now().Add(30 * time.Second))
-	return c.read()
-}
-
-func (c *Conn) read() string {
 	reply, err := ReadReply(c.r)
 	if err != nil {
 		c.T.Fatal(err)

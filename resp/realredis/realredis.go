@@ -7,22 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
-	"os/exec"
 	"testing"
 )
-
-// arguments are what Run runs redis-server with.
-func arguments(t testing.TB, args ...string) (addr string, all []string) {
-	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("needs redis-server (Debian: apt-get install redis-server)")
-	}
-	port := freePort(t)
-	addr = "127.0.0.1:" + port
-	return addr, append([]string{"--bind", "127.0.0.1", "--port", port,
-		"--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--loglevel", "warning"}, args...)
-}
 
 // freePort returns a port that nobody listens on. It lies below those that the kernel
 // gives to outgoing connections, of which one might have it before the server does, and

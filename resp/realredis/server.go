@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -24,8 +25,13 @@ type Server struct {
 // to disk, unless args, which come last, say so.
 func Run(t testing.TB, args ...string) *Server {
 	t.Helper()
-	s := &Server{t: t}
-	s.Addr, s.args = arguments(t, args...)
+	if _, err := exec.LookPath("redis-server"); err != nil && os.Getenv("CI") == "" {
+		t.Skip("needs redis-server (Debian: apt-get install redis-server)")
+	}
+	port := freePort(t)
+	s := &Server{t: t, Addr: "127.0.0.1:" + port}
+	s.args = append([]string{"--bind", "127.0.0.1", "--port", port,
+		"--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--loglevel", "warning"}, args...)
 	s.Start()
 	t.Cleanup(s.Kill)
 	return s

@@ -1,10 +1,12 @@
 package data
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,28 +16,25 @@ import (
 	"redlock-proxy/resp/realredis"
 )
 
-var update = flag.Bool("update", false, "merge the commands of the redis-server on PATH into builtin_commands.txt")
+var update = flag.Bool("update", false, "merge the commands of the redis-server on PATH into builtin_commands.json")
+
+// zeroField matches a field that the file leaves out. The first one is Name in a command, and Word in a key specification.
+var zeroField = regexp.MustCompile(`,"\w+":(false|0|null|\{\})|"Word":"",?`)
 
 func formatCommand(c *command) string {
-	words := slices.Collect(maps.Keys(c.categories))
-	for name, set := range c.properties() {
-		if *set {
-			words = append(words, name)
-		}
+	text, err := json.Marshal(c)
+	if err != nil {
+		panic(err)
 	}
-	slices.Sort(words)
-	for _, p := range c.keys {
-		words = append(words, fmt.Sprintf(placesFormat, p.word, p.from, p.last, p.step, p.limit, p.counted, p.count, p.first))
-	}
-	return c.name + " " + strings.Join(words, " ") + "\n"
+	return fmt.Sprintf("%q: %s", c.Name, zeroField.ReplaceAll(text, nil))
 }
 
 func formatTable(t table) string {
-	var text strings.Builder
+	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(t)) {
-		text.WriteString(formatCommand(t[name]))
+		lines = append(lines, formatCommand(t[name]))
 	}
-	return text.String()
+	return "{\n" + strings.Join(lines, ",\n") + "\n}\n"
 }
 
 func TestBuiltinTable(t *testing.T) {
@@ -50,17 +49,17 @@ func TestBuiltinTable(t *testing.T) {
 	}
 	builtin, live := maps.Clone(*builtinTable()), *tableOf(reply)
 	if formatTable(builtin) != builtinCommands {
-		t.Error("parsing builtin_commands.txt loses information")
+		t.Error("parsing builtin_commands.json loses information")
 	}
 	if *update {
 		maps.Copy(builtin, live)
-		if err := os.WriteFile("builtin_commands.txt", []byte(formatTable(builtin)), 0o644); err != nil {
+		if err := os.WriteFile("builtin_commands.json", []byte(formatTable(builtin)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, name := range strings.Fields("get mset xread zunionstore sort eval object|encoding flushall") {
 		if got, want := formatCommand(builtin[name]), formatCommand(live[name]); got != want {
-			t.Errorf("got %swant %s", got, want)
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -50,5 +50,5 @@ func (r *Redis) retireShared() {
 // and they themselves, has to do with no connection; of what may wait Redis says so.
 func (r *Redis) MayShare(args [][]byte) bool {
 	c := r.find(args)
-	return c != nil && c.shareable
+	return c != nil && c.Shareable
 }

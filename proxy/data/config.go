@@ -33,7 +33,7 @@ func CutsOff(ctx context.Context, r *Redis, pairs [][]byte) string {
 		}
 		if seen == nil {
 			seen = r.configuredReach()
-			_ = r.withTracked(ctx, seen.ask) // otherwise the configuration must do
+			_ = withConn(ctx, r.openTracked, seen.ask) // otherwise the configuration must do
 		}
 		if seen.endsWith(name, string(pairs[1])) {
 			return name

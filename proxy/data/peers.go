@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"redlock-proxy/proxy/internal/roster"
@@ -34,7 +35,7 @@ func (r *Redis) self() roster.Proxy {
 // patterns. It returns "" if there is none, or if one with the same patterns serves too.
 // It does not announce this proxy, and must precede [Redis.WatchPeers], which does.
 func (r *Redis) ConflictingPeer(ctx context.Context) (address string, err error) {
-	err = r.withTracked(ctx, func(c *dial.Conn) error {
+	err = withConn(ctx, r.openTracked, func(c *dial.Conn) error {
 		list, err := require(c, "CLIENT", "LIST")
 		address = r.self().Compare(list.Text).Conflict
 		return err
@@ -46,7 +47,7 @@ func (r *Redis) ConflictingPeer(ctx context.Context) (address string, err error)
 // connection. Until that or ctx ends, it regularly passes the addresses of the application's
 // proxies with another routing to differing. That works without the masters.
 func (r *Redis) WatchPeers(ctx context.Context, differing func(addresses []string)) error {
-	return r.withTracked(ctx, func(c *dial.Conn) error {
+	return withConn(ctx, r.openTracked, func(c *dial.Conn) error {
 		self, due, warned := r.self(), time.Now(), false
 		for ; ctx.Err() == nil; dial.Pause(ctx, peerInterval) {
 			// Repeating the name keeps the connection from looking idle between rare listings.
@@ -77,9 +78,9 @@ func (r *Redis) warnOfAmbiguous(address string) {
 			"patterns and name, then run REDLOCK MOVE MASTERS. Otherwise give each application its own name.")
 }
 
-// withTracked calls use with a new connection, which a failover or the end of ctx closes.
-func (r *Redis) withTracked(ctx context.Context, use func(*dial.Conn) error) error {
-	conn, err := r.openTracked(ctx)
+// withConn calls use with a new connection, which the end of ctx closes.
+func withConn(ctx context.Context, open func(context.Context) (net.Conn, error), use func(*dial.Conn) error) error {
+	conn, err := open(ctx)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (r *Redis) stateFinding() health.Finding {
 func (s *strays) finding() health.Finding {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.count == 0 || time.Since(s.last) > strayWarningTime {
+	if s.uses.total == 0 || time.Since(s.last) > strayWarningTime {
 		return health.Finding{}
 	}
 	return health.Finding{

@@ -31,9 +31,8 @@ type strays struct {
 	claims [claimSlots]atomic.Uint64
 
 	mu      sync.Mutex
-	count   int
-	last    time.Time // of the latest use
-	shapes  map[string]bool
+	uses    tally                   // by key shape
+	last    time.Time               // of the latest use
 	scripts map[uint64]lockuse.Step // by the hash of the text or digest
 }
 
@@ -145,14 +144,7 @@ func (s *strays) note(shape string) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.last = time.Now()
-	if s.count++; s.shapes[shape] || len(s.shapes) == mostShapes {
-		return false
-	}
-	if s.shapes == nil {
-		s.shapes = map[string]bool{}
-	}
-	s.shapes[shape] = true
-	return true
+	return s.uses.add(shape)
 }
 
 const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys"
@@ -162,9 +154,9 @@ func (r *Redis) Strays() (n int, line string) {
 	s := &r.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.count == 0 {
+	if s.uses.total == 0 {
 		return 0, ""
 	}
-	return s.count, fmt.Sprintf("Possible locks that are not protected (uses: %d): %s; %s.",
-		s.count, strings.Join(slices.Sorted(maps.Keys(s.shapes)), ", "), strayAdvice)
+	return s.uses.total, fmt.Sprintf("Possible locks that are not protected (uses: %d): %s; %s.",
+		s.uses.total, strings.Join(slices.Sorted(maps.Keys(s.uses.kinds)), ", "), strayAdvice)
 }

@@ -41,15 +41,6 @@ func (p *parser) finishCluster() {
 	}
 	c.Name = cmp.Or(c.Name, p.Application)
 	p.impliedTLS("cluster-tls", &c.TLS)
-	p.checkCluster()
-}
-
-func (p *parser) checkCluster() {
-	c := &p.Cluster
-	p.differ("cluster-listen", c.Listen, "listen", p.Listen)
-	p.differ("cluster-listen", c.Listen, "tls-port", p.TLSListen)
-	p.differ("cluster-listen", c.Listen, "sentinel-listen", p.Sentinel.Listen)
-	p.differ("metrics-addr", p.MetricsAddr, "cluster-listen", c.Listen)
 	if c.TLS && p.TLSListen == "" {
 		p.fault(p.source("cluster-tls"), errors.New("needs --tls-port"))
 	}

@@ -78,14 +78,6 @@ func (p *parser) finishSentinel() {
 	}
 	s.PasswordFile = p.password("sentinel-password", &s.Password, s.passwordPath)
 	p.impliedTLS("sentinel-tls", &s.TLS)
-	p.checkSentinel()
-}
-
-func (p *parser) checkSentinel() {
-	s := &p.Sentinel
-	p.differ("sentinel-listen", s.Listen, "listen", p.Listen)
-	p.differ("sentinel-listen", s.Listen, "tls-port", p.TLSListen)
-	p.differ("metrics-addr", p.MetricsAddr, "sentinel-listen", s.Listen)
 	if s.User != "default" && s.Password == "" && s.passwordPath == "" {
 		p.fault(p.source("sentinel-user"), errors.New("needs a password: --sentinel-password-file or --sentinel-password"))
 	}

@@ -19,13 +19,8 @@ func isRedirect(reply []byte) bool {
 
 // recordRedirect counts errRedirected for the client that gets the next reply.
 func (c *Conn) recordRedirect() {
-	var client Client
-	c.mu.Lock()
-	if c.next < len(c.waiting) && c.waiting[c.next].to != nil {
-		client = c.waiting[c.next].client
-	}
-	c.mu.Unlock()
-	if r, ok := client.(fault.Recorder); ok {
+	next := c.due()
+	if r, ok := next.client.(fault.Recorder); ok && next.to != nil {
 		r.Record(errRedirected)
 	}
 }

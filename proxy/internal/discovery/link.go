@@ -50,19 +50,13 @@ func (m *Monitor) relink() {
 
 // link returns when the connection fails or ctx ends, and reports whether it had worked.
 func (m *Monitor) link(ctx context.Context, leader Heartbeat) (worked bool) {
-	conn, hangUp, err := m.connect(ctx, leader)
-	if err != nil {
-		return false
-	}
-	defer hangUp()
-	for ask(conn, &leader) {
+	m.ask(ctx, leader, func(conn *dial.Conn, _ Heartbeat) (again bool) {
 		worked = true
 		m.broken.Store(nil)
 		_ = conn.SetDeadline(time.Now().Add(linkProbeEvery)) // if it fails, so does the read
-		if !errors.Is(conn.Await(), os.ErrDeadlineExceeded) {
-			break
-		}
+		again = errors.Is(conn.Await(), os.ErrDeadlineExceeded)
 		_ = conn.SetDeadline(time.Now().Add(dial.Timeout))
-	}
+		return again
+	})
 	return worked
 }

@@ -27,34 +27,31 @@ func (m *Monitor) ProbeReply() string { return encode(m.view.Load().Self.state) 
 
 // probe asks a peer for its state. A failure counts as silence.
 func (m *Monitor) probe(ctx context.Context, p Heartbeat) {
-	conn, hangUp, err := m.connect(ctx, p)
-	if err != nil {
-		return
-	}
-	defer hangUp()
-	if ask(conn, &p) {
-		m.enqueue(p)
-	}
+	m.ask(ctx, p, func(_ *dial.Conn, updated Heartbeat) (again bool) {
+		m.enqueue(updated)
+		return false
+	})
 }
 
-// connect opens a connection for probes. It has a deadline, and is closed when ctx ends.
-func (m *Monitor) connect(ctx context.Context, p Heartbeat) (conn *dial.Conn, hangUp func(), err error) {
+// ask probes a peer on a new connection, which has a deadline, and passes the updated heartbeat to
+// answered. It repeats the probe until one fails, answered returns false, or ctx ends.
+func (m *Monitor) ask(ctx context.Context, p Heartbeat, answered func(*dial.Conn, Heartbeat) (again bool)) {
 	addr := dial.Addr{Address: p.probeAddr()}
 	if p.Certificate != "" {
 		addr.TLS = func() *tls.Config { return m.pinned(p.Certificate) }
 	}
 	raw, err := dial.Open(ctx, &addr)
 	if err != nil {
-		return nil, nil, err
+		return
 	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	return &dial.Conn{Conn: raw}, func() { stop(); _ = raw.Close() }, nil
-}
-
-// ask sends one probe, and reports whether it has updated the state in p.
-func ask(conn *dial.Conn, p *Heartbeat) bool {
-	replies, err := conn.Do([]string{"SENTINEL", "HEARTBEAT", p.Token})
-	return err == nil && json.Unmarshal([]byte(replies[0].Text), &p.state) == nil
+	defer func() { _ = raw.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	for conn := (&dial.Conn{Conn: raw}); ; {
+		replies, err := conn.Do([]string{"SENTINEL", "HEARTBEAT", p.Token})
+		if err != nil || json.Unmarshal([]byte(replies[0].Text), &p.state) != nil || !answered(conn, p) {
+			return
+		}
+	}
 }
 
 // pinned accepts only the certificate with the given fingerprint.

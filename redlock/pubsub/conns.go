@@ -2,9 +2,9 @@ package pubsub
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
-	"sync"
 	"time"
 
 	"redlock-proxy/redlock/dial"
@@ -15,20 +15,21 @@ import (
 type conns struct {
 	speaker, listener dial.Conn
 
-	once sync.Once
-	gone chan struct{} // closed when it is lost
-	why  string        // valid when gone is closed
+	ctx    context.Context // ends when they are lost; its cause says why
+	cancel context.CancelCauseFunc
 }
 
-// connect connects to a master.
+// connect connects to a master, until ctx ends.
 func (l *link) connect(ctx context.Context) (*conns, error) {
-	c := &conns{gone: make(chan struct{})}
+	c := new(conns)
+	c.ctx, c.cancel = context.WithCancelCause(ctx)
 	for _, r := range []*dial.Conn{&c.speaker, &c.listener} {
 		var err error
 		if r.Conn, err = l.dial(ctx); err != nil {
-			c.lose("closed")
+			c.cancel(err)
 			return nil, err
 		}
+		context.AfterFunc(c.ctx, func() { _ = r.Close() })
 	}
 	l.conns.Store(c)
 	return c, nil
@@ -72,14 +73,4 @@ func enter(ctx context.Context, addr *dial.Addr) (net.Conn, error) {
 }
 
 // lose closes the connections, for the first reason given.
-func (c *conns) lose(why string) {
-	c.once.Do(func() {
-		c.why = why
-		for _, r := range []*dial.Conn{&c.speaker, &c.listener} {
-			if r.Conn != nil {
-				r.Conn.Close()
-			}
-		}
-		close(c.gone)
-	})
-}
+func (c *conns) lose(why string) { c.cancel(errors.New(why)) }

@@ -30,7 +30,7 @@ func (l *link) speak(c *conns, batches chan<- batch) {
 		case <-l.wake:
 			runtime.Gosched() // let a burst of messages share one write
 		case <-pings:
-		case <-c.gone:
+		case <-c.ctx.Done():
 			return
 		}
 		b := batch{requests: append(l.take(""), new(missedReport))}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 const (
@@ -57,6 +58,53 @@ func TestLargeKeysEndASharedTransaction(t *testing.T) {
 	store := `EVAL "redis.call('hset',KEYS[2],'f',string.rep('v',40000)) return redis.call('incr',KEYS[1])" 2 k h#`
 	if large, small := pipelineRounds(t, numbered(n, store)...), pipelineRounds(t, numbered(n, strings.Replace(store, "40000", "4", 1))...); large <= small {
 		t.Errorf("%d rounds for keys of 40 KB, and %d for small ones: want several transactions", large, small)
+	}
+}
+
+// operationsOf returns how many register operations a pipeline takes, after some other commands.
+func operationsOf(t *testing.T, setup []string, pipeline func(c roundCounter)) (n uint64) {
+	countRounds(t, func(c roundCounter) {
+		c.a.oneByOne(setup...)
+		before := c.r.Stats.Operations.Load()
+		pipeline(c)
+		n = c.r.Stats.Operations.Load() - before
+	})
+	return n
+}
+
+// A script on two groups takes eight operations alone.
+func TestLargeGroupsAreNotReservedAgainAndAgain(t *testing.T) {
+	const n = 40
+	fill := numbered(n, `EVAL "return redis.call('hset',KEYS[1],'f',string.rep('v',70000))" 1 large#`)
+	for name, commands := range map[string][]string{
+		"all large":       numbered(n, countBoth+"large#"),
+		"small and large": numbered(n, countBoth+"small#", countBoth+"large#"),
+	} {
+		got := operationsOf(t, fill, func(c roundCounter) {
+			c.a.expireCounter()
+			c.a.pipe(commands...)
+		})
+		if want := uint64(12 * len(commands)); got > want {
+			t.Errorf("%s: %d operations, want at most %d", name, got, want)
+		}
+	}
+}
+
+// The acquire holds the other replies back for longer than their slack.
+func TestLateRepliesOfASharedTransactionRenewOnlyTheirKeys(t *testing.T) {
+	const n = 20
+	script := `EVAL "redis.call('incr',KEYS[1]) redis.call('incr',KEYS[2]) return redis.call('pexpire',KEYS[2],500)" 2 k own#`
+	got := operationsOf(t, nil, func(c roundCounter) {
+		c.a.say("SET lock a NX PX 1000", "+OK")
+		time.Sleep(1001 * time.Millisecond)
+		c.a.pipe(append([]string{"SET lock b NX PX 1000"}, numbered(n, script)...)...)
+		time.Sleep(499 * time.Millisecond)
+		for _, command := range numbered(n, "INCR own#") {
+			c.b.say(command, ":2")
+		}
+	})
+	if got > 10*n {
+		t.Errorf("%d operations for %d scripts", got, n)
 	}
 }
 

@@ -16,7 +16,7 @@ const minSpanning = 2
 
 // isFollowed reports whether a task's followers are worth a transaction on the keys that it has used.
 func (s *Store) isFollowed(t *Task, used keyMap) bool {
-	if t.Followers == nil || int64(s.now()) < s.aloneUntil.Load() {
+	if !s.takesFollowers(t) {
 		return false
 	}
 	spanning := 0
@@ -32,22 +32,48 @@ func (s *Store) isFollowed(t *Task, used keyMap) bool {
 }
 
 // collectUnit notes the followers that may join the task's transaction. It copies them, because
-// later leaders get the same tasks.
-func (t *Task) collectUnit() {
-	if t.unit = nil; t.Followers == nil {
+// later leaders get the same tasks. Reserving a group rewrites it, so a follower's own groups count
+// towards the unit's size, estimated from those that only the leader has read.
+func (s *Store) collectUnit(t *Task, read snapshots) {
+	if t.unit = nil; !s.takesFollowers(t) {
 		return
 	}
-	reserved := keyMap{}
+	reserved, size := keyMap{}, 0
 	reserved.merge(t.wanted)
 	for _, original := range t.Followers.Tasks() {
 		if original.IfStored && !reserved.has(original.Keys) || original.unsettled() {
 			return // an intent must not freeze the key of a string lock
 		}
-		f := *original
+		f, groups := *original, len(reserved)
 		f.leader, f.wanted, f.misses = t, keyMap{}.add(f.Keys...), 0
+		if len(reserved.add(f.Keys...)) > groups {
+			size += read.sizeWithout(f.wanted)
+		}
+		if size >= maxChainReplies {
+			return
+		}
 		t.unit = append(t.unit, &f)
-		reserved.add(f.Keys...)
 	}
+}
+
+func (s *Store) takesFollowers(t *Task) bool {
+	return t.Followers != nil && int64(s.now()) >= s.aloneUntil.Load()
+}
+
+// suspendUnits keeps the next leaders from reserving the same groups in vain.
+func (s *Store) suspendUnits() { s.aloneUntil.Store(int64(s.now() + s.times.RegisterOp())) }
+
+// maxWaste is the size of a transaction's groups from which a follower that is left out suspends units.
+const maxWaste = 1 << 20
+
+// sizeWithout returns the size of the groups, except some.
+func (all snapshots) sizeWithout(except keyMap) (size int) {
+	for group, snap := range all {
+		if except[group] == nil {
+			size += snap.size
+		}
+	}
+	return size
 }
 
 // prefix is the part of a unit that has run in one execution of a transaction.
@@ -81,7 +107,7 @@ func (p *prefix) admits(w *workspace, t *Task) bool {
 // dissolve aborts a transaction that has failed to reserve a group, and starts its leaders over
 // alone. A follower may have named a foreign key, and full masters still serve reads.
 func (x *transaction) dissolve() {
-	x.s.aloneUntil.Store(int64(x.s.now() + x.s.times.RegisterOp()))
+	x.s.suspendUnits()
 	x.s.release(x.id, x.patches(nil), func([]register.Result, error) {
 		x.s.finished(x, nil)
 		for _, t := range x.tasks {

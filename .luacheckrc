@@ -5,7 +5,7 @@ read_globals = { "redis", "KEYS", "ARGV", "bit", "cjson", "cmsgpack", "struct" }
 -- The masters' scripts are concatenated from fragments, so a local of one file is used
 -- in another. Warning 211 is "unused variable or function".
 files["redlock/masters/**/*.lua"] = {
-  read_globals = { "own", "companion", "call", "try", "padding", "grantOf", "matches", "confirm", "store", "follow" },
+  read_globals = { "own", "companion", "call", "try", "padding", "large", "length", "grantOf", "matches", "confirm", "store", "follow" },
 }
 files["redlock/masters/internal/replica/*.lua"] = { read_globals = { "mergedEnd" } }
 files["redlock/masters/internal/codec/grant.lua"] = { ignore = { "211" } }

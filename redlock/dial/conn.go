@@ -87,7 +87,9 @@ func (r *Conn) read() error {
 	if len(r.in) > longestReplies {
 		return errTooLong
 	}
-	r.in = slices.Grow(r.in, 4<<10)
+	if cap(r.in)-len(r.in) < 4<<10 {
+		r.in = slices.Grow(r.in, max(4<<10, len(r.in))) // append would allocate five times a large reply
+	}
 	n, err := r.Read(r.in[len(r.in):cap(r.in)])
 	r.in = r.in[:len(r.in)+n]
 	if n > 0 {

@@ -63,13 +63,15 @@ func (q *requests) closeIfEmpty() bool {
 
 // send writes a request, whose commands already end with the checks. c.writing is held.
 // It returns false, and never calls r.done, if the reader has ended.
-func (c *masterConn) send(commands []byte, r request) bool {
+func (c *masterConn) send(r request, commands ...[]byte) bool {
 	if !c.pending.push(r) {
 		return false
 	}
 	c.unanswered.Add(1)
-	if _, err := c.Write(commands); err != nil {
-		c.lose(dial.WhyLost(err))
+	for _, part := range commands {
+		if _, err := c.Write(part); err != nil {
+			c.lose(dial.WhyLost(err))
+		}
 	}
 	return true
 }
@@ -133,10 +135,10 @@ func (c *masterConn) exchange(commands []byte, n int, whole bool) (replies strin
 	go c.expectProgress(dial.Timeout+time.Duration(c.uploads.Add(upload)), finished)
 	done := make(chan struct{})
 	c.writing.Lock()
-	sent := c.send(slices.Concat(commands, c.suffix(whole)), request{n, whole, func(r string, e suffix, failure error) {
+	sent := c.send(request{n, whole, func(r string, e suffix, failure error) {
 		replies, end, err = strings.Clone(r), e, failure
 		close(done)
-	}})
+	}}, slices.Concat(commands, c.suffix(whole)))
 	c.writing.Unlock()
 	if !sent {
 		return "", suffix{}, dial.ErrLost

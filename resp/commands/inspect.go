@@ -22,7 +22,7 @@ func (e *Env) Inspect(c *Command, args [][]byte, db int) (errText string) {
 			return errText
 		}
 	}
-	c.one(args[2], perCase(answerNull, what, what, answerWrongType))
+	c.one(args[2], perCase(answerNull, what, what, answerWrongType)).Shows = what == answerMemory
 	c.shape, c.args = shapeStored, [][]byte{[]byte("TYPE"), args[2]} // by which its group is found
 	return e.reservedKey(c)
 }

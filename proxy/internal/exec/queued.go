@@ -102,7 +102,7 @@ func (c *Conn) followAcquire(cmds [][][]byte, tokens []uint64) bool {
 	select {
 	case <-acquire.started:
 		return true
-	case <-c.reservation.aborted:
+	case <-c.reservation.alive.Done():
 		return false
 	}
 }

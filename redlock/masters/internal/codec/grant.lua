@@ -4,7 +4,8 @@
 -- and, once requested, a space and the fencing token. The companion counts only while both
 -- keys have the same expiry, because other programs change the lock without it. '0' is the
 -- empty ID. withGrants defines `own` and `companion`, the two key prefixes, `call` and
--- `try` for redis.call and redis.pcall, and `padding` for redlock.Padding.
+-- `try` for redis.call and redis.pcall, `padding` for redlock.Padding, and `large` for
+-- redlock.LargeValue.
 
 -- grantOf returns the ID of an existing key and, if it has a valid companion, the tag. ends is
 -- the key's expiry, if the caller has read it.
@@ -13,6 +14,16 @@ local function grantOf(key, ends)
   local tag = call('GET', name)
   if not tag or call('PEXPIRETIME', name) ~= (ends or call('PEXPIRETIME', key)) then return '0' end
   return string.match(tag, '^%d*'), tag
+end
+
+-- length returns the size of a string, or of a field of a hash, and 0 for anything else. Lua copies
+-- and hashes all that it reads, which blocks the master. So it reads the value only if the ACL
+-- denies the optional command that measures it.
+local function length(key, ...)
+  local measure, get = 'STRLEN', 'GET'
+  if ... then measure, get = 'HSTRLEN', 'HGET' end
+  local n = try(select(2, pcall(redis.acl_check_cmd, measure, key, ...)) == true and measure or get, key, ...)
+  return type(n) == 'number' and n or type(n) == 'string' and #n or 0
 end
 
 -- matches is GrantID.Matches.

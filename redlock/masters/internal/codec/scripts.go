@@ -21,7 +21,7 @@ func WithGrants(quorum, script string, more ...string) string {
 		script = helpersMarker + script
 	}
 	return "local own, companion = " + luaString(membership.OwnKey(quorum, "")) + ", " + luaString(CompanionKey(quorum, "")) + "\n" +
-		fmt.Sprintf("local call, try, padding = redis.call, redis.pcall, %d\n", redlock.Padding) +
+		fmt.Sprintf("local call, try, padding, large = redis.call, redis.pcall, %d, %d\n", redlock.Padding, redlock.LargeValue) +
 		strings.Replace(script, helpersMarker, grantHelpers+strings.Join(more, ""), 1)
 }
 

@@ -17,8 +17,8 @@
 -- Answers 0 if it is too late, else the case (1 if all are absent, 2 if all are
 -- as expected, 3 otherwise) times two, plus one if anything was changed; then
 -- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token), the
--- remaining TTL, the grant ID, and the string unless it is the token. A frozen
--- key shows the ID of its copy, if that has the token.
+-- remaining TTL, the grant ID, and the string unless it is the token, or its size if it is
+-- withheld. A frozen key shows the ID of its copy, if that has the token.
 --
 -- All keys are read before the first is changed, so what a server refuses in
 -- general (READONLY, OOM, …) it refuses before anything was changed.

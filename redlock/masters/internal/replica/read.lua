@@ -4,7 +4,7 @@
 -- false for what is not there, or anything else.
 --
 -- KEYS the keys
--- ARGV[1] how many bytes of values are enough: it ends early then
+-- ARGV[1] how many bytes of values it may read: it ends early then
 -- ARGV[2] how many of each value are wanted
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
@@ -16,7 +16,7 @@ local function record(key)
   if not r[1] then return false end
   local fields = {r[1], r[2] or '', string.format('%.0f', now - (r[3] or now)), r[4] or '', r[5] and 1 or 0}
   local ttl = (r[8] or 0) - math.floor(now / 1000)
-  if ttl >= 0 then fields[6], fields[7], fields[8] = string.sub(r[6], 1, ARGV[2]), r[7], ttl end
+  if ttl >= 0 then fields[6], fields[7], fields[8] = r[6], r[7], ttl end
   return fields
 end
 
@@ -27,13 +27,16 @@ local tags = call('MGET', unpack(companions))
 
 local out, room, most = {}, tonumber(ARGV[1]), tonumber(ARGV[2])
 local millis = math.floor(now / 1000)
+-- Whatever Lua reads blocks the master, so it counts against the room even if it is cut.
+local ranges = most <= large and select(2, pcall(redis.acl_check_cmd, 'GETRANGE', keys[1], 0, 0)) == true
 for i = 1, #keys do
   if room < 0 then break end
   local key, tag, ttl = keys[i], false, nil
-  local value = try('GET', key)
+  local value = ranges and try('GETRANGE', key, 0, math.max(most - 1, 0))
+  if not value or value == '' then value = try('GET', key) end -- GETRANGE hides that a key is absent
   if type(value) == 'string' then
-    if #value > most then value = string.sub(value, 1, most) end
     room = room - #value
+    if #value > most then value = string.sub(value, 1, most) end
     if tags[i] then
       local ends = call('PEXPIRETIME', key)
       tag = ends == call('PEXPIRETIME', companions[i]) and tags[i]
@@ -43,8 +46,8 @@ for i = 1, #keys do
     if not string.find(value.err, 'WRONGTYPE', 1, true) then return value end
     value = record(key)
     if value then
-      value[4] = string.sub(value[4], 1, most)
       room = room - #value[4] - #(value[6] or '')
+      value[4], value[6] = string.sub(value[4], 1, most), value[6] and string.sub(value[6], 1, most)
     end
   end
   out[3 * i - 2] = value

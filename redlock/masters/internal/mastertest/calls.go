@@ -5,6 +5,7 @@ import (
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/skew"
+	"slices"
 	"testing"
 	"time"
 
@@ -48,7 +49,7 @@ func Exchange(t *testing.T, c Client, d *codec.Dialect, call *redlock.Call) redl
 // Say sends the command that was encoded.
 func Say(t *testing.T, c Client, e *codec.Encoder) dial.Reply {
 	t.Helper()
-	replies, err := c.Raw.Ask(e.Out, 1)
+	replies, err := c.Raw.Ask(slices.Concat(append(e.Parts, e.Out)...), 1)
 	if err != nil {
 		t.Fatal(err)
 	}

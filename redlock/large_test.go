@@ -1,0 +1,187 @@
+package redlock
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/redlock/register/acceptor"
+)
+
+const largeSize = 4 << 20
+
+func (h *handDriven) startBrief(s Swap) *Op {
+	op := &Op{Swap: s, Brief: true, Done: func(*Op) { h.done++ }}
+	h.q.Start(op, 0)
+	return op
+}
+
+// withheldGrant is the answer of a master that holds a large value.
+func withheldGrant(id GrantID) Answer {
+	return Answer{Status: Answered, Votes: true, Withheld: largeSize, End: 60_000, Before: State{Kind: Text, TTL: 60_000, ID: id}}
+}
+
+// shownValue is the same answer with the value.
+func shownValue(id GrantID) Answer {
+	a := withheldGrant(id)
+	a.Withheld, a.Before.Value = 0, make([]byte, largeSize)
+	return a
+}
+
+func (h *handDriven) deliver(answers ...Answer) {
+	h.t.Helper()
+	for i, a := range answers {
+		h.take(i).Deliver(a)
+	}
+}
+
+func TestWithheldValuesCountOnlyByGrantID(t *testing.T) {
+	absent := Answer{Status: Answered, Votes: true}
+	for name, test := range map[string]struct {
+		answers  []Answer
+		kind     Kind
+		withheld int
+	}{
+		"one grant":         {[]Answer{withheldGrant(64), absent, withheldGrant(64)}, Text, 0},
+		"different grants":  {[]Answer{withheldGrant(64), absent, withheldGrant(128)}, Absent, 0},
+		"one master shows":  {[]Answer{withheldGrant(64), absent, shownValue(64)}, Text, 0},
+		"no IDs":            {[]Answer{withheldGrant(0), absent, withheldGrant(0)}, Absent, largeSize},
+		"a copy without ID": {[]Answer{withheldGrant(64), absent, shownValue(0)}, Absent, largeSize},
+	} {
+		h := newHandDriven(t, 3)
+		op := h.startBrief(Swap{Key: []byte("k")})
+		h.serve(func(i int) { h.take(i).Deliver(test.answers[i]) })
+		if out := op.Outcome; out.State.Kind != test.kind || out.Withheld != test.withheld || (out.Err != nil) != (test.withheld > 0) {
+			t.Errorf("%s: got kind %d, %d bytes withheld and error %v, want %d and %d", name, out.State.Kind, out.Withheld, out.Err, test.kind, test.withheld)
+		}
+	}
+}
+
+func TestSwapsThatNeedAValueGetNoStandIn(t *testing.T) {
+	key, large := []byte("k"), make([]byte, largeSize)
+	for name, swap := range map[string]Swap{
+		"GET":         {Key: key, Shows: true},
+		"script":      {Key: key, Other: Leaf{Effect: Learn}},
+		"DEL":         {Key: key, Other: Leaf{Effect: Delete}},
+		"EXPIRE":      {Key: key, Other: Leaf{Effect: Expire, TTL: 1000}},
+		"large token": {Key: key, Token: large, HasToken: true},
+		"large value": {Key: key, Absent: Leaf{Effect: Set, Value: large, TTL: 1000}},
+	} {
+		h := newHandDriven(t, 3)
+		op := h.startBrief(swap)
+		h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
+		if out := op.Outcome; out.Err == nil || out.Withheld != largeSize {
+			t.Errorf("%s: got %d bytes withheld and error %v, want %d and an error", name, out.Withheld, out.Err, largeSize)
+		}
+		if failures := h.q.Stats.NoQuorum.Load(); h.looked() || failures > 0 {
+			t.Errorf("%s: got a repair or %d failures, want neither", name, failures)
+		}
+	}
+}
+
+func TestReleaseThatMayHaveAppliedIsNotFetchedAgain(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.startBrief(Swap{Key: []byte("k"), Token: []byte("t"), HasToken: true, ID: 64, Mine: Leaf{Effect: Delete}})
+	answers := []Answer{withheldGrant(0), {Status: Lost}, {Status: Lost}}
+	h.serve(func(i int) { h.take(i).Deliver(answers[i]) })
+	if out := op.Outcome; out.Err == nil || out.Withheld != 0 {
+		t.Errorf("got %d bytes withheld and error %v, want only an error", out.Withheld, out.Err)
+	}
+}
+
+func TestCoalescedAcquireIsNeverShownTheStandIn(t *testing.T) {
+	h := newHandDriven(t, 3)
+	shows := plain("c")
+	shows.Shows = true
+	h.startBrief(plain("a"))
+	leader, follower := h.startBrief(plain("b")), h.startBrief(shows)
+	h.q.pins.add(h.q.grantNumber(Grant{[]byte("k"), standIn[:], 64})) // so that only the stand-in keeps it from sharing
+	for range 2 {
+		h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
+	}
+	h.wantDone(2)
+	h.wantDenied(leader)
+	h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
+	if got := follower.Outcome.Withheld; got != largeSize {
+		t.Errorf("got %d bytes withheld, want %d", got, largeSize)
+	}
+}
+
+func TestLargeAcquireHasTimeForItsTransfer(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.start(plain(string(make([]byte, largeSize))))
+	h.pass(2 * handSlack)
+	for i := range 3 {
+		h.created(i)
+	}
+	if h.wantNoCalls(); h.done != 1 || !h.q.Claim(op) {
+		t.Error("the grant is renewed, which sends its value again")
+	}
+}
+
+func TestStepsFetchOneLargeValueAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHandDriven(t, 1)
+		const groups = 3
+		answers := make(chan Answer, groups)
+		for i := range groups {
+			h.q.NewPoll().Ask(fmt.Append(nil, i), &acceptor.Step{Kind: acceptor.Read}, time.Second, func(_ int, a Answer) { answers <- a })
+		}
+		for range groups {
+			h.take(0).Deliver(Answer{Status: Answered, Votes: true, Withheld: largeSize})
+		}
+		for range groups {
+			synctest.Wait()
+			c := h.take(0)
+			if h.wantNoCalls(); !c.Whole || len(answers) > 0 {
+				t.Fatalf("got Whole %v and %d answers, want true and none", c.Whole, len(answers))
+			}
+			c.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
+			if a := <-answers; !a.Applied {
+				t.Errorf("got %+v, want the second answer", a)
+			}
+		}
+		if synctest.Wait(); h.q.outstanding.Load() != 0 {
+			t.Errorf("got %d outstanding calls, want 0", h.q.outstanding.Load())
+		}
+	})
+}
+
+func TestRepairKeepsFewLargeValues(t *testing.T) {
+	h := newHandDriven(t, 3)
+	const keys = 12
+	for i := range keys {
+		h.q.Heal(fmt.Append(nil, i))
+	}
+	copied, shown := map[string]bool{}, shownValue(0)
+	for ; len(h.q.healing.keys) > 0 && h.now < time.Minute; h.pass(handTimeout) {
+		for i, m := range h.masters {
+			for len(m.calls) > 0 {
+				switch c := h.take(i); {
+				case bytes.Equal(c.Table.Absent.Value, shown.Before.Value):
+					copied[string(c.Table.Key)] = true
+					c.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
+				case i == 2 && !copied[string(c.Table.Key)]:
+					c.Deliver(Answer{Status: Answered, Votes: true})
+				default:
+					shown.Before.TTL = shown.End - h.now.Milliseconds()
+					c.Deliver(shown)
+				}
+			}
+		}
+		kept := 0
+		for _, d := range h.q.healing.keys {
+			if d.saw != nil {
+				kept += len(d.saw[0].token)
+			}
+		}
+		if kept > repairBytes {
+			t.Fatalf("got %d bytes between two looks, want at most %d", kept, repairBytes)
+		}
+	}
+	if len(copied) != keys || len(h.q.healing.keys) > 0 {
+		t.Errorf("got %d copies and a backlog of %d, want %d and 0", len(copied), len(h.q.healing.keys), keys)
+	}
+}

@@ -87,9 +87,7 @@ func (r *Conn) read() error {
 	if len(r.in) > longestReplies {
 		return errTooLong
 	}
-	if cap(r.in)-len(r.in) < 4<<10 {
-		r.in = slices.Grow(r.in, max(4<<10, len(r.in))) // append would allocate five times a large reply
-	}
+	r.in = slices.Grow(r.in, r.framer.missing+4<<10)
 	n, err := r.Read(r.in[len(r.in):cap(r.in)])
 	r.in = r.in[:len(r.in)+n]
 	if n > 0 {

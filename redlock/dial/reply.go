@@ -40,6 +40,7 @@ type Framer struct {
 	elements int               // of all arrays
 	open     [deepestArray]int // elements that the arrays it is in still lack
 	depth    int
+	missing  int // bytes of the string that it is in
 }
 
 // Next returns how many bytes the first reply in b takes. If it is not all there
@@ -47,7 +48,7 @@ type Framer struct {
 func (f *Framer) Next(b []byte) (int, error) {
 	for {
 		size, elements, err := measure(b[f.size:])
-		if size == 0 || err != nil {
+		if f.missing = max(-size, 0); size <= 0 || err != nil {
 			return 0, err
 		}
 		f.size += size
@@ -75,7 +76,7 @@ func (f *Framer) Next(b []byte) (int, error) {
 }
 
 // measure returns how many bytes a string, a number or the head of an array takes,
-// 0 if they are not all there, and how many elements follow it.
+// and how many elements follow it. If they are not all there, size is 0 or minus the bytes missing.
 func measure(b []byte) (size, elements int, err error) {
 	if len(b) == 0 {
 		return 0, 0, nil
@@ -106,7 +107,7 @@ func measure(b []byte) (size, elements int, err error) {
 	}
 	size = eol + 1 + int(n) + 2
 	if len(b) < size {
-		return 0, 0, nil
+		return len(b) - size, 0, nil
 	}
 	if b[size-2] != '\r' || b[size-1] != '\n' {
 		return 0, 0, errLength

@@ -132,3 +132,16 @@ func TestGarbageIsSpareUntilItIsReleased(t *testing.T) {
 }
 
 var garbage []byte
+
+func TestMuchLiveMemoryAllowsLessGarbage(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(123))
+	live := make([]byte, 160*mega)
+	runtime.GC()
+	ctx, cancel := context.WithCancel(t.Context())
+	limitGarbage(ctx)
+	cancel()
+	if got := debug.SetGCPercent(123); got != 100 {
+		t.Errorf("got %d%%, want 100%%", got)
+	}
+	runtime.KeepAlive(live)
+}

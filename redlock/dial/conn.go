@@ -87,7 +87,9 @@ func (r *Conn) read() error {
 	if len(r.in) > longestReplies {
 		return errTooLong
 	}
-	r.in = slices.Grow(r.in, r.framer.missing+4<<10)
+	if cap(r.in)-len(r.in) < 4<<10 { // an announced length only limits the growth
+		r.in = slices.Grow(r.in, min(r.framer.missing, 7*len(r.in))+4<<10)
+	}
 	n, err := r.Read(r.in[len(r.in):cap(r.in)])
 	r.in = r.in[:len(r.in)+n]
 	if n > 0 {

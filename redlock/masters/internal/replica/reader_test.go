@@ -1,8 +1,14 @@
 package replica
 
 import (
+	"fmt"
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/redlock/dial"
 )
 
 func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {
@@ -21,4 +27,26 @@ func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {
 			t.Errorf("%d names: a batch of %d, want %d", len(tt.names), got, tt.want)
 		}
 	}
+}
+
+func TestLargeReplyHasTimeWhileItArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := net.Pipe()
+		defer here.Close()
+		const pieces = 4
+		piece := make([]byte, 1<<20)
+		go func() {
+			_, _ = there.Read(piece)
+			_, _ = fmt.Fprintf(there, "$%d\r\n", pieces*len(piece))
+			for range pieces {
+				time.Sleep(dial.AnswerTimeout / 2)
+				_, _ = there.Write(piece)
+			}
+			_, _ = fmt.Fprint(there, "\r\n")
+		}()
+		c := &ScanConn{Conn: dial.Conn{Conn: patient{here}}}
+		if _, err := c.query([]string{"GET", "k"}); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -149,6 +149,36 @@ func TestStepsFetchOneLargeValueAtATime(t *testing.T) {
 	})
 }
 
+func TestRepairNeedsNoValueOnWhichTheMastersAgree(t *testing.T) {
+	for last, again := range map[Status]bool{Answered: false, Lost: true} {
+		h := newHandDriven(t, 3)
+		h.q.Heal([]byte("k"))
+		h.untilLook()
+		third := withheldGrant(64)
+		if last == Lost {
+			third = Answer{Status: Lost}
+		}
+		h.deliver(withheldGrant(64), withheldGrant(64), third)
+		if h.wantNoCalls(); h.looked() != again {
+			t.Errorf("after status %d: got a further read: %v, want %v", last, !again, again)
+		}
+	}
+}
+
+func TestRepairNeverCopiesAWithheldValue(t *testing.T) {
+	h := newHandDriven(t, 3)
+	h.q.Heal([]byte("k"))
+	for range looksAtStray {
+		h.untilLook()
+		if !h.masters[0].calls[0].Table.HasToken {
+			return // it reads the value
+		}
+		h.deliver(withheldGrant(64), withheldGrant(64), Answer{Status: Answered, Votes: true})
+		h.wantNoCalls()
+	}
+	t.Error("repair does not read the value")
+}
+
 func TestRepairKeepsFewLargeValues(t *testing.T) {
 	h := newHandDriven(t, 3)
 	const keys = 12
@@ -165,6 +195,8 @@ func TestRepairKeepsFewLargeValues(t *testing.T) {
 					c.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
 				case i == 2 && !copied[string(c.Table.Key)]:
 					c.Deliver(Answer{Status: Answered, Votes: true})
+				case c.Table.HasToken:
+					c.Deliver(withheldGrant(0))
 				default:
 					shown.Before.TTL = shown.End - h.now.Milliseconds()
 					c.Deliver(shown)

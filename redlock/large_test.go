@@ -85,7 +85,11 @@ func TestReleaseThatMayHaveAppliedIsNotFetchedAgain(t *testing.T) {
 	h := newHandDriven(t, 3)
 	op := h.startBrief(Swap{Key: []byte("k"), Token: []byte("t"), HasToken: true, ID: 64, Mine: Leaf{Effect: Delete}})
 	answers := []Answer{withheldGrant(0), {Status: Lost}, {Status: Lost}}
-	h.serve(func(i int) { h.take(i).Deliver(answers[i]) })
+	h.serve(func(i int) {
+		if c := h.take(i); c.side == nil {
+			c.Deliver(answers[i])
+		}
+	})
 	if out := op.Outcome; out.Err == nil || out.Withheld != 0 {
 		t.Errorf("got %d bytes withheld and error %v, want only an error", out.Withheld, out.Err)
 	}

@@ -32,7 +32,7 @@ func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {
 func TestLargeReplyHasTimeWhileItArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()
-		defer here.Close()
+		defer func() { _ = here.Close() }()
 		const pieces = 4
 		piece := make([]byte, 1<<20)
 		go func() {

@@ -11,16 +11,16 @@ import (
 )
 
 // optionalDenied is an ACL rule that denies every optional command.
-const optionalDenied = " -client -config -msetnx"
+const optionalDenied = " -client -config -msetnx -strlen -hstrlen -getrange"
 
 var masterLogin = []string{"--masters-username", "redlock", "--masters-password", "secret"}
 
-// Status must name each permission of the minimal ACL that a master denies, except one that only saves time.
+// Status must name each permission of the minimal ACL that a master denies, except those that only save time.
 func TestStatusNamesEveryDeniedCommand(t *testing.T) {
 	t.Parallel()
 	for _, rule := range strings.Fields(documentedMasterACL(t)) {
 		command, granted := strings.CutPrefix(rule, "+")
-		if !granted || command == "msetnx" {
+		if !granted || matches(`^(msetnx|h?strlen|getrange)$`, command) {
 			continue
 		}
 		t.Run(command, func(t *testing.T) {

@@ -154,17 +154,21 @@ func TestStepsFetchOneLargeValueAtATime(t *testing.T) {
 }
 
 func TestRepairNeedsNoValueOnWhichTheMastersAgree(t *testing.T) {
-	for last, again := range map[Status]bool{Answered: false, Lost: true} {
+	for name, test := range map[string]struct {
+		id    GrantID
+		third Answer
+		again bool
+	}{
+		"one grant":      {64, withheldGrant(64), false},
+		"a lost answer":  {64, Answer{Status: Lost}, true},
+		"without any ID": {0, withheldGrant(0), true},
+	} {
 		h := newHandDriven(t, 3)
 		h.q.Heal([]byte("k"))
 		h.untilLook()
-		third := withheldGrant(64)
-		if last == Lost {
-			third = Answer{Status: Lost}
-		}
-		h.deliver(withheldGrant(64), withheldGrant(64), third)
-		if h.wantNoCalls(); h.looked() != again {
-			t.Errorf("after status %d: got a further read: %v, want %v", last, !again, again)
+		h.deliver(withheldGrant(test.id), withheldGrant(test.id), test.third)
+		if h.wantNoCalls(); h.looked() != test.again {
+			t.Errorf("%s: got a further read: %v, want %v", name, !test.again, test.again)
 		}
 	}
 }

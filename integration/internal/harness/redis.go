@@ -30,7 +30,7 @@ func StartRedis(dir string, extra ...string) (*Redis, error) {
 
 // DenyOptionalCommands returns the arguments for a master that denies every optional command.
 func DenyOptionalCommands() []string {
-	return strings.Fields("--user default on nopass ~* &* +@all -client -config|get -msetnx")
+	return strings.Fields("--user default on nopass ~* &* +@all -client -config|get -msetnx -strlen -hstrlen -getrange")
 }
 
 // StartRedisWith is StartRedis with more environment.

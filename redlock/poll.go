@@ -32,7 +32,13 @@ func (p *Poll) Size() (masters, need int) { return len(p.voters.Masters), p.vote
 // asks only what is there.
 // answer is called once for each place, perhaps before Ask returns.
 func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
-	p.send(&Swap{Key: group}, s, deadline, answer)
+	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline}, answer)
+}
+
+// AskOnce is Ask for a caller that paces large values itself. Unless whole is set, a master may
+// answer with [Answer.Withheld] and no vote. It is for use within this module.
+func (p *Poll) AskOnce(group []byte, s *acceptor.Step, whole bool, deadline time.Duration, answer func(place int, a Answer)) {
+	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole, once: true}, answer)
 }
 
 // readHeld passes on what one master holds now. A late or non-voting master is not heard.
@@ -66,7 +72,7 @@ type question struct {
 	gated gateCount
 }
 
-func (p *Poll) send(table *Swap, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
+func (p *Poll) send(table *Swap, c Call, answer func(place int, a Answer)) {
 	x := &question{poll: p, table: *table, sent: p.q.clock.Now(), answer: answer}
 	calls := slices.Grow(x.calls[:0], len(p.voters.Masters))
 	p.q.gate.Enter(x.sent)
@@ -75,8 +81,8 @@ func (p *Poll) send(table *Swap, s *acceptor.Step, deadline time.Duration, answe
 			x.answered(place, &Answer{Status: Unsent, Reason: membership.ReasonUnknownMember})
 			continue
 		}
-		calls = append(calls, Call{Table: &x.table, Step: s, Begun: p.began, Deadline: deadline, index: int32(master),
-			side: func(a Answer) { x.answered(place, &a) }})
+		c.Table, c.Begun, c.index, c.side = &x.table, p.began, int32(master), func(a Answer) { x.answered(place, &a) }
+		calls = append(calls, c)
 		p.q.sendSide(&calls[len(calls)-1])
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestMasterWithholdsALargeValueAndChangesNothing(t *testing.T) {
 	c := mastertest.ClientOf(t, realredis.Run(t))
 	d := mastertest.DialectOf(t, c)
-	value, key := bytes.Repeat([]byte("x"), redlock.LargeValue+1), []byte("a")
+	value, key := bytes.Repeat([]byte("x"), 2*redlock.LargeValue+1), []byte("a")
 	acquire := mastertest.LockSwap("a", "token")
 	acquire.Absent.ID = 64
 	step := func(kind acceptor.Kind, time int64) *acceptor.Step {

@@ -225,3 +225,27 @@ func TestRepairKeepsFewLargeValues(t *testing.T) {
 		t.Errorf("got %d copies and a backlog of %d, want %d and 0", len(copied), len(h.q.healing.keys), keys)
 	}
 }
+
+func TestSilentMasterDoesNotDelayAFetch(t *testing.T) {
+	key := []byte("k")
+	for name, swap := range map[string]Swap{
+		"GET":     {Key: key, Shows: true},
+		"EXPIRE":  {Key: key, Other: Leaf{Effect: Expire, TTL: 1000}},
+		"acquire": {Key: key, Shows: true, Absent: Leaf{Effect: Set, Value: key, TTL: 1000}},
+	} {
+		h := newHandDriven(t, 3)
+		op := h.startBrief(swap)
+		if h.deliver(withheldGrant(64), withheldGrant(64)); h.done != 1 || op.Outcome.Withheld != largeSize {
+			t.Errorf("%s: got %d outcomes and %d bytes withheld, want 1 and %d", name, h.done, op.Outcome.Withheld, largeSize)
+		}
+	}
+}
+
+func TestLargeLeftoverCountsAsAnotherToken(t *testing.T) {
+	h := newHandDriven(t, 3)
+	op := h.startBrief(Swap{Key: []byte("k"), Token: []byte("t"), HasToken: true, Alike: true, ID: 64, Mine: Leaf{Effect: Delete}})
+	h.deliver(withheldGrant(0), withheldGrant(0))
+	if out := op.Outcome; h.done != 1 || out.Err != nil || out.Applied {
+		t.Errorf("got %d outcomes, error %v and Applied %v, want a denial", h.done, out.Err, out.Applied)
+	}
+}

@@ -115,6 +115,11 @@ func useLargeValues(t *testing.T, addr string, restarts bool, restart func()) {
 		restart()
 	}
 	expectEach(t, addr, ":108", slices.Concat([]string{"DEL"}, hugeKeys, largeKeys))
+
+	results, result := named("result", 60), strings.Repeat("z", 4_000_000)
+	expectEach(t, addr, "+OK", each(results, "SET", "pending", "NX", "EX", "600")...)
+	expectEach(t, addr, "+OK", each(results, "SET", result, "XX", "EX", "600")...)
+	expectEach(t, addr, strconv.Quote(result), each(results, "GET")...)
 }
 
 // expectEach sends commands in one pipeline, and wants the same reply to each.

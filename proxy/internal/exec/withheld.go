@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"bytes"
+
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
 )
@@ -34,14 +36,17 @@ func (j *job) fetch(size int) {
 	}
 	if len(j.ops) > 1 {
 		j.fetchEach(size)
-	} else if free := j.engine.downloads(j.conn.reservation.alive, size); free != nil {
-		j.restart(func() {
-			swap := j.ops[0].Swap
-			if j.fetched, j.repeatBy = free, 0; j.replaceOps(&swap) {
-				j.resetDeadline()
-				j.q.Start(&j.ops[0], j.deadline)
-			}
-		})
+		return
+	}
+	switch swap, free := j.ops[0].Swap, j.engine.downloads(j.conn.reservation.alive, size); {
+	case free == nil:
+	case swap.IsAcquire() && j.conn.pipe.State().Gone: // its client may have released the lock since
+		free()
+		j.voted()
+	default:
+		j.fetched, j.repeatBy = free, 0
+		j.resetDeadline()
+		j.run(j.state, &swap)
 	}
 }
 
@@ -68,8 +73,9 @@ func (j *job) fetchEach(size int) {
 				j.pending.Add(1)
 				j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
 					j.q.Settle(whole)
-					if op.Outcome = whole.Outcome; !shows {
-						op.Outcome.State.Value = nil
+					if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
+						value := op.Outcome.State.Value
+						op.Outcome.State.Value = bytes.Clone(value[:min(len(value), maxWatchedSize+1)])
 					}
 					free()
 					j.finishOne()

@@ -125,10 +125,7 @@ func (x *Expiry) ParseGetEx(opts [][]byte) bool {
 	var buf [len("persist")]byte
 	for i := 0; i < len(opts); i++ {
 		name := resp.Fold(buf[:], opts[i])
-		if string(name) == "persist" {
-			if !x.keep() {
-				return false
-			}
+		if string(name) == "persist" && x.keep() {
 			continue
 		}
 		i++

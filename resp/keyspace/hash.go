@@ -14,23 +14,31 @@ func hset(k *Keys, args [][]byte) Reply {
 	if len(args)%2 != 0 {
 		return fault(catalog.WrongArity(name))
 	}
-	e, ok := k.find(args[1], kindHash)
+	r := k.putMembers(args[1], kindHash, membersOf(args[2:], 2))
+	if name == "hmset" && r.Kind != Error {
+		return status("OK")
+	}
+	return r
+}
+
+// putMembers stores members with distinct names in a hash or a set, and counts the new ones.
+func (k *Keys) putMembers(key []byte, of kind, all []member) Reply {
+	e, ok := k.find(key, of)
 	if !ok {
 		return fault(WrongType)
 	}
-	fields := membersOf(args[2:], 2)
-	if errText := k.exceeds(k.putting(args[1], kindHash, fields)); errText != "" {
+	if errText := k.exceeds(k.putting(key, of, all)); errText != "" {
 		return overLimit(errText)
 	}
-	e = k.create(args[1], e, kindHash)
 	added := 0
-	for _, f := range fields {
-		if e.members.put(f.name, f.value) {
+	for _, m := range all {
+		if of == kindSet && e.member(m.name) != nil {
+			continue // WATCH must not see a write
+		}
+		e = k.create(key, e, of)
+		if e.members.put(m.name, m.value) {
 			added++
 		}
-	}
-	if name == "hmset" {
-		return status("OK")
 	}
 	return integer(added)
 }
@@ -63,11 +71,9 @@ var (
 
 // setField sets a field that may be new. It returns done, or an error if the group is full.
 func (k *Keys) setField(key, name, value []byte, done Reply) Reply {
-	if errText := k.exceeds(k.putting(key, kindHash, []member{{name: name, value: value}})); errText != "" {
-		return overLimit(errText)
+	if r := k.putMembers(key, kindHash, []member{{name: name, value: value}}); r.Kind == Error {
+		return r
 	}
-	e, _ := k.find(key, kindHash)
-	k.create(key, e, kindHash).members.put(name, value)
 	return done
 }
 

@@ -5,23 +5,7 @@ import "math/rand/v2"
 // Sets are hashes without values.
 
 func sadd(k *Keys, args [][]byte) Reply {
-	e, ok := k.find(args[1], kindSet)
-	if !ok {
-		return fault(WrongType)
-	}
-	if errText := k.exceeds(k.putting(args[1], kindSet, membersOf(args[2:], 1))); errText != "" {
-		return overLimit(errText)
-	}
-	added := 0
-	for _, name := range args[2:] {
-		if e != nil && e.members.find(name) >= 0 {
-			continue
-		}
-		e = k.create(args[1], e, kindSet)
-		e.members.put(name, nil)
-		added++
-	}
-	return integer(added)
+	return k.putMembers(args[1], kindSet, membersOf(args[2:], 1))
 }
 
 func smove(k *Keys, args [][]byte) Reply {

@@ -66,16 +66,16 @@ func delIfEq(k *Keys, args [][]byte) Reply {
 }
 
 func (k *Keys) deleteIf(name []byte, c Condition, operand []byte, wrong string) Reply {
-	text, there, ok := k.text(name)
+	e, ok := k.find(name, kindString)
 	switch {
 	case !ok:
 		return fault(wrong)
-	case !there:
+	case e == nil:
 		return integer(0)
 	case c == Always:
 		return fault(BadCondition)
 	}
-	met, errText := c.met(text, operand)
+	met, errText := c.met(e.text, operand)
 	switch {
 	case errText != "":
 		return fault(errText)

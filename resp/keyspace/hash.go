@@ -54,16 +54,6 @@ func hsetNX(k *Keys, args [][]byte) Reply {
 	return k.setField(args[1], args[2], args[3], integer(1))
 }
 
-// field returns the value of a field.
-func (k *Keys) field(key, name []byte) (value []byte, there, ok bool) {
-	e, ok := k.find(key, kindHash)
-	m := e.member(name)
-	if !ok || m == nil {
-		return nil, false, ok
-	}
-	return m.value, true, true
-}
-
 var (
 	hget    = onMember(kindHash, Reply{}, func(m *member) Reply { return bulk(m.value) })
 	hstrlen = onMember(kindHash, integer(0), func(m *member) Reply { return integer(len(m.value)) })
@@ -82,11 +72,7 @@ func hincrBy(k *Keys, args [][]byte) Reply {
 	if !ok {
 		return fault(NotInteger)
 	}
-	value, there, ok := k.field(args[1], args[2])
-	if !ok {
-		return fault(WrongType)
-	}
-	sum, errText := sumOf(value, there, by, "ERR hash value is not an integer")
+	sum, errText := sumOf(hget(k, args), by, "ERR hash value is not an integer")
 	if errText != "" {
 		return fault(errText)
 	}
@@ -101,11 +87,7 @@ func hincrByFloat(k *Keys, args [][]byte) Reply {
 	case math.IsInf(by, 0):
 		return fault("ERR value is NaN or Infinity")
 	}
-	value, there, ok := k.field(args[1], args[2])
-	if !ok {
-		return fault(WrongType)
-	}
-	sum, errText := floatSumOf(value, there, args[3], "ERR hash value is not a float")
+	sum, errText := floatSumOf(hget(k, args), args[3], "ERR hash value is not a float")
 	if errText != "" {
 		return fault(errText)
 	}

@@ -98,8 +98,7 @@ func (v *verifier) trouble(r roster, member int, backlog map[int]int) (reason st
 		} else if state.barred == membership.Resynchronises {
 			wait = v.reconciler.roundsEnd() + time.Duration(max(r.keyCount()-state.keys, 0))*usualPace + r.settleTime()
 		}
-		_, _, why := u.stands()
-		return fmt.Sprintf("does not vote (%s)", cmp.Or(why, "its admission is pending")), wait
+		return fmt.Sprintf("does not vote (%s)", cmp.Or(state.reason.Text, "its admission is pending")), wait
 	case state.refuses:
 		return "rejects writes", 0
 	case backlog[master] > 0:

@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"slices"
 	"time"
 
 	"redlock-proxy/internal/finding"
@@ -54,15 +53,9 @@ func (u *upstream) noteRewrite(before, after []byte) {
 	u.mu.Unlock()
 }
 
-func (u *upstream) hasLegacyProxy() bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.rewrites.ongoing(u.clock.Now())
-}
-
 // legacyFinding reports the old proxy while it interferes with a migration.
 func legacyFinding(masters []*upstream) health.Finding {
-	if !slices.ContainsFunc(masters, (*upstream).hasLegacyProxy) {
+	if namesWhere(masters, func(s upstreamState) bool { return s.legacy }) == nil {
 		return health.Finding{}
 	}
 	return health.Finding{Name: finding.PhaseRemoved, Severity: health.Unsafe, Problem: legacyProblem, Action: legacyRemedy}

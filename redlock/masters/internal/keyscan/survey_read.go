@@ -5,9 +5,9 @@ import (
 	"errors"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/redlock/masters/internal/replica"
+	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -26,21 +26,17 @@ func readAll(ctx context.Context, masters []source, enough int, read func(place 
 		began    = time.Now()
 		why      = make([]error, len(masters))
 		answered atomic.Int32
-		all      sync.WaitGroup
 	)
-	for place, master := range masters {
-		all.Go(func() {
-			err := master(ctx, func(r replica.Reader) error { return read(place, r) })
-			switch {
-			case err == nil && int(answered.Add(1)) == enough:
-				time.AfterFunc(time.Since(began)+readPatience, cancel)
-			case err != nil && ctx.Err() != nil:
-				err = errors.New("no answer in time")
-			}
-			why[place] = err
-		})
-	}
-	all.Wait()
+	task.Goroutines{}.All(len(masters), func(place int) {
+		err := masters[place](ctx, func(r replica.Reader) error { return read(place, r) })
+		switch {
+		case err == nil && int(answered.Add(1)) == enough:
+			time.AfterFunc(time.Since(began)+readPatience, cancel)
+		case err != nil && ctx.Err() != nil:
+			err = errors.New("no answer in time")
+		}
+		why[place] = err
+	})
 	return why
 }
 

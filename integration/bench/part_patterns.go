@@ -118,7 +118,7 @@ func fillGroup(addr string) error {
 // runPatterns compares the current build with a release and with one Redis, each pattern on
 // servers of its own.
 func (b *bench) runPatterns() (s section, err error) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // one for the line, one for the callers
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3)) // one for the line of each variant, one for the callers
 	variants, err := b.variants()
 	if err != nil {
 		return s, err

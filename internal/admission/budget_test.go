@@ -13,7 +13,7 @@ func TestBudgetWaitsForRoom(t *testing.T) {
 		budget, began := NewBudget(lease), time.Now()
 		reserve := func(bytes int, want time.Duration) func() {
 			t.Helper()
-			free := budget(t.Context(), bytes)
+			free := budget.Wait(t.Context(), bytes)
 			if got := time.Since(began); got != want {
 				t.Errorf("%d bytes passed after %v, want %v", bytes, got, want)
 			}
@@ -28,7 +28,7 @@ func TestBudgetWaitsForRoom(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), lease/2)
 		defer cancel()
-		if budget(ctx, 1) != nil {
+		if budget.Wait(ctx, 1) != nil || budget.Try(1) != nil {
 			t.Error("a full budget has admitted a caller")
 		}
 	})

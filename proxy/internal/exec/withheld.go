@@ -2,6 +2,8 @@ package exec
 
 import (
 	"bytes"
+	"errors"
+	"sync"
 
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
@@ -12,7 +14,10 @@ import (
 func (j *job) fetchWithheld() bool {
 	size := 0
 	for i := range j.outs {
-		size += j.outs[i].Withheld
+		if size += j.outs[i].Withheld; errors.Is(j.outs[i].Err, errOversize) {
+			j.slot.Fail(errOversize)
+			return true
+		}
 	}
 	if size == 0 {
 		return false
@@ -38,9 +43,9 @@ func (j *job) fetch(size int) {
 		j.fetchEach(size)
 		return
 	}
-	switch swap, free := j.ops[0].Swap, j.engine.downloads(j.conn.reservation.alive, size); {
+	switch swap, free := j.ops[0].Swap, j.engine.downloads.Wait(j.conn.reservation.alive, size); {
 	case free == nil:
-	case swap.IsAcquire() && j.conn.pipe.State().Gone: // its client may have released the lock since
+	case j.mayAcquire(&swap) && j.conn.pipe.State().Gone: // its client may have released the lock since
 		free()
 		j.voted()
 	default:
@@ -62,16 +67,20 @@ func (j *job) fetchEach(size int) {
 		e.building.Add(memory)
 		defer e.building.Add(-memory)
 	}
+	var arrived sync.WaitGroup
+	defer arrived.Wait()
 	j.restart(func() {
 		defer j.finishOne()
 		for i := range j.ops {
 			if op := &j.ops[i]; op.Outcome.Withheld > 0 {
-				free := e.downloads(j.conn.reservation.alive, op.Outcome.Withheld)
+				free := e.downloads.Wait(j.conn.reservation.alive, op.Outcome.Withheld)
 				if free == nil {
 					return
 				}
 				j.pending.Add(1)
+				arrived.Add(1)
 				j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
+					defer arrived.Done()
 					j.q.Settle(whole)
 					if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
 						value := op.Outcome.State.Value

@@ -29,24 +29,23 @@ func TestMedianAndSpread(t *testing.T) {
 	}
 }
 
-// TestContestantsAreComparedRoundByRound: the second round was disturbed, for both.
-func TestContestantsAreComparedRoundByRound(t *testing.T) {
-	of := func(cycles ...float64) *result {
-		r := &result{Masters: 3, Callers: 64}
-		for _, c := range cycles {
-			r.Samples = append(r.Samples, sample{Cycles: c})
-		}
-		return r
-	}
-	ours, theirs := of(20, 4, 24), of(10, 2, 8)
-	if got := ratio(ours, theirs, cyclesOf); got != 2 {
-		t.Errorf("got %v, want 2", got)
-	}
-	ours.Contestant, theirs.Contestant = rueidisProxy, redsyncRueidis
-	results := []result{*ours, *theirs}
+func TestComparisonOmitsWhatWasNotMeasured(t *testing.T) {
+	results := []result{roundsOf(rueidisProxy, 20, 4, 24), roundsOf(redsyncRueidis, 10, 2, 8)}
 	got := comparisonTable("", []comparison{{"64", results}, {"nobody", nil}}).rows
-	if want := []string{"64", "20", "8", "2.00×", "–", "0.0", "0.0", "0, 0, –"}; len(got) != 1 || !slices.Equal(got[0], want) {
+	if want := []string{"64", "20", "8", "2.50×", "–", "0.0", "0.0", "0, 0, –"}; len(got) != 1 || !slices.Equal(got[0], want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRoundsLastLongEnoughByDefault(t *testing.T) {
+	for _, args := range []string{"", "-quick", "-targets", "-update docs"} {
+		b, err := readFlags(strings.Fields(args))
+		if err != nil {
+			t.Fatalf("%q: %v", args, err)
+		}
+		if want := 1500 * time.Millisecond; b.seconds < want {
+			t.Errorf("%q: got rounds of %v, want at least %v", args, b.seconds, want)
+		}
 	}
 }
 

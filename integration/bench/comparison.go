@@ -43,7 +43,7 @@ func perSecond(r *result) string {
 	if r == nil {
 		return "–"
 	}
-	return fmt.Sprintf("%.0f", r.median(cyclesOf))
+	return figure(r.median(cyclesOf))
 }
 
 func slowest(r *result) string {

@@ -2,10 +2,10 @@
 // redsync, which runs the Redlock algorithm in the client, on the same masters;
 // one plain Redis; etcd's mutex and ZooKeeper's lock recipe.
 //
-//	cd integration && go run ./bench                       # every part, half an hour
+//	cd integration && go run ./bench                       # every part, about an hour
 //	cd integration && go run ./bench -part cycles -n 3     # a part of it
-//	cd integration && go run ./bench -quick                # the comparison with redsync, two minutes
-//	cd integration && go run ./bench -targets              # the ratios that have a target, a minute
+//	cd integration && go run ./bench -quick                # the comparison with redsync, a few minutes
+//	cd integration && go run ./bench -targets              # the ratios that have a target, a few minutes
 //	cd integration && go run ./bench -update ../docs       # the manual's results and plots
 //	cd integration && go run ./bench -smoke                # proves that it works
 //
@@ -13,7 +13,7 @@
 // compare-and-delete script. All contestants run one after the other in every
 // round, in an order that alternates, so that what else the machine does hits
 // all of them. Rounds that other programs disturbed are measured again, within
-// reason. The tables show medians over the rounds, and the least and the most; how
-// two compare is the median of how they did in the same round. Client, proxy and masters share one machine: the ratios mean
-// something, the absolute numbers little.
+// reason. The tables show medians over the rounds, and the least and the most. A ratio
+// divides two medians as they are printed. Client, proxy and masters share one machine:
+// the ratios mean something, the absolute numbers little.
 package main

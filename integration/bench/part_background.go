@@ -50,13 +50,13 @@ func (b *bench) runBackground() (s section, err error) {
 		head:  []string{"", "commands/s", "AOF bytes/s"},
 	}
 	for i, c := range costs {
-		t.rows = append(t.rows, []string{variants[i].name, fmt.Sprintf("%.0f", c.commands), fmt.Sprintf("%.0f", c.aofBytes)})
+		t.rows = append(t.rows, []string{variants[i].name, figure(c.commands), figure(c.aofBytes)})
 	}
 	s.tables = []table{t}
 	if b.targets {
 		s.targets = []target{
-			{what: "Idle commands ÷ " + variants[0].name, got: costs[1].commands / costs[0].commands, want: 0.25, atMost: true},
-			{what: "Idle AOF bytes ÷ " + variants[0].name, got: costs[1].aofBytes / costs[0].aofBytes, want: 0.25, atMost: true},
+			{what: "Idle commands ÷ " + variants[0].name, got: quotient(t.rows[1][1], t.rows[0][1]), want: 0.25, atMost: true},
+			{what: "Idle AOF bytes ÷ " + variants[0].name, got: quotient(t.rows[1][2], t.rows[0][2]), want: 0.25, atMost: true},
 		}
 	}
 	return s, errors.Join(errs[:]...)

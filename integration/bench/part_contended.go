@@ -17,25 +17,30 @@ func (b *bench) runPollers() (s section, err error) {
 	if b.smoke {
 		callers = 50
 	}
-	columns := []column{
+	s, err = b.contended(onePolledKey, callers, pollerColumns())
+	s.notes = append(s.notes, fmt.Sprintf("Each poller retries after %v; the winner holds the lock for %v.", pollPause, pollHold))
+	return s, err
+}
+
+func pollerColumns() []column {
+	return []column{
 		{"hand-overs/s", func(r *result) string { return fmt.Sprintf("%.1f", r.median(cyclesOf)) }},
-		{"acquires sent/s", func(r *result) string { return fmt.Sprintf("%.0f", r.median(triesOf)) }},
-		{"SETs/s at a master", func(r *result) string { return fmt.Sprintf("%.0f", r.median(atMasterOf)) }},
-		{"÷ sent", func(r *result) string { return fmt.Sprintf("%.3f", r.median(shareOf)) }},
+		{"acquires sent/s", func(r *result) string { return figure(r.median(triesOf)) }},
+		{"SETs/s at a master", func(r *result) string { return figure(r.median(atMasterOf)) }},
+		{"÷ sent", func(r *result) string { return fmt.Sprintf("%.3f", shareAtMaster(r)) }},
 		{"CPU µs per acquire: proxy", perTry(proxyOf)},
 		{"masters", perTry(masterOf)},
 		{"client", perTry(clientOf)},
 	}
-	s, err = b.contended(onePolledKey, callers, columns)
-	s.notes = append(s.notes, fmt.Sprintf("Each poller retries after %v; the winner holds the lock for %v.", pollPause, pollHold))
-	return s, err
 }
 
 func triesOf(s sample) float64    { return s.Tries }
 func atMasterOf(s sample) float64 { return s.AtMaster }
 
-// shareOf is how much of what pollers send arrives at a master.
-func shareOf(s sample) float64 { return s.AtMaster / max(s.Tries, 1) }
+// shareAtMaster is how much of what pollers send arrives at a master.
+func shareAtMaster(r *result) float64 {
+	return quotient(figure(r.median(atMasterOf)), figure(r.median(triesOf)))
+}
 
 // perTry shows a CPU time per acquire instead of per cycle.
 func perTry(number func(sample) float64) func(*result) string {

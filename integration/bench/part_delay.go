@@ -99,12 +99,14 @@ func delayTable(rows []delayRow) table {
 		title: fmt.Sprintf("Acquire p50 in ms, %d masters", delayMasters),
 		head:  []string{"Added round trip", "callers", "redlock-proxy", "redsync", "one Redis", "proxy ÷ one Redis", "redsync ÷ one Redis", errorsOfThree},
 	}
-	ms := func(r *result) string { return fmt.Sprintf("%.2f", r.median(p50Of)/1000) }
 	for _, r := range rows {
+		ratios := r.ratios()
 		t.rows = append(t.rows, []string{
-			fmt.Sprint(r.roundTrip.Milliseconds(), " ms"), fmt.Sprint(r.proxy.Callers), ms(r.proxy), ms(r.redsync), ms(r.one),
-			fmt.Sprintf("%.2f×", ratio(r.proxy, r.one, p50Of)), fmt.Sprintf("%.2f×", ratio(r.redsync, r.one, p50Of)), errorCounts(r.proxy, r.redsync, r.one),
+			fmt.Sprint(r.roundTrip.Milliseconds(), " ms"), fmt.Sprint(r.proxy.Callers), p50Millis(r.proxy), p50Millis(r.redsync), p50Millis(r.one),
+			fmt.Sprintf("%.2f×", ratios[0]), fmt.Sprintf("%.2f×", ratios[1]), errorCounts(r.proxy, r.redsync, r.one),
 		})
 	}
 	return t
 }
+
+func p50Millis(r *result) string { return fmt.Sprintf("%.2f", r.median(p50Of)/1000) }

@@ -114,7 +114,7 @@ func (c curve) retained() float64 {
 	for _, p := range c.points {
 		peak = max(peak, p.median(cyclesOf))
 	}
-	return c.points[len(c.points)-1].median(cyclesOf) / peak
+	return quotient(perSecond(&c.points[len(c.points)-1]), figure(peak))
 }
 
 func (c chart) target() target {

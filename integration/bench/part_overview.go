@@ -65,7 +65,7 @@ func overviewTable(alone, loaded []result) table {
 			reference, servers = r, 1
 		}
 		t.rows = append(t.rows, []string{
-			r.Contestant, fmt.Sprintf("%.2f", alone[i].median(p50Of)/1000), perSecond(r), times(r, reference, cyclesOf), slowest(r),
+			r.Contestant, p50Millis(&alone[i]), perSecond(r), times(r, reference, cyclesOf), slowest(r),
 			orNone("%.0f", r.median(proxyOf)), fmt.Sprintf("%.0f", r.median(masterOf)/servers), errorCounts(&alone[i], r),
 		})
 	}

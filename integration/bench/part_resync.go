@@ -84,11 +84,11 @@ func (b *bench) resyncTable(title string, cases []resyncCase) (table, error) {
 
 // resyncRow summarizes the rounds of a variant beside those of the baseline.
 func resyncRow(name string, rounds, baseline []resyncCost) []string {
-	var speeds, seconds, cpu, settled []float64
+	var speeds, cpu, settled []float64
 	var memory int64
 	for i, c := range rounds {
 		speeds = append(speeds, baseline[i].took.Seconds()/c.took.Seconds())
-		seconds, cpu, memory = append(seconds, c.took.Seconds()), append(cpu, c.cpu.Seconds()), max(memory, c.memory)
+		cpu, memory = append(cpu, c.cpu.Seconds()), max(memory, c.memory)
 		settled = append(settled, c.settled.Seconds())
 	}
 	speed, okToStop := spreadOf(speeds), "–"
@@ -96,9 +96,18 @@ func resyncRow(name string, rounds, baseline []resyncCost) []string {
 		okToStop = fmt.Sprintf("%.1f", median)
 	}
 	return []string{
-		name, fmt.Sprintf("%.2f× (%.2f–%.2f)", speed.median, speed.least, speed.most),
-		fmt.Sprintf("%.1f", spreadOf(seconds).median), fmt.Sprintf("%.1f", spreadOf(cpu).median), okToStop, fmt.Sprint(memory >> 20),
+		name, fmt.Sprintf("%.2f× (%.2f–%.2f)", quotient(secondsToVote(baseline), secondsToVote(rounds)), speed.least, speed.most),
+		secondsToVote(rounds), fmt.Sprintf("%.1f", spreadOf(cpu).median), okToStop, fmt.Sprint(memory >> 20),
 	}
+}
+
+// secondsToVote formats the median time until the master votes.
+func secondsToVote(rounds []resyncCost) string {
+	var seconds []float64
+	for _, c := range rounds {
+		seconds = append(seconds, c.took.Seconds())
+	}
+	return figure(spreadOf(seconds).median)
 }
 
 func (b *bench) resyncOf(c resyncCase) (resyncCost, error) {

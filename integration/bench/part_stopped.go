@@ -71,7 +71,7 @@ func (f *field) waitAllVote() error {
 func stoppedTable(n int, results []result) table {
 	left := column{"÷ all up", func(r *result) string {
 		up := find(results, strings.TrimSuffix(r.Contestant, oneStopped), n, stoppedCallers)
-		return fmt.Sprintf("%.3f", r.median(cyclesOf)/up.median(cyclesOf))
+		return fmt.Sprintf("%.3f", ratio(r, up, cyclesOf))
 	}}
 	return tableOf(fmt.Sprintf("%d masters, callers: %d", n, stoppedCallers), results, append(timesAndCPU[:4:4], left)...)
 }

@@ -16,7 +16,8 @@ var plotted = []series{proxySeries, redsyncSeries}
 
 // ratios returns the p50 of each plotted contestant relative to one Redis.
 func (r delayRow) ratios() []float64 {
-	return []float64{ratio(r.proxy, r.one, p50Of), ratio(r.redsync, r.one, p50Of)}
+	one := p50Millis(r.one)
+	return []float64{quotient(p50Millis(r.proxy), one), quotient(p50Millis(r.redsync), one)}
 }
 
 // delayPlot draws the rows as an SVG bar chart, with a panel for each number of callers.

@@ -99,7 +99,7 @@ type column struct {
 var timesAndCPU = []column{
 	{"cycles/s", func(r *result) string {
 		s := r.of(cyclesOf)
-		return fmt.Sprintf("%.0f (%.0f–%.0f)", s.median, s.least, s.most)
+		return fmt.Sprintf("%s (%s–%s)", figure(s.median), figure(s.least), figure(s.most))
 	}},
 	{"p50 µs", func(r *result) string { return fmt.Sprintf("%.0f", r.median(p50Of)) }},
 	{"p99 µs", func(r *result) string { return fmt.Sprintf("%.0f", r.median(p99Of)) }},

@@ -31,9 +31,9 @@ func comparisonTable(title string, rows []comparison) table {
 	return t
 }
 
-// times formats the ratio of a number of two results, with a dash if b is nil.
+// times formats the ratio of a number of two results, with a dash if b is nil or its number is 0.
 func times(a, b *result, number func(sample) float64) string {
-	if b == nil {
+	if b == nil || b.median(number) == 0 {
 		return "–"
 	}
 	return fmt.Sprintf("%.2f×", ratio(a, b, number))

@@ -12,11 +12,20 @@ import (
 )
 
 const (
-	manualPartNames = "overview,memory,idle,resync,cycles,baseline,overload,background,pollers,stopped,growth,delay"
+	manualPartNames = "hotkey,patterns,race,overview,memory,idle,resync,cycles,baseline,overload,background,pollers,stopped,growth,delay"
 
-	resultsBegin = "<!-- results:begin -->\n"
-	resultsEnd   = "<!-- results:end -->"
+	// sharedBlock names the markers around the results of all parts without a block of their own.
+	sharedBlock = "results"
 )
+
+// hasOwnBlock reports whether a part's table stands between markers with the part's name,
+// under a handwritten heading. Such a part can be updated alone.
+func hasOwnBlock(part string) bool { return part == "hotkey" || part == "patterns" || part == "race" }
+
+// markers returns the comments that enclose a generated block.
+func markers(block string) (begin, end string) {
+	return "<!-- " + block + ":begin -->\n", "<!-- " + block + ":end -->"
+}
 
 // manualParts narrows the parts to the tables shown in the manual.
 func manualParts(parts []part) []part {
@@ -36,7 +45,7 @@ func manualParts(parts []part) []part {
 			}
 			s, err := p.run(&short)
 			for i := range s.tables {
-				for _, heading := range repeatedColumns(p.name) {
+				for _, heading := range omittedColumns(p.name) {
 					s.tables[i] = s.tables[i].without(heading)
 				}
 			}
@@ -49,10 +58,12 @@ func manualParts(parts []part) []part {
 	return narrowed
 }
 
-// repeatedColumns lists the columns in which a part measures a load of the overview again.
-// The manual states those figures once, and keeps the other tables' ratios.
-func repeatedColumns(part string) (headings []string) {
+// omittedColumns lists the absolute figures that the manual leaves out of a part's tables.
+// Most of them measure a load of the overview again.
+func omittedColumns(part string) (headings []string) {
 	switch part {
+	case "patterns":
+		return []string{"cycles/s"}
 	case "cycles":
 		return []string{"redlock-proxy", "redsync", oneRedis, "proxy p99, ms", "redsync p99, ms"}
 	case "stopped", "growth":
@@ -99,7 +110,7 @@ func (r *report) updateManual(dir string) error {
 			s.notes = slices.Concat([]string{"![" + overloadTitle + "](benchmarks.svg)"}, s.notes)
 		}
 		switch s.name {
-		case "overview", "memory", "idle", "resync":
+		case "overview", "memory", "idle", "resync", "hotkey", "patterns":
 			manual.Sections = append(manual.Sections, s)
 		default:
 			readme.Sections = append(readme.Sections, s)
@@ -111,20 +122,45 @@ func (r *report) updateManual(dir string) error {
 	return readme.updatePage(filepath.Join(benchDir, "README.md"))
 }
 
-// updatePage replaces the results between the markers of a Markdown file.
+// updatePage replaces those blocks of a Markdown file for which the report has results.
 func (r *report) updatePage(path string) error {
-	page, err := os.ReadFile(path)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	before, rest, _ := strings.Cut(string(page), resultsBegin)
-	_, after, found := strings.Cut(rest, resultsEnd)
-	if !found {
-		return fmt.Errorf("%s lacks the markers %q and %q", path, resultsBegin, resultsEnd)
+	page := string(text)
+	for block, results := range r.blocks() {
+		begin, end := markers(block)
+		before, rest, _ := strings.Cut(page, begin)
+		_, after, found := strings.Cut(rest, end)
+		if !found {
+			return fmt.Errorf("%s lacks the markers %q and %q", path, begin, end)
+		}
+		page = before + begin + results + end + after
 	}
-	var results strings.Builder
-	r.writeMarkdown(&results)
-	return os.WriteFile(path, []byte(before+resultsBegin+results.String()+resultsEnd+after), 0o644)
+	return os.WriteFile(path, []byte(page), 0o644)
+}
+
+// blocks returns the report as Markdown, by the name of each block.
+func (r *report) blocks() map[string]string {
+	blocks, shared := map[string]string{}, *r
+	shared.Sections = nil
+	for _, s := range r.Sections {
+		if !hasOwnBlock(s.name) {
+			shared.Sections = append(shared.Sections, s)
+			continue
+		}
+		var own strings.Builder
+		r.writeConditions(&own)
+		s.write(&own)
+		blocks[s.name] = own.String()
+	}
+	if len(shared.Sections) > 0 {
+		var all strings.Builder
+		shared.writeMarkdown(&all)
+		blocks[sharedBlock] = all.String()
+	}
+	return blocks
 }
 
 func cpuModel() string {

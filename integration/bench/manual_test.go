@@ -1,9 +1,13 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func TestManualStatesAbsoluteFiguresOnce(t *testing.T) {
@@ -35,6 +39,65 @@ func TestOverviewComparesEachWorkloadWithItsOwnRedis(t *testing.T) {
 		{"proxy", "0.50", "10", "0.25×", "2.0", "–", "10", "0, 0"},
 	}
 	if got := overviewTable(results, results).rows; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestUpdateOfOnePartKeepsTheOtherResults(t *testing.T) {
+	const manual, readme = "docs/benchmarks.md", "integration/bench/README.md"
+	pages := fstest.MapFS{}
+	for _, page := range []string{manual, readme} {
+		text, err := os.ReadFile(filepath.Join("..", "..", page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages[page] = &fstest.MapFile{Data: text}
+	}
+	for name, changed := range map[string]string{"hotkey": manual, "patterns": manual, "race": readme} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, pages); err != nil {
+			t.Fatal(err)
+		}
+		r := report{Sections: []section{{name: name, tables: []table{{head: []string{"", "new figure"}}}}}}
+		if err := r.updateManual(filepath.Join(dir, "docs")); err != nil {
+			t.Fatal(err)
+		}
+		for page, old := range pages {
+			text, err := os.ReadFile(filepath.Join(dir, page))
+			if err != nil {
+				t.Fatal(err)
+			}
+			outside, block := splitBlock(string(text), name)
+			if want, _ := splitBlock(string(old.Data), name); outside != want {
+				t.Errorf("%s changed %s outside its block", name, page)
+			}
+			if got, want := strings.Contains(block, "| new figure |"), page == changed; got != want {
+				t.Errorf("%s has the table of %s: got %v, want %v", page, name, got, want)
+			}
+		}
+	}
+}
+
+// splitBlock separates a generated block from the rest of its page.
+func splitBlock(page, name string) (outside, block string) {
+	begin, end := markers(name)
+	before, rest, _ := strings.Cut(page, begin)
+	block, after, _ := strings.Cut(rest, end)
+	return before + after, block
+}
+
+func TestUpdateRejectsAPartThatSharesItsBlock(t *testing.T) {
+	if _, err := readFlags([]string{"-update", "docs", "-part", "hotkey,idle"}); err == nil {
+		t.Error("got no error, although the update would delete the results of the other parts")
+	}
+}
+
+func TestHotKeyDistancesShareOneTable(t *testing.T) {
+	at := func(distance, rate string) table {
+		return table{head: []string{"", distance}, rows: [][]string{{"1 proxy", rate}}}
+	}
+	want := table{head: []string{"", "near", "far"}, rows: [][]string{{"1 proxy", "2", "1"}}}
+	if got := sideBySide([]table{at("near", "2"), at("far", "1")}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

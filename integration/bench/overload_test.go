@@ -45,7 +45,8 @@ func TestManualShowsOverloadWithItsErrors(t *testing.T) {
 		t.Errorf("invalid plot: %v\n%s", err, svg)
 	}
 	const manual, readme = "docs/benchmarks.md", "integration/bench/README.md"
-	empty := &fstest.MapFile{Data: []byte(resultsBegin + resultsEnd)}
+	begin, end := markers(sharedBlock)
+	empty := &fstest.MapFile{Data: []byte(begin + end)}
 	if err := os.CopyFS(dir, fstest.MapFS{manual: empty, readme: empty}); err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,20 @@ func (b *bench) runHotKey() (s section, err error) {
 			return s, err
 		}
 	}
+	s.tables = []table{sideBySide(s.tables)}
 	return s, nil
+}
+
+// sideBySide joins tables that have the same first column.
+func sideBySide(tables []table) table {
+	joined := tables[0]
+	for _, t := range tables[1:] {
+		joined.head = append(joined.head, t.head[1:]...)
+		for i, row := range t.rows {
+			joined.rows[i] = append(joined.rows[i], row[1:]...)
+		}
+	}
+	return joined
 }
 
 // hotKeyAt starts the servers for one distance, and adds its table to s.
@@ -120,10 +133,7 @@ func (b *bench) hotKeyAt(s *section, roundTrip time.Duration) error {
 }
 
 func (b *bench) measureHotKey(s *section, f *field, roundTrip time.Duration, one string, fronts []string) error {
-	t := table{
-		title: fmt.Sprintf("%d callers, %d masters, an added round trip of %g ms", hotKeyCallers, delayMasters, micros(roundTrip)/1000),
-		head:  []string{"", "cycles/s", "÷ one Redis", "p99, ms", "share of each proxy, %", "errors"},
-	}
+	t := table{head: []string{"", fmt.Sprintf("%g ms: rate ÷ %s", micros(roundTrip)/1000, oneRedis), "p99, ms", "each proxy's share, %"}}
 	all := *b
 	all.only, all.seconds = "", max(b.seconds, hotKeyTrips*roundTrip)
 	for _, w := range hotKeyWorkloads() {
@@ -132,7 +142,7 @@ func (b *bench) measureHotKey(s *section, f *field, roundTrip time.Duration, one
 		}
 		contestants := []contestant{w.contestant("**"+w.name+"** on "+oneRedis, onOne, []string{one})}
 		for n := 1; n <= len(fronts); n++ {
-			contestants = append(contestants, w.contestant(fmt.Sprint("proxies: ", n), throughAll, fronts[:n]))
+			contestants = append(contestants, w.contestant(proxyCount(n), throughAll, fronts[:n]))
 		}
 		results, err := all.contest(w.name, delayMasters, hotKeyCallers, f.entries(w.load(roundTrip), hotKeyCallers, contestants))
 		if err != nil {
@@ -140,12 +150,19 @@ func (b *bench) measureHotKey(s *section, f *field, roundTrip time.Duration, one
 		}
 		for n := range results {
 			r := &results[n]
-			t.rows = append(t.rows, []string{r.Contestant, perSecond(r), times(r, &results[0], cyclesOf), slowest(r), proxyShares(r, n), errorCounts(r)})
+			t.rows = append(t.rows, []string{r.Contestant, times(r, &results[0], cyclesOf), slowest(r), proxyShares(r, n)})
 		}
 		s.Results = append(s.Results, results...)
 	}
 	s.tables = append(s.tables, t)
 	return nil
+}
+
+func proxyCount(n int) string {
+	if n == 1 {
+		return "1 proxy"
+	}
+	return fmt.Sprint(n, " proxies")
 }
 
 // proxyShares returns the percentage of all rounds' cycles that each of n proxies served.

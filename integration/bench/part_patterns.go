@@ -124,7 +124,7 @@ func (b *bench) runPatterns() (s section, err error) {
 		return s, err
 	}
 	release := variants[0].name
-	s.tables = []table{{head: []string{"", "cycles/s", "÷ " + release, "÷ " + oneRedis, "peak memory of a proxy, MB: current, " + release, "errors: current, " + release}}}
+	s.tables = []table{{head: []string{"", "cycles/s", "÷ " + release, "÷ " + oneRedis, "peak memory of a proxy, MB: current, " + release}}}
 	for _, p := range patterns() {
 		if strings.Contains(p.name, b.only) {
 			if err := b.measurePattern(&s, p, variants[:2]); err != nil {
@@ -170,7 +170,7 @@ func (b *bench) measurePattern(s *section, p pattern, variants []*variant) (err 
 	s.Results = append(s.Results, results...)
 	s.tables[0].rows = append(s.tables[0].rows, []string{
 		p.name, perSecond(current), times(current, release, cyclesOf), fmt.Sprintf("%.2g×", ratio(current, &results[2], cyclesOf)),
-		peakMemory(f.proxy) + ", " + peakMemory(variants[0].field.proxy), errorCounts(current, release),
+		peakMemory(f.proxy) + ", " + peakMemory(variants[0].field.proxy),
 	})
 	return nil
 }

@@ -75,3 +75,10 @@ func TestRatiosAgreeWithThePrintedFigures(t *testing.T) {
 		}
 	}
 }
+
+func TestRatioToAContestantWithoutCyclesIsADash(t *testing.T) {
+	working, collapsed := roundsOf(currentBuild, 10), roundsOf("release", 0)
+	if got := times(&working, &collapsed, cyclesOf); got != "–" {
+		t.Errorf("got %s, want a dash", got)
+	}
+}

@@ -35,27 +35,37 @@ type table struct {
 }
 
 func (r *report) writeMarkdown(w io.Writer) {
-	flags := "default flags"
-	if len(r.flags) > 0 {
-		flags = "`" + strings.Join(r.flags, " ") + "`"
-	}
-	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s.\n\n",
-		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds)
+	r.writeConditions(w)
 	if t := targetTable(r.Sections); len(t.rows) > 0 {
 		fmt.Fprint(w, "### Targets\n\n")
 		t.write(w)
 	}
 	for _, s := range r.Sections {
 		fmt.Fprintf(w, "### %s\n\n", s.title)
-		for _, t := range s.tables {
-			t.write(w)
-		}
-		for _, n := range append(s.notes, failures(s.Results)...) {
-			fmt.Fprintf(w, "%s\n\n", n)
-		}
-		if others := s.disturbance(); others > quiet {
-			fmt.Fprintf(w, "Other processes, including the servers of other rows, used up to %.1f CPUs in a round.\n\n", others)
-		}
+		s.write(w)
+	}
+}
+
+// writeConditions describes the machine and the rounds.
+func (r *report) writeConditions(w io.Writer) {
+	flags := "default flags"
+	if len(r.flags) > 0 {
+		flags = "`" + strings.Join(r.flags, " ") + "`"
+	}
+	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s.\n\n",
+		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds)
+}
+
+// write prints the section's tables and notes, without its title.
+func (s section) write(w io.Writer) {
+	for _, t := range s.tables {
+		t.write(w)
+	}
+	for _, n := range append(s.notes, failures(s.Results)...) {
+		fmt.Fprintf(w, "%s\n\n", n)
+	}
+	if others := s.disturbance(); others > quiet {
+		fmt.Fprintf(w, "Other processes, including the servers of other rows, used up to %.1f CPUs in a round.\n\n", others)
 	}
 }
 

@@ -120,6 +120,18 @@ func useLargeValues(t *testing.T, addr string, restarts bool, restart func()) {
 	expectEach(t, addr, "+OK", each(results, "SET", "pending", "NX", "EX", "600")...)
 	expectEach(t, addr, "+OK", each(results, "SET", result, "XX", "EX", "600")...)
 	expectEach(t, addr, strconv.Quote(result), each(results, "GET")...)
+	expectEach(t, addr, ":60", append([]string{"EXISTS"}, results...), append([]string{"DEL"}, results...))
+
+	hugeKeys = named("overwritten", 20)
+	expectEach(t, addr, "+OK", each(hugeKeys, "SET", "pending", "NX", "EX", "600")...)
+	expectEach(t, addr, "+OK", each(hugeKeys, "SET", huge, "XX", "EX", "600")...)
+	expectEach(t, addr, strconv.Quote(huge), each(hugeKeys, "GET")...)
+	for _, key := range hugeKeys {
+		writers.Go(func() { expectEach(t, addr, strconv.Quote(huge), []string{"GET", hugeKeys[0]}) })
+		writers.Go(func() { expectEach(t, addr, ":1", []string{"EXPIRE", key, "500"}) })
+	}
+	writers.Wait()
+	expectEach(t, addr, ":20", append([]string{"DEL"}, hugeKeys...))
 }
 
 // expectEach sends commands in one pipeline, and wants the same reply to each.

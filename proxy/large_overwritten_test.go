@@ -1,0 +1,125 @@
+package proxy
+
+import (
+	"fmt"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redlock-proxy/redlock/masters"
+	"redlock-proxy/resp"
+	"redlock-proxy/resp/realredis"
+)
+
+// overwritten returns the names of n keys, and a pipeline that stores a value in the register at each.
+// The keys need no cleanup, and their TTL causes no scan, so the proxy transfers none on its own.
+func overwritten(n int, value string) (keys []string, script [][]string) {
+	const create = "redis.call('INCR', KEYS[1]) return redis.call('EXPIRE', KEYS[1], 500)"
+	for i := range n {
+		key := fmt.Sprint("k", i)
+		keys = append(keys, key)
+		script = append(script, []string{"EVAL", create, "1", key, ":1"}, []string{"SET", key, value, "KEEPTTL", "+OK"})
+	}
+	return keys, script
+}
+
+// received returns how many bytes the master has received.
+func (r largeRig) received() int {
+	info := r.master.Do([]string{"INFO", "stats"})[0]
+	n, _ := strconv.Atoi(regexp.MustCompile(`total_net_input_bytes:(\d+)`).FindStringSubmatch(info)[1])
+	return n
+}
+
+func TestDeleteOfManyHugeValuesRewritesNone(t *testing.T) {
+	t.Parallel()
+	r, value := newLargeRig(t), strings.Repeat("x", 3<<20)
+	keys, script := overwritten(12, value)
+	r.expect(r.first, append(script, []string{"SET", "lock", "token", "NX", "EX", "500", "+OK"})...)
+	keys = append(keys, "lock", "none", "k0")
+	before := r.received()
+	r.expect(r.other,
+		slices.Concat([]string{"EXISTS"}, keys, []string{":14"}),
+		slices.Concat([]string{"DEL"}, keys, []string{":13"}),
+		slices.Concat([]string{"EXISTS"}, keys, []string{":0"}))
+	if got := r.received() - before; got >= len(value) {
+		t.Errorf("the master has received %d bytes, want less than one value", got)
+	}
+}
+
+func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
+	t.Parallel()
+	server := realredis.Run(t)
+	r, value := largeRig{t: t, master: realredis.Dial(t, server.Addr, 2)}, strings.Repeat("x", 3<<20)
+	r.first = realredis.Dial(t, startWithMaxMemory(t, server, 128<<20), 2)
+	keys, script := overwritten(12, value)
+	r.expect(r.first, script...)
+	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
+	const deleteAll = "for i = 0, ARGV[1] - 1 do redis.call('DEL', 'k' .. i) end return 1"
+	before := r.sent()
+	r.expect(r.first,
+		slices.Concat([]string{"MGET"}, keys, []string{refused}),
+		slices.Concat([]string{"EVAL", deleteAll, "12"}, keys, []string{"12", refused}))
+	if got := r.sent() - before; got >= len(value) {
+		t.Errorf("the master has sent %d bytes, want less than one value", got)
+	}
+	r.expect(r.first,
+		[]string{"EVAL", deleteAll, "1", "k0", "12", refused},
+		slices.Concat([]string{"MGET"}, keys, slices.Repeat([]string{"none"}, 1000), []string{refused}),
+		[]string{"MGET", "k0", "k11", "*2\r\n" + bulkOf(value) + "\r\n" + bulkOf(value)},
+		[]string{"EVAL", deleteAll, "1", "k0", "2", ":1"},
+		slices.Concat([]string{"EXISTS"}, keys, []string{":10"}))
+}
+
+func TestPipelinedCommandsOnHugeValuesKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	r, one, two := newLargeRig(t), strings.Repeat("1", 1<<20+1), strings.Repeat("2", 2<<20)
+	for _, k := range [][]string{{"a", "b", "n"}, {"{g}a", "{g}b", "{g}n"}} {
+		a, b, n := k[0], k[1], k[2]
+		r.expect(r.first, []string{"INCR", a, ":1"}, []string{"SET", a, one, "KEEPTTL", "+OK"}, []string{"SET", b, two, "NX", "EX", "600", "+OK"})
+		r.expect(r.other,
+			[]string{"INCR", n, ":1"},
+			[]string{"GET", a, bulkOf(one)},
+			[]string{"EXPIRE", a, "600", ":1"},
+			[]string{"INCR", n, ":2"},
+			[]string{"SET", a, two, "GET", "EX", "600", bulkOf(one)},
+			[]string{"STRLEN", a, ":2097152"},
+			[]string{"EVAL", "return redis.call('INCR', KEYS[1]) + #redis.call('GET', KEYS[2])", "2", n, b, ":2097155"},
+			[]string{"MGET", a, n, b, "*3\r\n" + bulkOf(two) + "\r\n$1\r\n3\r\n" + bulkOf(two)},
+			[]string{"GETDEL", a, bulkOf(two)},
+			[]string{"GET", a, "$-1"},
+			[]string{"SET", a, one, "EX", "600", "+OK"},
+			[]string{"INCR", n, ":4"})
+		r.expect(r.first, []string{"GET", a, bulkOf(one)}, []string{"DEL", a, b, n, ":3"})
+	}
+}
+
+func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locks, err := masters.Open(masters.Config{Embedded: 1, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(locks.Close)
+		s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
+		value, slow, other := strings.Repeat("x", 2<<20), newKeeper(t, s), newKeeper(t, s)
+		keys, _ := overwritten(8, value)
+		var gets []byte
+		for _, key := range keys {
+			other.say("INCR "+key, ":1")
+			sendArgs(other, "SET", key, value, "KEEPTTL")
+			other.answered("+OK", 0)
+			gets = append(resp.AppendArray(gets, 2), bulkOf("GET")+"\r\n"+bulkOf(key)+"\r\n"...)
+		}
+		go func() { _, _ = slow.Write(gets) }() // a failure shows in the memory
+		time.Sleep(time.Second)
+		if got := int(s.memory.held.Load()); got < len(value) || got > 3*len(value) {
+			t.Errorf("the replies take %d bytes, want one to three values", got)
+		}
+		other.say("STRLEN k7", ":2097152")
+	})
+}

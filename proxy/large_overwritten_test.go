@@ -17,7 +17,7 @@ import (
 )
 
 // overwritten returns the names of n keys, and a pipeline that stores a value in the register at each.
-// The keys need no cleanup, and their TTL causes no scan, so the proxy transfers none on its own.
+// The keys need no cleanup, and their TTL causes no scan. Only the scrub reads them, once a minute.
 func overwritten(n int, value string) (keys []string, script [][]string) {
 	const create = "redis.call('INCR', KEYS[1]) return redis.call('EXPIRE', KEYS[1], 500)"
 	for i := range n {
@@ -61,11 +61,13 @@ func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
 	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
 	const deleteAll = "for i = 0, ARGV[1] - 1 do redis.call('DEL', 'k' .. i) end return 1"
 	before := r.sent()
-	r.expect(r.first,
-		slices.Concat([]string{"MGET"}, keys, []string{refused}),
-		slices.Concat([]string{"EVAL", deleteAll, "12"}, keys, []string{"12", refused}))
-	if got := r.sent() - before; got >= len(value) {
-		t.Errorf("the master has sent %d bytes, want less than one value", got)
+	for range 20 {
+		r.expect(r.first,
+			slices.Concat([]string{"MGET"}, keys, []string{refused}),
+			slices.Concat([]string{"EVAL", deleteAll, "12"}, keys, []string{"12", refused}))
+	}
+	if got := r.sent() - before; got >= 20*len(value) {
+		t.Errorf("the master has sent %d bytes, want less than one value per MGET", got)
 	}
 	r.expect(r.first,
 		[]string{"EVAL", deleteAll, "1", "k0", "12", refused},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -55,7 +54,7 @@ func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
 	t.Parallel()
 	server := realredis.Run(t)
 	r, value := largeRig{t: t, master: realredis.Dial(t, server.Addr, 2)}, strings.Repeat("x", 3<<20)
-	r.first = realredis.Dial(t, startWithMaxMemory(t, server, 128<<20), 2)
+	r.first = realredis.Dial(t, start(t, newWithMaxMemory(t, server, 128<<20)), 2)
 	keys, script := overwritten(12, value)
 	r.expect(r.first, script...)
 	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
@@ -115,7 +114,7 @@ func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 			other.say("INCR "+key, ":1")
 			sendArgs(other, "SET", key, value, "KEEPTTL")
 			other.answered("+OK", 0)
-			gets = append(resp.AppendArray(gets, 2), bulkOf("GET")+"\r\n"+bulkOf(key)+"\r\n"...)
+			gets = append(gets, encodeArgs("GET", key)...)
 		}
 		go func() { _, _ = slow.Write(gets) }() // a failure shows in the memory
 		time.Sleep(time.Second)

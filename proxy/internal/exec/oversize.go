@@ -42,6 +42,7 @@ func (j *job) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
 	})
 }
 
+// redo starts a task again that needs size bytes, and keeps that part of the budget until it is done.
 func (j *job) redo(t *keystore.Task, size int, done func(keystore.Result, error)) {
 	if !j.mayHold(size) {
 		done(keystore.Result{}, errOversize)

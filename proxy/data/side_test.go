@@ -1,6 +1,7 @@
 package data
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 )
@@ -48,6 +49,16 @@ func TestTheLocksOfACommand(t *testing.T) {
 		}
 		if got := strings.Join(r.LocksOf(args), " "); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestFirstKeyOfSeveralKeySpecifications(t *testing.T) {
+	r := &Redis{}
+	r.table.Store(builtinTable())
+	for _, line := range []string{"COPY first b", "ZRANGESTORE first b 0 -1", "BITOP AND first b c", "GEORADIUS first 0 0 1 km STORE b", "PFMERGE first b"} {
+		if key, ok := r.FirstKey(bytes.Fields([]byte(line))); !ok || string(key) != "first" {
+			t.Errorf("%s: got %q, %v", line, key, ok)
 		}
 	}
 }

@@ -51,7 +51,6 @@ type modelList struct {
 	length  int64 // of it now; or one of the following
 	stays   bool  // it was pushed to, and has been given no expiry since
 	expires bool  // it was given one
-	lasting bool  // that was so at the end of some run
 
 	signaled bool // the run that was answered last left an element in it
 }
@@ -174,19 +173,15 @@ func (m *machine) Unlearnable(v lua.Value) error {
 	return m.needsList(m.model.lists[0].key, "uses what %s returns for a list, which depends on the list's contents", strings.ToUpper(string(v.Str)))
 }
 
-// noteLastingLists remembers the lists that a run pushed to and gave no expiry.
-func (m *machine) noteLastingLists() {
-	for i := range m.model.lists {
-		k := &m.model.lists[i]
-		k.lasting = k.lasting || k.stays
-	}
-}
-
-// noLastingList refuses a script that pushes to a list and gives it no expiry:
+// noLastingList refuses a run that has pushed to a list and given it no expiry:
 // that is data to be kept, not a signal.
 func (m *machine) noLastingList() error {
 	for i := range m.model.lists {
-		if k := &m.model.lists[i]; k.lasting {
+		switch k := &m.model.lists[i]; {
+		case !k.stays:
+		case len(m.model.keys) == 0:
+			return m.onlyLists()
+		default:
 			return m.needsList(k.key, "pushes to %.64q without setting a TTL", k.key)
 		}
 	}

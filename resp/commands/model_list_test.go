@@ -316,3 +316,26 @@ func TestListsCostBoundedTime(t *testing.T) {
 		t.Errorf("takes %v", took)
 	}
 }
+
+// A list without a TTL is data. However the script runs, it must not become a signal that expires.
+func TestListWithoutATTLIsNoSignal(t *testing.T) {
+	const push = `redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) return redis.call('del', KEYS[1])`
+	for _, text := range []string{push, `local v = redis.call('get', KEYS[1]) if v and #v == 3 then ` + push + ` end`} {
+		eval := []string{"EVAL", text, "2", "k", "sig"}
+		inMulti := func(watch ...string) func(*oneMaster) string {
+			return func(m *oneMaster) string {
+				reply, _ := m.execQueue(t, testEnv(), 2, watchAll(m, watch...), [][][]byte{words(eval)})
+				return reply
+			}
+		}
+		for name, run := range map[string]func(*oneMaster) string{
+			"alone": func(m *oneMaster) string { return m.run(t, testEnv(), 2, eval...) },
+			"MULTI": inMulti(), "WATCH": inMulti("k"),
+		} {
+			m := held(redlock.Text, "tok", 5000)
+			if got := run(m); !strings.Contains(got, `pushes to "sig" without setting a TTL`) || len(m.keys) != 1 {
+				t.Errorf("%s, %s: got %q and the keys %v, want a refusal and the lock", name, text, got, m.keys)
+			}
+		}
+	}
+}

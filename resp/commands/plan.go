@@ -119,7 +119,7 @@ func (s *script) plan(p *plan, keys, args [][]byte, db int, readOnly bool, env *
 	}
 	m := p.machine()
 	defer p.done(m)
-	if p.first(m, p.derive) != nil || m.noLastingList() != nil {
+	if p.first(m, p.derive) != nil {
 		return refusedText(m.Refusal)
 	}
 	return ""
@@ -172,11 +172,10 @@ func (p *plan) run(m *machine, assume premise) (lua.Value, error) {
 	if bad := p.script.watchesNoList(m); bad != nil {
 		return v, bad
 	}
-	m.noteLastingLists()
 	if bad := m.measure(&v); bad != nil {
 		return v, bad
 	}
-	return v, err
+	return v, cmp.Or(m.noLastingList(), err)
 }
 
 // assumed is what a run assumes in a case of the first table. TTLs are not known.

@@ -108,8 +108,9 @@ func (f *fencing) send(number int64) {
 	q.clock.AfterFunc(min(q.times.Timeout(), f.began+q.times.Command()-q.clock.Now()), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if try == f.try {
-			f.finish(0, f.noQuorum())
+		if try == f.try && !f.over {
+			f.silent = 0
+			f.decide()
 		}
 	})
 	for place, k := range f.voters.Masters {
@@ -165,13 +166,15 @@ func (f *fencing) decide() {
 }
 
 // awaitCopy asks again after a pause, and reports false if there is no time for that. Requests do
-// not queue behind acquires, so a master may answer before it has received the lock.
+// not queue behind acquires, so a master may answer before it has received the lock. The deciding
+// copy may also be on a master that has stalled.
 func (f *fencing) awaitCopy() bool {
 	waited := f.q.clock.Now() - f.began
-	pause := max(waited/2, f.q.times.Reread())
-	if waited+pause >= f.q.times.Timeout() {
+	pause := min(max(waited/2, f.q.times.Reread()), f.q.backoff())
+	if waited+pause >= f.q.times.Command() {
 		return false
 	}
+	f.try++ // neither a late answer nor the timeout may decide this try again
 	f.q.clock.AfterFunc(pause, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()

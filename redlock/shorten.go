@@ -36,12 +36,9 @@ func (s *Swap) MayShorten() bool {
 func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 	var keys []Part
 	for k := range r.table.Keys() {
-		found, given, asked := &out.State, r.table.Leaf(out.Case), r.o.swap().Leaf(out.Case)
+		found, given, asked := out.stateAt(k), r.table.Leaf(out.Case), r.o.swap().Leaf(out.Case)
 		if len(r.table.And) > 0 {
 			given, asked = r.table.Part(k).Leaf(out.Case), r.o.swap().Part(k).Leaf(out.Case)
-		}
-		if k > 0 {
-			found = &out.Parts[k-1]
 		}
 		if found.Kind != Text || !given.Renews(found.Value, out.Case == CaseMine) {
 			continue
@@ -60,20 +57,30 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 	return Swap{Key: first.Key, Token: first.Token, HasToken: true, ID: first.ID, TTLAtLeast: first.TTLAtLeast, TTLAtMost: first.TTLAtMost, Mine: first.Mine, And: keys[1:]}, true
 }
 
-// Extension is a TTL that an earlier round of an operation may have given to a lock. Once that TTL
-// has run out, a later round that misses the lock does not show that the client was no holder.
+// Extension holds the TTLs that an earlier round of an operation may have given to locks. Once one
+// has run out, a later round that misses a lock does not show that the client was no holder.
 // It is for use within this module.
 type Extension struct {
-	Key, Token []byte
-	ends       time.Duration // Clock time
+	Locks []Grant
+	ends  time.Duration // Clock time
+	round *round
 }
 
-// MayHaveEnded reports whether the operation itself may have ended the lock. x may be nil.
+// MayHaveEnded reports whether the operation itself may have ended a lock. x may be nil.
 func (x *Extension) MayHaveEnded(now time.Duration) bool { return x != nil && now >= x.ends }
 
-func (o *operation) noteExtension(key, token []byte) {
-	if ttl := min(shortestTTL(&o.op.Swap), MaxLife.Milliseconds()); !o.q.off.Shortened {
-		o.extension = &Extension{key, token, o.began + time.Duration(ttl)*time.Millisecond}
+// noteExtension records the locks that r has found and renewed. A swap that would create its only
+// key needs no record, because it is denied only if somebody else holds the lock.
+func (r *round) noteExtension(out *Outcome) {
+	o, s := r.o, &r.o.op.Swap
+	if o.q.off.Shortened || s.creates() && len(s.And) == 0 {
+		return
+	}
+	o.extension = &Extension{ends: o.began + s.shortestLife(), round: r}
+	for k := range s.Keys() {
+		if found := out.stateAt(k); found.Kind == Text {
+			o.extension.Locks = append(o.extension.Locks, Grant{Key: s.key(k), Token: found.Value})
+		}
 	}
 }
 

@@ -1,6 +1,10 @@
 package redlock
 
-import "testing"
+import (
+	"errors"
+	"testing"
+	"time"
+)
 
 // TestAnEndIsBroughtForwardByWhoHasSeenIt: in a second round, in which nothing is
 // shortened that was extended since.
@@ -55,5 +59,38 @@ func TestAnAcquireThatHasShortenedItsLockIsForgotten(t *testing.T) {
 	h.q.Settle(op)
 	if h.q.bucket(renewing.Key).acquires != nil {
 		t.Error("it is still there")
+	}
+}
+
+func TestExtensionThatEndedItsLockReportsItsVotes(t *testing.T) {
+	h := newHandDriven(t, 3)
+	shorten := extendOf("a")
+	shorten.Mine.TTL = 5
+	op := h.start(shorten)
+	for i := range 3 {
+		h.mine(i, 60_000, true)
+	}
+	h.pass(10 * time.Millisecond)
+	h.serve(h.absent)
+	var e *NoQuorumError
+	if !errors.As(op.Outcome.Err, &e) || e.TooSlow == 0 || e.Answered != 3 || e.Applied != 3 {
+		t.Errorf("got %+v, want too slow after 3 votes", op.Outcome)
+	}
+}
+
+// The first key is only compared, or gets the longer TTL.
+func TestHandoverOfSeveralKeysIsStaleAfterTheShortestTTL(t *testing.T) {
+	for _, first := range []Leaf{{}, {Effect: Expire, TTL: 60_000}} {
+		h, extend := newHandDriven(t, 3), extendBoth()
+		extend.Mine = first
+		op := h.startUnified(extend)
+		for i := range 3 {
+			answer := frozenAnswer(false)
+			answer.And = []State{answer.Before}
+			h.take(i).Deliver(answer)
+		}
+		if got := op.Outcome.Handover; got == nil || got.Stale != extend.And[0].Mine.life() {
+			t.Errorf("first key %+v: got %+v, want it stale after the second key's TTL", first, got)
+		}
 	}
 }

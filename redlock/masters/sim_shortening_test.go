@@ -108,27 +108,50 @@ func TestSimulatedShorteningOutlastsItsLock(t *testing.T) {
 			e.cut(0, 2, 90)
 		},
 	} {
-		scene := func(after time.Duration) func(uint64, rules.Off) *sim {
-			return keyspaceScene(func(e *episode) {
-				e.take(lastTTL, func() {
-					e.AfterFunc(millis(10)+after, func() { disturb(e) })
-					e.at(10, func() {
-						shorten := extendSwap(e.key, "a")
-						shorten.Mine.TTL = 5
-						e.pending++
-						e.proxies[0].run(shorten, func(out redlock.Outcome) {
-							if e.pending--; !out.Applied && out.Err == nil {
-								e.fault("a holder was told that it holds no lock, %v after the fault", after)
-							}
-						})
-					})
-				})
+		for keys, swaps := range map[string]shortenedLock{
+			"one key":                  {},
+			"both keys":                {pair: true, firstTTL: 5},
+			"the second key":           {pair: true, firstTTL: lastTTL},
+			"the second key or create": {pair: true, firstTTL: lastTTL, creates: true},
+		} {
+			t.Run(name+"/"+keys, func(t *testing.T) {
+				for after := time.Duration(0); after < millis(2); after += 200 * time.Microsecond {
+					checkSeeds(t, 2, keyspaceScene(func(e *episode) { swaps.run(e, after, disturb) }))
+				}
 			})
 		}
-		t.Run(name, func(t *testing.T) {
-			for after := time.Duration(0); after < millis(2); after += 200 * time.Microsecond {
-				checkSeeds(t, 2, scene(after))
-			}
-		})
 	}
+}
+
+// shortenedLock gives the last key of a lock 5 ms.
+type shortenedLock struct {
+	pair     bool
+	firstTTL int64 // of a pair
+	creates  bool  // the command would acquire a free lock
+}
+
+func (l shortenedLock) run(e *episode, after time.Duration, disturb func(*episode)) {
+	acquire, shorten := lockSwap(e.key, "a"), extendSwap(e.key, "a")
+	acquire.Absent.TTL, shorten.Mine.TTL = lastTTL, 5
+	if l.creates {
+		shorten.Absent = acquire.Absent
+	}
+	if l.pair {
+		acquire, shorten = e.onPair(acquire), e.onPair(shorten)
+		shorten.Mine.TTL = l.firstTTL
+	}
+	e.on(0).swap("acquire", acquire, func(out redlock.Outcome, _ bool) {
+		if !out.Applied {
+			e.fault("the scene's lock was not granted: %+v", out)
+		}
+		e.AfterFunc(millis(10)+after, func() { disturb(e) })
+		e.at(10, func() {
+			e.pending++
+			e.proxies[0].run(shorten, func(out redlock.Outcome) {
+				if e.pending--; !out.Applied && out.Err == nil {
+					e.fault("a holder was told that it holds no lock, %v after the fault", after)
+				}
+			})
+		})
+	})
 }

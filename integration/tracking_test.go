@@ -238,6 +238,34 @@ func TestRedirectionToItselfUsesOneConnection(t *testing.T) {
 	expectNext(t, c, staleKey("user"))
 }
 
+// The backend must go on tracking when HELLO changes the way in which invalidations are delivered.
+func TestTrackingSurvivesAChangeOfProtocol(t *testing.T) {
+	useServerFrom(t, "TEST_REDIS8_SERVER")
+	const message = `["message" "__redis__:invalidate" ["user"]]`
+	for name, tt := range map[string]struct{ commands, want string }{
+		"to RESP2":            {"HELLO 3; CLIENT TRACKING ON REDIRECT $id; GET user; HELLO 2; GET other; SUBSCRIBE __redis__:invalidate", message},
+		"to RESP2 with OPTIN": {"HELLO 3; CLIENT TRACKING ON OPTIN REDIRECT $id; CLIENT CACHING YES; GET user; HELLO 2; GET other; SUBSCRIBE __redis__:invalidate", message},
+		"to RESP2 with BCAST": {"HELLO 3; CLIENT TRACKING ON BCAST PREFIX us REDIRECT $id; CLIENT TRACKING ON BCAST PREFIX x REDIRECT $id; HELLO 2; GET other; SUBSCRIBE __redis__:invalidate", message},
+		"and back":            {"HELLO 3; CLIENT TRACKING ON; GET user; HELLO 2; GET other; HELLO 3", staleKey("user")},
+		"to RESP3":            {"CLIENT TRACKING ON REDIRECT $id; GET user; HELLO 3", staleKey("user")},
+		"to RESP3 with BCAST": {"CLIENT TRACKING ON BCAST; HELLO 3", staleKey("user")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startTrackingSite(t)
+			for _, addr := range []string{s.backend.Addr(), s.proxy.Addr} {
+				c := dial(t, addr)
+				for command := range strings.SplitSeq(strings.ReplaceAll(tt.commands, "$id", clientIDOf(t, c)), "; ") {
+					if on(t, c, strings.Fields(command)...) == allStale { // it precedes the reply to HELLO 2
+						nextReply(t, c)
+					}
+				}
+				on(t, s.writer, "SET", "user", "new")
+				expectNext(t, c, tt.want)
+			}
+		})
+	}
+}
+
 func TestTrackingStartsOnceABusyBackendAnswers(t *testing.T) {
 	s := startTrackingSite(t)
 	c := s.client("MULTI | GET user | EXEC; CLIENT TRACKING ON")

@@ -19,7 +19,8 @@ type Request struct {
 
 	Redirect int64    // the ID of the client that gets the invalidations, or 0
 	Prefixes []string // including those of earlier requests
-	Options  []string // as they were given, except for REDIRECT
+	Added    []string // the prefixes that this request has named
+	Options  []string // those without an argument
 	Target   Target   // gets the invalidations; nil without a data backend
 }
 
@@ -85,7 +86,7 @@ func (r *Request) parseOptions(args [][]byte) (errText string) {
 			return errSyntax
 		case option == "prefix":
 			args = args[1:]
-			r.Prefixes, r.Options = append(r.Prefixes, string(args[0])), append(r.Options, option, string(args[0]))
+			r.Prefixes, r.Added = append(r.Prefixes, string(args[0])), append(r.Added, string(args[0]))
 		case r.Redirect != 0:
 			return errTwoRedirects
 		default:

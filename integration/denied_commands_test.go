@@ -15,12 +15,12 @@ const optionalDenied = " -client -config -msetnx -strlen -hstrlen -getrange"
 
 var masterLogin = []string{"--masters-username", "redlock", "--masters-password", "secret"}
 
-// Status must name each permission of the minimal ACL that a master denies, except those that only save time.
+// Status must name each permission of the minimal ACL that a master denies, except MSETNX, which only saves time.
 func TestStatusNamesEveryDeniedCommand(t *testing.T) {
 	t.Parallel()
 	for _, rule := range strings.Fields(documentedMasterACL(t)) {
 		command, granted := strings.CutPrefix(rule, "+")
-		if !granted || matches(`^(msetnx|h?strlen|getrange)$`, command) {
+		if !granted || command == "msetnx" {
 			continue
 		}
 		t.Run(command, func(t *testing.T) {
@@ -38,9 +38,10 @@ func TestStatusNamesEveryDeniedCommand(t *testing.T) {
 
 func TestStatusNamesEveryWeakenedGuarantee(t *testing.T) {
 	t.Parallel()
-	effects := []string{"AOF is not trusted", "can run late", "cannot be withdrawn", "does not wait for the cleanup", "REPLACE removes the old master", "is not detected"}
+	effects := []string{"AOF is not trusted", "can run late", "cannot be withdrawn", "does not wait for the cleanup", "REPLACE removes the old master", "is not detected", "delays other commands"}
 	for command, weakened := range map[string][]string{
-		"CONFIG GET": effects[:1], "CLIENT KILL": effects[1:2], "CLIENT ID": effects[1:4], "CLIENT LIST": effects[2:], "CLIENT SETNAME": effects[2:],
+		"CONFIG GET": effects[:1], "CLIENT KILL": effects[1:2], "CLIENT ID": effects[1:4], "CLIENT LIST": effects[2:6], "CLIENT SETNAME": effects[2:6],
+		"STRLEN": effects[6:], "HSTRLEN": effects[6:], "GETRANGE": effects[6:],
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
@@ -72,7 +73,7 @@ func TestGrantedCommandsTakeEffectWithoutAReconnect(t *testing.T) {
 	expect(t, c, "+OK", acquire("held", "mine", lockTTL)...)
 	driveUntilStatus(t, p, func() {}, "weaker without CLIENT ID, CLIENT KILL, CLIENT LIST, CLIENT SETNAME, CONFIG GET", "locking would stop")
 
-	setMasterRule(t, m, "+client", "+config")
+	setMasterRule(t, m, "+client", "+config", "+strlen", "+hstrlen", "+getrange")
 	awaitResolved(t, p, "optional_permissions")
 	if status := do(t, p.Addr, "REDLOCK", "STATUS"); strings.Contains(status, "locking would stop") {
 		t.Errorf("the masters are not treated as durable: %s", status)
@@ -115,6 +116,7 @@ func TestDocumentedBroadRuleWeakensNothing(t *testing.T) {
 
 func TestNewQuorumHasFormat4WithoutOptionalCommands(t *testing.T) {
 	t.Parallel()
+	measuring := map[string]string{"denied": ", GETRANGE, HSTRLEN, STRLEN"}
 	for name, start := range map[string]func(*testing.T) masters{
 		"denied": func(t *testing.T) masters { return startClosedMasters(t, optionalDenied) },
 		"renamed": func(t *testing.T) masters {
@@ -126,7 +128,7 @@ func TestNewQuorumHasFormat4WithoutOptionalCommands(t *testing.T) {
 			m := start(t)
 			a, b := startProxy(t, m, masterLogin...), startProxy(t, m, masterLogin...)
 			expectOneKeyspace(t, a, b)
-			awaitFinding(t, b, wantedFinding{"optional_permissions", "warning", "weaker without CLIENT ID, CLIENT KILL, CLIENT LIST, CLIENT SETNAME on", "Allow these commands"})
+			awaitFinding(t, b, wantedFinding{"optional_permissions", "warning", "weaker without CLIENT ID, CLIENT KILL, CLIENT LIST, CLIENT SETNAME" + measuring[name] + " on", "Allow these commands"})
 		})
 	}
 }

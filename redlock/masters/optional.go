@@ -29,6 +29,9 @@ func optionalCommands() [][]string {
 	}
 }
 
+// measuringCommands returns the optional commands that only scripts run, if the ACL allows them.
+func measuringCommands() []string { return []string{"STRLEN", "HSTRLEN", "GETRANGE"} }
+
 func commandName(command []string) string { return command[0] + " " + command[1] }
 
 // readOptional stores the reply to an optional command. Once the connection is in use, upstream.mu is held.
@@ -106,6 +109,7 @@ func weakenedGuarantees(denied []string) string {
 		{[]string{clientID, clientList, clientSetName}, `"OK to stop" does not wait for the cleanup after a proxy's failure.`},
 		{[]string{clientList, clientSetName, "PUBSUB"}, "REDLOCK MASTERS REPLACE removes the old master before the new one votes."},
 		{[]string{clientList, clientSetName}, "A proxy older than 0.3.0, which can delete held locks, is not detected."},
+		{measuringCommands(), "A master reads a large value in order to measure it, which delays other commands."},
 		{[]string{"PUBSUB"}, "The masters cannot count subscribers."},
 	} {
 		if slices.ContainsFunc(w.needs, func(name string) bool { return slices.Contains(denied, name) }) {

@@ -3,6 +3,7 @@ package masters
 import (
 	"context"
 	_ "embed"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/finding"
@@ -34,6 +35,10 @@ func (u *upstream) checkRights(conn *masterConn) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	for _, name := range measuringCommands() {
+		conn.facts.setLacking(name, slices.Contains(missing, name))
+		missing = without(missing, name)
+	}
 	conn.facts.denied = missing
 }
 

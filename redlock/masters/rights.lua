@@ -18,6 +18,7 @@ for _, command in ipairs({
   {'SCAN', '0'}, {'DBSIZE'}, {'TYPE', key}, {'EXISTS', key}, {'MGET', key}, {'SET', key, ''}, {'DEL', key},
   {'APPEND', key, ''}, {'PTTL', key}, {'PEXPIRETIME', key}, {'PEXPIREAT', key, '1'}, {'EVALSHA', '0', '0'}, {'PING'},
   {'HGET', key, 'f'}, {'HMGET', key, 'f'}, {'HSET', key, 'f', 'v'}, {'HDEL', key, 'f'},
+  {'STRLEN', key}, {'HSTRLEN', key, 'f'}, {'GETRANGE', key, '0', '0'},
   {'UNSUBSCRIBE'}, {'PUNSUBSCRIBE'}, {'SUNSUBSCRIBE'},
 }) do
   check(command[1], unpack(command))

@@ -1,9 +1,6 @@
 package commands
 
 import (
-	"math"
-	"time"
-
 	"redlock-proxy/internal/count"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
@@ -83,22 +80,7 @@ func (c *Command) number(a answer, i int, out *redlock.Outcome) int64 {
 	case answerZero:
 		return 0
 	}
-	return reportedTTL(out.State.TTL, c.unit, c.env.Wall)
-}
-
-// reportedTTL is what TTL and its like reply for a key that has ttl milliseconds left.
-func reportedTTL(ttl int64, u keyspace.Unit, wall func() time.Time) int64 {
-	if ttl == redlock.NoTTL {
-		return -1
-	}
-	if u.Absolute() {
-		now := wall().UnixMilli()
-		ttl = now + min(ttl, math.MaxInt64-now)
-	}
-	if u.InSeconds() {
-		return inSeconds(ttl)
-	}
-	return ttl
+	return c.unit.Report(out.State.TTL, c.env.Wall)
 }
 
 // valueOf is the string that a quorum held: the table's token where the engine
@@ -109,6 +91,3 @@ func (c *Command) valueOf(i int, out *redlock.Outcome) []byte {
 	}
 	return out.State.Value
 }
-
-// inSeconds rounds milliseconds as Redis does, half a second upwards.
-func inSeconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }

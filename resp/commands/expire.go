@@ -8,15 +8,7 @@ import (
 // expireBy is EXPIRE and its like: key time [NX|XX|GT|LT].
 func expireBy(u keyspace.Unit, command string) fill {
 	return func(e *Env, c *Command, args [][]byte) (errText string) {
-		flags, errText := keyspace.ParseExpireFlags(args[3:])
-		if errText != "" {
-			return errText
-		}
-		n, ok := keyspace.ParseInt(args[2])
-		if !ok {
-			return keyspace.NotInteger
-		}
-		ttl, errText := u.Remaining(n, command, e.Wall)
+		ttl, flags, errText := u.ParseExpire(args, command, e.Wall)
 		if errText != "" {
 			return errText
 		}

@@ -163,7 +163,7 @@ func modelTTLIn(u keyspace.Unit) modelRun {
 		if ms == unknownTTL {
 			return lua.Value{Kind: lua.KindUnknownNumber}, nil
 		}
-		return lua.Num(float64(reportedTTL(ms, u, m.wall))), nil
+		return lua.Num(float64(u.Report(ms, m.wall))), nil
 	}
 }
 

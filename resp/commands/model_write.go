@@ -218,15 +218,7 @@ func (m *machine) deleteIf(key []byte, when keyspace.Condition, operand []byte) 
 
 func modelExpireBy(u keyspace.Unit, command string) modelRun {
 	return func(m *machine, args [][]byte) (lua.Value, error) {
-		flags, errText := keyspace.ParseExpireFlags(args[3:])
-		if errText != "" {
-			return m.fail(errText)
-		}
-		n, ok := keyspace.ParseInt(args[2])
-		if !ok {
-			return m.fail(keyspace.NotInteger)
-		}
-		ttl, errText := u.Remaining(n, command, m.wall)
+		ttl, flags, errText := u.ParseExpire(args, command, m.wall)
 		if errText != "" {
 			return m.fail(errText)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
 )
 
 func TestRemainingTimeIsRoundedToSecondsAsRedisDoes(t *testing.T) {
@@ -14,8 +15,8 @@ func TestRemainingTimeIsRoundedToSecondsAsRedisDoes(t *testing.T) {
 		{math.MaxInt64, math.MaxInt64/1000 + 1},
 	}
 	for _, tt := range tests {
-		if got := inSeconds(tt.ttl); got != tt.want {
-			t.Errorf("inSeconds(%d) = %d, want %d", tt.ttl, got, tt.want)
+		if got := keyspace.Seconds.Report(tt.ttl, nil); got != tt.want {
+			t.Errorf("%d ms: got %d s, want %d", tt.ttl, got, tt.want)
 		}
 	}
 }

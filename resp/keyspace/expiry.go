@@ -3,6 +3,8 @@ package keyspace
 import (
 	"math"
 	"time"
+
+	"redlock-proxy/redlock"
 )
 
 // Unit is how a command writes an expiry.
@@ -92,6 +94,36 @@ func (u Unit) Remaining(n int64, command string, wall func() time.Time) (ms int6
 	return n, ""
 }
 
+// ParseExpire reads EXPIRE or a similar command, whose time is in this unit. ms is as in
+// [Unit.Remaining]. It is for use within this module.
+func (u Unit) ParseExpire(args [][]byte, command string, wall func() time.Time) (ms int64, flags ExpireFlags, errText string) {
+	if flags, errText = ParseExpireFlags(args[3:]); errText != "" {
+		return 0, 0, errText
+	}
+	n, ok := ParseInt(args[2])
+	if !ok {
+		return 0, 0, NotInteger
+	}
+	ms, errText = u.Remaining(n, command, wall)
+	return ms, flags, errText
+}
+
+// Report converts the milliseconds that a key has left to this unit, as TTL and similar commands do.
+// It is for use within this module.
+func (u Unit) Report(ms int64, wall func() time.Time) int64 {
+	if ms == redlock.NoTTL {
+		return -1
+	}
+	if u.Absolute() {
+		now := wall().UnixMilli()
+		ms = now + min(ms, math.MaxInt64-now)
+	}
+	if u.InSeconds() {
+		return ms/1000 + (ms%1000+500)/1000 // Redis rounds half a second up
+	}
+	return ms
+}
+
 // ttl is the time in milliseconds that the option of a command means: none is 0. It is
 // less than 0 if an absolute time is over.
 func (k *Keys) ttl(x *Expiry, command string) (ms int64, errText string) {
@@ -121,38 +153,20 @@ func (k *Keys) shown(e *entry) int64 {
 func ttlIn(u Unit) func(*Keys, [][]byte) Reply {
 	return func(k *Keys, args [][]byte) Reply {
 		e, _ := k.find(args[1], anyKind)
-		switch {
-		case e == nil:
+		if e == nil {
 			return integer(-2)
-		case e.ttl == 0:
-			return integer(-1)
 		}
-		if k.scope != nil {
+		if e.ttl != 0 && k.scope != nil {
 			k.scope.ShowedTTL = true
 		}
-		ends := k.shown(e)
-		if u.Absolute() {
-			ends += k.now.UnixMilli()
-		}
-		if u.InSeconds() {
-			ends = (ends + 500) / 1000
-		}
-		return integer(ends)
+		return integer(u.Report(k.shown(e), k.wall))
 	}
 }
 
 // expireBy is EXPIRE and its like: key time [NX | XX | GT | LT].
 func expireBy(unit Unit, command string) func(*Keys, [][]byte) Reply {
 	return func(k *Keys, args [][]byte) Reply {
-		flags, errText := ParseExpireFlags(args[3:])
-		if errText != "" {
-			return fault(errText)
-		}
-		n, ok := ParseInt(args[2])
-		if !ok {
-			return fault(NotInteger)
-		}
-		ttl, errText := unit.Remaining(n, command, k.wall)
+		ttl, flags, errText := unit.ParseExpire(args, command, k.wall)
 		if errText != "" {
 			return fault(errText)
 		}

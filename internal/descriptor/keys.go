@@ -2,6 +2,8 @@ package descriptor
 
 import (
 	"bytes"
+	"crypto/sha1"
+	"encoding/hex"
 	"iter"
 	"slices"
 	"strconv"
@@ -82,3 +84,12 @@ func FirstKey(args [][]byte) (key []byte, ok bool) {
 
 // MaxKeys is how many lock keys a command may use at once. Each is an operation on every master.
 const MaxKeys = 1024
+
+// SHALength is the length of a result of [SHA].
+const SHALength = 2 * sha1.Size
+
+// SHA returns the digest by which EVALSHA names a script.
+func SHA(script []byte) string {
+	sum := sha1.Sum(script)
+	return hex.EncodeToString(sum[:])
+}

@@ -1,8 +1,6 @@
 package data
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -127,8 +125,7 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 	}
 	bySHA := id
 	if isText { // EVALSHA may follow
-		sum := sha1.Sum(script)
-		bySHA = maphash.String(straySeed, hex.EncodeToString(sum[:]))
+		bySHA = maphash.String(straySeed, descriptor.SHA(script))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

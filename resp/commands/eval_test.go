@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/realredis"
 )
@@ -18,7 +19,7 @@ const (
 // EVAL and its like take their arguments.
 func TestArgumentsOfEvalAreLikeRealRedis(t *testing.T) {
 	conn := realredis.Dial(t, realredis.Run(t).Addr, 2)
-	unknown := strings.Repeat("0", shaLength)
+	unknown := strings.Repeat("0", descriptor.SHALength)
 	var commands [][]string
 	for _, head := range [][]string{
 		{"EVAL", "return 1"}, {"eval_ro", "return 1"}, {"EVAL", "return {#KEYS, #ARGV, KEYS[1], ARGV[1]}"},
@@ -39,7 +40,7 @@ func TestArgumentsOfEvalAreLikeRealRedis(t *testing.T) {
 }
 
 func TestUnknownScriptIsAnsweredWithTheExactText(t *testing.T) {
-	got := free().run(t, testEnv(), 2, "EVALSHA", strings.Repeat("0", shaLength), "1", "k")
+	got := free().run(t, testEnv(), 2, "EVALSHA", strings.Repeat("0", descriptor.SHALength), "1", "k")
 	if got != "-NOSCRIPT No matching script. Please use EVAL.\r\n" {
 		t.Errorf("%q", got)
 	}

@@ -1,13 +1,12 @@
 package commands
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
@@ -89,8 +88,7 @@ func (s *Scripts) compile(text []byte) (*script, error) {
 
 // parse makes a script of a text.
 func (s *Scripts) parse(text []byte) (*script, error) {
-	sum := sha1.Sum(text)
-	sha := hex.EncodeToString(sum[:])
+	sha := descriptor.SHA(text)
 	if known := s.get([]byte(sha)); known != nil { // too long to be known by text
 		return known, nil
 	}
@@ -162,7 +160,7 @@ func (s *Scripts) get(sha []byte) *script {
 func (s *Scripts) Exists(sha []byte) bool { return s.find(sha) != nil }
 
 func (s *Scripts) find(sha []byte) *script {
-	var buf [2 * sha1.Size]byte
+	var buf [descriptor.SHALength]byte
 	folded := resp.Fold(buf[:], sha)
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -82,7 +82,7 @@ func (c *Conn) scriptOf(args [][]byte) *script {
 	}
 	s := c.cfg.scripts.bySHA(args[1])
 	c.lastScript = s
-	if s == nil && c.side == data.Data && c.err == nil && len(args[1]) == shaLength {
+	if s == nil && c.side == data.Data && c.err == nil && len(args[1]) == descriptor.SHALength {
 		return c.findMarked(args[1])
 	}
 	return s

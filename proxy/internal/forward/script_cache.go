@@ -2,8 +2,6 @@ package forward
 
 import (
 	"bytes"
-	"crypto/sha1"
-	"encoding/hex"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/scriptkeys"
@@ -25,7 +24,6 @@ import (
 // proxies that start later to trust its KEYS.
 
 const (
-	shaLength      = 2 * sha1.Size
 	maxScriptBytes = 16 << 20 // of one scriptMap
 	scriptOverhead = 512
 )
@@ -47,7 +45,7 @@ type script struct {
 type scriptCache struct{ byText, evaluated, loaded scriptMap }
 
 func (s *scriptCache) bySHA(sha []byte) *script {
-	var buf [shaLength]byte
+	var buf [descriptor.SHALength]byte
 	sha = resp.Fold(buf[:], sha)
 	if found := s.loaded.get(sha); found != nil {
 		return found
@@ -113,7 +111,7 @@ func (cfg *Config) learnScript(text []byte, index *scriptMap) *script {
 }
 
 func (cfg *Config) analyze(text []byte) *script {
-	s := &script{sha: shaOf(text), size: scriptOverhead}
+	s := &script{sha: descriptor.SHA(text), size: scriptOverhead}
 	if len(text) > scriptkeys.MaxText {
 		return s
 	}
@@ -125,18 +123,13 @@ func (cfg *Config) analyze(text []byte) *script {
 	return s
 }
 
-func shaOf(text []byte) string {
-	sum := sha1.Sum(text)
-	return hex.EncodeToString(sum[:])
-}
-
 // marker returns the text of a script's marker. It depends on the patterns, as namesLock does.
 func (c *Conn) marker(sha string) []byte {
 	patterns := strings.Join(c.cfg.Redis.LockKeys(), ",")
 	if excluded := c.cfg.Redis.DataKeys(); len(excluded) > 0 { // otherwise the marker is that of older proxies
 		patterns += ",," + strings.Join(excluded, ",")
 	}
-	return []byte("-- redlock-proxy: " + sha + " derives no keys; " + shaOf([]byte(patterns)))
+	return []byte("-- redlock-proxy: " + sha + " derives no keys; " + descriptor.SHA([]byte(patterns)))
 }
 
 // findMarked returns a script that another proxy has marked, or nil.
@@ -146,7 +139,7 @@ func (c *Conn) findMarked(digest []byte) *script {
 		return nil
 	}
 	sha := strings.ToLower(string(digest))
-	if replies, _ := conn.Ask([]string{"SCRIPT", "EXISTS", shaOf(c.marker(sha))}); replies[0] != "*1\r\n:1\r\n" {
+	if replies, _ := conn.Ask([]string{"SCRIPT", "EXISTS", descriptor.SHA(c.marker(sha))}); replies[0] != "*1\r\n:1\r\n" {
 		return nil
 	}
 	s := &script{sha: sha, size: scriptOverhead, onlyMarked: true}

@@ -38,6 +38,15 @@ func Builtin(f func(m *Machine, args []Value) (Value, error)) Value {
 	return Value{Kind: KindFunction, Func: &Func{one: f}}
 }
 
+// pure makes a builtin of a function that only reads its arguments, and so calls no other builtin.
+func pure(name string, f func(a *arguments) Value) Value {
+	return Builtin(func(m *Machine, args []Value) (Value, error) {
+		m.pureArgs = *m.arguments(name, args)
+		v := f(&m.pureArgs)
+		return v, m.pureArgs.err
+	})
+}
+
 // builtinMany makes one of a function that leaves its results in Machine.ret.
 func builtinMany(f func(m *Machine, args []Value) error) Value {
 	return Value{Kind: KindFunction, Func: &Func{many: f}}
@@ -67,7 +76,7 @@ func baseLibrary() map[string]Value {
 		"select":       builtinMany(baseSelect),
 		"tonumber":     Builtin(baseToNumber),
 		"tostring":     Builtin(baseToString),
-		"type":         Builtin(baseType),
+		"type":         pure("type", baseType),
 		"unpack":       builtinMany(baseUnpack),
 		"_VERSION":     Str([]byte("Lua 5.1")),
 		"string":       Tab(stringLib),
@@ -180,10 +189,9 @@ func (a *arguments) value(i int) Value {
 	return nth(a.values, i)
 }
 
-func baseType(m *Machine, args []Value) (Value, error) {
-	a := m.arguments("type", args)
+func baseType(a *arguments) Value {
 	v := a.value(0)
-	return Str([]byte(v.typeName())), a.err
+	return Str([]byte(v.typeName()))
 }
 
 func baseToString(m *Machine, args []Value) (Value, error) {

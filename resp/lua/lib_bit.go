@@ -34,30 +34,21 @@ func (a *arguments) bits(i int) uint32 {
 func bitsValue(x uint32) Value { return Num(float64(int32(x))) }
 
 func bitUnary(name string, f func(uint32) uint32) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
-		x := a.bits(0)
-		return bitsValue(f(x)), a.err
-	})
+	return pure(name, func(a *arguments) Value { return bitsValue(f(a.bits(0))) })
 }
 
 func bitFold(name string, f func(x, y uint32) uint32) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
+	return pure(name, func(a *arguments) Value {
 		x := a.bits(0)
-		for i := len(args) - 1; i > 0 && a.err == nil; i-- {
+		for i := len(a.values) - 1; i > 0 && a.err == nil; i-- {
 			x = f(x, a.bits(i))
 		}
-		return bitsValue(x), a.err
+		return bitsValue(x)
 	})
 }
 
 func bitShift(name string, f func(x uint32, n int) uint32) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
-		x, n := a.bits(0), a.bits(1)
-		return bitsValue(f(x, int(n%32))), a.err
-	})
+	return pure(name, func(a *arguments) Value { return bitsValue(f(a.bits(0), int(a.bits(1)%32))) })
 }
 
 // bitToHex is bit.tohex(x [, digits]); a negative count selects upper case.

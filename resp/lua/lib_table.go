@@ -5,7 +5,7 @@ import "math"
 func tableLibrary() *Table {
 	return Library(map[string]Value{
 		"concat": Builtin(tableConcat),
-		"getn":   Builtin(tableGetn),
+		"getn":   pure("getn", tableGetn),
 		"insert": builtinMany(tableInsert),
 		"remove": Builtin(tableRemove),
 		"sort":   builtinMany(tableSort),
@@ -13,11 +13,7 @@ func tableLibrary() *Table {
 	}, "table.", "foreach foreachi maxn setn")
 }
 
-func tableGetn(m *Machine, args []Value) (Value, error) {
-	a := m.arguments("getn", args)
-	t := a.table()
-	return Num(float64(t.length())), a.err
-}
+func tableGetn(a *arguments) Value { return Num(float64(a.table().length())) }
 
 // tableInsert appends, or inserts at a position and moves up what follows.
 func tableInsert(m *Machine, args []Value) error {
@@ -106,31 +102,22 @@ func mathLibrary() *Table {
 }
 
 func mathFunc(name string, f func(float64) float64) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
-		x := a.number(0)
-		return Num(f(x)), a.err
-	})
+	return pure(name, func(a *arguments) Value { return Num(f(a.number(0))) })
 }
 
 func mathPair(name string, f func(x, y float64) float64) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
-		x, y := a.number(0), a.number(1)
-		return Num(f(x, y)), a.err
-	})
+	return pure(name, func(a *arguments) Value { return Num(f(a.number(0), a.number(1))) })
 }
 
 // mathFold picks one of the arguments; better says that b is to replace a.
 func mathFold(name string, better func(a, b float64) bool) Value {
-	return Builtin(func(m *Machine, args []Value) (Value, error) {
-		a := m.arguments(name, args)
+	return pure(name, func(a *arguments) Value {
 		best := a.number(0)
-		for i := 1; i < len(args) && a.err == nil; i++ {
+		for i := 1; i < len(a.values) && a.err == nil; i++ {
 			if x := a.number(i); better(best, x) {
 				best = x
 			}
 		}
-		return Num(best), a.err
+		return Num(best)
 	})
 }

@@ -71,6 +71,8 @@ type Machine struct {
 	random  rand48
 	strings *Table // whose functions are the methods of strings
 
+	pureArgs arguments // see pure; they would otherwise be allocated for each call
+
 	steps, memory int // what is left of them
 	allowed       int // steps in all
 	allowedMemory int
@@ -127,7 +129,7 @@ func fillTable(t *Table, from [][]byte) {
 func (m *Machine) Release() {
 	const keepStack, keepTables = 1 << 10, 64
 	m.Start()
-	m.globals = nil
+	m.globals, m.pureArgs = nil, arguments{}
 	clear(m.stack[:m.high])
 	clear(m.ret[:cap(m.ret)])
 	clear(m.frames[:m.deepest])

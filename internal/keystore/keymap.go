@@ -22,7 +22,7 @@ func (m keyMap) add(keys ...[]byte) keyMap {
 	return m
 }
 
-func (m keyMap) has(keys [][]byte) bool {
+func (m keyMap) has(keys ...[]byte) bool {
 	return !slices.ContainsFunc(keys, func(key []byte) bool {
 		_, ok := m[string(keyspace.Group(key))][string(key)]
 		return !ok

@@ -21,7 +21,7 @@ func (s *Store) isFollowed(t *Task, used keyMap) bool {
 	}
 	spanning := 0
 	for _, f := range t.Followers.Tasks() {
-		if f.IfStored && !used.has(f.Keys) || f.unsettled() {
+		if !f.mayFollow(used) {
 			break
 		}
 		if _, one := commonGroup(f.Keys); !one {
@@ -41,7 +41,7 @@ func (s *Store) collectUnit(t *Task, read snapshots) {
 	reserved, size := keyMap{}, 0
 	reserved.merge(t.wanted)
 	for _, original := range t.Followers.Tasks() {
-		if original.IfStored && !reserved.has(original.Keys) || original.unsettled() {
+		if !original.mayFollow(reserved) {
 			return // an intent must not freeze the key of a string lock
 		}
 		f, groups := *original, len(reserved)
@@ -79,7 +79,7 @@ func (all snapshots) sizeWithout(except keyMap) (size int) {
 // prefix is the part of a unit that has run in one execution of a transaction.
 type prefix struct {
 	last   *run // nil once a follower has been left out
-	stored storedKeys
+	stored keyMap
 	size   int
 	end    time.Duration
 }
@@ -91,15 +91,15 @@ func (p *prefix) admits(w *workspace, t *Task) bool {
 		return false
 	}
 	if p.stored == nil { // the leader's keys do not count
-		p.stored = storedKeys{}
-		p.stored.add(p.last)
+		p.stored = keyMap{}
+		p.stored.addStored(p.last)
 	}
 	for i := range p.last.Accessed {
-		if a := &p.last.Accessed[i]; a.stored() && !p.stored[string(a.Key)] {
+		if a := &p.last.Accessed[i]; a.stored() && !p.stored.has(a.Key) {
+			p.stored.add(a.Key)
 			p.size += len(w.keys.Dump(a.Key)) // the commit record may have to hold it
 		}
 	}
-	p.stored.add(p.last)
 	p.size += t.leader.Followers.Size(p.last.Reply)
 	return p.size < maxChainReplies
 }

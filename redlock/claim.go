@@ -25,12 +25,10 @@ func (r *round) claims() bool {
 	if o := r.o; !o.unified || o.bulk || o.partial {
 		return false
 	}
-	found := r.table.ID&claimable != 0 && r.table.Mine.Effect == Delete
-	for i := range r.table.And {
-		p := &r.table.And[i]
-		found = found || p.ID&claimable != 0 && p.Mine.Effect == Delete
-	}
-	return found
+	return r.table.anyKey(func(k int) bool {
+		p := r.table.Part(k)
+		return p.ID&claimable != 0 && p.Mine.Effect == Delete
+	})
 }
 
 // mayRace reports whether the round is a claim that only the register can decide.

@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"sync"
-	"time"
 
 	"redlock-proxy/redlock/membership"
 )
@@ -43,10 +42,8 @@ type Numberer interface {
 
 // fencing is one question for a number.
 type fencing struct {
-	q      *Quorum
-	voters *membership.Voters
-	began  time.Duration
-	done   func(number int64, err error)
+	Poll
+	done func(number int64, err error)
 
 	mu      sync.Mutex
 	ask     Numbering
@@ -71,7 +68,7 @@ func (q *Quorum) Draw(key []byte, done func(int64, error)) {
 }
 
 func (q *Quorum) number(ask Numbering, done func(int64, error)) {
-	f := &fencing{q: q, voters: q.voters.Load(), began: q.clock.Now(), done: done, ask: ask}
+	f := &fencing{Poll: *q.NewPoll(), done: done, ask: ask}
 	q.gate.Enter(f.began)
 	f.mu.Lock()
 	defer f.mu.Unlock()

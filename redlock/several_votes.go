@@ -90,18 +90,6 @@ func (r *round) parts(t *tally) []State {
 	return and
 }
 
-// partsOf are the states of the further keys as vote i saw them.
-func (r *round) partsOf(i int, t *tally) []State {
-	if !t.several {
-		return nil
-	}
-	and := make([]State, len(r.table.And))
-	for k := range and {
-		and[k] = r.stateOf(i, k+1, t.need)
-	}
-	return and
-}
-
 // severalCase names the case that stands in the way where no quorum saw the same
 // at all keys. No quorum was in CaseMine then.
 func (r *round) severalCase(t *tally) Case {

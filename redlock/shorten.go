@@ -104,12 +104,10 @@ func (r *round) shorteningCollided(t *tally) bool {
 
 // shortensFrom reports whether a padded table gives some key less time than its swap has seen there.
 func (s *Swap) shortensFrom(swap *Swap) bool {
-	for k := range s.Keys() {
-		if p := s.Part(k); p.Mine.Renews(p.Token, p.HasToken) && p.Mine.TTL < swap.Part(k).TTLAtMost-timing.ClockError {
-			return true
-		}
-	}
-	return false
+	return s.anyKey(func(k int) bool {
+		p := s.Part(k)
+		return p.Mine.Renews(p.Token, p.HasToken) && p.Mine.TTL < swap.Part(k).TTLAtMost-timing.ClockError
+	})
 }
 
 // persistMark is added to [Forever], in milliseconds, when an existing key loses its TTL. A delayed

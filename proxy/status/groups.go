@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/internal/finding"
@@ -13,33 +14,39 @@ const largeGroupSize = 64 << 10
 
 // largestGroup is the largest group that this proxy has recently used.
 type largestGroup struct {
-	mu       sync.Mutex
-	name     string
-	db, size int
-	until    time.Time // at most a minute after its last use, because another proxy may have emptied it
+	size atomic.Int64 // written under mu, so that small groups need not take it
+
+	mu    sync.Mutex
+	name  string
+	db    int
+	until time.Time // at most a minute after its last use, because another proxy may have emptied it
 }
 
 // NoteGroup records the size of a group that a command has used. life returns the milliseconds
 // until its last key expires. It is for use within this module.
 func (j *Journal) NoteGroup(db int, name []byte, size int, life func() int64) {
 	g := &j.largest
+	if size <= largeGroupSize && g.size.Load() <= largeGroupSize {
+		return
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if db == g.db && string(name) == g.name || size > largeGroupSize && (size > g.size || time.Now().After(g.until)) {
-		g.name, g.db, g.size, g.until = string(name), db, size, time.Now().Add(time.Duration(min(life(), 60_000))*time.Millisecond)
+	if db == g.db && string(name) == g.name || time.Now().After(g.until) || int64(size) > g.size.Load() {
+		g.name, g.db, g.until = string(name), db, time.Now().Add(time.Duration(min(life(), 60_000))*time.Millisecond)
+		g.size.Store(int64(size))
 	}
 }
 
 func (g *largestGroup) finding() health.Finding {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.size <= largeGroupSize || time.Now().After(g.until) {
+	if g.size.Load() <= largeGroupSize || time.Now().After(g.until) {
 		return health.Finding{}
 	}
 	return health.Finding{
 		Name: finding.LargeGroup, Severity: health.Warning,
 		Problem: "A key, or a group of keys with one hash tag, takes over 64 KiB. Its commands are slow, and get OOM at the size limit.",
-		Detail:  fmt.Sprintf("The largest group is %q in database %d, with %d KiB.", shown([]byte(g.name)), g.db, g.size>>10),
+		Detail:  fmt.Sprintf("The largest group is %q in database %d, with %d KiB.", shown([]byte(g.name)), g.db, g.size.Load()>>10),
 		Action:  "Drop the hash tag from unrelated keys, or send a large key to --data.",
 	}
 }

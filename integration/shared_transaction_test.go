@@ -55,17 +55,7 @@ func TestPipelinedScriptsBesideTheLastRelease(t *testing.T) {
 		})
 	}
 	connections.Wait()
-	checkCounts(t, counts)
-}
-
-func checkCounts(t *testing.T, counts []int64) {
-	seen := map[int64]bool{}
-	for _, n := range counts {
-		if n < 1 || n > int64(len(counts)) || seen[n] {
-			t.Fatalf("count %d is repeated or out of range in %v", n, counts)
-		}
-		seen[n] = true
-	}
+	wantEachCountOnce(t, counts)
 }
 
 func TestPipelinedScriptOnAForeignKeyFailsAlone(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -153,17 +154,6 @@ func Words(line string) [][]byte {
 
 // Like compares, "…" in want standing for anything.
 func Like(got, want string) bool {
-	parts := strings.Split(want, "…")
-	if len(parts) == 1 {
-		return got == want
-	}
-	rest, ok := strings.CutPrefix(got, parts[0])
-	for _, part := range parts[1 : len(parts)-1] {
-		i := strings.Index(rest, part)
-		if i < 0 {
-			return false
-		}
-		rest = rest[i+len(part):]
-	}
-	return ok && strings.HasSuffix(rest, parts[len(parts)-1])
+	pattern := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "…", "*").Replace(want)
+	return glob.Match(pattern+"\n", got+"\n") // "*" does not match an empty string
 }

@@ -1,5 +1,7 @@
 package keyspace
 
+import "redlock-proxy/internal/count"
+
 // Commands on keys of any type.
 
 func del(k *Keys, args [][]byte) Reply {
@@ -14,13 +16,7 @@ func del(k *Keys, args [][]byte) Reply {
 }
 
 func exists(k *Keys, args [][]byte) Reply {
-	n := 0
-	for _, name := range args[1:] {
-		if e, _ := k.find(name, anyKind); e != nil {
-			n++
-		}
-	}
-	return integer(n)
+	return integer(count.Func(args[1:], func(name *[]byte) bool { return k.get(*name) != nil }))
 }
 
 func typeOf(_ *Keys, e *entry, _ [][]byte) Reply { return status(e.kind.String()) }

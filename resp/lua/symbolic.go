@@ -92,9 +92,7 @@ func (r *Symbolic) Run(script *Func) (Symbol, error) {
 		return v, r.err
 	case v.Sort == SortUnknown:
 		return v, ErrUnknown
-	case v.Sort == SortInput || v.Sort == SortReply:
-		return v, nil
-	case v.Sort == SortKnown && v.Value.Kind <= KindString:
+	case v.Sort == SortInput || v.Sort == SortReply, v.Sort == SortKnown && v.Value.Kind <= KindString:
 		return v, nil
 	}
 	return v, ErrNotSymbolic

@@ -19,14 +19,11 @@ import (
 // chooses its own page size; COUNT is only a hint in Redis too.
 
 func listKeys(s *Commands, c *Client, args [][]byte) Later {
-	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
-	return func(ctx context.Context, dst []byte) []byte {
+	hidden, db := hiddenFrom(c), c.DB
+	return fromMasters(c, func(ctx context.Context, dst []byte) ([]byte, error) {
 		keys, err := s.cfg.Masters.Keys(ctx, db, masters.KeyFilter{Pattern: args[1]})
-		if err != nil {
-			return appendListError(dst, cause, err)
-		}
-		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...)
-	}
+		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...), err
+	})
 }
 
 func scanKeys(s *Commands, c *Client, args [][]byte) Later {
@@ -34,32 +31,26 @@ func scanKeys(s *Commands, c *Client, args [][]byte) Later {
 	if fault != "" {
 		return failed(fault)
 	}
-	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
-	return func(ctx context.Context, dst []byte) []byte {
+	hidden, db := hiddenFrom(c), c.DB
+	return fromMasters(c, func(ctx context.Context, dst []byte) ([]byte, error) {
 		keys, next, err := listing.Of(s.cfg.Masters).Scan(ctx, db, cursor, filter)
-		if err != nil {
-			return appendListError(dst, cause, err)
-		}
 		dst = resp.AppendBulkString(resp.AppendArray(dst, 2), strconv.FormatUint(next, 10))
-		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...)
-	}
+		return wire.AppendList(dst, slices.DeleteFunc(keys, hidden)...), err
+	})
 }
 
 func countKeys(s *Commands, c *Client, _ [][]byte) Later {
-	hidden, db, cause := hiddenFrom(c), c.DB, c.cause
-	return func(ctx context.Context, dst []byte) []byte {
+	hidden, db := hiddenFrom(c), c.DB
+	return fromMasters(c, func(ctx context.Context, dst []byte) ([]byte, error) {
 		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool { return !hidden(key) })
-		if err != nil {
-			return appendListError(dst, cause, err)
-		}
-		return resp.AppendInt(dst, n)
-	}
+		return resp.AppendInt(dst, n), err
+	})
 }
 
 // randomKey picks a key by reservoir sampling.
 func randomKey(s *Commands, c *Client, _ [][]byte) Later {
-	hidden, db, proto, cause := hiddenFrom(c), c.DB, c.Proto, c.cause
-	return func(ctx context.Context, dst []byte) []byte {
+	hidden, db, proto := hiddenFrom(c), c.DB, c.Proto
+	return fromMasters(c, func(ctx context.Context, dst []byte) ([]byte, error) {
 		picked, seen := "", 0
 		n, err := listing.Of(s.cfg.Masters).Count(ctx, db, func(key string) bool {
 			if hidden(key) {
@@ -70,14 +61,11 @@ func randomKey(s *Commands, c *Client, _ [][]byte) Later {
 			}
 			return true
 		})
-		switch {
-		case err != nil:
-			return appendListError(dst, cause, err)
-		case n == 0:
-			return resp.AppendNull(dst, proto)
+		if n == 0 {
+			return resp.AppendNull(dst, proto), err
 		}
-		return resp.AppendBulkString(dst, picked)
-	}
+		return resp.AppendBulkString(dst, picked), err
+	})
 }
 
 // hiddenFrom tells which keys the client's ACL hides, or other nodes of the cluster list.
@@ -91,11 +79,19 @@ func hiddenFrom(c *Client) func(key string) bool {
 	return func(key string) bool { return denied(key) || !own.Has([]byte(key)) }
 }
 
-func appendListError(dst []byte, cause *fault.Cause, err error) []byte {
-	if errors.Is(err, masters.ErrTooManyKeys) {
-		return appendFault(dst, cause, fault.New(fault.Limit, "ERR "+err.Error()))
+// fromMasters returns the reply that read appends. If read fails, its error replaces that reply.
+func fromMasters(c *Client, read func(ctx context.Context, dst []byte) ([]byte, error)) Later {
+	cause := c.cause
+	return func(ctx context.Context, dst []byte) []byte {
+		reply, err := read(ctx, dst)
+		switch {
+		case errors.Is(err, masters.ErrTooManyKeys):
+			return appendFault(dst, cause, fault.New(fault.Limit, "ERR "+err.Error()))
+		case err != nil:
+			return appendFault(dst, cause, fault.Undecided(err))
+		}
+		return reply
 	}
-	return appendFault(dst, cause, fault.Undecided(err))
 }
 
 // failed is the reply that something is wrong with the command.

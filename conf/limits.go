@@ -102,18 +102,11 @@ func size(dst *int, low, high int) func(string) error {
 		amount, _ := new(big.Float).SetString(m[1])                             // valid by sizeSyntax
 		n, _ := amount.Mul(amount, big.NewFloat(float64(units[m[2]]))).Uint64() // saturates
 		if n < uint64(low) || n > uint64(high) {
-			return fmt.Errorf("%s is out of range: %s", s, sizes(low, high))
+			return outOfRange(s, inUnits(low), inUnits(high), high == math.MaxInt)
 		}
 		*dst = int(n)
 		return nil
 	}
-}
-
-func sizes(low, high int) string {
-	if high == math.MaxInt {
-		return "at least " + inUnits(low)
-	}
-	return inUnits(low) + " to " + inUnits(high)
 }
 
 // inUnits writes a size in the largest unit that it is a multiple of.

@@ -44,6 +44,10 @@ func (p *parser) settings() (list []Setting) {
 // shown is the value of an option as anybody may see it.
 func (p *parser) shown(o *option) string {
 	text := cmp.Or(o.text, o.def)
+	patterns, isList := map[string][]string{
+		"log-locks": p.LogLockPatterns, "metrics-keys": p.MetricsKeys, "ignore-foreign-keys": p.IgnoreForeignKeys,
+		"unique-tokens": p.UniqueTokens, "lock-keys": p.LockKeys,
+	}[o.name]
 	switch {
 	case o.name == "metrics-addr" && p.MetricsAddr != "":
 		return p.MetricsAddr // embedded masters have one of their own
@@ -65,16 +69,8 @@ func (p *parser) shown(o *option) string {
 		return p.Listen
 	case o.name == "wait":
 		return waitList(p.Waits)
-	case o.name == "log-locks":
-		return strings.Join(p.LogLockPatterns, ",")
-	case o.name == "metrics-keys":
-		return strings.Join(p.MetricsKeys, ",")
-	case o.name == "ignore-foreign-keys":
-		return strings.Join(p.IgnoreForeignKeys, ",")
-	case o.name == "unique-tokens":
-		return strings.Join(p.UniqueTokens, ",")
-	case o.name == "lock-keys":
-		return strings.Join(p.LockKeys, ",")
+	case isList:
+		return strings.Join(patterns, ",")
 	case o.name == "default-ttl":
 		return p.DefaultTTL.String() // --max-ttl may have shortened it
 	}

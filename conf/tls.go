@@ -11,18 +11,16 @@ import (
 	"time"
 )
 
-// portOrAddress takes a port, or host:port.
-func portOrAddress(dst *string) func(string) error {
-	return func(s string) error {
-		if _, err := strconv.Atoi(s); err == nil {
-			*dst = s
-			return checkPort(s)
-		}
-		if parsed(dst, address)(s) != nil {
-			return fmt.Errorf("%q is neither a port nor host:port, like 6379 or 0.0.0.0:6379", s)
-		}
-		return nil
+// setTLSPort takes a port, or host:port.
+func (p *parser) setTLSPort(s string) error {
+	if _, err := strconv.Atoi(s); err == nil {
+		p.tlsPort = s
+		return checkPort(s)
 	}
+	if parsed(&p.tlsPort, address)(s) != nil {
+		return fmt.Errorf("%q is neither a port nor host:port, like 6379 or 0.0.0.0:6379", s)
+	}
+	return nil
 }
 
 // protocols takes the versions that are left of TLS, in Redis's spelling.
@@ -70,14 +68,12 @@ func (p *parser) finishTLS() {
 	}
 }
 
-// clientAuth takes a boolean or "optional".
-func clientAuth(dst *string) func(string) error {
-	return func(s string) error {
-		if on, err := yesNo(s); err == nil {
-			s = map[bool]string{true: "yes", false: "no"}[on]
-		}
-		return oneOf(dst, "yes", "no", "optional")(s)
+// setClientAuth takes a boolean or "optional".
+func (p *parser) setClientAuth(s string) error {
+	if on, err := yesNo(s); err == nil {
+		s = map[bool]string{true: "yes", false: "no"}[on]
 	}
+	return oneOf(&p.tlsAuthClients, "yes", "no", "optional")(s)
 }
 
 // listenerTLS is what the files do not say. Session tickets save a client that

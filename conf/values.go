@@ -67,15 +67,12 @@ func number(dst *int, low, high int) func(string) error {
 	}
 }
 
-// ppm takes 500 and 500ppm.
-func ppm(dst *int) func(string) error {
-	set := number(dst, 1, maxDriftPPM)
-	return func(s string) error {
-		if err := set(strings.TrimSpace(strings.TrimSuffix(s, "ppm"))); err != nil {
-			return fmt.Errorf("%w; it is in parts per million, like 500 or 500ppm", err)
-		}
-		return nil
+// setClockDrift takes 500 and 500ppm.
+func (p *parser) setClockDrift(s string) error {
+	if err := number(&p.ClockDriftPPM, 1, maxDriftPPM)(strings.TrimSpace(strings.TrimSuffix(s, "ppm"))); err != nil {
+		return fmt.Errorf("%w; it is in parts per million, like 500 or 500ppm", err)
 	}
+	return nil
 }
 
 // duration takes whole milliseconds within [low, high]: Redis counts in them.
@@ -86,7 +83,7 @@ func duration(dst *time.Duration, low, high time.Duration) func(string) error {
 		case err != nil:
 			return fmt.Errorf("%q is not a duration; write a number with its unit, like 50ms, 2s or 24h", s)
 		case d < low || d > high:
-			return fmt.Errorf("%s is out of range: %s", s, span(low, high))
+			return outOfRange(s, low, high, high == forever)
 		case d%time.Millisecond != 0:
 			return fmt.Errorf("%s is not a whole number of milliseconds", s)
 		}
@@ -95,11 +92,11 @@ func duration(dst *time.Duration, low, high time.Duration) func(string) error {
 	}
 }
 
-func span(low, high time.Duration) string {
-	if high == forever {
-		return fmt.Sprintf("at least %v", low)
+func outOfRange(s string, low, high any, unbounded bool) error {
+	if unbounded {
+		return fmt.Errorf("%s is out of range: at least %v", s, low)
 	}
-	return fmt.Sprintf("%v to %v", low, high)
+	return fmt.Errorf("%s is out of range: %v to %v", s, low, high)
 }
 
 // address takes host:port, where an empty host is every interface and the port

@@ -1,6 +1,7 @@
 package mastertest
 
 import (
+	"cmp"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
@@ -39,9 +40,7 @@ func EncoderNow() codec.Encoder {
 func Exchange(t *testing.T, c Client, d *codec.Dialect, call *redlock.Call) redlock.Answer {
 	t.Helper()
 	e := EncoderNow()
-	if call.Deadline == 0 {
-		call.Deadline = time.Minute
-	}
+	call.Deadline = cmp.Or(call.Deadline, time.Minute)
 	e.Encode(call, d)
 	return codec.Decode(call, Say(t, c, &e))
 }

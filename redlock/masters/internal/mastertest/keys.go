@@ -45,15 +45,6 @@ func DescribeCopy(c *replica.Copy) string {
 // HourMillis is the unit of the TTLs that tests compare.
 const HourMillis = 3_600_000
 
-// Describe spells what a master holds at a key.
-func Describe(t *testing.T, r replica.Reader, key string) (text string) {
-	t.Helper()
-	if err := r.Copies([]string{key}, replica.WholeValue, func(batch []replica.Copy) { text = DescribeCopy(&batch[0]) }); err != nil {
-		t.Fatal(err)
-	}
-	return text
-}
-
 // Scanner reads database 0 of a server until the test ends.
 func Scanner(t *testing.T, s *realredis.Server, quorum string) *replica.ScanConn {
 	t.Helper()

@@ -37,7 +37,7 @@ func TestResyncOfAMasterThatKeptFrozenKeys(t *testing.T) {
 	for key, want := range map[string]string{
 		"{g}orphan": "nothing", "lock": "frozen 2h with b/0 1h", "{minority}late": "owned 2h with nothing", "stale": "frozen 1h with c/0 1h",
 	} {
-		if got := mastertest.Describe(t, m[2].scanner(), key); got != want {
+		if got := describe(t, m[2].scanner(), key); got != want {
 			t.Errorf("%s: got %s, want %s", key, got, want)
 		}
 	}

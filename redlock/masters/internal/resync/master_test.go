@@ -69,3 +69,12 @@ func jobFor(to *master, sources []*master) Job {
 	}
 	return j
 }
+
+// describe spells what a master holds at a key.
+func describe(t *testing.T, r replica.Reader, key string) (text string) {
+	t.Helper()
+	if err := r.Copies([]string{key}, replica.WholeValue, func(batch []replica.Copy) { text = mastertest.DescribeCopy(&batch[0]) }); err != nil {
+		t.Fatal(err)
+	}
+	return text
+}

@@ -27,12 +27,12 @@ func (m *master) abstain(key string) {
 	mastertest.PlantFreeze(m.t, m.client, key, mastertest.FrozenCopy("earlier", codec.PlaceholderTag.String())...)
 }
 
-// wantKeys compares what a master holds with descriptions by mastertest.Describe.
+// wantKeys compares what a master holds with descriptions by describe.
 func (m *master) wantKeys(want map[string]string) {
 	m.t.Helper()
 	scanner := m.scanner()
 	for key := range want {
-		if got := mastertest.Describe(m.t, scanner, key); got != want[key] {
+		if got := describe(m.t, scanner, key); got != want[key] {
 			m.t.Errorf("%s: got %s, want %s", key, got, want[key])
 		}
 	}

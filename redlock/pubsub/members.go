@@ -1,6 +1,10 @@
 package pubsub
 
-import "slices"
+import (
+	"slices"
+
+	"redlock-proxy/internal/count"
+)
 
 // members are the links whose answers count. The slice is never modified.
 type members []*link
@@ -10,13 +14,7 @@ func (m members) has(l *link) bool { return slices.Contains(m, l) }
 
 // most reports whether a quorum meets a condition.
 func (m members) most(meets func(*link) bool) bool {
-	missing := m.need()
-	for _, l := range m {
-		if meets(l) {
-			missing--
-		}
-	}
-	return missing <= 0
+	return count.Func(m, func(l **link) bool { return meets(*l) }) >= m.need()
 }
 
 // SetMembers sets the quorum's members by their index in [Open], or -1 for one that is not listed.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -36,10 +37,13 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 		return err
 	}
 	failed := make(chan error, 6)
-	pages := server.statusServer()
-	if ports.status != nil {
-		go func() { failed <- pages.Serve(ports.status) }()
+	serve := func(port net.Listener, accept func(net.Listener) error) {
+		if port != nil {
+			go func() { failed <- accept(port) }()
+		}
 	}
+	pages := server.statusServer()
+	serve(ports.status, pages.Serve)
 	server.watchData()
 	ready(c.Listen, c.TLSListen, c.StatusAddr)
 	for _, n := range c.Notices {
@@ -48,15 +52,9 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 	manager := systemd.Notify(func() string { return status.OneLine(server.journal.Headline().Sentence) }, c.Logger)
 	defer manager.Stop()
 	defer server.startDiscovery(ports, failed)()
-	if ports.plain != nil {
-		go func() { failed <- server.Serve(ports.plain) }()
-	}
-	if ports.unix != nil {
-		go func() { failed <- server.Serve(ports.unix) }()
-	}
-	if ports.secure != nil {
-		go func() { failed <- server.ServeTLS(ports.secure, c.TLS) }()
-	}
+	serve(ports.plain, server.Serve)
+	serve(ports.unix, server.Serve)
+	serve(ports.secure, func(port net.Listener) error { return server.ServeTLS(port, c.TLS) })
 	go reload.Keep(ctx, server.reloadSources(pages), hangup, c.Logger)
 	if relaxed {
 		go heap.Trim(ctx, func() { server.park(time.Now()) })

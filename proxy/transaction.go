@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"redlock-proxy/internal/fault"
@@ -30,11 +31,7 @@ func (s *session) resetTransaction() {
 // isTransactional reports whether a command acts on the transaction itself, and
 // is not queued.
 func isTransactional(cmd *admin.Command) bool {
-	switch cmd.Name {
-	case "multi", "exec", "discard", "watch", "quit", "reset":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"multi", "exec", "discard", "watch", "quit", "reset"}, cmd.Name)
 }
 
 // transact runs a command about transactions, whose arity was checked.

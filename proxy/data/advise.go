@@ -128,7 +128,7 @@ func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
 func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, shares int) error {
 	const pause = 4 // times the duration of a SCAN
 	left, enough := maxScannedKeys/shares, errors.New("enough keys")
-	err := scan(ctx, c, db, pause, time.Now().Add(maxScanTime/time.Duration(shares)), func(_ string, keys []dial.Reply) error {
+	err := scan(ctx, c, db, pause, time.Now().Add(maxScanTime/time.Duration(shares)), func(keys []dial.Reply) error {
 		if left <= 0 {
 			return enough
 		}

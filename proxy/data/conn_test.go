@@ -23,7 +23,7 @@ func TestWhatCameLastIsHandedOut(t *testing.T) {
 	for _, behind := range []string{"+nobody asked\r\n", "nonsense"} {
 		near, far := net.Pipe()
 		c, client := &Conn{conn: near}, served(make(chan struct{}, 1))
-		c.Send(nil, client, &answer{to: make(answers, 1)})
+		c.Send(nil, client, &answer{to: make(chan string, 1)})
 		go far.Write([]byte("+OK\r\n" + behind))
 		c.read()
 		if len(client) != 1 {

@@ -75,7 +75,7 @@ func (r *Redis) keysMatching(ctx context.Context, matchers ...func([]byte) bool)
 		return "", err
 	}
 	for _, db := range databasesOf(info.Text) {
-		err := scan(ctx, &c, db, 1, time.Time{}, func(_ string, keys []dial.Reply) error {
+		err := scan(ctx, &c, db, 1, time.Time{}, func(keys []dial.Reply) error {
 			_ = c.SetDeadline(time.Now().Add(time.Minute))
 			return lockTTLs(&c, keys, isLock, left.Add)
 		})

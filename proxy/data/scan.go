@@ -21,7 +21,7 @@ func databasesOf(info string) (databases []string) {
 
 // scan shows the keys of a database, some at a time, all of them or until a time. After each
 // it pauses for so many times as long as it took.
-func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, until time.Time, see func(db string, keys []dial.Reply) error) error {
+func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, until time.Time, see func(keys []dial.Reply) error) error {
 	if _, err := c.Do([]string{"SELECT", db}); err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, unt
 		if len(e) != 2 {
 			return fmt.Errorf("SCAN: %s", replies[0])
 		}
-		if err := see(db, e[1].Elements()); err != nil {
+		if err := see(e[1].Elements()); err != nil {
 			return err
 		}
 		if cursor = e[0].Text; cursor == "0" || !until.IsZero() && time.Now().After(until) {

@@ -3,7 +3,7 @@ package cluster
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,7 +111,4 @@ func (s *shard) hostPort() (host string, port int64) {
 }
 
 // nodeID depends only on the address, so that a restarted proxy is the same node to clients.
-func nodeID(addr string) string {
-	sum := sha256.Sum256([]byte(addr))
-	return hex.EncodeToString(sum[:20])
-}
+func nodeID(addr string) string { return fmt.Sprintf("%.20x", sha256.Sum256([]byte(addr))) }

@@ -55,25 +55,25 @@ func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
 	server := realredis.Run(t)
 	r, value := largeRig{t: t, master: realredis.Dial(t, server.Addr, 2)}, strings.Repeat("x", 3<<20)
 	r.first = realredis.Dial(t, start(t, newWithMaxMemory(t, server, 128<<20)), 2)
-	keys, script := overwritten(12, value)
+	keys, script := overwritten(23, value)
 	r.expect(r.first, script...)
 	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
 	const deleteAll = "for i = 0, ARGV[1] - 1 do redis.call('DEL', 'k' .. i) end return 1"
 	before := r.sent()
-	for range 20 {
+	for range 40 {
 		r.expect(r.first,
 			slices.Concat([]string{"MGET"}, keys, []string{refused}),
-			slices.Concat([]string{"EVAL", deleteAll, "12"}, keys, []string{"12", refused}))
+			slices.Concat([]string{"EVAL", deleteAll, "23"}, keys, []string{"23", refused}))
 	}
-	if got := r.sent() - before; got >= 20*len(value) {
+	if got := r.sent() - before; got >= 40*len(value) {
 		t.Errorf("the master has sent %d bytes, want less than one value per MGET", got)
 	}
 	r.expect(r.first,
-		[]string{"EVAL", deleteAll, "1", "k0", "12", refused},
+		[]string{"EVAL", deleteAll, "1", "k0", "23", refused},
 		slices.Concat([]string{"MGET"}, keys, slices.Repeat([]string{"none"}, 1000), []string{refused}),
 		[]string{"MGET", "k0", "k11", "*2\r\n" + bulkOf(value) + "\r\n" + bulkOf(value)},
 		[]string{"EVAL", deleteAll, "1", "k0", "2", ":1"},
-		slices.Concat([]string{"EXISTS"}, keys, []string{":10"}))
+		slices.Concat([]string{"EXISTS"}, keys, []string{":21"}))
 }
 
 func TestPipelinedCommandsOnHugeValuesKeepTheirOrder(t *testing.T) {
@@ -99,21 +99,40 @@ func TestPipelinedCommandsOnHugeValuesKeepTheirOrder(t *testing.T) {
 	}
 }
 
+func newOnOneMaster(t *testing.T) *Server {
+	locks, err := masters.Open(masters.Config{Embedded: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(locks.Close)
+	s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
+	return s
+}
+
+func (k *keeper) overwrite(key, value string) {
+	k.say("INCR "+key, ":1")
+	sendArgs(k, "SET", key, value, "KEEPTTL")
+	k.answered("+OK", 0)
+}
+
+func TestScriptThatFindsAnotherHugeValueDoesNotWaitForItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newKeeper(t, newOnOneMaster(t))
+		c.overwrite("a", strings.Repeat("x", 3<<20))
+		c.overwrite("b", strings.Repeat("x", 3<<20))
+		c.send(`EVAL "return redis.call('STRLEN', #redis.call('GET', KEYS[1]) > 0 and 'b' or 'c')" 1 a`)
+		c.answered(":3145728", 0)
+	})
+}
+
 func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		locks, err := masters.Open(masters.Config{Embedded: 1, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(locks.Close)
-		s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
+		s := newOnOneMaster(t)
 		value, slow, other := strings.Repeat("x", 2<<20), newKeeper(t, s), newKeeper(t, s)
 		keys, _ := overwritten(8, value)
 		var gets []byte
 		for _, key := range keys {
-			other.say("INCR "+key, ":1")
-			sendArgs(other, "SET", key, value, "KEEPTTL")
-			other.answered("+OK", 0)
+			other.overwrite(key, value)
 			gets = append(gets, encodeArgs("GET", key)...)
 		}
 		go func() { _, _ = slow.Write(gets) }() // a failure shows in the memory

@@ -150,3 +150,20 @@ func TestCleanupsOfHugeValuesDelayAClientByOneTurn(t *testing.T) {
 		wantSuccess(t, cleanups...)
 	})
 }
+
+// A turn that began with a kept promise has sent no round when it gets room.
+func TestTurnMayExpireBeforeItUsesItsRoom(t *testing.T) {
+	withHugeValues(t, func(t *testing.T, r *Register, _ *withholdingMaster) {
+		wantSuccess(t, startWrite(r, "a", 1, Op{}))
+		r.transfers[1].Wait(t.Context(), hugeSize) // until its lease ends
+		result, wall := startWrite(r, "a", hugeSize, Op{}), r.Wall
+		synctest.Wait()
+		r.Wall = func() int64 { // a tick precedes the Prepare
+			time.Sleep(2 * r.times.Tick())
+			return wall()
+		}
+		if err := <-result; !errors.As(err, new(*redlock.NoQuorumError)) || r.transfers[1].Try(hugeSize) == nil {
+			t.Errorf("got %v, want a NoQuorumError and a free budget", err)
+		}
+	})
+}

@@ -10,12 +10,12 @@ import (
 	"redlock-proxy/redlock/register"
 )
 
-// atomicSize is how many bytes of large values a task may always hold: two of the largest.
-const atomicSize = 33 << 20
+// groupSize is how many bytes of values a task may always hold, so that the largest group stays usable.
+const groupSize = 66 << 20
 
 var (
 	errOversize = fault.New(fault.Limit, "ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed")
-	errLeft     = errors.New("the client has left while the command waited for a large value; nothing was changed")
+	errLeft     = errors.New("the client has left while the command waited for a large value")
 )
 
 // maxSize returns how many bytes of large values each of the job's tasks may use without waiting.
@@ -26,10 +26,11 @@ func (j *job) maxSize() int {
 	return max(register.Huge/max(len(j.ops), 1), 2*redlock.LargeValue)
 }
 
-// do is [origin.do] for a task with a MaxSize. One that exceeds it starts again once its client has
-// read all earlier replies. Each connection has one task waiting for the budget.
-func (j *job) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
-	j.origin.do(db, t, func(r keystore.Result, err error) {
+// do runs a task with a MaxSize, and then calls free. A task that exceeds its size starts again once its
+// client has read all earlier replies. Each connection has one task waiting for the budget.
+func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error)) {
+	j.origin.do(j.cmd.DB, t, func(r keystore.Result, err error) {
+		defer free()
 		size, oversize := errors.AsType[register.OversizeError](err)
 		if !oversize {
 			done(r, err)
@@ -42,36 +43,40 @@ func (j *job) do(db int, t *keystore.Task, done func(keystore.Result, error)) {
 	})
 }
 
-// redo starts a task again that needs size bytes, and keeps that part of the budget until it is done.
 func (j *job) redo(t *keystore.Task, size int, done func(keystore.Result, error)) {
 	if !j.mayHold(size) {
 		done(keystore.Result{}, errOversize)
 		return
 	}
-	free := j.engine.downloads.Wait(j.conn.reservation.alive, size)
-	finish := func(r keystore.Result, err error) {
-		if done(r, err); free != nil {
-			free()
-		}
+	switch free := j.engine.downloads.Wait(j.conn.reservation.alive, size); {
+	case free == nil:
+		done(keystore.Result{}, errLeft)
+	case !t.ReadOnly && j.isStale():
+		free()
+		done(keystore.Result{}, errLeft)
+	default:
+		t.MaxSize = size + register.Huge
+		j.do(t, free, done)
 	}
-	if free == nil || j.conn.pipe.State().Gone && time.Since(j.read) > j.engine.Times.Outbid() {
-		finish(keystore.Result{}, errLeft) // its client may have moved on
-		return
-	}
-	t.MaxSize = size + register.Huge
-	j.do(j.cmd.DB, t, finish)
+}
+
+// isStale reports whether a write must not start again. A client that has left may have released
+// the lock that it asked for, or have written the key again.
+func (j *job) isStale() bool {
+	mayAcquire := j.cmd.NeedsKeys() || len(j.ops) == 1 && j.mayAcquire(&j.ops[0].Swap)
+	return j.conn.pipe.State().Gone && (mayAcquire || time.Since(j.read) > j.engine.Times.Outbid())
 }
 
 // mayHold reports whether the job may have so many bytes of values in memory.
 func (j *job) mayHold(size int) bool {
 	switch {
 	case j.mayRunApart():
-		return size <= atomicSize || j.state != proposing
+		return size <= groupSize/2 || j.state != proposing
 	case len(j.ops) > 1: // an MGET that runs key by key
 		j.shown += size
 		size = j.shown
 	}
-	return size <= atomicSize || j.replyRoom == nil || size <= j.replyRoom()/4 // as snapshots, as keys, and twice as the reply
+	return size <= groupSize || j.replyRoom == nil || size <= j.replyRoom()/4 // as snapshots, as keys, and twice as the reply
 }
 
 // mayRunApart reports whether the command has independent keys, and does not return their values.

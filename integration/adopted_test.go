@@ -98,3 +98,17 @@ func TestAdoptedLockIsListedWithItsHolder(t *testing.T) {
 		}
 	}
 }
+
+// A list without a TTL is stored, although the script otherwise looks like one that wakes a waiter.
+func TestScriptStoresAListWithoutATTL(t *testing.T) {
+	t.Parallel()
+	const push = "redis.call('del',KEYS[2])redis.call('lpush',KEYS[2],1)return(redis.call('del',KEYS[1]))"
+	const afterRead = "if(#(redis.call('get',KEYS[1])or'')==3)then(function()" + push + "end)()return(1)end"
+	m := startMasters(t, 3)
+	a, b := dial(t, startProxy(t, m).Addr), dial(t, startProxy(t, m).Addr)
+	for i, commands := range []string{"MULTI; EVAL " + push + " 2 lock# list#; EXEC", "WATCH lock#; MULTI; EVAL " + push + " 2 lock# list#; EXEC", "EVAL " + afterRead + " 2 lock# list#"} {
+		name := strings.NewReplacer("lock#", fmt.Sprint("lock", i), "list#", fmt.Sprint("list", i)).Replace
+		expectReplies(t, a, name("SET lock# abc NX PX 60000; "+commands), "[^-]*:1>?")
+		expectReplies(t, b, name("EXISTS lock#; PTTL list#; DEL list#"), ":0 :-1 :1")
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -115,4 +116,37 @@ func (l *fencedLock) awaitMasters(want string) {
 		}
 		return nil
 	})
+}
+
+// One master still has the last holder's copy, as when a waiter overtakes a release. Another
+// stalls between the first round and the fencing token, for longer than a round.
+func TestFencingTokenOutlastsAStall(t *testing.T) {
+	m := startMasters(t, 3)
+	relays, addrs := relayed(t, m)
+	c, other := dial(t, startProxyOn(t, addrs).Addr), dial(t, startProxy(t, m).Addr)
+	do(t, m[2].Addr(), "SET", "job", "last", "PX", "60000")
+	for _, r := range relays {
+		r.Delay(100 * time.Millisecond)
+	}
+	for i := range 8 { // the proxy learns the latency, or it would renew the grant before it asks for the token
+		expect(t, c, "+OK", acquire(lockName(i), "mine", lockTTL)...)
+	}
+	duringStall := func(args ...string) string {
+		if c.Queue(args...); c.Flush() != nil {
+			t.Fatal("cannot send the command")
+		}
+		time.Sleep(200 * time.Millisecond)
+		m[1].Freeze()
+		time.Sleep(1600 * time.Millisecond)
+		m[1].Thaw()
+		return nextReply(t, c)
+	}
+	token := duringStall("REDLOCK", "LOCK", "job", "mine", "60000", "WAIT", "10000")
+	if !strings.HasPrefix(token, ":") {
+		t.Fatalf("got %s, want a fencing token", token)
+	}
+	if got := duringStall("REDLOCK", "FENCE", "job", "mine"); got != token {
+		t.Errorf("got %s, want %s", got, token)
+	}
+	expect(t, other, token, "REDLOCK", "FENCE", "job", "mine")
 }

@@ -303,5 +303,6 @@ func racesInHungReplacement(workload func(*episode), victims ...int) keyspaceSch
 func TestSimulatedShorteningMeetsAReplacement(t *testing.T) {
 	for seed, workloads := range map[uint64][]func(*episode){2193 + 17<<48: contendedWorkloads, 93000064 + 17<<48: simpleLocks} {
 		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, askingRedlockFirst(workloads)...)(seed, rules.Off{}))
+		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, workloads...)(seed, rules.Off{}))
 	}
 }

@@ -21,6 +21,8 @@
 //     removed only if no source holds any lock at its key.
 //  7. Every write carries a [replica.Guard]: the target's membership record is unchanged, and the
 //     attempt's marker exists.
+//  8. While an Accept may outlast rule 1, a record with an unused promise is unresolved unless all
+//     sources show the same ballots. A lower ballot could otherwise look chosen (outcome.pml).
 //
 // No removal touches a held lock, so the target may be admitted in another way after any step.
 // A target that could be admitted from its disk needs no copy, and gets no doubtful one (doubt.go).

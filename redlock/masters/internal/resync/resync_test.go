@@ -12,10 +12,10 @@ func TestResyncCopiesOnlyUnanimousFencingTokens(t *testing.T) {
 		var f replica.Merged
 		f.Add(&replica.Copy{Kind: redlock.Text, Tag: codec.Tag{ID: 5, Fence: second}}, 0)
 		f.Add(&replica.Copy{Kind: redlock.Text, Tag: codec.Tag{ID: 5, Fence: 7}}, 0)
-		if keys, _ := resolve([]replica.Merged{f}, 3); keys[0].Tag.Fence != 0 {
+		if keys, _ := resolve([]replica.Merged{f}, 3, false); keys[0].Tag.Fence != 0 {
 			t.Errorf("copied %v although a third peer lacks the lock", keys[0].Tag)
 		}
-		keys, _ := resolve([]replica.Merged{f}, 2)
+		keys, _ := resolve([]replica.Merged{f}, 2, false)
 		if got := keys[0].Tag; got != (codec.Tag{ID: 5, Fence: want}) {
 			t.Errorf("peers have 7 and %d: copied %v, want fencing token %d", second, got, want)
 		}

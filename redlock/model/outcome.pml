@@ -11,6 +11,7 @@
  *  - A refused step only shows a record.  A Prepare of proxy 0 that succeeds is also a rival's turn that fails.
  *  - The two records may be seen arbitrarily far apart, even before and after a resync.  The code takes them from one round.
  *  - A value is whether it contains the attempt, and how many changes with a higher ballot it has.  NAMED of those hide the attempt.
+ *  - The resync copies each record as it reads it, even if it must read again.  The code copies less.
  *  - The masters are alike, so the first loss is that of master 0.
  *  - Records do not expire, and the members stay the same.  The scenes of package register cover expiry.
  */
@@ -22,7 +23,7 @@
 #define FAULTS 1
 #endif
 #ifndef LATE
-#define LATE 0         /* after a slow Prepare, an Accept outlasts the wait of a resync: see README.md */
+#define LATE 0         /* a Prepare may be slow.  Its Accept then outlasts the first wait of a resync, and needs exactly its promise */
 #endif
 
 /* The rules.  Each may be switched off, with -DRULE=0. */
@@ -42,10 +43,16 @@
 #define VOTES 1        /* a master that has lost data shows nothing until its resync */
 #endif
 #ifndef WAIT
-#define WAIT 1         /* the resync waits for the turns that began before the loss */
+#define WAIT 1         /* the resync waits for the turns that began before the loss, except for late Accepts */
+#endif
+#ifndef VALUES
+#define VALUES 1       /* until those have ended too, it reads again if the sources have accepted different ballots, */
+#endif
+#ifndef PROMISES
+#define PROMISES 1     /* or have promised different ones */
 #endif
 #ifndef SOURCES
-#define SOURCES 2      /* and reads both other masters */
+#define SOURCES 2      /* it reads both other masters */
 #endif
 
 #define IDLE 0
@@ -61,6 +68,7 @@ byte promised[3]; byte accepted[3]; byte value[3];  /* bit 0 of a value is the a
 byte drawn; byte turns = TURNS; byte faults = FAULTS;
 byte phase[3]; byte ballot[3]; byte heard[3]; byte done[3]; byte top[3]; byte base[3];
 byte away = NONE; byte awaited; byte sources;       /* the master without a vote, and the turns and masters of its resync */
+byte older; bit early; byte readPromised; byte readAccepted;  /* the turns from before the loss, and the resync's first read */
 byte late;                                          /* the turns whose Accept needs exactly their promise */
 byte attempt; bit proposed; byte outcome;           /* attempt is its ballot */
 byte first = NONE; byte firstBallot; byte firstShows;
@@ -68,6 +76,8 @@ byte first = NONE; byte firstBallot; byte firstShows;
 #define BIT(m) (1<<(m))
 #define BITS(b) (((b)&1)+(((b)>>1)&1)+(((b)>>2)&1))
 #define SHOWS(m) (accepted[m]<attempt && ABOVE -> OPEN : (value[m]/2>=NAMED -> (VISIBLE -> OPEN : LOST) : (value[m]&1 -> APPLIED : LOST)))
+#define MAX(a,b) (a>b -> a : b)
+#define UNEVEN(m) (MAX(readAccepted,accepted[m])<MAX(readPromised,promised[m]) && (VALUES && readAccepted!=accepted[m] || PROMISES && readPromised!=promised[m]))
 #define AGREES(m,n) (away==m || away==n || ((accepted[m]>accepted[n] -> value[m] : value[n])&1)==(outcome==APPLIED))
 
 c_decl {
@@ -80,7 +90,7 @@ inline check() { assert(outcome==OPEN || (AGREES(0,1) && AGREES(0,2) && AGREES(1
 
 inline enter(p,next) { phase[p]=next; heard[p]=0; done[p]=0; top[p]=0 }
 inline begin(p) { drawn++; ballot[p]=drawn; enter(p,PREPARE) }
-inline stop(p) { enter(p,IDLE); ballot[p]=0; base[p]=0; awaited=awaited&~BIT(p); late=late&~BIT(p) }
+inline stop(p) { enter(p,IDLE); ballot[p]=0; base[p]=0; awaited=awaited&~BIT(p); older=older&~BIT(p); late=late&~BIT(p) }
 
 inline take(p,m) {
   heard[p]=heard[p]|BIT(m); promised[m]=ballot[p];
@@ -107,7 +117,12 @@ inline copy(m) {
   sources=sources|BIT(m);
   if :: promised[m]>promised[away] -> promised[away]=promised[m] :: else fi;
   if :: accepted[m]>accepted[away] -> accepted[away]=accepted[m]; value[away]=value[m] :: else fi;
-  if :: BITS(sources)==SOURCES -> away=NONE; sources=0; awaited=0; check() :: else fi }
+  if :: BITS(sources)<SOURCES -> if :: older!=0 -> early=1; readPromised=promised[m]; readAccepted=accepted[m] :: else fi
+     :: else ->
+        if :: early && UNEVEN(m) -> c_code { REACH(3, "a resync that reads again") }
+           :: else -> if :: late&older -> c_code { REACH(4, "a late Accept that outlasts a resync") } :: else fi; away=NONE; awaited=0; older=0
+        fi; sources=0; early=0; readPromised=0; readAccepted=0; check()
+  fi }
 
 #define A_TAKE(p,m) :: d_step { phase[p]!=IDLE && !(heard[p]&BIT(m)) && ballot[p]>=promised[m] && (!(late&BIT(p)) || ballot[p]==promised[m]) -> \
                           printf("ACT master %d takes step %d of proxy %d, ballot %d\n",m,phase[p],p,ballot[p]); take(p,m) }
@@ -121,7 +136,7 @@ inline copy(m) {
   :: d_step { TELLS(m) && first!=NONE && (first!=m || !QUORUM) && firstShows==SHOWS(m) && (firstBallot==accepted[m] || !SAME) -> \
               printf("ACT master %d shows ballot %d, and proxy 0 decides\n",m,accepted[m]); decide(m) } \
   :: d_step { faults>0 && away==NONE && (m==0 || faults<FAULTS) -> faults--; away=m; promised[m]=0; accepted[m]=0; value[m]=0; \
-              awaited=(phase[0]!=IDLE)|(phase[1]!=IDLE)<<1|(phase[2]!=IDLE)<<2; printf("ACT master %d loses its record\n",m) } \
+              awaited=(phase[0]!=IDLE)|(phase[1]!=IDLE)<<1|(phase[2]!=IDLE)<<2; older=LATE*awaited; printf("ACT master %d loses its record\n",m) } \
   :: d_step { away!=NONE && away!=m && !(sources&BIT(m)) && (awaited==0 || !WAIT) -> printf("ACT the resync reads master %d\n",m); copy(m) }
 
 active proctype Run() {

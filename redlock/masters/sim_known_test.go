@@ -14,6 +14,7 @@ func knownSeeds(test string) []uint64 {
 var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
+	"TestSimulation":                              {901816},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},

@@ -3,6 +3,7 @@ package masters
 import (
 	"testing"
 
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 )
 
@@ -41,4 +42,37 @@ func releaseAimedAtLeftover(e *episode) {
 
 func TestReleaseAimedAtALeftoverWaitsForTheLastVote(t *testing.T) {
 	checkSeeds(t, 4, keyspaceScene(releaseAimedAtLeftover))
+}
+
+// releaseBesideMissedExtension has the register adopt a lock after its release has reached only m1.
+// m2 has missed the extension. With that copy's expiry, the lock would end before the release has
+// finished, which would then answer 0, or delete the next holder of the token.
+func releaseBesideMissedExtension(e *episode) {
+	acquire, released := lockSwap(e.key, "1"), false
+	acquire.Absent.TTL = 300
+	e.on(0).mustApply(0, acquire)
+	e.at(10, func() { e.cut(0, 2, never) })
+	e.mustApply(20, extendSwap(e.key, "1"))
+	e.at(30, func() {
+		e.block(0, 0, 600)
+		e.swap("release", unlockSwap(e.key, "1"), func(out redlock.Outcome, _ bool) { released = out.Applied })
+	})
+	e.at(40, func() {
+		e.proxies[1].keys.Do(scriptTask("STRLEN " + e.key))
+	})
+	e.at(500, func() {
+		e.on(2).swap("acquire", lockSwap(e.key, "1"), func(out redlock.Outcome, _ bool) {
+			e.verify = func() {
+				e.get(e.key, func(value string) {
+					if !released || out.Applied != (value == "1") {
+						e.fault("released: %v; acquired again: %v; the key holds %q", released, out.Applied, value)
+					}
+				})
+			}
+		})
+	})
+}
+
+func TestAdoptionDuringAReleaseKeepsTheExtension(t *testing.T) {
+	checkSeeds(t, 8, keyspaceScene(releaseBesideMissedExtension))
 }

@@ -91,3 +91,32 @@ func (s *sim) promiseRival(hold time.Duration) {
 		m.take("key", &acceptor.Step{Kind: acceptor.Prepare, Ballot: ballot, Life: promiseLife, Hold: hold})
 	}
 }
+
+// A resync waits for late Accepts only that long, so no delay after a Prepare may extend them.
+func TestAcceptEndsSoonAfterTheDeadlineOfItsPrepare(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tt := range map[string]struct {
+		timeout     time.Duration
+		heals       bool
+		delay, want time.Duration // from the start of the Prepare
+	}{
+		"prompt write":              {delay: 100 * ms, want: 1000 * ms},
+		"slow write":                {delay: 900 * ms, want: 1900 * ms},
+		"paused write":              {delay: 1500 * ms, want: 2000 * ms},
+		"write with a set timeout":  {timeout: 5000 * ms, delay: 4500 * ms, want: 5000 * ms},
+		"slow repair":               {heals: true, delay: 900 * ms, want: 1900 * ms},
+		"paused repair":             {heals: true, delay: 3500 * ms, want: 2000 * ms},
+		"repair with a set timeout": {timeout: 5000 * ms, heals: true, delay: 4500 * ms, want: 6000 * ms},
+	} {
+		s := newSimWith(tt.timeout, 1, rules.Off{})
+		r := s.registers[0]
+		turn := &turn{r: r, ops: []*Op{{due: time.Minute}}, freezes: true, heals: tt.heals}
+		turn.until.Store(int64(s.now + r.OpTimeout))
+		prepare := newRound(turn, r.quorum.NewPoll(), acceptor.Step{Kind: acceptor.Prepare})
+		s.now += tt.delay
+		turn.propose(prepare, &attempt{}, &state{})
+		if got := turn.round.deadline - prepare.began; got != tt.want {
+			t.Errorf("%s: the Accept ends after %v, want %v", name, got, tt.want)
+		}
+	}
+}

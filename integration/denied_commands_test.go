@@ -38,10 +38,10 @@ func TestStatusNamesEveryDeniedCommand(t *testing.T) {
 
 func TestStatusNamesEveryWeakenedGuarantee(t *testing.T) {
 	t.Parallel()
-	effects := []string{"AOF is not trusted", "can run late", "cannot be withdrawn", "does not wait for the cleanup", "REPLACE removes the old master", "is not detected", "delays other commands"}
+	effects := []string{"AOF is not trusted", "can run late", "cannot be withdrawn", "does not wait for the cleanup", "REPLACE removes the old master", "is not detected", "delays other commands", "new fencing token"}
 	for command, weakened := range map[string][]string{
 		"CONFIG GET": effects[:1], "CLIENT KILL": effects[1:2], "CLIENT ID": effects[1:4], "CLIENT LIST": effects[2:6], "CLIENT SETNAME": effects[2:6],
-		"STRLEN": effects[6:], "HSTRLEN": effects[6:], "GETRANGE": effects[6:],
+		"STRLEN": effects[6:7], "HSTRLEN": effects[6:7], "GETRANGE": effects[6:7], "OBJECT ENCODING": effects[7:],
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()

@@ -119,8 +119,9 @@ func TestScriptThatFindsAnotherHugeValueDoesNotWaitForItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newKeeper(t, newOnOneMaster(t))
 		c.overwrite("a", strings.Repeat("x", 3<<20))
-		c.overwrite("b3145728", strings.Repeat("x", 3<<20))
-		c.send(`EVAL "return redis.call('STRLEN', 'b' .. #redis.call('GET', KEYS[1]))" 1 a`)
+		c.overwrite("b3145728", strings.Repeat("x", 2<<20))
+		c.overwrite("c2097152", strings.Repeat("x", 3<<20))
+		c.send(`EVAL "return redis.call('STRLEN', 'c' .. #redis.call('GET', 'b' .. #redis.call('GET', KEYS[1])))" 1 a`)
 		c.answered(":3145728", 0)
 	})
 }

@@ -12,11 +12,12 @@ import (
 
 // Locks work without the optional commands, but some guarantees are weaker.
 const (
-	clientID      = "CLIENT ID"
-	clientKill    = "CLIENT KILL"
-	clientList    = "CLIENT LIST"
-	clientSetName = "CLIENT SETNAME"
-	configGet     = "CONFIG GET"
+	clientID       = "CLIENT ID"
+	clientKill     = "CLIENT KILL"
+	clientList     = "CLIENT LIST"
+	clientSetName  = "CLIENT SETNAME"
+	configGet      = "CONFIG GET"
+	objectEncoding = "OBJECT ENCODING"
 )
 
 // optionalCommands returns the commands that every new connection runs. KILL and LIST name a
@@ -110,6 +111,7 @@ func weakenedGuarantees(denied []string) string {
 		{[]string{clientList, clientSetName, "PUBSUB"}, "REDLOCK MASTERS REPLACE removes the old master before the new one votes."},
 		{[]string{clientList, clientSetName}, "A proxy older than 0.3.0, which can delete held locks, is not detected."},
 		{measuringCommands(), "A master reads a large value in order to measure it, which delays other commands."},
+		{[]string{objectEncoding}, "A lock that was fenced through release 0.2.0 can get a new fencing token."},
 		{[]string{"PUBSUB"}, "The masters cannot count subscribers."},
 	} {
 		if slices.ContainsFunc(w.needs, func(name string) bool { return slices.Contains(denied, name) }) {

@@ -35,7 +35,7 @@ func (u *upstream) checkRights(conn *masterConn) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, name := range measuringCommands() {
+	for _, name := range append(measuringCommands(), objectEncoding) {
 		conn.facts.setLacking(name, slices.Contains(missing, name))
 		missing = without(missing, name)
 	}

@@ -59,9 +59,6 @@ func (q *queuedTokens) add(tokens []uint64) *queuedCommand {
 	cmd := &queuedCommand{tokens, make(chan struct{})}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.last == nil {
-		q.last = make(map[uint64]*queuedCommand)
-	}
 	for _, token := range tokens {
 		q.last[token] = cmd
 	}

@@ -105,7 +105,7 @@ type logged struct {
 }
 
 func newLogged() *logged {
-	l := &logged{}
+	l := &logged{h: changes{findings: map[string]*history{}}}
 	l.h.log = slog.New(slog.NewTextHandler(&l.b, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}

@@ -84,8 +84,6 @@ func (p *Pipeline) AwaitUnblocked() bool {
 	return true
 }
 
-func (p *Pipeline) wakeBlocked() { wait.Notify(p.wake) }
-
 // awaitHead commits and waits until head reaches seq. No slot may pause meanwhile, because
 // the client has sent a further command.
 func (p *Pipeline) awaitHead(seq uint64) bool {
@@ -127,6 +125,6 @@ func (p *Pipeline) monitorClient(seq uint64) {
 	p.mu.Lock()
 	p.monitored, p.gone = false, p.gone || gone
 	p.mu.Unlock()
-	p.wakeBlocked()
+	wait.Notify(p.wake)
 	p.owner.Unblocked(gone)
 }

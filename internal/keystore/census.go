@@ -33,7 +33,7 @@ func (s *Store) takeCensus(group []byte, keys [][]byte, done func(clean map[stri
 		done(nil)
 		return
 	}
-	step := &acceptor.Step{Kind: acceptor.Read, Freezes: true}
+	step := &acceptor.Step{Kind: acceptor.Read, Freezes: true, OmitsValue: true}
 	for _, key := range keys {
 		if !bytes.Equal(key, group) {
 			step.Keys = append(step.Keys, acceptor.Key{Name: key})

@@ -100,6 +100,8 @@ type Step struct {
 	Keys    []Key
 	Freezes bool
 
+	OmitsValue bool // a Read need not show the value; for use within this module
+
 	// Of an Accept.
 	Value []byte
 	Age   time.Duration // so long ago TTLs in it began

@@ -9,11 +9,17 @@
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 
--- record is what a key holds that is no string, if it is a record.
+local room, most = tonumber(ARGV[1]), tonumber(ARGV[2])
+local measures = most <= 2 * large and select(2, pcall(redis.acl_check_cmd, 'HSTRLEN', KEYS[1], '')) == true
+
+-- record is what a key holds that is no string, if it is a record. Lua cannot read a part of a
+-- field, so the first bytes of a value above 1 MiB are replaced by some that are no valid header.
 local function record(key)
   if redis.call('TYPE', key).ok ~= 'hash' then return false end
-  local r = redis.call('HMGET', key, 'promised', 'accepted', 'born', 'value', 'owned', 'copy', 'tag', 'ends')
+  local huge = measures and call('HSTRLEN', key, 'value') > 2 ^ 20
+  local r = call('HMGET', key, 'promised', 'accepted', 'born', huge and '' or 'value', 'owned', 'copy', 'tag', 'ends')
   if not r[1] then return false end
+  if huge then r[4] = string.rep('\255', most) end
   local fields = {r[1], r[2] or '', string.format('%.0f', now - (r[3] or now)), r[4] or '', r[5] and 1 or 0}
   local ttl = (r[8] or 0) - math.floor(now / 1000)
   if ttl >= 0 then fields[6], fields[7], fields[8] = r[6], r[7], ttl end
@@ -25,7 +31,7 @@ local keys, companions, type = KEYS, {}, type
 for i = 1, #keys do companions[i] = companion .. keys[i] end
 local tags = call('MGET', unpack(companions))
 
-local out, room, most = {}, tonumber(ARGV[1]), tonumber(ARGV[2])
+local out = {}
 local millis = math.floor(now / 1000)
 -- Whatever Lua reads blocks the master, so it counts against the room even if it is cut.
 local ranges = most <= large and select(2, pcall(redis.acl_check_cmd, 'GETRANGE', keys[1], 0, 0)) == true

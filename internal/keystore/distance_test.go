@@ -61,3 +61,16 @@ func TestOnlyNewExpiriesArePaddedForTransit(t *testing.T) {
 		})
 	}
 }
+
+func TestFirstWriteOfALargeStringAllowsForItsTransfer(t *testing.T) {
+	allowance := func(size int) int64 {
+		task := &Task{Locks: true, Run: func(keys *keyspace.Keys) any {
+			return keys.Do([][]byte{[]byte("SET"), []byte("g"), make([]byte, size), []byte("EX"), []byte("600")}, time.Unix(1, 0))
+		}}
+		set := step(func(g *group) register.Result { return g.runTask(task) })
+		return offline.runSteps([]any{set}, nil, 0, &register.View{Group: []byte("g"), Unified: true})[0].Allowance
+	}
+	if got := allowance(1<<20) - allowance(1); got != 1<<20/bytesPerMilli {
+		t.Errorf("got %d ms more than for a small string, want %d", got, 1<<20/bytesPerMilli)
+	}
+}

@@ -51,6 +51,11 @@ func TestMasterWithholdsALargeValueAndChangesNothing(t *testing.T) {
 	if a := mastertest.Exchange(t, c, d, &redlock.Call{Table: &redlock.Swap{Key: []byte("group")}, Step: step(acceptor.Read, 0)}); a.Withheld != len(value) {
 		t.Errorf("record: got %d bytes withheld, want %d", a.Withheld, len(value))
 	}
+	census := &acceptor.Step{Kind: acceptor.Read, Freezes: true, OmitsValue: true}
+	a := mastertest.Exchange(t, c, d, &redlock.Call{Table: &redlock.Swap{Key: []byte("group")}, Step: census})
+	if a.Step == nil || !a.Step.Done || a.Step.Accepted != accept.Ballot || a.Step.Promised != accept.Ballot || len(a.Step.Value) > 0 {
+		t.Errorf("read without the value: got %.200v, want only the ballots", a)
+	}
 }
 
 func TestEncoderDoesNotCopyALargeValue(t *testing.T) {

@@ -34,7 +34,7 @@ func fetch(s *Server, path, password string) *httptest.ResponseRecorder {
 // fullPage is the page of a proxy that has something to show everywhere.
 func fullPage(t *testing.T) *Server {
 	t.Helper()
-	locks := inAllStates()
+	locks := locktest.InAllStates()
 	locks.OnSurvey = func(int, masters.KeyFilter, int) (masters.Survey, error) {
 		return masters.Survey{Masters: 3, Need: 2, Answered: 2, Voting: true, Missing: []string{"10.0.0.2:7002: refused"}, Locks: []masters.SurveyedLock{
 			{Key: "lock:<b>&", Token: 7, Values: 1, Copies: 2, TTL: 90 * time.Second},
@@ -246,7 +246,7 @@ func TestStatusPageCanBeSwitchedOff(t *testing.T) {
 }
 
 func TestPasswordOfTheStatusPage(t *testing.T) {
-	locks := inAllStates()
+	locks := locktest.InAllStates()
 	s := NewServer(newJournal(locks), Options{Page: true, Password: "open sesame"})
 	for _, test := range []struct {
 		path, password string
@@ -345,14 +345,4 @@ func TestPercentHasNoExponent(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-}
-
-// inAllStates are masters of which everything is shown that can be.
-func inAllStates() *locktest.Locks {
-	return locktest.New(
-		health.Master{Name: "10.0.0.1:7001", State: "votes", Votes: true, Owed: 2, Clock: health.Clock{Known: true, Offset: 1500 * time.Millisecond}},
-		health.Master{Name: "10.0.0.2:7002", State: "down", Cause: membership.NothingListens, Reason: "connection refused"},
-		health.Master{Name: "10.0.0.3:7003", State: "does not vote", Cause: membership.Outwaits, Reason: "it restarted", Restoring: true, VotesIn: time.Minute,
-			Clock: health.Clock{Steps: 1}, Failures: map[string]uint64{"not counted": 7}},
-	)
 }

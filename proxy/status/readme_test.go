@@ -96,7 +96,7 @@ func TestTheOtherRedisIsToldOf(t *testing.T) {
 
 // TestTheReadmeHasEveryMetric, with its labels, and no other.
 func TestTheReadmeHasEveryMetric(t *testing.T) {
-	j := New(Config{Locks: inAllStates(), Certificates: []Certificate{testCertificates{}}, Data: testData{}, Queue: inLine{}, Commands: []string{"ping"}, MetricsKeys: []string{"job:*"},
+	j := New(Config{Locks: locktest.InAllStates(), Certificates: []Certificate{testCertificates{}}, Data: testData{}, Queue: inLine{}, Commands: []string{"ping"}, MetricsKeys: []string{"job:*"},
 		Migration: moving.New(locktest.Three(), nil), Hazards: func() (patterns, backend Notice) { return }})
 	families, err := j.registry.Gather()
 	if err != nil {

@@ -71,7 +71,7 @@ func TestRegisterCountersCoverAllDatabases(t *testing.T) {
 }
 
 func TestInfoDescribesEachMaster(t *testing.T) {
-	info := infoFields(New(Config{Locks: inAllStates()}))
+	info := infoFields(New(Config{Locks: locktest.InAllStates()}))
 	for name, want := range map[string]string{
 		"master0": ",owed=2,clock_offset_usec=1500000,",
 		"master2": ",restoring=1,votes_in_seconds=60,owed=0,clock_offset_usec=0,clock_steps=1,",

@@ -120,6 +120,16 @@ func Three() *Locks {
 	)
 }
 
+// InAllStates are masters of which everything is shown that can be.
+func InAllStates() *Locks {
+	return New(
+		health.Master{Name: "10.0.0.1:7001", State: "votes", Votes: true, Owed: 2, Clock: health.Clock{Known: true, Offset: 1500 * time.Millisecond}},
+		health.Master{Name: "10.0.0.2:7002", State: "down", Cause: membership.NothingListens, Reason: "connection refused"},
+		health.Master{Name: "10.0.0.3:7003", State: "does not vote", Cause: membership.Outwaits, Reason: "it restarted", Restoring: true, VotesIn: time.Minute,
+			Clock: health.Clock{Steps: 1}, Failures: map[string]uint64{"not counted": 7}},
+	)
+}
+
 func (*Locks) Drain(context.Context) {}
 
 // Words splits a command line; a word in double quotes may hold spaces and

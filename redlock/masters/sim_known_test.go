@@ -16,6 +16,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 
 	"TestSimulation":                              {901816},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
+	"TestSimulationOfRegisters":                   {95170480},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
 }

@@ -243,3 +243,19 @@ func TestAPlaceIsNotClaimedFromAMasterThatCanNotBeReached(t *testing.T) {
 		t.Errorf("the only place left: voters %+v, %+v", a.Voters, a.Statuses[0])
 	}
 }
+
+// The records went back, and only one proxy remembers a later admission. If it raised the serial
+// only after the other's readmission, the delayed restart would begin again.
+func TestProxyRaisesAClaimBelowASerialThatItHasSeen(t *testing.T) {
+	views := healthy()
+	views[1].Stepped, views[1].LastSeen = "its data went back", 2
+	for range 3 {
+		obey(t, threeMasters, views, threeMasters.Evaluate(views, nil))
+	}
+	views[1].LastSeen = 4
+	obey(t, threeMasters, views, threeMasters.Evaluate(views, nil))
+	a := threeMasters.Evaluate(views, nil)
+	if s := a.Statuses[1]; !s.Lost || s.Loss.By.Serial != 4 || !s.Loss.Enough || !a.Settled() {
+		t.Errorf("got %+v, want a settled loss with serial 4", s)
+	}
+}

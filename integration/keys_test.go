@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -96,11 +97,12 @@ func (m masters) holding(t *testing.T, key, value string) int {
 func (m masters) waitEmpty(t *testing.T, timeout time.Duration) {
 	t.Helper()
 	eventually(t, timeout, func() error {
+		var left []error
 		for _, r := range m {
 			if keys := keysOf(t, r, 0); len(keys) > 0 {
-				return fmt.Errorf("master %s holds %d keys, among them %q", r.Addr(), len(keys), keys[:min(5, len(keys))])
+				left = append(left, fmt.Errorf("master %s holds %d keys, among them %q", r.Addr(), len(keys), keys[:min(5, len(keys))]))
 			}
 		}
-		return nil
+		return errors.Join(left...)
 	})
 }

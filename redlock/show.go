@@ -141,15 +141,15 @@ func (s *showing) end(do *actions) {
 	r, o, out := s.r, s.r.o, s.outcome
 	unsafe := slices.ContainsFunc(s.grants, func(g shownGrant) bool { return !o.q.pins.has(o.q.grantNumber(g.Grant)) })
 	o.pinTries++
-	followed := o.followed.Load()
-	mayRetry := o.pinTries < maxPinTries && o.q.clock.Now()+o.q.times.Resend() < o.limit
+	followed, now := o.followed.Load(), o.q.clock.Now()
+	mayRetry := o.pinTries < maxPinTries && now+o.q.times.Resend() < o.limit
 	switch {
 	case s.failure.err == nil || !unsafe || o.op == nil: // see also exemptTargets
 	case out.Applied:
 		out = Outcome{Err: s.failure.err}
 	case s.failure.missed && len(out.Parts) == 0 && !o.op.Swap.Absent.writes():
 		out = Outcome{Interrupted: followed} // a later command may have found the key
-	case r.class == classAcquire && (followed || !mayRetry):
+	case r.class == classAcquire && (followed || !mayRetry || now-o.began > o.limit-now): // a grant may need time for a renewal
 		r.disown(&out, func(*State) bool { return true }) // the denial itself needs no pin
 		out.Interrupted = followed && r.leavesNoEffect()
 	case s.failure.frozen && o.unified && !followed:

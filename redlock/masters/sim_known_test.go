@@ -19,6 +19,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfRegisters":                   {95170480},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
+	"TestSimulationOfSlowness/pairs/jitter":       {97100025},
 }
 
 // regressionSeeds select their schedules only with -sim.older, and with the register workload

@@ -58,6 +58,7 @@
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.
 //
 // In the other modes, every excused outcome needs evidence and has a ceiling (package excuse).
+// Their only expected failure is a split delete, which needs the masters' record of who deleted each copy.
 // A history whose check times out is undecided, and at most 1% of a workload's histories may be.
 //
 // The first line of output is the seed, which -seed sets.

@@ -1,8 +1,10 @@
 package masters
 
 import (
+	"slices"
 	"testing"
 
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
 )
@@ -47,4 +49,32 @@ func raceDeletes(e *episode) {
 func TestSimulationOfRacingDeletes(t *testing.T) {
 	checkSeeds(t, max(*simSchedules/10, 8), deleteRaces)
 	firstViolation(t, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{OneDelete: true}) })
+}
+
+// Each of three proxies is nearest to another master, and deletes the copy there.
+func TestSimulatedSplitDeleteHasNoWinner(t *testing.T) {
+	const n = 3
+	var replies []bool
+	s := newKeyspaceSim(1, simConfig{masters: n, proxies: n, calm: true})
+	s.at(3000, func() {
+		s.begin(func(e *episode) {
+			e.mustApply(0, lockSwap(e.key, "code"))
+			for slot := range n {
+				e.AfterFunc(millis(20), func() {
+					e.delayAnswers(slot, 10, 0, 1, 2) // every read precedes every delete
+					e.AfterFunc(millis(9), func() {
+						e.block(slot, (slot+1)%n, 10)
+						e.block(slot, (slot+2)%n, 10)
+					})
+					e.on(slot).swap("DEL", redlock.Swap{Key: []byte(e.key), Other: redlock.Leaf{Effect: redlock.Delete}}, func(out redlock.Outcome, _ bool) {
+						replies = append(replies, out.Applied)
+					})
+				})
+			}
+			e.verify = func() { e.want("") }
+		})
+	})
+	if report(t, 1, s.finish(s.now+millis(6000))); len(replies) != n || slices.Contains(replies, true) {
+		t.Errorf("the DELs answered %v; if %q is fixed, delete it", replies, expected.SplitDelete)
+	}
 }

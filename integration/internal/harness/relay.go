@@ -188,3 +188,15 @@ func (r *Relay) carried(p *pipe) {
 	delete(r.pipes, p)
 	r.mu.Unlock()
 }
+
+// Carries reports whether the target knows one of the open connections by this address.
+func (r *Relay) Carries(addr string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for p := range r.pipes {
+		if p.server.LocalAddr().String() == addr {
+			return true
+		}
+	}
+	return false
+}

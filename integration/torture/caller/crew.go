@@ -39,6 +39,11 @@ type Crew struct {
 	Copied func(key, token string, after time.Time) bool
 	Faults atomic.Bool // they have begun
 
+	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
+	SplitDelete func(key, token string) bool
+	// SplitDeletes counts the histories in which no DEL answered 1 for that reason.
+	SplitDeletes atomic.Int64
+
 	callers, mixedKeys atomic.Int64
 	lockHistories      sync.Map // []linear.Op by key
 

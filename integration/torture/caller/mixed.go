@@ -68,9 +68,23 @@ func (c *Crew) runMixed(ctx context.Context) {
 		}
 		wg.Wait()
 		history := append(slices.Concat(append(parts, issue)...), clients[0].send(key, linear.Get))
-		result, limit := linear.CheckMixed(history, c.copiesOf(key.name), checkTimeout)
-		c.judge(Mixed, key.name, result, limit)
+		c.judgeMixed(key.name, history)
 	}
+}
+
+// judgeMixed checks a history. If its only error is a split delete without a winner, it counts
+// as that expected failure.
+func (c *Crew) judgeMixed(key string, history []linear.Command) {
+	result, limit := linear.CheckMixed(history, c.copiesOf(key), checkTimeout)
+	split := func(value int64) bool { return c.SplitDelete(key, strconv.FormatInt(value, 10)) }
+	if result == linear.Impossible && slices.ContainsFunc(linear.WithWinners(history, split), func(corrected []linear.Command) bool {
+		result, _ := linear.CheckMixed(corrected, c.copiesOf(key), checkTimeout)
+		return result == linear.Fine
+	}) {
+		c.SplitDeletes.Add(1)
+		return
+	}
+	c.judge(Mixed, key, result, limit)
 }
 
 // mix sends one client's commands. It draws the first n from other verbs.

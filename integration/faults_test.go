@@ -139,7 +139,7 @@ func TestNoOrphansAfterStops(t *testing.T) {
 				time.Sleep(200 * time.Millisecond)
 			}
 			load.finish(t)
-			m.waitEmpty(t, soon)
+			m.waitReleased(t, p)
 		})
 	}
 }

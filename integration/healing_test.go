@@ -165,7 +165,7 @@ func TestEachMasterIsAwayOnceUnderLoad(t *testing.T) {
 			rivals.finish(t)
 			kept.finish(t, c)
 			expect(t, c, ":1", release("untouched", "mine")...)
-			m.waitEmpty(t, soon)
+			m.waitReleased(t, p)
 		})
 	}
 }

@@ -285,5 +285,5 @@ func TestNothingStaysBehindAfterALongStop(t *testing.T) {
 		waitVotes(t, p, m[1].Addr(), 1, soon)
 	}
 	load.finish(t)
-	m.waitEmpty(t, soon)
+	m.waitReleased(t, p)
 }

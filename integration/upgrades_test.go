@@ -133,13 +133,7 @@ func TestARollingRestartOfTheMastersUnderLoad(t *testing.T) {
 			rivals.finish(t)
 			kept.finish(t, c)
 			expect(t, c, ":1", release("untouched", "mine")...)
-			eventually(t, soon, func() error { // nothing that was released came back
-				if held := on(t, c, "KEYS", "*"); held != "[]" {
-					return fmt.Errorf("a majority holds %s", held)
-				}
-				return nil
-			})
-			m.waitEmpty(t, soon)
+			m.waitReleased(t, p)
 		})
 	}
 }

@@ -50,6 +50,7 @@ func (s *reconciler) trust(r *restoration, to peer, sources []peer) (intact bool
 			away.Set(i)
 		}
 	}
+	r.trusted = true
 	return true, away
 }
 
@@ -59,7 +60,7 @@ func (s *reconciler) restartedIntact(r *restoration, p peer) bool {
 	f, v := p.conn.facts, p.u.view()
 	member := slices.Index(s.config.Voters.Masters, p.u.number)
 	loaded, err := s.config.Parse(f.end.record)
-	if member < 0 || err != nil || (!f.durable || v.Stepped != "" || v.Comparing) && !s.off.Survived {
+	if member < 0 || err != nil || (!f.durable || v.Stepped != "") && !s.off.Survived {
 		return false
 	}
 	if _, ok := stamp.Renumber(s.set, member, loaded.SetName()); !ok {

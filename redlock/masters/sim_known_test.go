@@ -20,6 +20,8 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
 	"TestSimulationOfSlowness/pairs/jitter":       {97100025},
+
+	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},
 }
 
 // regressionSeeds select their schedules only with -sim.older, and with the register workload

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -43,6 +44,45 @@ func TestSimulationOfOverlapsCatches(t *testing.T) {
 		"target has an old stamp":            durableScene(imageInOverlap, func(c *simConfig) { c.skip.recovery.Matches, c.skip.recovery.Stamps = true, true }),
 		"source never left":                  durableScene(twoYoungImages, func(c *simConfig) { c.skip.recovery.Stayed = true }),
 		"no outage":                          durableScene(lostFsyncWithoutOutage, func(c *simConfig) { c.masters, c.skip.recovery.Outage = 5, true }),
+	})
+}
+
+// A resync begins before the proxies know why its target's clock has moved.
+func TestSimulatedClockComparisonInOverlap(t *testing.T) {
+	for name, scene := range map[string]func(*sim){
+		"an intact target gets no leftover": func(s *sim) {
+			releaseBeforeOverlap(false)(s)
+			s.at(8000, func() { s.stepBeforeResync(-time.Second) })
+		},
+		"a target that lost a lock gets it back": func(s *sim) {
+			s.holdLong(100, "a")
+			s.at(3000, func() {
+				s.masters[2].miss()
+				s.masters[0].away(millis(4000))
+				s.masters[1].away(millis(5000))
+			})
+			s.at(8000, func() { s.stepBeforeResync(2 * millis(lastTTL)) })
+			s.lateRival(18_000)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { play(t, 4, durableScene(scene, func(*simConfig) {})) })
+	}
+}
+
+// stepBeforeResync steps the clock of m1 just before its next resync. The answers of m2 are late,
+// so the comparison of the clocks ends after the resync has begun.
+func (s *sim) stepBeforeResync(by time.Duration) {
+	restoring := func() bool {
+		return slices.ContainsFunc(s.proxies, func(p *simProxy) bool { return p.links[1].u.restoring.Load() })
+	}
+	s.once(restoring, func() {
+		s.AfterFunc(s.proxies[0].reconciler.roundsEnd()-millis(50), func() {
+			s.step(by, 1)
+			for i, p := range s.proxies {
+				s.delayAnswers(i, 150, 2)
+				p.links[1].u.worker.probe()
+			}
+		})
 	})
 }
 

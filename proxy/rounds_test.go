@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/register"
 )
@@ -19,14 +21,26 @@ const (
 
 // roundCounter is two connections to one proxy, in virtual time. Its masters answer at once.
 type roundCounter struct {
-	t    *testing.T
-	a, b *keeper
-	r    *register.Register
+	t     *testing.T
+	a, b  *keeper
+	r     *register.Register
+	clock *heldClock
+}
+
+// heldClock starts none of the register's goroutines before a given time.
+type heldClock struct {
+	redlock.Clock
+	until atomic.Int64
+}
+
+func (c *heldClock) AfterFunc(d time.Duration, f func()) {
+	c.Clock.AfterFunc(max(d, time.Duration(c.until.Load())-c.Now()), f)
 }
 
 func countRounds(t *testing.T, f func(c roundCounter)) {
 	synctest.Test(t, func(t *testing.T) {
-		locks, err := masters.Open(masters.Config{Embedded: 3, Logger: slog.New(slog.DiscardHandler)})
+		clock := &heldClock{Clock: redlock.SystemClock()}
+		locks, err := masters.Open(masters.Config{Embedded: 3, Clock: clock, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,8 +50,15 @@ func countRounds(t *testing.T, f func(c roundCounter)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f(roundCounter{t, newKeeper(t, s), newKeeper(t, s), r})
+		f(roundCounter{t, newKeeper(t, s), newKeeper(t, s), r, clock})
 	})
+}
+
+// pipe sends a pipeline on connection a, and lets the proxy read all of it before the register runs
+// a command. Virtual time advances only when the connection's reader is blocked.
+func (c roundCounter) pipe(commands ...string) []string {
+	c.clock.until.Store(int64(c.clock.Now() + time.Nanosecond))
+	return c.a.pipe(commands...)
 }
 
 // want checks how many rounds f sends, and for how long it waits.

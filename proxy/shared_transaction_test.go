@@ -82,7 +82,7 @@ func TestLargeGroupsAreNotReservedAgainAndAgain(t *testing.T) {
 	} {
 		got := operationsOf(t, fill, func(c roundCounter) {
 			c.a.expireCounter()
-			c.a.pipe(commands...)
+			c.pipe(commands...)
 		})
 		if want := uint64(12 * len(commands)); got > want {
 			t.Errorf("%s: %d operations, want at most %d", name, got, want)
@@ -97,7 +97,7 @@ func TestLateRepliesOfASharedTransactionRenewOnlyTheirKeys(t *testing.T) {
 	got := operationsOf(t, nil, func(c roundCounter) {
 		c.a.say("SET lock a NX PX 1000", "+OK")
 		time.Sleep(1001 * time.Millisecond)
-		c.a.pipe(append([]string{"SET lock b NX PX 1000"}, numbered(n, script)...)...)
+		c.pipe(append([]string{"SET lock b NX PX 1000"}, numbered(n, script)...)...)
 		time.Sleep(499 * time.Millisecond)
 		for _, command := range numbered(n, "INCR own#") {
 			c.b.say(command, ":2")
@@ -112,7 +112,7 @@ func TestSharedTransactionAbortsAWatch(t *testing.T) {
 	countRounds(t, func(c roundCounter) {
 		c.b.sayEach("WATCH x", "+OK", "MULTI", "+OK", "INCR y", "+QUEUED")
 		c.a.expireCounter()
-		c.a.pipe(countBoth+"h", countBoth+"x", "DEL x")
+		c.pipe(countBoth+"h", countBoth+"x", "DEL x")
 		c.b.say("EXEC", "*-1")
 	})
 }

@@ -26,8 +26,5 @@ func skipPattern(short bool, skip string, slow []string) string {
 	if !short {
 		return skip
 	}
-	if skip != "" {
-		skip += "|"
-	}
-	return skip + "^(" + strings.Join(slow, "|") + ")$"
+	return strings.TrimPrefix(skip+"|^("+strings.Join(slow, "|")+")$", "|")
 }

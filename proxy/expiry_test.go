@@ -103,14 +103,17 @@ func TestExpiredKeyIsAbsentAtOnce(t *testing.T) {
 
 func TestWriteWaitsForThePaddingOfAnExpiredKey(t *testing.T) {
 	for name, steps := range map[string][]string{
-		"acquire":              {"SET k 2 NX PX 1000", "+OK"},
-		"overwrite":            {"SET k 2 GET", "$-1"},
-		"increment":            {"INCR k", ":1", "PTTL k", ":-1"},
-		"other type":           {"HSET k f v", ":1"},
-		"several keys":         {"MSETNX j 1 k 2", ":1"},
-		"another string":       {setIfAbsent, ":1"},
-		"another group":        {pushIfAbsent, ":1"},
-		"WATCH of its absence": {"WATCH k", "+OK", "MULTI", "+OK", "SET j 1", "+QUEUED", "EXEC", "*1"},
+		"acquire":                      {"SET k 2 NX PX 1000", "+OK"},
+		"overwrite":                    {"SET k 2 GET", "$-1"},
+		"increment":                    {"INCR k", ":1", "PTTL k", ":-1"},
+		"other type":                   {"HSET k f v", ":1"},
+		"several keys":                 {"MSETNX j 1 k 2", ":1"},
+		"another string":               {setIfAbsent, ":1"},
+		"another group":                {pushIfAbsent, ":1"},
+		"WATCH of its absence":         {"WATCH k", "+OK", "MULTI", "+OK", "SET j 1", "+QUEUED", "EXEC", "*1"},
+		"beside a missing TTL":         {"SETNX j 1", ":1", "MULTI", "+OK", "PTTL j", "+QUEUED", "SET k 2 NX PX 1000", "+QUEUED", "EXEC", "*2"},
+		"WATCH of a key without a TTL": {"SETNX j 1", ":1", "WATCH j", "+OK", "MULTI", "+OK", "SET k 2 NX PX 1000", "+QUEUED", "EXEC", "*1"},
+		"WATCH of a key with a TTL":    {"SET j 1 NX PX 9000", "+OK", "WATCH j", "+OK", "MULTI", "+OK", "SET k 2 NX PX 1000", "+QUEUED", "EXEC", "*1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			forEachExpiring(t, func(t *testing.T, _, other *keeper) {

@@ -62,7 +62,7 @@ func (p *Part) expects(st *State) bool {
 	if !p.HasToken {
 		return st.Kind == Absent
 	}
-	return st.Kind == Text && string(st.Value) == string(p.Token) && p.ID.Matches(st.ID) && between(st.TTL, p.TTLAtLeast, p.TTLAtMost)
+	return st.Kind == Text && string(st.Value) == string(p.Token) && p.ID.Matches(st.ID) && between(st, p.TTLAtLeast, p.TTLAtMost)
 }
 
 // created is the value that a case gives a key which does not exist.

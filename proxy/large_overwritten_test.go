@@ -60,12 +60,13 @@ func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
 	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
 	const deleteAll = "for i = 0, ARGV[1] - 1 do redis.call('DEL', 'k' .. i) end return 1"
 	before := r.sent()
-	for range 40 {
+	const repeats = 60 // more than the 46 values that a deep pass of the scrub may read meanwhile
+	for range repeats {
 		r.expect(r.first,
 			slices.Concat([]string{"MGET"}, keys, []string{refused}),
 			slices.Concat([]string{"EVAL", deleteAll, "23"}, keys, []string{"23", refused}))
 	}
-	if got := r.sent() - before; got >= 40*len(value) {
+	if got := r.sent() - before; got >= repeats*len(value) {
 		t.Errorf("the master has sent %d bytes, want less than one value per MGET", got)
 	}
 	r.expect(r.first,

@@ -139,6 +139,9 @@ func TestNoOrphansAfterStops(t *testing.T) {
 				time.Sleep(200 * time.Millisecond)
 			}
 			load.finish(t)
+			if test.stopped > 1 { // a master can stop between storing a lock and answering
+				load.releaseUndecided(t, p, m)
+			}
 			m.waitReleased(t, p)
 		})
 	}

@@ -46,6 +46,7 @@ type load struct {
 	mu        sync.Mutex
 	latencies harness.Latencies
 	faults    []string
+	undecided [][]string // acquires that got NOQUORUM
 }
 
 // accept says which replies are right, other than the wanted one.
@@ -107,6 +108,11 @@ func (l *load) cycle(c *harness.Conn, key, token string, also accept) error {
 		if reply == s.want {
 			continue
 		}
+		if i == 0 && orNoQuorum(reply) {
+			l.mu.Lock()
+			l.undecided = append(l.undecided, s.args)
+			l.mu.Unlock()
+		}
 		for begun := time.Now(); i > 0 && orNoQuorum(reply); {
 			if time.Since(begun) > longOutage {
 				return fmt.Errorf("%s could not be released for %v: %s", key, longOutage, reply)
@@ -152,6 +158,23 @@ func (l *load) finish(t *testing.T) harness.Latencies {
 	l.report(t)
 	t.Log(summary(l.latencies))
 	return l.latencies
+}
+
+// releaseUndecided releases the locks that a majority stored although their acquires got NOQUORUM.
+// It reads the masters directly and leaves all other copies alone, so that the proxy must remove them.
+func (l *load) releaseUndecided(t *testing.T, p *harness.Proxy, m masters) {
+	t.Helper()
+	for _, args := range l.undecided {
+		key, token, copies := args[1], args[2], 0
+		for _, r := range m {
+			if do(t, r.Addr(), "GET", key) == fmt.Sprintf("%q", token) {
+				copies++
+			}
+		}
+		if copies > len(m)/2 {
+			t.Logf("%s is held after NOQUORUM; its release answers %s", key, do(t, p.Addr, release(key, token)...))
+		}
+	}
 }
 
 func summary(l harness.Latencies) string {

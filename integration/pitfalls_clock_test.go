@@ -217,8 +217,8 @@ func checkClientList(t *testing.T, c *harness.Conn) {
 	}
 }
 
-// checkDeadline lets something happen while an operation waits for a quorum
-// that is not there, and wants it answered at the op-timeout all the same.
+// checkDeadline lets something happen while an acquire waits for a stalled majority. It must
+// still be answered after the 3 s that docs/latency.md states.
 func checkDeadline(t *testing.T, p *harness.Proxy, m masters, key string, happens func()) {
 	t.Helper()
 	m[0].Freeze()
@@ -237,8 +237,8 @@ func checkDeadline(t *testing.T, p *harness.Proxy, m masters, key string, happen
 	if err != nil || !orNoQuorum(got) {
 		t.Errorf("acquire: got %s, error %v, want -NOQUORUM …", got, err)
 	}
-	if took < opTimeout*9/10 || took > late {
-		t.Errorf("acquire: answered after %v, want %v", took, opTimeout)
+	if want := 3 * opTimeout; took < want*9/10 || took > want+opTimeout {
+		t.Errorf("acquire: answered after %v, want %v", took, want)
 	}
 	m.waitEmpty(t, soon)
 }

@@ -22,6 +22,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowness/pairs/jitter":       {97100025},
 
 	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},
+	"TestSimulationOfOKToStopAfterFaults":             {152977379},
 }
 
 // regressionSeeds select their schedules only with -sim.older, and with the register workload

@@ -54,6 +54,7 @@ func (o *simOperator) ask() {
 			}
 		}
 	}
+	o.since = max(o.since, o.lateLease)
 	if !o.mayStop() || !o.calm() {
 		o.since = max(o.since, o.now)
 	}
@@ -239,6 +240,9 @@ func (c *simIO) SwapNote(ctx context.Context, key, old, text string, ttl int64) 
 		if value, _, _ := m.get(key); string(value) == old {
 			m.set(key, []byte(text), ttl)
 			swapped = true
+			if c.l.proxy.dead && key == verifiedKey(simQuorum) {
+				m.s.lateLease = m.s.now + millis(int(ttl))
+			}
 		}
 	})
 	return swapped, err

@@ -98,8 +98,7 @@ func (f *fencing) send(number int64) {
 	if f.ask.Draw {
 		number = f.q.distinctDraw(number)
 	}
-	f.ask.Number = number
-	f.try++
+	f.ask.Number, f.voters, f.try = number, f.q.voters.Load(), f.try+1
 	f.answers, f.silent = make([]Numbered, len(f.voters.Masters)), len(f.voters.Masters)
 	try, q := f.try, f.q
 	q.clock.AfterFunc(min(q.times.Timeout(), f.began+q.times.Command()-q.clock.Now()), func() {
@@ -150,6 +149,7 @@ func (f *fencing) decide() {
 			return
 		}
 	}
+	mayBeChanging := f.q.clock.Now() < f.began+f.q.times.MembershipChange() && f.q.ExpectsQuorum() // a change voids the votes
 	switch {
 	case mine+unknown < f.voters.Need():
 		f.finish(0, nil)
@@ -157,7 +157,7 @@ func (f *fencing) decide() {
 	case mine >= f.voters.Need(): // some have given another number, or a larger one to somebody else
 		f.ask.Anew = true
 		f.send(max(largest+1, f.q.wall()))
-	case len(f.answers)-unknown < f.voters.Need() || !f.awaitCopy():
+	case len(f.answers)-unknown < f.voters.Need() && !mayBeChanging || !f.awaitCopy():
 		f.finish(0, f.noQuorum())
 	}
 }

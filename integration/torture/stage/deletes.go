@@ -38,17 +38,20 @@ func isSplit(proxies []int, masters int) bool {
 func (m *monitor) deleter(key, token string) (addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	quoted := strconv.Quote(key)
-	stored, held := `"SET" `+quoted+" "+strconv.Quote(token), false
+	quoted, value := strconv.Quote(key), ""
 	for _, e := range m.lines {
 		origin, command, _ := strings.Cut(e.line, "] ")
+		args, isSet := strings.CutPrefix(command, `"SET" `+quoted+" ")
 		switch client := origin[strings.LastIndexByte(origin, ' ')+1:]; {
 		case client != "lua":
 			addr = client
-		case strings.HasPrefix(command, stored):
-			held = true
-		case held && strings.HasPrefix(command, `"DEL" `+quoted):
-			return addr
+		case isSet && (value == "" || !strings.Contains(args, ` "NX"`)):
+			value, _ = strconv.QuotedPrefix(args)
+		case strings.HasPrefix(command, `"DEL" `+quoted):
+			if value == strconv.Quote(token) {
+				return addr
+			}
+			value = ""
 		}
 	}
 	return ""

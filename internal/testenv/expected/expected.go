@@ -102,7 +102,7 @@ const (
 	// the masters that the release had not reached, a quorum showed the lock again.
 	LateCopy Failure = "late copy"
 
-	// SplitDelete: DELs through several proxies each removed a minority of a key's copies. Each
+	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. Each
 	// assumed that another had removed a majority, so all of them answered 0.
 	SplitDelete Failure = "split delete"
 

@@ -60,13 +60,11 @@ func (s *Swap) writesIn(c Case) bool {
 // otherwise 0. It has expired only if no quorum can have live copies: a copy in its padding may
 // have missed an extend.
 func (r *round) paddingLeft(k int, value []byte, t *tally) (ms int64) {
-	live := t.n - t.answered
+	live, released := t.n-t.answered, r.class == classDelete && t.applied >= t.need
 	for i := range r.votes {
-		switch {
-		case !r.sawToken(i, k, value):
-		case r.saw(i, k).InPadding():
+		if saw := r.sawToken(i, k, value); saw && r.saw(i, k).InPadding() {
 			ms = max(ms, r.saw(i, k).TTL, 1)
-		default:
+		} else if saw || released && r.counts(i) { // a copy may be gone because the release reached a quorum first
 			live++
 		}
 	}
@@ -85,8 +83,10 @@ func (r *round) tokenExpired(t *tally) bool {
 // reports false if the votes are to be counted as they are.
 func (o *operation) straddlesExpiry(r *round, t *tally, over bool, do *actions) bool {
 	switch {
-	case o.op == nil, t.applied >= t.need:
+	case o.op == nil:
 		return false
+	case t.applied >= t.need:
+		return r.class == classDelete && r.readIsSplit(t) && r.awaitVotes(t)
 	case r.class == classRead:
 		return r.readIsSplit(t) && r.awaitVotes(t) || !over && r.awaitLastCopy(t)
 	case r.countVotes(r.refusedBy) == 0:
@@ -101,7 +101,7 @@ func (o *operation) straddlesExpiry(r *round, t *tally, over bool, do *actions) 
 }
 
 // readIsSplit reports whether only pending votes can tell if the value that a quorum showed has
-// expired. Waiting for them keeps a key that one read found expired from showing in the next.
+// expired. Waiting for them keeps a key that one read found expired from showing in a later read or release.
 func (r *round) readIsSplit(t *tally) bool {
 	if t.several || t.top < t.need {
 		return false

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // claims keep ports from being given away twice.
@@ -26,6 +28,12 @@ func FreePort() (int, error) { return FreePortOf("127.0.0.1") }
 
 // FreePortOf is FreePort for another address of this machine.
 func FreePortOf(host string) (int, error) {
+	// A child process would keep the probing listener open until it starts its program.
+	// On macOS, package net takes this lock itself, and a second reader could deadlock.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for range 100 {
 		port := 12000 + rand.IntN(20000)
 		claim, err := net.ListenPacket("udp", LocalAddr(port))

@@ -132,9 +132,15 @@ func TestListsBesideAReleaseThatDoesNotShareThem(t *testing.T) {
 	c := dial(t, old.Addr)
 	expect(t, c, "+OK", "CLIENT", "SETNAME", "old-worker")
 	expect(t, c, "+OK", "SET", "held", "a", "NX", "PX", "60000")
-	do(t, current.Addr, "SET", "job", "a", "NX", "PX", "100")
-	awaitExpiry(t, current, []string{"job"})
-	do(t, current.Addr, "DELEX", "job", "IFEQ", "a")
+	late := dial(t, current.Addr)
+	expect(t, late, "+OK", "SET", "job", "a", "NX", "PX", "100")
+	eventually(t, soon, func() error { // in its padding, a lock reads as absent but is not yet overrun
+		if n := m.holding(t, "job", "a"); n > 0 {
+			return fmt.Errorf("%d masters still hold the lock", n)
+		}
+		return nil
+	})
+	expect(t, late, ":0", "DELEX", "job", "IFEQ", "a")
 	wantText(t, listOf(t, current, "OVERRUNS"), "INCOMPLETE", "lapsed release job")
 	wantText(t, listOf(t, current, "LOCKS"), "old-worker, through ")
 	do(t, current.Addr, "SET", "also-held", "a", "NX", "PX", "60000")

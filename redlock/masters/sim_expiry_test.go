@@ -37,12 +37,17 @@ func (e *episode) take(ttl int64, then func()) {
 	})
 }
 
-// lagBehind leaves m1 with a copy in its padding, as if it had missed an extend, and cuts m2 off.
-func (e *episode) lagBehind() {
-	m := e.masters[1]
+// leaveOnlyPadding makes a master's copy of the scene's lock enter its padding now.
+func (e *episode) leaveOnlyPadding(master int) {
+	m := e.masters[master]
 	lock, _ := m.store.find(m.wall(), []byte(e.key))
 	lock.expiry = m.wall() + redlock.Padding
 	m.store.put(m.wall(), []byte(e.key), lock)
+}
+
+// lagBehind leaves m1 with a copy in its padding, as if it had missed an extend, and cuts m2 off.
+func (e *episode) lagBehind() {
+	e.leaveOnlyPadding(1)
 	e.block(0, 2, never)
 }
 
@@ -158,5 +163,36 @@ func TestAdoptionKeepsAnExpiredLock(t *testing.T) {
 				})
 			})
 		}))
+	}
+}
+
+// TestReleaseBesideACopyInItsPadding delays the master that decides whether the lock has expired.
+// By then its copy is in its padding too, or a repair has removed it because the release has a quorum.
+func TestReleaseBesideACopyInItsPadding(t *testing.T) {
+	for name, tt := range map[string]struct {
+		onLateMaster func(*episode)
+		released     bool
+	}{
+		"expired": {func(e *episode) { e.leaveOnlyPadding(2) }, false},
+		"removed": {func(e *episode) { delete(e.masters[2].store.entries, e.key) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			checkSeeds(t, 4, keyspaceScene(func(e *episode) {
+				e.take(30_000, func() {
+					e.at(5, func() {
+						e.leaveOnlyPadding(1)
+						e.block(0, 2, 20)
+						e.at(10, func() { tt.onLateMaster(e) })
+						release := unlockSwap(e.key, "a")
+						release.Timed = true
+						e.swap("release", release, func(out redlock.Outcome, _ bool) {
+							if out.Err != nil || out.Applied != tt.released {
+								e.fault("the release got %+v, want released = %v", out, tt.released)
+							}
+						})
+					})
+				})
+			}))
+		})
 	}
 }

@@ -60,16 +60,13 @@ func (s *Swap) writesIn(c Case) bool {
 // otherwise 0. It has expired only if no quorum can have live copies: a copy in its padding may
 // have missed an extend.
 func (r *round) paddingLeft(k int, value []byte, t *tally) (ms int64) {
-	live, released := t.n-t.answered, r.class == classDelete && t.applied >= t.need
-	for i := range r.votes {
-		if saw := r.sawToken(i, k, value); saw && r.saw(i, k).InPadding() {
-			ms = max(ms, r.saw(i, k).TTL, 1)
-		} else if saw || released && r.counts(i) { // a copy may be gone because the release reached a quorum first
-			live++
-		}
-	}
-	if live >= t.need && !r.o.q.off.Outlived || r.o.q.off.Slack {
+	if r.liveCopies(k, value, t)+t.n-t.answered >= t.need && !r.o.q.off.Outlived || r.o.q.off.Slack {
 		return 0
+	}
+	for i := range r.votes {
+		if r.sawToken(i, k, value) && r.saw(i, k).InPadding() {
+			ms = max(ms, r.saw(i, k).TTL, 1)
+		}
 	}
 	return ms
 }
@@ -83,10 +80,8 @@ func (r *round) tokenExpired(t *tally) bool {
 // reports false if the votes are to be counted as they are.
 func (o *operation) straddlesExpiry(r *round, t *tally, over bool, do *actions) bool {
 	switch {
-	case o.op == nil:
-		return false
-	case t.applied >= t.need:
-		return r.class == classDelete && r.readIsSplit(t) && r.awaitVotes(t)
+	case o.op == nil, t.applied >= t.need:
+		return o.op != nil && r.class == classDelete && r.readIsSplit(t) && r.awaitVotes(t)
 	case r.class == classRead:
 		return r.readIsSplit(t) && r.awaitVotes(t) || !over && r.awaitLastCopy(t)
 	case r.countVotes(r.refusedBy) == 0:
@@ -106,13 +101,18 @@ func (r *round) readIsSplit(t *tally) bool {
 	if t.several || t.top < t.need {
 		return false
 	}
-	live := r.liveCopies(r.value(t.topVote))
+	live := r.liveCopies(0, r.value(t.topVote), t)
 	return live+t.unknown < t.need && live+t.unknown+t.pending >= t.need
 }
 
-// liveCopies counts the votes that saw a value with more than its padding left.
-func (r *round) liveCopies(value []byte) int {
-	return r.countVotes(func(i int) bool { return r.sawToken(i, 0, value) && !r.saw(i, 0).InPadding() })
+// liveCopies counts the votes that saw a value at key k with more than its padding left. After a quorum
+// has applied a release, a missing copy counts too, because a repair or a rival may have removed it since.
+func (r *round) liveCopies(k int, value []byte, t *tally) int {
+	released := r.class == classDelete && t.applied >= t.need
+	return r.countVotes(func(i int) bool {
+		saw := r.sawToken(i, k, value)
+		return saw && !r.saw(i, k).InPadding() || !saw && released && r.counts(i)
+	})
 }
 
 // awaitLastCopy reports whether a read still holds back that its key has just expired. A master may
@@ -123,7 +123,7 @@ func (r *round) awaitLastCopy(t *tally) bool {
 	}
 	value := r.value(t.topVote)
 	ms := r.paddingLeft(0, value, t) + timing.ClockError - Padding
-	if ms <= 0 || t.pending+r.liveCopies(value)+r.countVotes(func(i int) bool { return r.votes[i].Lingers }) == 0 {
+	if ms <= 0 || t.pending+r.liveCopies(0, value, t)+r.countVotes(func(i int) bool { return r.votes[i].Lingers }) == 0 {
 		return false
 	}
 	if r.lastCopy == notWaiting {

@@ -52,3 +52,17 @@ func TestReleaseOfLiveCopiesAnswersAtTheDecisiveVote(t *testing.T) {
 	h.mine(1, 30_000, true)
 	h.wantDone(1)
 }
+
+func TestReleaseOnFiveMastersWaitsForTheDecidingVote(t *testing.T) {
+	h := newHandDriven(t, 5)
+	op := h.start(releaseOf("a"))
+	h.absent(0)
+	h.mine(1, Padding+20, true)
+	for i := 2; i < 5; i++ {
+		h.mine(i, Padding-20, true)
+	}
+	h.wantDone(1)
+	if out := op.Outcome; out.Err != nil || out.Applied {
+		t.Errorf("outcome %+v, want an expired lock", out)
+	}
+}

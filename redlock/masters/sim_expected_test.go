@@ -178,18 +178,23 @@ func (s *sim) observeRelease(g *simMessage, v *verdict) {
 	}
 }
 
-// acquiredAfterRelease recognizes [expected.LateAcquire], which no single fault may cause. A missed
-// master that was back before the last answer is not covered, because the proxy must repeat the release there.
+// acquiredAfterRelease recognizes [expected.LateAcquire] without grant IDs. No single fault may cause it.
 func (s *sim) acquiredAfterRelease(token string) bool {
 	r := s.end.releases[token]
-	for _, g := range r.messages {
+	return s.one == nil && r.overtaken && countOf(r.passed) < len(s.members()) && !missedMasterWasBack(r.messages, r.passed)
+}
+
+// missedMasterWasBack reports whether a master that missed a release was back before the last answer.
+// [expected.LateAcquire] does not cover that, because the proxy must repeat the release there.
+func missedMasterWasBack(release []*simMessage, passed membership.Bitset) bool {
+	for _, g := range release {
 		for _, l := range g.link.proxy.links {
-			if !r.passed.Has(l.index) && slices.ContainsFunc(l.regained, func(at time.Duration) bool { return g.at <= at && at < g.heardAt }) {
-				return false
+			if !passed.Has(l.index) && slices.ContainsFunc(l.regained, func(at time.Duration) bool { return g.at <= at && at < g.heardAt }) {
+				return true
 			}
 		}
 	}
-	return s.one == nil && r.overtaken && countOf(r.passed) < len(s.members())
+	return false
 }
 
 func TestSimulatedLateAcquire(t *testing.T) {

@@ -59,10 +59,10 @@ func (e *episode) contend(widen func(redlock.Swap) redlock.Swap) {
 }
 
 func (e *episode) checkFree(key string) {
-	e.get(key, func(value string) {
-		switch {
-		case value == "" || e.refused > 0 || e.leftByError(value):
-		case e.acquiredAfterRelease(value):
+	e.swap("GET", redlock.Swap{Key: []byte(key), Shows: true}, func(out redlock.Outcome, ok bool) {
+		switch value := string(out.State.Value); {
+		case !ok || value == "" || e.refused > 0 || e.leftByError(value):
+		case e.acquiredAfterRelease(value) || e.grantedAfterRelease(out.State.ID):
 			e.expectFailure(expected.LateAcquire, key)
 		case e.adoptedLeftover(key):
 			e.expectFailure(expected.AdoptedLeftover, key)

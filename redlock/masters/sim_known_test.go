@@ -15,6 +15,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
 	"TestSimulation":                              {901816},
+	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfRegisters":                   {95170480},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},

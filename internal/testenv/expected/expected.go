@@ -64,9 +64,6 @@ const (
 	// had deleted the key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
 
-	// LateAcquire: under --unique-tokens, a release overtook its acquire on one master and missed another.
-	LateAcquire Failure = "late acquire"
-
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
 	OvertakenGrant Failure = "overtaken grant"
@@ -105,6 +102,9 @@ const (
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. Each
 	// assumed that another had removed a majority, so all of them answered 0.
 	SplitDelete Failure = "split delete"
+
+	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
+	LateAcquire Failure = "late acquire"
 
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
 	DeleteInChange Failure = "delete in a membership change"

@@ -1,0 +1,147 @@
+package masters
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/membership"
+)
+
+// This file recognizes [expected.LateAcquire] for locks with a grant ID.
+
+// grantLog is what the masters have received of one grant, and of the deletes that name it.
+type grantLog struct {
+	stored    membership.Bitset // executed the acquire
+	passed    membership.Bitset // executed a delete
+	overtaken membership.Bitset // executed the release before the acquire
+
+	asked, askedAgain membership.Bitset // were sent a delete, and more than one
+
+	releases []*simMessage // the executed calls of a client's release
+}
+
+// deletesGrant reports whether a call is a delete that names a grant. It ignores the removal of an
+// overtaken grant's frozen copies after the register has adopted it, because that frees nothing.
+func (s *sim) deletesGrant(c *redlock.Call) bool {
+	t := c.Table
+	if c.Step != nil || t == nil || t.Mine.Effect != redlock.Delete || t.ID == 0 {
+		return false
+	}
+	_, round := c.Round()
+	return round || s.end.grants[t.ID].overtaken == 0 || !slices.ContainsFunc(s.members(), func(m *simMaster) bool {
+		l, ok := m.groupOf(string(t.Key)).Keys.Lock(t.Key)
+		return ok && l.ID == t.ID
+	})
+}
+
+// noteDelete follows a call that a proxy sends.
+func (l *simLink) noteDelete(c *redlock.Call) {
+	if t := c.Table; l.s.deletesGrant(c) {
+		log := l.s.end.grants[t.ID]
+		log.askedAgain |= log.asked & (1 << l.index)
+		log.asked.Set(l.index)
+		l.s.end.grants[t.ID] = log
+	}
+}
+
+// observeGrant follows a call on a master.
+func (s *sim) observeGrant(g *simMessage, v *verdict) {
+	t, master := g.call.Table, g.link.index
+	switch _, round := g.call.Round(); {
+	case s.deletesGrant(g.call):
+		log := s.end.grants[t.ID]
+		if log.passed.Set(master); round {
+			log.releases = append(log.releases, g)
+		}
+		s.end.grants[t.ID] = log
+	case round && t.Absent.Effect == redlock.Set && t.Absent.ID != 0 && v.applied && v.before.Kind == redlock.Absent:
+		log := s.end.grants[t.Absent.ID]
+		log.stored.Set(master)
+		if slices.ContainsFunc(log.releases, func(release *simMessage) bool { return release.link.index == master }) {
+			log.overtaken.Set(master)
+		}
+		s.end.grants[t.Absent.ID] = log
+	}
+}
+
+// grantedAfterRelease reports whether a held grant owes its quorum to two kinds of masters: those that
+// were sent its release only once and stored the acquire afterwards, and those that missed the release.
+func (s *sim) grantedAfterRelease(id redlock.GrantID) bool {
+	log := s.end.grants[id]
+	late, missed := log.overtaken&^log.askedAgain, log.stored&^log.passed
+	return s.one == nil && late != 0 && missed != 0 && countOf(late|missed) > len(s.members())/2 &&
+		!missedMasterWasBack(log.releases, log.passed)
+}
+
+// releaseBeforeLateGrant has the acquire reach m0 after its release, which never reaches m2.
+// If the releasing proxy has just seen a slow write, it finds no time to ask m0 again.
+func releaseBeforeLateGrant(e *episode, slowWrite bool) {
+	if slowWrite {
+		e.delayAnswers(1, 600, 0, 1, 2)
+		e.succeeds(0, 1, "the slow write", lockSwap("other", "a"))
+	}
+	e.at(700, func() { e.block(0, 0, 650); e.block(1, 2, never) })
+	e.succeeds(701, 0, "the acquire", lockSwap(e.key, "1"))
+	e.succeeds(710, 1, "the release", unlockSwap(e.key, "1"))
+	e.healthyFrom = millis(5000)
+	e.verify = func() { e.on(2).checkFree(e.key) }
+}
+
+func TestSimulatedLateAcquireWithGrantIDs(t *testing.T) {
+	s := keyspaceScene(func(e *episode) { releaseBeforeLateGrant(e, true) })(1, rules.Off{})
+	wantOnlyFailure(t, s, expected.LateAcquire)
+}
+
+// A proxy that never asks again leaves the same evidence as one without time, so the expected failure must not occur here.
+func TestReleaseAsksAgainForALateAcquire(t *testing.T) {
+	run := keyspaceScene(func(e *episode) { releaseBeforeLateGrant(e, false) })
+	s := run(1, rules.Off{})
+	if report(t, 1, s); len(s.count.failures) > 0 {
+		t.Errorf("got %v, want a free lock", s.count.failures)
+	}
+	if s = run(1, rules.Off{Recheck: true}); len(s.faults)+len(s.count.failures) == 0 {
+		t.Error("the scene also passes without the rule")
+	}
+}
+
+// Each case changes one fact of the failing scene, so the held lock must be reported as a violation.
+func TestLateAcquireRejectsNearMisses(t *testing.T) {
+	edit := func(change func(*grantLog)) func(*episode) {
+		return func(e *episode) {
+			for id, log := range e.end.grants {
+				if log.overtaken != 0 {
+					change(&log)
+					e.end.grants[id] = log
+				}
+			}
+		}
+	}
+	for name, change := range map[string]func(*episode){
+		"another grant of the token": func(e *episode) {
+			e.succeeds(0, 2, "the second release", unlockSwap(e.key, "1"))
+			e.succeeds(100, 2, "the second acquire", lockSwap(e.key, "1"))
+		},
+		"the acquire came first": edit(func(log *grantLog) { log.overtaken = 0 }),
+		"m0 was asked again":     edit(func(log *grantLog) { log.askedAgain.Set(0) }),
+		"m2 got the release":     edit(func(log *grantLog) { log.passed.Set(2) }),
+		"m2 never had the grant": edit(func(log *grantLog) { log.stored &^= 1 << 2 }),
+		"m2 was back in time": edit(func(log *grantLog) {
+			g := log.releases[0]
+			g.link.proxy.links[2].regained = append(g.link.proxy.links[2].regained, g.at)
+		}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := keyspaceScene(func(e *episode) {
+				releaseBeforeLateGrant(e, true)
+				e.at(4000, func() { change(e) })
+			})(1, rules.Off{})
+			if len(s.count.failures) > 0 || len(s.faults) != 1 || !strings.Contains(s.faults[0], "locked without a holder") {
+				t.Errorf("got %v and the violations %q, want only a lock without a holder", s.count.failures, s.faults)
+			}
+		})
+	}
+}

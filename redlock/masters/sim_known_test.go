@@ -17,7 +17,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulation":                              {901816},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
-	"TestSimulationOfRegisters":                   {95170480},
+	"TestSimulationOfRegisters":                   {95170480, 99600570},
 	"TestSimulationOfSharedTokens/short":          {99200068},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},

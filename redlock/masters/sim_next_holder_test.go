@@ -34,6 +34,9 @@ func holderWaitsForRivals(ttl int64, command redlock.Swap, next, want string) ke
 					if own := ttl > rivals; out.Applied != own {
 						e.fault("the command was applied: %v, want %v", out.Applied, own)
 					}
+					if next != "1" && out.Err != nil {
+						e.fault("the command failed although no other lock has its token: %v", out.Err)
+					}
 				})
 			})
 			e.at(rivals, func() { e.isolate(0, 600) })
@@ -61,4 +64,16 @@ func TestSimulatedWaitingReleaseSparesTheNextHolder(t *testing.T) {
 		})
 		t.Run(name+"/own lock", func(t *testing.T) { checkSeeds(t, 2, holderWaitsForRivals(30_000, tt.command, "2", tt.leaves)) })
 	}
+}
+
+// An extend that has waited for longer than its TTL needs an error only if it would change a lock.
+func TestSimulatedOverdueExtend(t *testing.T) {
+	extend := redlock.Swap{Token: []byte("1"), HasToken: true, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: 8000}}
+	t.Run("another token", func(t *testing.T) { checkSeeds(t, 2, holderWaitsForRivals(8000, extend, "2", "2")) })
+	t.Run("the same token", func(t *testing.T) {
+		// Handover.Stale suffices here, so the rule on the lock's age is off.
+		checkSeeds(t, 2, func(seed uint64, _ rules.Off) *sim {
+			return holderWaitsForRivals(8000, extend, "1", "1")(seed, rules.Off{NextHolder: true})
+		})
+	})
 }

@@ -24,9 +24,7 @@ type foreignTally struct {
 func (s *scrubber) takeForeign(name string, copies []replica.Copy, differ, again bool) (done bool) {
 	origin, t := replica.OriginOf(name, copies, s.reconciler.isForeign), &s.foreign
 	switch {
-	case origin == replica.Proxy:
-		return false
-	case origin == replica.Shared && (differ && !again || !s.reconciler.hasFormat4()):
+	case origin == replica.Proxy, origin == replica.Shared && (differ && !again || !s.reconciler.hasFormat4()):
 		return false
 	case s.reconciler.keyRules.ignored.match([]byte(name)):
 	case slices.IndexFunc(copies, func(c replica.Copy) bool { return c.Kind != redlock.Absent }) != t.master: // counted there

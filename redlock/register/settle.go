@@ -54,7 +54,7 @@ func (rd *round) mayHideWrite(chosen acceptor.Ballot) bool {
 	heard, settled := rd.count().places, chosen
 	for place := range rd.replies {
 		if a := &rd.replies[place]; heard.Has(place) && rd.t.knowsSettled(a.Step.Promised) {
-			settled = maxBallot(settled, a.Step.Promised)
+			settled = settled.Max(a.Step.Promised)
 		}
 	}
 	unheard, promised := 0, 0

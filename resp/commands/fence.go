@@ -19,20 +19,23 @@ const maxWait = 24 * time.Hour
 func (e *Env) Fence(c *Command, args [][]byte, db int) (errText string) {
 	c.reset(e, db)
 	var buf [len("fence")]byte
+	var wait time.Duration
 	command := [][]byte{[]byte("GET"), args[2]}
 	if string(resp.Fold(buf[:], args[1])) == "lock" {
 		command = [][]byte{[]byte("SET"), args[2], args[3], []byte("NX"), []byte("PX"), args[4]}
 	}
-	ms, ok := parseWait(args[min(len(args), 5):])
-	switch {
-	case len(args) <= 5:
-	case !ok:
-		return "ERR syntax error: REDLOCK LOCK key token ttl-ms [WAIT ms]"
-	case ms < 1 || ms > maxWait.Milliseconds():
-		return fmt.Sprintf("ERR WAIT must be an integer from 1 to %d milliseconds (one day)", maxWait.Milliseconds())
+	if len(args) > 5 {
+		ms, ok := parseWait(args[5:])
+		switch {
+		case !ok:
+			return "ERR syntax error: REDLOCK LOCK key token ttl-ms [WAIT ms]"
+		case ms < 1 || ms > maxWait.Milliseconds():
+			return fmt.Sprintf("ERR WAIT must be an integer from 1 to %d milliseconds (one day)", maxWait.Milliseconds())
+		}
+		wait = time.Duration(ms) * time.Millisecond
 	}
 	errText = strings.Replace(e.Parse(c, command, db), "'set'", "'redlock|lock'", 1)
-	c.holder, c.Wait, c.first[0].Fenced = args[3], time.Duration(ms)*time.Millisecond, true
+	c.holder, c.Wait, c.first[0].Fenced = args[3], wait, true
 	return errText
 }
 

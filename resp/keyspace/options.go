@@ -178,9 +178,7 @@ func ParseExpireFlags(opts [][]byte) (flags ExpireFlags, errText string) {
 func (f ExpireFlags) Met(from, to int64) bool {
 	has := from != redlock.NoTTL
 	switch {
-	case f&expireNX != 0 && has, f&expireXX != 0 && !has:
-		return false
-	case f&expireGT != 0 && (!has || to <= from):
+	case f&expireNX != 0 && has, f&expireXX != 0 && !has, f&expireGT != 0 && (!has || to <= from):
 		return false
 	}
 	return f&expireLT == 0 || !has || to < from

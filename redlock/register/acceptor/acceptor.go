@@ -35,6 +35,14 @@ func (b Ballot) Compare(c Ballot) int {
 // Less reports whether b is lower than c.
 func (b Ballot) Less(c Ballot) bool { return b.Compare(c) < 0 }
 
+// Max returns the higher of two ballots.
+func (b Ballot) Max(c Ballot) Ballot {
+	if b.Less(c) {
+		return c
+	}
+	return b
+}
+
 // The digits of a ballot. All have as many, so they compare as text.
 const (
 	timeDigits  = 16
@@ -184,7 +192,7 @@ func (s *Step) Take(held Held, r Record, now int64) (next Record, changed bool, 
 		}
 		next.Promised = s.Ballot
 	default:
-		next, changed = Record{highest(s.Ballot, s.Next), s.Ballot, s.born(&a.Record, now), s.Value, 0}, true
+		next, changed = Record{s.Ballot.Max(s.Next), s.Ballot, s.born(&a.Record, now), s.Value, 0}, true
 		a = Answer{Held: held, Done: true}
 	}
 	return next, changed, a
@@ -202,17 +210,10 @@ const longestHold = 10_000_000
 // Merge is what a master gets of two records that its peers hold, or they and itself, if
 // it may have lost its own: neither forgets a promise, and the later value stays.
 func (r Record) Merge(o Record) Record {
-	promised := highest(r.Promised, o.Promised)
+	promised := r.Promised.Max(o.Promised)
 	if c := r.Accepted.Compare(o.Accepted); c < 0 || c == 0 && o.Born < r.Born {
 		r = o
 	}
 	r.Promised, r.Held = promised, 0
 	return r
-}
-
-func highest(a, b Ballot) Ballot {
-	if a.Less(b) {
-		return b
-	}
-	return a
 }

@@ -78,3 +78,49 @@ func TestSimulatedSplitDeleteHasNoWinner(t *testing.T) {
 		t.Errorf("the DELs answered %v; if %q is fixed, delete it", replies, expected.SplitDelete)
 	}
 }
+
+// deleteWasSplit recognizes [expected.SplitDelete] for the DEL that the client sent last.
+func (c *simClient) deleteWasSplit() bool {
+	for _, log := range c.s.end.grants {
+		var deleters []*simProxy
+		for _, g := range log.removals {
+			if g.at >= c.sent && string(g.call.Table.Key) == string(simKey) {
+				deleters = append(deleters, g.link.proxy)
+			}
+		}
+		if isSplit(deleters, c.last, len(c.s.members())/2+1) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSplit takes the proxy that deleted each copy of a grant. It reports whether own is among them,
+// and they deleted a quorum together, but none of them did alone.
+func isSplit(deleters []*simProxy, own *simProxy, quorum int) bool {
+	copies := map[*simProxy]int{}
+	for _, p := range deleters {
+		if copies[p]++; copies[p] >= quorum {
+			return false
+		}
+	}
+	return copies[own] > 0 && len(deleters) >= quorum
+}
+
+func TestSplitDeleteNeedsItsCause(t *testing.T) {
+	own, rival, third := new(simProxy), new(simProxy), new(simProxy)
+	for name, tt := range map[string]struct {
+		deleters []*simProxy
+		want     bool
+	}{
+		"one copy each":            {[]*simProxy{own, rival}, true},
+		"it deleted a quorum":      {[]*simProxy{own, own, rival}, false},
+		"a rival deleted a quorum": {[]*simProxy{own, rival, rival}, false},
+		"it deleted nothing":       {[]*simProxy{rival, third}, false},
+		"a minority was deleted":   {[]*simProxy{own}, false},
+	} {
+		if got := isSplit(tt.deleters, own, 2); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
+		}
+	}
+}

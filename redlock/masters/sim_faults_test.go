@@ -132,6 +132,7 @@ func (m *simMaster) lose(how func()) {
 	how()
 	if !reflect.DeepEqual(before, m.liveEntries()) {
 		m.noteDataLoss()
+		s.end.noteLossBesidePlaceholders(m)
 		s.end.lostRollbacks(m, before)
 		s.lostWitnesses()
 		s.noteLostCounters()

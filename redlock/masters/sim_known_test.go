@@ -15,12 +15,15 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
 	"TestSimulation":                              {901816},
+	"TestSimulationOfChanges":                     {99700023},
+	"TestSimulationOfDistantProxies/registers":    {100200054},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
-	"TestSimulationOfRegisters":                   {95170480, 99600570},
+	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160},
 	"TestSimulationOfSharedTokens/short":          {99200068},
-	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838},
+	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838, 100200004},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
+	"TestSimulationOfSlowness/pairs/disks":        {100100030},
 	"TestSimulationOfSlowness/pairs/jitter":       {97100025},
 
 	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},

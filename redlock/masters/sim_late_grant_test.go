@@ -22,6 +22,7 @@ type grantLog struct {
 	asked, askedAgain membership.Bitset // were sent a delete, and more than one
 
 	releases []*simMessage // the executed calls of a client's release
+	removals []*simMessage // those that deleted a copy
 }
 
 // deletesGrant reports whether a call is a delete that names a grant. It ignores the removal of an
@@ -55,7 +56,9 @@ func (s *sim) observeGrant(g *simMessage, v *verdict) {
 	case s.deletesGrant(g.call):
 		log := s.end.grants[t.ID]
 		if log.passed.Set(master); round {
-			log.releases = append(log.releases, g)
+			if log.releases = append(log.releases, g); v.applied {
+				log.removals = append(log.removals, g)
+			}
 		}
 		s.end.grants[t.ID] = log
 	case round && t.Absent.Effect == redlock.Set && t.Absent.ID != 0 && v.applied && v.before.Kind == redlock.Absent:

@@ -49,6 +49,10 @@ const (
 	// data. The register could not rule out a quorum of the two, and adopted the attempt.
 	AdoptedLeftover Failure = "adopted leftover"
 
+	// StackedPlaceholders: a master lost its data before the register had decided a key on which
+	// another had a placeholder. Placeholders on a majority may stand for a held lock.
+	StackedPlaceholders Failure = "stacked placeholders"
+
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"

@@ -50,6 +50,7 @@ func checkLargeValues(t *testing.T, release string) {
 	if release == "" {
 		proxies[1] = limited()
 	} else {
+		takeScrubLease(t, masters)
 		proxies[1], err = harness.StartProxy(release, masters)
 		must(t, err)
 		t.Cleanup(proxies[1].Kill)
@@ -79,6 +80,14 @@ func checkLargeValues(t *testing.T, release string) {
 		if t.Logf("proxy %d: peak of %d MiB", i, peak>>20); peak >= memoryLimit && (i == 0 || release == "") {
 			t.Errorf("proxy %d has exceeded the limit", i)
 		}
+	}
+}
+
+// takeScrubLease keeps every proxy from scrubbing. The scrub of 0.6.0 reads a whole page of large
+// values in one script, which stalls the masters for seconds (see docs/limits.md).
+func takeScrubLease(t *testing.T, masters []string) {
+	for _, master := range masters {
+		awaitReply(t, master, "+OK", "SET", "redlock-proxy:{redlock}:scrub", "test", "EX", "3600")
 	}
 }
 

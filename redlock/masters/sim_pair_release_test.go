@@ -80,11 +80,26 @@ func pairReleasedWhileMasterHangs(e *episode) {
 	})
 }
 
+// pairSkippedByAQuorum has two masters skip the release, but show both targets. The third answers late,
+// and the register then misses one of the first two.
+func pairSkippedByAQuorum(e *episode) {
+	e.on(0).mustApply(0, e.onPair(lockSwap(e.key, "1")))
+	e.at(10, func() {
+		e.freezeOn(0)
+		e.freezeOn(1)
+		e.delayAnswers(0, 200, 2)
+		e.releasePair(0, false)
+	})
+	e.at(15, func() { e.block(0, 0, 300) })
+	e.verify = func() { e.mustApply(0, e.onPair(lockSwap(e.key, "2"))) }
+}
+
 func TestPairReleaseBesideFreeze(t *testing.T) {
 	for name, scene := range map[string]func(*episode){
 		"frozen between its rounds": pairFrozenBetweenRounds,
 		"deleted by a slow master":  pairDeletedBySlowMaster,
 		"while a master hangs":      pairReleasedWhileMasterHangs,
+		"skipped by a quorum":       pairSkippedByAQuorum,
 		"unique token":              uniquePairInRegister,
 	} {
 		t.Run(name, func(t *testing.T) { checkSeeds(t, 4, keyspaceScene(scene)) })

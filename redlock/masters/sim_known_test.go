@@ -19,7 +19,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfDistantProxies/registers":    {100200054},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
-	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160},
+	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160, 100300850},
 	"TestSimulationOfSharedTokens/short":          {99200068},
 	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838, 100200004},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},

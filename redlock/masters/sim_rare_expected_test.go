@@ -63,8 +63,8 @@ func TestSimulatedForgottenCounter(t *testing.T) {
 	}
 }
 
-// noteFrozenLeftovers follows a placeholder on a master that lost data. It marks the revoked
-// attempts that a minority still holds frozen. See [expected.AdoptedLeftover].
+// noteFrozenLeftovers follows a placeholder, and marks the revoked attempts that a minority still holds
+// frozen. See [expected.AdoptedLeftover] if the master lost data, and [expected.RestartedLeftover] if not.
 func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 	copies, members := map[redlock.GrantID]int{}, on.s.members()
 	for _, m := range members {
@@ -73,23 +73,28 @@ func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 		}
 	}
 	for id, n := range copies {
-		if on.lacksData && n <= len(members)/2 {
-			e.leftovers[id] = true
+		switch {
+		case n > len(members)/2:
+		case on.lacksData:
+			e.leftovers[id] = expected.AdoptedLeftover
+		case on.durable && on.restarts == 1 && e.leftovers[id] == "":
+			e.leftovers[id] = expected.RestartedLeftover
 		}
 	}
 }
 
-// adoptedLeftover reports whether the register holds such an attempt at a key.
-func (s *sim) adoptedLeftover(key string) bool {
+// adoptedLeftover reports whether the register holds such an attempt at a key, for the given cause.
+func (s *sim) adoptedLeftover(key string, cause expected.Failure) bool {
 	return slices.ContainsFunc(s.members(), func(m *simMaster) bool {
 		l, ok := m.groupOf(key).Keys.Lock([]byte(key))
-		return ok && s.end.leftovers[l.ID]
+		return ok && s.end.leftovers[l.ID] == cause
 	})
 }
 
-// m2 keeps a frozen copy of a revoked attempt while the lock is used in the register, and m1 is then emptied.
-func TestSimulatedAdoptedLeftover(t *testing.T) {
-	s := keyspaceScene(func(e *episode) {
+// leftoverMeetsRestart has m2 keep a frozen copy of a revoked attempt while the lock is used in the
+// register. m1 then restarts.
+func leftoverMeetsRestart(restart restartKind, verify func(*episode)) *sim {
+	return keyspaceScene(func(e *episode) {
 		e.key, e.healthyFrom = string(simKey), millis(15_000)
 		e.proxies[0].keys.Do(scriptTask("SET " + e.key + " b PX 30000"))
 		e.at(10, func() { e.proxies[0].keys.Do(scriptTask("DEL " + e.key)) })
@@ -99,11 +104,22 @@ func TestSimulatedAdoptedLeftover(t *testing.T) {
 			e.masters[2].setTag(e.key, codec.Tag{ID: attempt})
 			e.end.revoked[attempt] = true
 			e.freezeOn(2)
-			e.masters[1].lose(e.masters[1].restartEmpty)
+			restart(e.masters[1], nil)
 		})
-		e.verify = func() { e.checkFree(e.key) }
+		e.verify = func() { verify(e) }
 	})(1, rules.Off{})
-	wantOnlyFailure(t, s, expected.AdoptedLeftover)
+}
+
+func TestSimulatedAdoptedLeftover(t *testing.T) {
+	wantOnlyFailure(t, leftoverMeetsRestart(restartsEmpty, func(e *episode) { e.checkFree(e.key) }), expected.AdoptedLeftover)
+}
+
+func TestSimulatedRestartedLeftover(t *testing.T) {
+	value := "unread"
+	s := leftoverMeetsRestart(restartsDurable, func(e *episode) { e.get(e.key, func(got string) { value = got }) })
+	if report(t, 1, s); value != "a" || !s.adoptedLeftover(string(simKey), expected.RestartedLeftover) {
+		t.Errorf("got %q and the leftovers %v; delete the entry if it is fixed", value, s.end.leftovers)
+	}
 }
 
 // overtakenGrant recognizes [expected.OvertakenGrant] in a command's error.

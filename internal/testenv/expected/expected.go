@@ -25,12 +25,10 @@ const (
 	FrozenMajority Failure = "frozen majority"
 
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
-	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
-	// "set, or extend if mine" cannot count it.
+	// acquire's deadline. The copy is then on probation, so "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion"
 
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
-	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"
 
 	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
@@ -103,8 +101,7 @@ const (
 	// the masters that the release had not reached, a quorum showed the lock again.
 	LateCopy Failure = "late copy"
 
-	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. Each
-	// assumed that another had removed a majority, so all of them answered 0.
+	// SplitDelete: a DEL answered 0, because it and other proxies each removed a minority of a key's copies.
 	SplitDelete Failure = "split delete"
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
@@ -124,6 +121,9 @@ const (
 	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote"
 	RestartedVote Failure = "restarted vote"
+
+	// RestartedLeftover is AdoptedLeftover after a durable restart, which has lost no vote.
+	RestartedLeftover Failure = "restarted leftover"
 
 	// ReplacedSource: the old server at a moved address missed a release, and kept running while
 	// the members restarted. A resync copied its leftover to an intact master.

@@ -14,10 +14,11 @@ func knownSeeds(test string) []uint64 {
 var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
-	"TestSimulation":                              {901816},
+	"TestSimulation":                              {901816, 100501462},
 	"TestSimulationOfChanges":                     {99700023},
 	"TestSimulationOfDistantProxies/registers":    {100200054},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
+	"TestSimulationOfOneFault/link_reset":         {100600017},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160, 100300850},
 	"TestSimulationOfSharedTokens/short":          {99200068},

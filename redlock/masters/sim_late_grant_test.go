@@ -11,18 +11,20 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// This file recognizes [expected.LateAcquire] for locks with a grant ID.
+// This file recognizes [expected.LateAcquire] and [expected.LateCopy] for locks with a grant ID.
 
 // grantLog is what the masters have received of one grant, and of the deletes that name it.
 type grantLog struct {
 	stored    membership.Bitset // executed the acquire
 	passed    membership.Bitset // executed a delete
 	overtaken membership.Bitset // executed the release before the acquire
+	recopied  membership.Bitset // executed the release before a copy from repair
 
 	asked, askedAgain membership.Bitset // were sent a delete, and more than one
 
 	releases []*simMessage // the executed calls of a client's release
 	removals []*simMessage // those that deleted a copy
+	crossed  bool          // one of them did so after such a repair
 }
 
 // deletesGrant reports whether a call is a delete that names a grant. It ignores the removal of an
@@ -57,15 +59,20 @@ func (s *sim) observeGrant(g *simMessage, v *verdict) {
 		log := s.end.grants[t.ID]
 		if log.passed.Set(master); round {
 			if log.releases = append(log.releases, g); v.applied {
-				log.removals = append(log.removals, g)
+				log.removals, log.crossed = append(log.removals, g), log.crossed || log.recopied != 0
 			}
 		}
 		s.end.grants[t.ID] = log
-	case round && t.Absent.Effect == redlock.Set && t.Absent.ID != 0 && v.applied && v.before.Kind == redlock.Absent:
+	case t.Absent.Effect == redlock.Set && t.Absent.ID != 0 && v.applied && v.before.Kind == redlock.Absent:
 		log := s.end.grants[t.Absent.ID]
-		log.stored.Set(master)
-		if slices.ContainsFunc(log.releases, func(release *simMessage) bool { return release.link.index == master }) {
+		late := slices.ContainsFunc(log.releases, func(release *simMessage) bool { return release.link.index == master })
+		if round {
+			log.stored.Set(master)
+		}
+		if late && round {
 			log.overtaken.Set(master)
+		} else if late {
+			log.recopied.Set(master)
 		}
 		s.end.grants[t.Absent.ID] = log
 	}
@@ -78,6 +85,14 @@ func (s *sim) grantedAfterRelease(id redlock.GrantID) bool {
 	late, missed := log.overtaken&^log.askedAgain, log.stored&^log.passed
 	return s.one == nil && late != 0 && missed != 0 && countOf(late|missed) > len(s.members())/2 &&
 		!missedMasterWasBack(log.releases, log.passed)
+}
+
+// copiedAfterRelease reports whether a held grant owes its quorum to the masters that missed its release,
+// and to one that got a copy while the release was still on its way to a third.
+func (s *sim) copiedAfterRelease(id redlock.GrantID) bool {
+	log := s.end.grants[id]
+	missed := log.stored &^ log.passed
+	return log.crossed && missed != 0 && countOf(log.recopied|missed) > len(s.members())/2
 }
 
 // releaseBeforeLateGrant has the acquire reach m0 after its release, which never reaches m2.

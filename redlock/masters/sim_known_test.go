@@ -22,7 +22,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160, 100300850},
 	"TestSimulationOfSharedTokens/short":          {99200068},
-	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838, 100200004},
+	"TestSimulationOfSlowKeyspace/pair/disks":     {63000085, 78788359, 78788838, 100200004, 100600016},
 	"TestSimulationOfSlowKeyspace/transfer/disks": {7088, 230000045},
 	"TestSimulationOfSlowness/pairs/disks":        {100100030},
 	"TestSimulationOfSlowness/pairs/jitter":       {97100025},

@@ -31,8 +31,7 @@ const (
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
 	DividedZones Failure = "divided zones"
 
-	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
-	// undecided. The register froze both, and only the leaver's vote could decide between them.
+	// FrozenContenders: the leaver and the joiner of a replacement both hung, while two attempts were frozen.
 	FrozenContenders Failure = "frozen contenders"
 
 	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
@@ -81,8 +80,7 @@ const (
 
 // Open bugs.
 const (
-	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
-	// message did not reach the waiters.
+	// UnansweredRelease: a release got an error or no reply. It freed the lock, but did not wake the waiters.
 	UnansweredRelease Failure = "unanswered release"
 
 	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
@@ -93,8 +91,7 @@ const (
 	// received or had revoked one of its votes. The denied client then read the lock as free.
 	YieldedGrant Failure = "yielded grant"
 
-	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
-	// denied another acquire. It then gave way, and the denied client read the lock as free.
+	// TiedContender is YieldedGrant for an attempt on half of the masters, while one hung during a replacement.
 	TiedContender Failure = "tied contender"
 
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
@@ -129,7 +126,6 @@ const (
 	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source"
 
-	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
-	// transaction because the key was as WATCH had read it.
+	// RevertedWatch: EXEC ran although another proxy had changed a watched key, because it had restored the value.
 	RevertedWatch Failure = "reverted watched key"
 )

@@ -267,6 +267,12 @@ func (f *oneFault) tied(a *attemptLog) bool {
 	return f.hanging != nil && tie && a.rivals != 0 && a.rolledBack && !a.pinned
 }
 
+// spared recognizes [expected.SparedContender]. The attempt lacks one copy, and the hung leaver may have it.
+func (f *oneFault) spared(a *attemptLog) bool {
+	return len(f.hanging) == 2 && !a.rivals.Has(f.master.index) && a.rivals != 0 && !a.rolledBack &&
+		countOf(a.granted&^(1<<f.master.index)) == a.need-1
+}
+
 // frozenContenders recognizes [expected.FrozenContenders].
 func (f *oneFault) frozenContenders(key string) bool {
 	spared := 0
@@ -304,5 +310,13 @@ func TestSimulatedShorteningMeetsAReplacement(t *testing.T) {
 	for seed, workloads := range map[uint64][]func(*episode){2193 + 17<<48: contendedWorkloads, 93000064 + 17<<48: simpleLocks} {
 		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, askingRedlockFirst(workloads)...)(seed, rules.Off{}))
 		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, workloads...)(seed, rules.Off{}))
+	}
+}
+
+// In this schedule, two attempts each get one master while the leaver and the joiner hang.
+func TestSimulatedSparedContender(t *testing.T) {
+	s := oneFaultSchedule((*oneFault).hangInReplace, contendedWorkloads...)(193779164+17<<48, rules.Off{})
+	if report(t, 1, s); s.count.failures[expected.SparedContender] == 0 {
+		t.Errorf("got %v; delete the entry if it is fixed", s.count.failures)
 	}
 }

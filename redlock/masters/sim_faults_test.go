@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -132,7 +133,7 @@ func (m *simMaster) lose(how func()) {
 	how()
 	if !reflect.DeepEqual(before, m.liveEntries()) {
 		m.noteDataLoss()
-		s.end.noteLossBesidePlaceholders(m)
+		s.end.noteRestartBesidePlaceholders(m, expected.StackedPlaceholders)
 		s.end.lostRollbacks(m, before)
 		s.lostWitnesses()
 		s.noteLostCounters()

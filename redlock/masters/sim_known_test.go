@@ -16,7 +16,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 
 	"TestSimulation":                              {901816, 100501462},
 	"TestSimulationOfChanges":                     {99700023},
-	"TestSimulationOfDistantProxies/registers":    {100200054},
+	"TestSimulationOfDistantProxies/registers":    {100200054, 193779192},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160, 100300850},

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock/internal/rules"
 )
 
@@ -28,6 +29,7 @@ func restartsFromSnapshot(m *simMaster, image map[string]entry) {
 
 func restartsDurable(m *simMaster, _ map[string]entry) {
 	if m.durable = true; !m.lost && !m.replica {
+		m.s.end.noteRestartBesidePlaceholders(m, expected.RestartedVote)
 		m.restartWhole()
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"redlock-proxy/internal/testenv/expected"
 )
 
-// This file recognizes [expected.StackedPlaceholders] in rolling restarts, which accept no excuse.
+// This file recognizes placeholders on a majority in rolling restarts, which accept no excuse. The cause is
+// [expected.StackedPlaceholders] if the second master lost its data, and [expected.RestartedVote] if it did not.
 
 // hasPlaceholder reports whether the master abstains on a key.
 func (m *simMaster) hasPlaceholder(key string) bool {
@@ -14,18 +15,18 @@ func (m *simMaster) hasPlaceholder(key string) bool {
 	return l != nil && l.Tag.IsPlaceholder()
 }
 
-// noteLossBesidePlaceholders records the keys on which another member abstains as a master loses its data.
-func (e *simEnd) noteLossBesidePlaceholders(lost *simMaster) {
+// noteRestartBesidePlaceholders records the keys on which another member abstains as a master restarts.
+func (e *simEnd) noteRestartBesidePlaceholders(restarted *simMaster, cause expected.Failure) {
 	for key := range e.lostVote {
-		for _, m := range lost.s.members() {
-			if m != lost && m.hasPlaceholder(key) {
-				e.stacked[key] = true
+		for _, m := range restarted.s.members() {
+			if m != restarted && m.hasPlaceholder(key) {
+				e.stacked[key] = cause
 			}
 		}
 	}
 }
 
-// stackedPlaceholders reports whether such a loss has left placeholders on a majority. With two
+// stackedPlaceholders reports whether such a restart has left placeholders on a majority. With two
 // masters, bothAbstain decides instead.
 func (e *simEnd) stackedPlaceholders(members []*simMaster, key string) bool {
 	abstaining := 0
@@ -34,7 +35,7 @@ func (e *simEnd) stackedPlaceholders(members []*simMaster, key string) bool {
 			abstaining++
 		}
 	}
-	return e.stacked[key] && members[0].s.cfg.maintenance() && len(members) > 2 && abstaining > len(members)/2
+	return e.stacked[key] != "" && members[0].s.cfg.maintenance() && len(members) > 2 && abstaining > len(members)/2
 }
 
 // restartBesidePlaceholder grants a lock on m1 and m2 beside an orphan on m0, and empties m2, which
@@ -56,9 +57,10 @@ func restartBesidePlaceholder(restart restartKind) *sim {
 
 func TestSimulatedStackedPlaceholders(t *testing.T) {
 	wantOnlyFailure(t, restartBesidePlaceholder(restartsEmpty), expected.StackedPlaceholders)
+	wantOnlyFailure(t, restartBesidePlaceholder(restartsDurable), expected.RestartedVote)
 
-	s := restartBesidePlaceholder(restartsDurable)
+	s := restartBesidePlaceholder(func(*simMaster, map[string]entry) {})
 	if wantViolation(t, s, "keeps a"); len(s.count.failures) > 0 {
-		t.Errorf("without a second data loss: got %v, want only the violation", s.count.failures)
+		t.Errorf("without a second restart: got %v, want only the violation", s.count.failures)
 	}
 }

@@ -34,6 +34,9 @@ const (
 	// FrozenContenders: the leaver and the joiner of a replacement both hung, while two attempts were frozen.
 	FrozenContenders Failure = "frozen contenders"
 
+	// SparedContender: both hung, and a contended attempt that may have had the leaver's vote timed out.
+	SparedContender Failure = "spared contender"
+
 	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
 	// would decide between it and a rival's copy, so the acquire failed, but its lock stayed held.
 	PinnedContender Failure = "pinned contender"
@@ -54,15 +57,13 @@ const (
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
-	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
-	// so the delayed restart did not wait for that key's hour.
+	// ForgottenCounter: no surviving master or proxy knew of a key without a TTL, so no delayed restart waited for it.
 	ForgottenCounter Failure = "forgotten counter"
 )
 
 // Only in record format 3, or without grant IDs. The default mode is their remedy.
 const (
-	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
-	// had deleted the key on one of those masters in between. The next client finds it free too.
+	// ErasedVote: in record format 3, a rival's release erased one of the votes by which a GETSET found its key free.
 	ErasedVote Failure = "erased vote"
 
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
@@ -122,8 +123,7 @@ const (
 	// RestartedLeftover is AdoptedLeftover after a durable restart, which has lost no vote.
 	RestartedLeftover Failure = "restarted leftover"
 
-	// ReplacedSource: the old server at a moved address missed a release, and kept running while
-	// the members restarted. A resync copied its leftover to an intact master.
+	// ReplacedSource: a resync copied a leftover to an intact master from the old server at a moved address.
 	ReplacedSource Failure = "replaced source"
 
 	// RevertedWatch: EXEC ran although another proxy had changed a watched key, because it had restored the value.

@@ -3,6 +3,7 @@ package masters
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
@@ -79,16 +80,16 @@ func TestSimulatedSplitDeleteHasNoWinner(t *testing.T) {
 	}
 }
 
-// deleteWasSplit recognizes [expected.SplitDelete] for the DEL that the client sent last.
-func (c *simClient) deleteWasSplit() bool {
-	for _, log := range c.s.end.grants {
+// deleteWasSplit recognizes [expected.SplitDelete] for a DEL that was sent through a proxy at some time.
+func (s *sim) deleteWasSplit(key string, own *simProxy, sent time.Duration) bool {
+	for _, log := range s.end.grants {
 		var deleters []*simProxy
 		for _, g := range log.removals {
-			if g.at >= c.sent && string(g.call.Table.Key) == string(simKey) {
+			if g.at >= sent && string(g.call.Table.Key) == key {
 				deleters = append(deleters, g.link.proxy)
 			}
 		}
-		if isSplit(deleters, c.last, len(c.s.members())/2+1) {
+		if isSplit(deleters, own, len(s.members())/2+1) {
 			return true
 		}
 	}

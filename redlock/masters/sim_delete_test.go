@@ -3,6 +3,7 @@ package masters
 import (
 	"testing"
 
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -31,7 +32,10 @@ func claimWorkload(e *episode) {
 		})
 	})
 	e.verify = func() {
-		if max(claims[0], claims[1]) != 1 {
+		switch most := max(claims[0], claims[1]); {
+		case most == 0 && e.deleteWasSplit(e.key, e.proxies[0], 0):
+			e.expectFailure(expected.SplitDelete, e.key)
+		case most != 1:
 			e.fault("%s: deletes that answered 1, by proxy: %v", e.key, claims)
 		}
 	}

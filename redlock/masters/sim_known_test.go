@@ -14,7 +14,8 @@ func knownSeeds(test string) []uint64 {
 var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulatedHangDuringAChange/remove,_of_five": {59, 125},
 
-	"TestSimulation":                              {901816, 100501462},
+	"TestSimulation": {901816, 100501462},
+	"TestConcurrentDeletesAnswerOneOncePerProxy":  {101300006},
 	"TestSimulationOfChanges":                     {99700023},
 	"TestSimulationOfDistantProxies/registers":    {100200054, 193779192},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},

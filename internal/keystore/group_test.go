@@ -20,7 +20,7 @@ func runTasks(steps []any, value []byte) []register.Result {
 }
 
 var offline = func() *Store {
-	q := redlock.New(redlock.Config{OpTimeout: time.Second})
+	q := redlock.New(redlock.Config{Clock: redlock.SystemClock(), OpTimeout: time.Second})
 	return New(q, register.New(q))
 }()
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"os"
 	"runtime"
 	"strconv"
 	"sync"
@@ -25,6 +26,14 @@ var claims struct {
 // port in that range may be connected to itself, or keep the master from
 // coming back.
 func FreePort() (int, error) { return FreePortOf("127.0.0.1") }
+
+// Package os tests its support for pidfd once, with a child that it starts without ForkLock.
+// That must not coincide with a probe of FreePortOf, so it is done here.
+func init() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release() // only the lookup matters
+	}
+}
 
 // FreePortOf is FreePort for another address of this machine.
 func FreePortOf(host string) (int, error) {

@@ -115,7 +115,7 @@ func (h *hub) silence() (ended []*session) {
 	return h.sessionsOf(func(l *listener) bool {
 		denied := !l.s.mayStillListen(l.topic.Topic)
 		if denied {
-			l.state.Store(listenerClosed)
+			l.silence()
 		}
 		return denied
 	})
@@ -134,7 +134,7 @@ const userChanged = "disconnected a client whose user was removed or lost a perm
 func (s *session) heedChange(listeners []*listener) {
 	if slices.ContainsFunc(listeners, func(l *listener) bool { return !s.mayStillListen(l.topic.Topic) }) {
 		for _, l := range listeners {
-			l.state.Store(listenerClosed)
+			l.silence()
 		}
 		s.cutOff(status.CutUser, userChanged)
 	}

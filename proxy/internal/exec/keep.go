@@ -137,6 +137,7 @@ func (j *job) stopRenewing() {
 
 func (j *job) finishKeep(reply string) {
 	j.endLease()
+	j.noNews = reply == keepAgain
 	j.slot.Reply = resp.AppendStatus(j.slot.Reply[:0], reply)
 	j.slot.Complete()
 }

@@ -104,7 +104,7 @@ func (c *Conn) serveStuck(slot *pipeline.Slot, args [][]byte) {
 	case err != nil:
 		slot.Fail(c.notCarried(err))
 	case deleted:
-		slot.Answer(resp.AppendInt(slot.Reply, 1))
+		slot.Reveal(resp.AppendInt(slot.Reply, 1))
 	default:
 		c.serveLockPart(slot, args)
 	}

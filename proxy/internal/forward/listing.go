@@ -95,7 +95,7 @@ func (c *Conn) serveListing(slot *pipeline.Slot, args [][]byte) {
 	if next == 0 && c.listing.backend {
 		c.sendListing(slot, encode(args), args, s)
 	} else {
-		slot.Answer(append(resp.AppendArray(head, len(s.positions)), s.extra...))
+		slot.Reveal(append(resp.AppendArray(head, len(s.positions)), s.extra...))
 	}
 }
 

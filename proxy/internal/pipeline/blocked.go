@@ -73,6 +73,10 @@ func (p *Pipeline) awaitRenewals() error {
 		p.mu.Unlock()
 		return net.ErrClosed
 	}
+	if slices.ContainsFunc(p.batch, func(s *Slot) bool { return s.changed }) {
+		p.mu.Unlock()
+		return wire.ErrLate // another client may have held the lock, and no invalidation can precede the reply now
+	}
 	for _, s := range p.batch {
 		s.ready, s.taken = false, true
 	}

@@ -9,6 +9,8 @@
 //     acquires before it are decided (role.go).
 //   - Claim before write. A job is claimed just before its reply is written, and claimed
 //     again whenever a full socket has delayed the reply.
+//   - Cache order. A client that caches data gets the invalidations of all earlier writes before
+//     a reply or message that can reveal another client's progress (feed.go).
 //   - Completion. Jobs finish even if the client closes or resets the connection. If the proxy
 //     kills it, every started job with an undelivered reply is abandoned, exactly once.
 //   - Backpressure. The reader waits while too many commands or bytes are in flight.
@@ -19,7 +21,7 @@
 // One goroutine, the reader, appends slots and commits them in batches. Methods marked
 // "reader only" belong to it. There is no writer goroutine: whoever completes the oldest
 // slot takes the write lock and writes all ready replies without blocking. A goroutine is
-// started only to batch writes or to wait for a full socket.
+// started only to batch writes, or to wait for a full socket or for invalidations.
 //
 // The write lock is a flag under the pipeline's mutex. The mutex itself is never held
 // while a job is started, claimed or abandoned, or while the socket is written.

@@ -31,6 +31,16 @@ type Target interface {
 	Invalidate(push []byte) bool
 	// BroadcastLost disconnects the client, because it will miss invalidations from now on.
 	BroadcastLost()
+	// AddFeed makes the client's replies and messages follow the invalidations of a feed.
+	AddFeed(Feed)
+	RemoveFeed(Feed)
+}
+
+// Feed is a source of invalidations for a client's cache.
+type Feed interface {
+	// Sync returns once the invalidations of all earlier writes are queued. If the source is slow, it
+	// queues an invalidation of all keys instead. It may be called concurrently.
+	Sync()
 }
 
 // Redis's error replies.

@@ -21,6 +21,7 @@ conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
 	helm:kubernetes-helm=4.2.0 biome:biome=2.4.10 actionlint:actionlint=1.7.12
 )
+redis6=redis-server=6.2.5
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
 kubernetes='kubernetes-server=1.34.3'
@@ -28,6 +29,7 @@ kubernetes='kubernetes-server=1.34.3'
 conda_prefix() { echo "$cache/${1/=/-}"; }
 
 # The servers stay off PATH, where redis-server is the distribution's.
+export TEST_REDIS6_SERVER=${TEST_REDIS6_SERVER:-$(conda_prefix $redis6)/bin/redis-server}
 export TEST_REDIS8_SERVER=${TEST_REDIS8_SERVER:-$(conda_prefix $redis8)/bin/redis-server}
 export TEST_VALKEY9_SERVER=${TEST_VALKEY9_SERVER:-$(conda_prefix $valkey9)/bin/valkey-server}
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$cache/cargo}
@@ -82,7 +84,7 @@ require_tools() {
 	conda+=("$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
 	if [ "$1" = long ]; then
 		debian+=("${debian_long[@]}")
-		conda+=("$(conda_prefix $kubernetes)/bin/kube-apiserver:$kubernetes")
+		conda+=("$(conda_prefix $kubernetes)/bin/kube-apiserver:$kubernetes" "$TEST_REDIS6_SERVER:$redis6")
 	fi
 	mapfile -t debian < <(missing_packages "${debian[@]}")
 	mapfile -t conda < <(missing_packages "${conda[@]}")

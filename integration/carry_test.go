@@ -23,7 +23,7 @@ type carrySite struct {
 }
 
 func startCarrySite(t *testing.T, masters []string, keys int) *carrySite {
-	s := &carrySite{t: t, masters: masters, backend: startRedis(t), keys: keys}
+	s := &carrySite{t: t, masters: masters, backend: startBackend(t), keys: keys}
 	s.a, s.b = s.start(binary), s.start(binary)
 	eventually(t, soon, func() error { return moved(t, s.a.Addr, "DATA") })
 	do(t, s.backend.Addr(), "EVAL", "for i = 1, ARGV[1] do redis.call('set', 'lock:idle:' .. i, i) end", "0", strconv.Itoa(keys))

@@ -51,8 +51,8 @@ func awaitReplyAt(t *testing.T, want, addr string, args ...string) {
 func TestDataBackendFollowsSentinel(t *testing.T) {
 	t.Parallel()
 	const user = "--user app on >secret ~* &* +@all"
-	primary := startRedis(t, strings.Fields(user+" --repl-diskless-sync-delay 0")...)
-	replica := startRedis(t, strings.Fields(fmt.Sprint(user, " --replicaof 127.0.0.1 ", primary.Port))...)
+	primary := startBackend(t, strings.Fields(user+" --repl-diskless-sync-delay 0")...)
+	replica := startBackend(t, strings.Fields(fmt.Sprint(user, " --replicaof 127.0.0.1 ", primary.Port))...)
 	awaitReplyAt(t, "master_link_status:up", replica.Addr(), "INFO", "replication")
 	first, address := startRedisSentinel(t, primary)
 	second, _ := startRedisSentinel(t, primary)
@@ -89,8 +89,8 @@ func TestDataSentinelOverTLS(t *testing.T) {
 		return ca.flags(port, append(more, "--tls-replication", "yes")...)
 	}
 	primaryPort := freePort()
-	primary := startRedis(t, secured(primaryPort, "--repl-diskless-sync-delay", "0")...)
-	replica := startRedis(t, secured(freePort(), "--replicaof", "127.0.0.1", primaryPort)...)
+	primary := startBackend(t, secured(primaryPort, "--repl-diskless-sync-delay", "0")...)
+	replica := startBackend(t, secured(freePort(), "--replicaof", "127.0.0.1", primaryPort)...)
 	awaitReplyAt(t, "master_link_status:up", replica.Addr(), "INFO", "replication")
 	control, port := freePort(), freePort()
 	runRedisSentinel(t, "bind 127.0.0.1\nport "+control+"\nsentinel monitor cache 127.0.0.1 "+primaryPort+" 1\n", secured(port)...)

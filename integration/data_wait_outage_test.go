@@ -65,7 +65,7 @@ func TestWaitCoversLocksOnTheBackend(t *testing.T) {
 
 func TestWaitDoesNotConfirmAWriteToAReplacedBackend(t *testing.T) {
 	t.Parallel()
-	old := startRedis(t)
+	old := startBackend(t)
 	successor, _ := startReplicated(t)
 	relay, err := harness.StartRelay(old.Addr())
 	if err != nil {

@@ -25,7 +25,7 @@ func TestWaitNeedsItsKeyIfWaitAOFIsDisabled(t *testing.T) {
 // Without INFO, a new connection cannot tell the backend from its successor.
 func TestWaitDistrustsALostBackendThatForbidsInfo(t *testing.T) {
 	t.Parallel()
-	backend := startRedis(t)
+	backend := startBackend(t)
 	c := dial(t, startRestrictedProxy(t, backend, "~*", "-info").Addr)
 	expectReplies(t, c, "SET a 1; WAIT 0 0; SET a 2", "OK :0 OK")
 	backend.Kill()

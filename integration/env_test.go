@@ -44,7 +44,18 @@ type masters []*harness.Redis
 // startRedis starts a redis-server that ends with the test.
 func startRedis(t *testing.T, extra ...string) *harness.Redis {
 	t.Helper()
-	r, err := harness.StartRedis(t.TempDir(), extra...)
+	return startServerWith(t, harness.StartRedis, extra)
+}
+
+// startBackend starts a data backend. The step old_backend repeats its tests with an old Redis.
+func startBackend(t *testing.T, extra ...string) *harness.Redis {
+	t.Helper()
+	return startServerWith(t, harness.StartBackend, extra)
+}
+
+func startServerWith(t *testing.T, start func(string, ...string) (*harness.Redis, error), extra []string) *harness.Redis {
+	t.Helper()
+	r, err := start(t.TempDir(), extra...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,9 +39,9 @@ func wantMoveRefused(t *testing.T, p *harness.Proxy, to, reason string) {
 func TestMoveRefusesWhileProxiesHaveDifferentBackends(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	p := startWithPatterns(t, m, startRedis(t), "a:*")
+	p := startWithPatterns(t, m, startBackend(t), "a:*")
 	eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })
-	other := startWithPatterns(t, m, startRedis(t), "b:*")
+	other := startWithPatterns(t, m, startBackend(t), "b:*")
 	expect(t, dial(t, other.Addr), "+OK", acquire("b:1", "first", lockTTL)...)
 	for _, at := range []*harness.Proxy{other, p} {
 		wantMoveRefused(t, at, "MASTERS", "different data backend")
@@ -58,7 +58,7 @@ func TestMoveRefusesWhileProxiesHaveDifferentBackends(t *testing.T) {
 
 func TestMoveWaitsForTheLocksOfEveryApplication(t *testing.T) {
 	t.Parallel()
-	m, backend := startMasters(t, 3), startRedis(t)
+	m, backend := startMasters(t, 3), startBackend(t)
 	a, b := startWithPatterns(t, m, backend, "a:*", "--application", "shop: ü"), startWithPatterns(t, m, backend, "b:*", "--application", "shop")
 	eventually(t, soon, func() error { return moved(t, b.Addr, "DATA") })
 	expect(t, dial(t, b.Addr), "+OK", acquire("b:1", "first", lockTTL)...)
@@ -76,7 +76,7 @@ func TestMoveWaitsForTheLocksOfEveryApplication(t *testing.T) {
 func TestPatternsThatDifferAreReported(t *testing.T) {
 	t.Parallel()
 	const metric, problem = "lock_keys_differ", "has other --lock-keys"
-	m, backend := startMasters(t, 3), startRedis(t)
+	m, backend := startMasters(t, 3), startBackend(t)
 	old, changed := startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*,job:*")
 	awaitHazard(t, old, metric, problem, true)
 	awaitFinding(t, old, wantedFinding{"lock_keys_differ", "unsafe", problem, "Run REDLOCK MOVE DATA"})
@@ -93,7 +93,7 @@ func TestPatternsThatDifferAreReported(t *testing.T) {
 func TestLocksOnTheBackendAreReported(t *testing.T) {
 	t.Parallel()
 	const metric, problem = "lock_keys_on_backend", "has keys that match --lock-keys"
-	backend := startRedis(t)
+	backend := startBackend(t)
 	direct := dial(t, backend.Addr())
 	expect(t, direct, "+OK", "SELECT", "3")
 	expect(t, direct, "+OK", acquire("lock:held", "first", lockTTL)...)
@@ -109,7 +109,7 @@ func TestLocksOnTheBackendAreReported(t *testing.T) {
 
 // The load alternates between a proxy with the old patterns and one with the new ones.
 func TestPatternsChangeUnderLoad(t *testing.T) {
-	m, backend := startMasters(t, 3), startRedis(t)
+	m, backend := startMasters(t, 3), startBackend(t)
 	first, second := startWithPatterns(t, m, backend, "job:*"), startWithPatterns(t, m, backend, "job:*")
 	held := map[string]string{"job:held": "moves back and forth", "lock:held": "becomes a lock key"}
 	checkHeld := func(p *harness.Proxy) {

@@ -10,7 +10,7 @@ import (
 // TestALockIsNotGivenBehindAMove by a proxy that has slept through it, or whose command the
 // old Redis executes when the lock is on the masters.
 func TestALockIsNotGivenBehindAMove(t *testing.T) {
-	m, old := startMasters(t, 3), startRedis(t)
+	m, old := startMasters(t, 3), startBackend(t)
 	link, err := harness.StartRelay(old.Addr())
 	if err != nil {
 		t.Fatal(err)

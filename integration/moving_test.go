@@ -124,7 +124,7 @@ func (c *contenders) finish(t *testing.T) {
 // proxies are at work, and first others without a proxy. No lock has two holders, none is
 // lost, and one is held all the time.
 func TestLocksMoveUnderLoad(t *testing.T) {
-	m, old := startMasters(t, 3), startRedis(t)
+	m, old := startMasters(t, 3), startBackend(t)
 	flags := []string{"--data", "redis://" + old.Addr(), "--lock-keys", "lock:*"}
 	p, other := startProxy(t, m, flags...), startProxy(t, m, flags...)
 	move := func(addr, to, want string) {

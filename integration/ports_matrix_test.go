@@ -64,7 +64,7 @@ type portSite struct {
 func startReplicated(t *testing.T, flags ...string) (primary, replica *harness.Redis) {
 	t.Helper()
 	flags = append(flags, "--repl-diskless-sync-delay", "0")
-	primary, replica = startRedis(t, flags...), startRedis(t, flags...)
+	primary, replica = startBackend(t, flags...), startBackend(t, flags...)
 	do(t, replica.Addr(), "REPLICAOF", "127.0.0.1", fmt.Sprint(primary.Port))
 	c := dial(t, primary.Addr())
 	awaitReplyWith(t, c, "state=online", "INFO", "replication")

@@ -12,7 +12,7 @@ import (
 
 // startDistantTrackingSite delays the link between the caching clients' proxy and the backend.
 func startDistantTrackingSite(t *testing.T, delay time.Duration) *trackingSite {
-	s, m := &trackingSite{t: t, backend: startRedis(t)}, startMasters(t, 3)
+	s, m := &trackingSite{t: t, backend: startBackend(t)}, startMasters(t, 3)
 	relays, addrs := relayed(t, masters{s.backend})
 	flags := dataBackendFlags(s.backend)
 	s.writer = dial(t, startProxy(t, m, flags...).Addr)
@@ -260,6 +260,31 @@ func TestAnySubscriberGetsRedirectedInvalidations(t *testing.T) {
 			on(t, source, "GET", "user")
 			on(t, s.writer, "INCR", "user")
 			expectNext(t, target, `["message" "__redis__:invalidate" ["user"]]`)
+		}
+	}
+}
+
+// Redis before 6.2.7 writes these invalidations inside the reply, and does not count them as elements.
+func TestOwnInvalidationDoesNotShiftReplies(t *testing.T) {
+	t.Parallel()
+	s := startTrackingSite(t)
+	expectReplies(t, s.writer, "MSET a A b B; SET lock:held rival NX EX 600", "OK OK")
+	for commands, want := range map[string]string{
+		"MULTI | SET a 2 | GET b | EXEC | SET lock:held me NX EX 600": "+OK +QUEUED +QUEUED *2 +OK $1 B _ ",
+		"MULTI | GET b | SET a 3 | EXEC | GET lock:held":              "+OK +QUEUED +QUEUED *2 $1 B +OK $5 rival ",
+	} {
+		c := s.client("CLIENT TRACKING ON OPTIN; CLIENT CACHING YES; GET a")
+		sendTogether(t, c, commands+"| PING")
+		got := ""
+		for !strings.HasSuffix(got, "+PONG ") {
+			line, err := c.ReadLine()
+			if got += line + " "; err != nil {
+				t.Fatalf("%s: %v after %s", commands, err, got)
+			}
+		}
+		before, after, invalidated := strings.Cut(strings.ReplaceAll(got, ">2 $10 invalidate _ ", ""), ">2 $10 invalidate *1 $1 a ")
+		if !invalidated || before+after != want+"+PONG " {
+			t.Errorf("%s: got %s, want %s with one invalidation of a", commands, got, want)
 		}
 	}
 }

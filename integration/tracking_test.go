@@ -25,7 +25,7 @@ type trackingSite struct {
 }
 
 func startTrackingSite(t *testing.T, flags ...string) *trackingSite {
-	s, m := &trackingSite{t: t, backend: startRedis(t)}, startMasters(t, 1)
+	s, m := &trackingSite{t: t, backend: startBackend(t)}, startMasters(t, 1)
 	s.proxy = startProxy(t, m, append(dataBackendFlags(s.backend), flags...)...)
 	s.writer = dial(t, startProxy(t, m, dataBackendFlags(s.backend)...).Addr)
 	return s
@@ -175,7 +175,7 @@ func TestLongInvalidationClearsTheCache(t *testing.T) {
 
 // A slow first reply holds back the reply to GET, and so must hold back its invalidation.
 func TestInvalidationDoesNotOvertakeAReply(t *testing.T) {
-	backend, m := startRedis(t), startMasters(t, 1)
+	backend, m := startBackend(t), startMasters(t, 1)
 	s := &trackingSite{t: t, proxy: startProxy(t, m, dataBackendFlags(backend)...)}
 	c, monitor := s.client("CLIENT TRACKING ON; GET first"), dial(t, backend.Addr())
 	expect(t, monitor, "+OK", "MONITOR")

@@ -10,6 +10,7 @@ func TestFramerFindsTheEndWhateverThePieces(t *testing.T) {
 		"+OK\r\n", "-ERR no\r\n", ":-12\r\n", "$-1\r\n", "$0\r\n\r\n", "$5\r\na\r\nbc\r\n", "*-1\r\n", "*0\r\n",
 		"*2\r\n*2\r\n:1\r\n$1\r\na\r\n$-1\r\n", "%2\r\n+a\r\n:1\r\n+b\r\n*1\r\n_\r\n", "~1\r\n#t\r\n", ",-1.5e9\r\n", "(123456789012345678901234567890\r\n",
 		"=5\r\ntxt:a\r\n", "!3\r\nERR\r\n", ">2\r\n+a\r\n+b\r\n", "|1\r\n+ttl\r\n:1\r\n*2\r\n:1\r\n|1\r\n+x\r\n+y\r\n:2\r\n",
+		"*2\r\n>2\r\n+invalidate\r\n*1\r\n$1\r\na\r\n+OK\r\n*1\r\n>2\r\n+invalidate\r\n_\r\n_\r\n", // from Redis before 6.2.7
 		"$1000\r\n" + strings.Repeat("*9\r\n", 250) + "\r\n",
 	}
 	all := strings.Join(replies, "")

@@ -1,8 +1,10 @@
 package harness
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,6 +20,7 @@ type Redis struct {
 	Port     int
 	User     string // empty: default
 	Password string // empty: none
+	program  string
 	args     []string
 	env      []string
 }
@@ -35,11 +38,21 @@ func DenyOptionalCommands() []string {
 
 // StartRedisWith is StartRedis with more environment.
 func StartRedisWith(env []string, dir string, extra ...string) (*Redis, error) {
+	return startServer("redis-server", env, dir, extra)
+}
+
+// StartBackend is StartRedis for a data backend, which may be older than a master can be.
+// TEST_BACKEND_SERVER selects its program.
+func StartBackend(dir string, extra ...string) (*Redis, error) {
+	return startServer(cmp.Or(os.Getenv("TEST_BACKEND_SERVER"), "redis-server"), nil, dir, extra)
+}
+
+func startServer(program string, env []string, dir string, extra []string) (*Redis, error) {
 	port, err := FreePort()
 	if err != nil {
 		return nil, err
 	}
-	r := &Redis{Port: port, env: env}
+	r := &Redis{Port: port, program: program, env: env}
 	r.args = append([]string{
 		"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir,
 		"--save", "", "--appendonly", "no", "--loglevel", "warning",
@@ -83,7 +96,7 @@ func (r *Redis) Addr() string { return LocalAddr(r.Port) }
 // Start starts the server again on the same port after it was killed. It is
 // empty then, unless it was told to persist.
 func (r *Redis) Start() error {
-	process, err := Start("redis-server", r.args, r.env...)
+	process, err := Start(r.program, r.args, r.env...)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ type splicer struct {
 	payload int    // bytes left of the current string
 	inArray bool
 	next    int // index of the next element
+	pushed  int // values left of an invalidation, which Redis before 6.2.7 puts between the elements
 	out     []byte
 }
 
@@ -50,6 +51,12 @@ func (s *splicer) consume(b []byte) int {
 	switch {
 	case s.preamble > 0:
 		s.preamble--
+	case line[0] == '>':
+		s.pushed = numberIn(line)
+	case s.pushed > 0 && line[0] == '*':
+		s.pushed += numberIn(line) - 1
+	case s.pushed > 0:
+		s.payload, s.pushed = payloadAfter(line), s.pushed-1
 	case s.inArray:
 		s.payload, s.next = payloadAfter(line), s.next+1
 	case line[0] == '*':

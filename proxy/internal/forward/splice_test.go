@@ -24,6 +24,7 @@ func TestSplicerAcceptsAnyFragments(t *testing.T) {
 		{"*2 $4 a\n$1 $-1 ", "*4 $1 x $4 a\n$1 $-1 _ ", []int{0, 3}, 0},
 		{"*2 $0  _ ", "*4 $0  $1 x _ _ ", []int{1, 2}, 0},
 		{"*2 $2 17 *0 ", "*2 $2 17 *2 $1 x _ ", []int{0, 1}, 3},
+		{"*2 >2 $1 i *1 $1 > _ $1 b ", "*4 >2 $1 i *1 $1 > _ $1 x $1 b _ ", []int{1, 3}, 0}, // from Redis before 6.2.7
 		{"-ERR ", "-ERR ", []int{0, 1}, 0},
 	} {
 		reply := []byte(wire(tt.reply))

@@ -8,6 +8,7 @@ import (
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
 )
 
 // groupSize is how many bytes of values a task may always hold, so that the largest group stays usable.
@@ -37,21 +38,25 @@ func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error
 			return
 		}
 		go func() {
-			j.slot.AwaitTurn()
-			j.conn.fetches.run(func() { j.redo(t, int(size), done) })
+			waited := j.slot.AwaitTurn()
+			j.conn.fetches.run(func() { j.redo(t, int(size), waited, done) })
 		}()
 	})
 }
 
-func (j *job) redo(t *keystore.Task, size int, done func(keystore.Result, error)) {
+func (j *job) redo(t *keystore.Task, size int, waited bool, done func(keystore.Result, error)) {
 	if !j.mayHold(size) {
 		done(keystore.Result{}, errOversize)
 		return
 	}
-	switch free := j.engine.downloads.Wait(j.conn.reservation.alive, size); {
+	free := j.engine.downloads.Try(size)
+	if free == nil {
+		free, waited = j.engine.downloads.Wait(j.conn.reservation.alive, size), true
+	}
+	switch {
 	case free == nil:
 		done(keystore.Result{}, errLeft)
-	case !t.ReadOnly && j.isStale():
+	case waited && !t.ReadOnly && j.isStale():
 		free()
 		done(keystore.Result{}, errLeft)
 	default:
@@ -60,11 +65,21 @@ func (j *job) redo(t *keystore.Task, size int, done func(keystore.Result, error)
 	}
 }
 
-// isStale reports whether a write must not start again. A client that has left may have released
-// the lock that it asked for, or have written the key again.
+// isStale reports whether a write that has waited must not start again. A client that has left may have
+// released the lock that it asked for, or have written the key again.
 func (j *job) isStale() bool {
-	mayAcquire := j.cmd.NeedsKeys() || len(j.ops) == 1 && j.mayAcquire(&j.ops[0].Swap)
-	return j.conn.pipe.State().Gone && (mayAcquire || time.Since(j.read) > j.engine.Times.Outbid())
+	return j.conn.pipe.State().Gone && (time.Since(j.read) > j.engine.Times.Outbid() || j.isAcquire())
+}
+
+// isAcquire reports whether the job would take a lock that is free. In the register, that is any command
+// that creates a key with a TTL in an empty database. A release, a renewal or an INCR does not.
+func (j *job) isAcquire() bool {
+	if !j.cmd.NeedsKeys() {
+		return len(j.ops) == 1 && j.mayAcquire(&j.ops[0].Swap)
+	}
+	empty := keyspace.New(nil, nil)
+	empty.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func([]byte) {}})
+	return j.cmd.RunOn(empty, 2).Changed && empty.Given() != redlock.Forever
 }
 
 // mayHold reports whether the job may have so many bytes of values in memory.

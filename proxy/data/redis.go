@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/proxy/internal/outage"
 	"redlock-proxy/proxy/internal/replication"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/pubsub"
@@ -36,6 +37,9 @@ type Config struct {
 	// Timeout is how long the server may be silent before its connections are closed. The
 	// default is 6 seconds.
 	Timeout time.Duration
+	// Wait is how long after the start of an outage unsent commands wait for the server. With 0 they
+	// fail at once.
+	Wait time.Duration
 	// MasterWithRunID, if set, returns the address of the master that has a run_id, or "".
 	// A backend that is a master counts as down.
 	MasterWithRunID func(runID string) string
@@ -65,6 +69,7 @@ type Redis struct {
 	rejected   atomic.Pointer[error]  // see rejection
 	trying     atomic.Bool            // somebody sees whether it is back
 	strays     strays
+	outages    outage.Tracker
 	lanes      int64 // how many there are for each database
 
 	mu      sync.Mutex
@@ -80,6 +85,7 @@ func Open(cfg Config) *Redis {
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	r := &Redis{cfg: cfg, trial: newTrial(&cfg), cancel: cancel, since: time.Now(), shared: map[lane]*Conn{}, lanes: int64(runtime.GOMAXPROCS(0))}
 	r.probed, r.discovered = make(chan struct{}), make(chan struct{})
+	r.outages.Wait = cfg.Wait
 	r.current.Store(replication.NewServer(""))
 	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
 	r.bus = pubsub.OpenSingle(cfg.Addr.Address, r.openTracked, cfg.Timeout, cfg.Logger)
@@ -171,13 +177,17 @@ func (r *Redis) openAt(ctx context.Context, address string) (net.Conn, error) {
 // begin says whether a client may try to connect: while the server is down one at a time
 // does, so that the others have their error at once.
 func (r *Redis) begin() error {
-	r.mu.Lock()
-	why := r.why
-	r.mu.Unlock()
-	if why != "" && !r.trying.CompareAndSwap(false, true) {
+	if why := r.whyDown(); why != "" && !r.trying.CompareAndSwap(false, true) {
 		return r.unreachable(fmt.Errorf("%s", why))
 	}
 	return nil
+}
+
+// whyDown says why the server does not answer, or is empty.
+func (r *Redis) whyDown() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.why
 }
 
 // TimedOut reports whether the server has been down for about [Config.Timeout], which ends its
@@ -192,6 +202,9 @@ func (r *Redis) TimedOut() bool {
 // because the monitor cannot see that. Other errors may come from a server since replaced.
 func (r *Redis) dialed(err error) {
 	r.trying.Store(false)
+	if err != nil {
+		r.noteFailure(err)
+	}
 	if refusal, ok := errors.AsType[*dial.Refusal](err); err == nil || errors.Is(err, errProxy) || ok && dial.ErrorCode(refusal.Reply) != "BUSY" {
 		r.tried(err)
 	}

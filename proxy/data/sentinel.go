@@ -77,6 +77,15 @@ func (r *Redis) resolve(ctx context.Context) (string, error) {
 	}
 }
 
+// openCandidate connects to a server that a Sentinel names as the primary. rueidis handles no failover while
+// it waits for that, so a primary that the monitor cannot reach fails at once.
+func (r *Redis) openCandidate(ctx context.Context, address string) (net.Conn, error) {
+	if found, why := r.primary.Load(), r.whyDown(); why != "" && found != nil && found.address == address {
+		return nil, errors.New(why)
+	}
+	return r.openAt(ctx, address)
+}
+
 // sentinelOptions makes rueidis dial through this package, so that reloaded passwords and
 // certificates apply.
 func (r *Redis) sentinelOptions(ctx context.Context) rueidis.ClientOption {
@@ -90,7 +99,7 @@ func (r *Redis) sentinelOptions(ctx context.Context) rueidis.ClientOption {
 		},
 		DialCtxFn: func(_ context.Context, address string, _ *net.Dialer, kind *tls.Config) (net.Conn, error) {
 			if kind != toSentinel {
-				return r.openAt(ctx, address)
+				return r.openCandidate(ctx, address)
 			}
 			conn, err := dial.Open(ctx, &dial.Addr{Address: address, TLS: r.cfg.Addr.TLS})
 			if err != nil {

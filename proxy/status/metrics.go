@@ -100,6 +100,7 @@ type metrics struct {
 
 	open, buffers     prometheus.Gauge
 	kept              prometheus.Gauge
+	dataWaiters       prometheus.Gauge
 	accepted          counter
 	rejected          [rejections]counter
 	cut               [cuts]counter
@@ -170,6 +171,7 @@ func (m *metrics) countClients() {
 	m.open = m.gauge("connections", "Open client connections.", nil)
 	m.buffers = m.gauge("client_buffers_bytes", "Total size of client buffers larger than about 16 KiB.", nil)
 	m.kept = m.gauge("locks_kept", "Locks being renewed by REDLOCK KEEP.", nil)
+	m.dataWaiters = m.gauge("data_waiting_clients", "Clients whose command waits for the data backend under --data-wait.", nil)
 	m.accepted = m.counters("connections_accepted_total", "Accepted client connections.")()
 	rejected := m.counters("connections_rejected_total", "Rejected client connections, by reason.", "reason")
 	for why := range rejections {
@@ -318,3 +320,6 @@ func (m *metrics) Holds(n int64) { m.buffers.Set(float64(n)) }
 
 // Keeps notes that so many more locks are renewed for as long as a connection lives.
 func (m *metrics) Keeps(more int) { m.kept.Add(float64(more)) }
+
+// WaitsForData changes the number of clients that wait for the end of a backend outage.
+func (m *metrics) WaitsForData(delta int) { m.dataWaiters.Add(float64(delta)) }

@@ -38,7 +38,7 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 		c.trial.lock, c.trial.other = nil, nil
 	}
 	shadow := &c.trial.shadow
-	args = shadow.routeByKeys(counts, args, c.queueing())
+	args = shadow.routeByKeys(args, c.queueing(), counts.UnknownScript)
 	var refusal string
 	if shadow.err != nil {
 		refusal = shadow.err.Text
@@ -61,7 +61,7 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 
 // routeByKeys is the part of [Conn.Route] that depends on the patterns. It returns the command
 // with the text of its script, if that is known.
-func (c *Conn) routeByKeys(counts *data.Trial, args [][]byte, queued bool) [][]byte {
+func (c *Conn) routeByKeys(args [][]byte, queued bool, unknownScript func()) [][]byte {
 	c.route = route{}
 	c.side, c.err = c.sideOf(args)
 	switch {
@@ -74,7 +74,7 @@ func (c *Conn) routeByKeys(counts *data.Trial, args [][]byte, queued bool) [][]b
 		c.refineScript(args)
 	default:
 		if s := c.cfg.scripts.bySHA(args[1]); s == nil {
-			counts.UnknownScript()
+			unknownScript()
 		} else if s.text != nil {
 			args = slices.Concat([][]byte{[]byte("eval"), s.text}, args[2:])
 			c.refineScript(args)

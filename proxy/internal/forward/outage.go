@@ -1,0 +1,79 @@
+package forward
+
+import (
+	"bytes"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/status"
+)
+
+// With --data-wait, a command on data waits during the first seconds of an outage, before it has a slot.
+// However the wait ends, the command is then served as if it had just arrived, so nothing is sent twice.
+
+// awaitBackend holds the routed command back while package outage says so. It reports whether the
+// connection is usable.
+func (c *Conn) awaitBackend(args [][]byte) bool {
+	outages := c.cfg.Redis.Outages()
+	if outages.Wait == 0 || !c.mayWait(args) {
+		return true
+	}
+	for {
+		usable, window := outages.State()
+		if usable && (c.used == nil || c.used.Lost()) {
+			_, _ = c.connect() // a failure begins an outage, unless the backend refuses the connection
+			usable, window = outages.State()
+		}
+		if c.expectsBackend = usable; window == nil {
+			return true
+		}
+		if !c.owner.Hold(window, args) {
+			return !c.pipe.State().Dead
+		}
+	}
+}
+
+// missedWait disconnects the client if an outage has begun just after awaitBackend. A moment earlier, its
+// command would have been in flight. Clients that queue commands recover from that, but not from an error.
+func (c *Conn) missedWait() {
+	if _, window := c.cfg.Redis.Outages().State(); c.expectsBackend && window != nil {
+		c.pipe.CutOff(status.CutBackend)
+	}
+}
+
+// mayWait reports whether the routed command needs the backend, and can succeed once that is back. It
+// excludes what a client may send that only uses locks.
+func (c *Conn) mayWait(args [][]byte) bool {
+	switch {
+	case c.term != nil, c.err != nil, c.InTransaction(): // the backend loses a transaction with its connection
+		return false
+	case c.tx.Local() && !c.mayBecomeRemote():
+		return false
+	case c.tx.Local() && is(args, "exec"):
+		return c.hasQueuedData()
+	case c.side != data.Data:
+		return false
+	case is(args, "publish"):
+		return !c.tx.Local() // in a transaction, it follows the keys
+	case c.mode == listBoth:
+		return c.listing.backend
+	}
+	if key, ok := c.cfg.Redis.FirstKey(args); ok {
+		return !isConnectionProbe(args, key)
+	}
+	return isScriptCall(args) || isListing(args) || is(args, "spublish")
+}
+
+// isConnectionProbe recognizes the commands with which StackExchange.Redis and Redisson test a new connection.
+func isConnectionProbe(args [][]byte, key []byte) bool {
+	return bytes.HasPrefix(key, []byte("__Booksleeve_")) || isScriptCall(args) && string(key) == "test1"
+}
+
+// UsesLock reports whether a command that has not been routed yet uses a lock key. It sends nothing.
+func (c *Conn) UsesLock(args [][]byte) bool {
+	if is(args, "script") { // routing would learn its text before the user's permission is checked
+		return false
+	}
+	shadow := Conn{cfg: c.cfg, client: c.client}
+	shadow.routeByKeys(args, false, func() {})
+	return shadow.side == data.Locks
+}

@@ -139,8 +139,8 @@ func TestWaitForTheBackendEndsEarly(t *testing.T) {
 
 func TestDataCommandsWaitWhileTheBackendLoads(t *testing.T) {
 	t.Parallel()
-	s := startWaitingSite(t, "--key-load-delay", "1000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
-	do(t, s.backend.Addr(), "EVAL", "for i = 1, 1500 do redis.call('set', i, string.rep('x', 500)) end", "0")
+	s := startWaitingSite(t, "--key-load-delay", "1000", "--rdbcompression", "no")
+	do(t, s.backend.Addr(), "EVAL", "for i = 1, 1500 do redis.call('set', i, string.rep('x', 10000)) end", "0") // while loading, Redis answers after every 2 MB
 	do(t, s.backend.Addr(), "SAVE")
 	s.killBackend()
 	c := s.hold("GET page")

@@ -25,6 +25,7 @@ func useServerFrom(t *testing.T, variable string) {
 	if err := os.Symlink(program, filepath.Join(dir, "redis-server")); err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv("TEST_BACKEND_SERVER", "")
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 

@@ -74,7 +74,7 @@ func mutexes(t *testing.T, addrs ...string) func() *redsync.Mutex {
 // TestMigrationFromASingleRedis goes the way of docs/migration.md:
 // clients of the old Redis and of the proxy exclude each other all the time.
 func TestMigrationFromASingleRedis(t *testing.T) {
-	old := startBackend(t)
+	old := startRedis(t)
 	do(t, old.Addr(), acquire("direct", "mine", lockTTL)...)
 	m := startMasters(t, 3)
 	r := &duel{stop: make(chan struct{})}

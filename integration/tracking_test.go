@@ -231,7 +231,7 @@ func TestRedirectionToItselfUsesOneConnection(t *testing.T) {
 	s := startTrackingSite(t)
 	c := s.client("PING")
 	expectReplies(t, c, "CLIENT TRACKING ON REDIRECT "+clientIDOf(t, c)+"; GET user", "OK _")
-	if list := do(t, s.backend.Addr(), "CLIENT", "LIST"); !strings.Contains(list, " redir=0 ") {
+	if list := do(t, s.backend.Addr(), "CLIENT", "LIST"); !strings.Contains(list, " redir=0") {
 		t.Errorf("no connection gets its own invalidations: %s", list)
 	}
 	on(t, s.writer, "SET", "user", "new")

@@ -57,13 +57,15 @@ func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 		"high database":  {"SELECT 31", "SET a 1", "SELECT 32", "KEYS *", "SELECT 0", "GET a", "SELECT 31", "DEL a", "SELECT 0"},
 		"shard channels": {"SSUBSCRIBE", "SUBSCRIBE a", "SSUBSCRIBE a lock:b", "PSUBSCRIBE c", "PING", "SUNSUBSCRIBE a", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SUNSUBSCRIBE"},
 	}) {
-		for _, hello := range []string{"HELLO 2", "HELLO 3"} {
-			all := slices.Concat([]string{hello}, lines, []string{"DEL a b", "DEL lock:a lock:b"})
-			_, want, _ := strings.Cut(sayAll(t, plain.Addr, all...), "modules")
-			if _, got, _ := strings.Cut(sayAll(t, addr, all...), "modules"); got != want || got == "" {
-				t.Errorf("%s, %s:\n got %.600q\nwant %.600q", name, hello, got, want)
+		t.Run(name, func(t *testing.T) {
+			for _, hello := range []string{"HELLO 2", "HELLO 3"} {
+				all := slices.Concat([]string{hello}, lines, []string{"DEL a b", "DEL lock:a lock:b"})
+				_, want, _ := strings.Cut(sayAll(t, plain.Addr, all...), "modules")
+				if _, got, _ := strings.Cut(sayAll(t, addr, all...), "modules"); got != want || got == "" {
+					t.Errorf("%s:\n got %.600q\nwant %.600q", hello, got, want)
+				}
 			}
-		}
+		})
 	}
 	dial(t, addr).exchange(
 		evalOf(`redis.call('incr',KEYS[1]) return redis.call('del','lock:'..KEYS[1])`, "1 a"), "-ERR redlock-proxy: by --lock-keys",

@@ -74,6 +74,8 @@ func TestDataCommandsWaitForARestart(t *testing.T) {
 		"MULTI | INCR b | EXEC":              "+OK +QUEUED [:1]",
 		"MULTI | PUBLISH news m | EXEC":      "+OK +QUEUED [:0]",
 		"WATCH c | MULTI | INCR c | EXEC":    "+OK +OK +QUEUED [:1]",
+		"MULTI | SELECT 1 | EXEC":            "+OK +QUEUED [+OK]",
+		"SELECT 2 | RANDOMKEY":               "+OK $-1",
 		"PUBLISH news m":                     ":0",
 		"EVAL return(7) 0":                   ":7",
 		"KEYS none*":                         "[]",
@@ -142,10 +144,40 @@ func TestDataCommandsWaitWhileTheBackendLoads(t *testing.T) {
 	s := startWaitingSite(t, "--key-load-delay", "1000", "--rdbcompression", "no")
 	do(t, s.backend.Addr(), "EVAL", "for i = 1, 1500 do redis.call('set', i, string.rep('x', 10000)) end", "0") // while loading, Redis answers after every 2 MB
 	do(t, s.backend.Addr(), "SAVE")
+	writer := dial(t, s.proxy.Addr)
+	expectReplies(t, writer, "SET page x; WAIT 0 1; SET page x", "OK :0 OK")
 	s.killBackend()
 	c := s.hold("GET page")
-	s.restartBackend()
+	sendTogether(t, writer, "GET page")
+	s.awaitWaiters(2)
+	started := make(chan error)
+	go func() { started <- s.backend.Start() }()
+	if got, _ := writer.Read(); strings.HasPrefix(got, "-") { // the new server disconnects it
+		t.Errorf("a client that uses WAIT got %s", got)
+	}
+	sha := strings.Trim(do(t, s.proxy.Addr, "SCRIPT", "LOAD", "return 7"), `"`)
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
 	expectNext(t, c, `"x"`)
+	expect(t, c, ":7", "EVALSHA", sha, "0")
+}
+
+// If each held command dialed the backend until its timeout, the lock would take many minutes.
+func TestHeldCommandsDoNotDialAFrozenBackend(t *testing.T) {
+	t.Parallel()
+	s := startWaitingSite(t)
+	s.backend.Freeze()
+	awaitReplyAt(t, "not responding", s.proxy.Addr, "REDLOCK", "STATUS")
+	const held = 500
+	c := s.hold("SELECT 1" + strings.Repeat("| GET page", held)) // no connection has this database
+	sendTogether(t, c, "SET lock:a t NX EX 600")
+	defer time.AfterFunc(soon, func() { _ = c.Close() }).Stop()
+	expectNext(t, c, "+OK")
+	for range held {
+		expectLoading(t, c)
+	}
+	expectNext(t, c, "+OK")
 }
 
 func TestDataCommandsWaitWhileTheBackendIsDemoted(t *testing.T) {

@@ -151,6 +151,40 @@ func TestDistantBackendKeepsTheCacheAndTheTTL(t *testing.T) {
 	if held := time.Since(sent); held < (250+600)*time.Millisecond {
 		t.Errorf("the next holder came %v after the request, so the wait shortened the TTL", held)
 	}
+	sendTogether(t, c, "SET lock:short me NX PX 100 | GET lock:short")
+	if got, _ := readCaching(t, c, 1); got != "+OK" {
+		t.Errorf("a lock that is shorter than the round trip got %s", got)
+	}
+}
+
+func TestUnsubscribeFollowsAMessageThatWaits(t *testing.T) {
+	t.Parallel()
+	s := startDistantTrackingSite(t, 50*time.Millisecond)
+	c, witness := s.client("SUBSCRIBE lock:news; CLIENT TRACKING ON; GET user"), s.client("SUBSCRIBE lock:news")
+	expectReplies(t, s.writer, "PUBLISH lock:news first; PUBLISH lock:news second", ":2 :2")
+	readCaching(t, witness, 2) // so the proxy has passed the first one to all its subscribers
+	if got, _ := callCaching(t, c, "UNSUBSCRIBE"); got != `["message" "lock:news" "first"]` {
+		t.Errorf("got %s, want the first message", got)
+	}
+}
+
+// The grant and the invalidation come from one server, but on different connections.
+func TestRedirectedInvalidationPrecedesAGrantOfTheBackend(t *testing.T) {
+	t.Parallel()
+	s := &trackingSite{t: t, backend: startBackend(t)}
+	relays, _ := relayed(t, masters{s.backend, s.backend})
+	slow, front := relays[0], relays[1]
+	s.proxy = startProxy(t, startMasters(t, 1), "--data", front.Addr(), "--lock-keys", "lock:*")
+	target := s.client("PING")
+	awaitReplyWith(t, target, "Locks are on", "REDLOCK", "MOVE", "DATA")
+	expect(t, target, "_", "GET", "lock:a")
+	front.Retarget(slow.Addr()) // only the connections of the source are slow
+	slow.Delay(25 * time.Millisecond)
+	s.client("CLIENT TRACKING ON REDIRECT " + clientIDOf(t, target) + "; GET user")
+	do(t, s.backend.Addr(), "SET", "user", "new")
+	if got, stale := callCaching(t, target, "SET lock:a me NX EX 600"); got != "+OK" || len(stale) == 0 {
+		t.Errorf("got %s after %v", got, stale)
+	}
 }
 
 func TestFrozenBackendClearsTheCacheOnce(t *testing.T) {

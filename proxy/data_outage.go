@@ -35,9 +35,17 @@ func (l *lookahead) advance(rest []redcon.Command) {
 // hurry exempts all commands that have been read from waiting.
 func (l *lookahead) hurry() { l.urgent = 1 + len(l.batch) + len(l.later) }
 
-// Hold implements [forward.Owner]. The reader goes on reading, because a lock command must not wait
+// Hold implements [forward.Owner]. The outage can cut a client off, for example because it has missed
+// messages. Such a client gets no errors for its unsent commands, so that it can send them again.
+func (s *session) Hold(window context.Context, args [][]byte) (elapsed, usable bool) {
+	elapsed = s.awaitWindow(window, args)
+	return elapsed, !s.pipeline.State().Dead && (elapsed || !s.isCutOff.Load())
+}
+
+// awaitWindow reports whether it has waited until the end of the window.
+// The reader goes on reading, because a lock command must not wait
 // for the data backend, and cannot overtake the commands before it.
-func (s *session) Hold(window context.Context, args [][]byte) (elapsed bool) {
+func (s *session) awaitWindow(window context.Context, args [][]byte) bool {
 	ahead := &s.ahead
 	if ahead.urgent > 0 || s.isTakenOver(args) || !s.pipeline.Commit() {
 		return false

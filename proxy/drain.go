@@ -143,6 +143,7 @@ func (s *session) cutOff(why status.Cut, text string) {
 	if !s.pipeline.Draining() {
 		s.srv.journal.CutOff(s, why, text, nil)
 	}
+	s.isCutOff.Store(true)
 	s.drain()
 }
 

@@ -175,9 +175,12 @@ func (r *Redis) openAt(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // begin says whether a client may try to connect: while the server is down one at a time
-// does, so that the others have their error at once.
+// does, so that the others have their error at once. With [Config.Wait], only the monitor does: a client
+// would try once for each command that has waited, and delay the lock commands after them.
 func (r *Redis) begin() error {
-	if why := r.whyDown(); why != "" && !r.trying.CompareAndSwap(false, true) {
+	usable, _ := r.outages.State()
+	mayTry := usable || r.cfg.Wait == 0
+	if why := r.whyDown(); why != "" && (!mayTry || !r.trying.CompareAndSwap(false, true)) {
 		return r.unreachable(fmt.Errorf("%s", why))
 	}
 	return nil

@@ -1,7 +1,9 @@
 package exec
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 	"time"
 
 	"redlock-proxy/internal/fault"
@@ -72,14 +74,22 @@ func (j *job) isStale() bool {
 }
 
 // isAcquire reports whether the job would take a lock that is free. In the register, that is any command
-// that creates a key with a TTL in an empty database. A release, a renewal or an INCR does not.
+// that creates a key with a TTL in an empty database. A number does not count, because it names no owner:
+// rate limiters store one, and so does the release of Redisson's read-write lock.
 func (j *job) isAcquire() bool {
 	if !j.cmd.NeedsKeys() {
 		return len(j.ops) == 1 && j.mayAcquire(&j.ops[0].Swap)
 	}
-	empty := keyspace.New(nil, nil)
-	empty.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func([]byte) {}})
-	return j.cmd.RunOn(empty, 2).Changed && empty.Given() != redlock.Forever
+	var written [][]byte
+	keys := keyspace.New(nil, nil)
+	keys.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func(key []byte) { written = append(written, bytes.Clone(key)) }})
+	j.cmd.RunOn(keys, 2)
+	return slices.ContainsFunc(written, func(key []byte) bool {
+		ttl, _ := keys.Lifetime(key)
+		value, _ := keys.Lock(key)
+		_, isNumber := keyspace.ParseInt(value.Token)
+		return ttl != 0 && !isNumber
+	})
 }
 
 // mayHold reports whether the job may have so many bytes of values in memory.

@@ -74,6 +74,9 @@ func (f *feed) Sync() {
 	}
 }
 
+// Redirected implements [tracking.Feed].
+func (f *feed) Redirected() bool { return f.source != f.tracked }
+
 // pingWithin reports whether the source has answered a PING in time.
 func (f *feed) pingWithin(limit time.Duration) bool {
 	began, result := time.Now(), make(chan bool, 1)
@@ -167,7 +170,7 @@ func (f *feed) keepAlive() {
 		case <-f.alive.Done():
 			return
 		}
-		if pingUnlessBusy(f.tracked, &trackedBusy); f.source != f.tracked {
+		if pingUnlessBusy(f.tracked, &trackedBusy); f.Redirected() {
 			pingUnlessBusy(f.source, &sourceBusy)
 		}
 	}

@@ -26,8 +26,8 @@ func (c *Conn) awaitBackend(args [][]byte) bool {
 		if c.expectsBackend = usable; window == nil {
 			return true
 		}
-		if !c.owner.Hold(window, args) {
-			return !c.pipe.State().Dead
+		if elapsed, connected := c.owner.Hold(window, args); !elapsed || !connected {
+			return connected
 		}
 	}
 }
@@ -35,9 +35,14 @@ func (c *Conn) awaitBackend(args [][]byte) bool {
 // missedWait disconnects the client if an outage has begun just after awaitBackend. A moment earlier, its
 // command would have been in flight. Clients that queue commands recover from that, but not from an error.
 func (c *Conn) missedWait() {
-	if _, window := c.cfg.Redis.Outages().State(); c.expectsBackend && window != nil {
+	if c.expectsBackend && c.commandsWait() {
 		c.pipe.CutOff(status.CutBackend)
 	}
+}
+
+func (c *Conn) commandsWait() bool {
+	_, window := c.cfg.Redis.Outages().State()
+	return window != nil
 }
 
 // mayWait reports whether the routed command needs the backend, and can succeed once that is back. It
@@ -56,11 +61,15 @@ func (c *Conn) mayWait(args [][]byte) bool {
 		return !c.tx.Local() // in a transaction, it follows the keys
 	case c.mode == listBoth:
 		return c.listing.backend
+	case c.mode == selectData:
+		return true
 	}
 	if key, ok := c.cfg.Redis.FirstKey(args); ok {
 		return !isConnectionProbe(args, key)
 	}
-	return isScriptCall(args) || isListing(args) || is(args, "spublish")
+	command, _ := c.cfg.Redis.Describe(args)
+	usesData := command.Write || command.Categories["@read"]
+	return usesData || isScriptCall(args) || is(args, "spublish")
 }
 
 // isConnectionProbe recognizes the commands with which StackExchange.Redis and Redisson test a new connection.

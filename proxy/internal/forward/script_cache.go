@@ -163,7 +163,11 @@ func (c *Conn) sendScript(slot *pipeline.Slot, cmd redcon.Command) {
 		c.cfg.scripts.evaluated.forgetSides()
 	}
 	loaded := c.sendLoaded(cmd.Args)
-	if !c.reachable() {
+	if c.commandsWait() && !is(cmd.Args[1:], "flush") || !c.reachable() {
+		loaded.shareLater()
+		for _, sha := range cmd.Args[2:] {
+			c.cfg.scripts.bySHA(sha).shareLater()
+		}
 		slot.Answer(append(slot.Reply, local...))
 		return
 	}

@@ -41,6 +41,14 @@ func (c *Conn) shareScript(s *script) {
 	}
 }
 
+// shareLater records that only the proxy has confirmed a script, so the data backend gets it before its
+// next use there. s may be nil.
+func (s *script) shareLater() {
+	if s != nil {
+		s.cachedOn.Store(1 << data.Locks)
+	}
+}
+
 // forgetSides follows SCRIPT FLUSH.
 func (m *scriptMap) forgetSides() {
 	m.mu.RLock()

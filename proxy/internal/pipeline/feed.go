@@ -59,6 +59,19 @@ func (s *Slot) AwaitInvalidations() {
 	syncAll(all)
 }
 
+// AwaitMessages waits for the messages that a sync holds back, and reports whether the connection is
+// usable. Reader only.
+func (p *Pipeline) AwaitMessages(proto int) bool {
+	p.mu.Lock()
+	syncing := p.feeds != nil && p.feeds.syncing
+	p.mu.Unlock()
+	if !syncing {
+		return true
+	}
+	p.Append(0, proto).Complete() // an empty reply, which follows them
+	return p.AwaitEmpty()
+}
+
 func syncAll(all []tracking.Feed) {
 	var syncs sync.WaitGroup
 	for _, f := range all {
@@ -115,11 +128,22 @@ func (s *Slot) followInvalidations() {
 	case p.feeds == nil, s.synced, s.job != nil && !s.job.HasNews():
 	case s.Renews: // a holder must learn of its loss at once
 		s.clearsCache = true
+	case s.offered: // its lock expired before the claim, and another wait could do that again
+		s.clearsCache, s.changed = true, true
 	default:
 		s.syncs++
-		s.changed = true
 		p.feeds.slots = append(p.feeds.slots, s)
 		p.startSync()
+	}
+}
+
+// followReceived is followInvalidations for the start of a reply of the data backend. That needs a sync only
+// if a migration has its locks there, and the invalidations arrive on another connection.
+func (s *Slot) followReceived(whole bool) {
+	f := s.p.feeds
+	redirected := f != nil && slices.ContainsFunc(f.all, tracking.Feed.Redirected)
+	if s.follows = s.p.lastInvalidation; redirected && whole && s.usesLocks() {
+		s.followInvalidations()
 	}
 }
 
@@ -144,5 +168,5 @@ func (s *Slot) isDue() bool {
 
 func (s *Slot) overtakesInvalidation() bool { return s.follows > s.p.dequeued }
 
-// usesLocks reports whether the proxy has built the reply from lock keys.
-func (s *Slot) usesLocks() bool { return s.job != nil || s.Term != nil && !s.foreign }
+// usesLocks reports whether the reply is about lock keys.
+func (s *Slot) usesLocks() bool { return s.job != nil || s.Term != nil }

@@ -41,6 +41,8 @@ type Feed interface {
 	// Sync returns once the invalidations of all earlier writes are queued. If the source is slow, it
 	// queues an invalidation of all keys instead. It may be called concurrently.
 	Sync()
+	// Redirected reports whether the invalidations have a backend connection of their own.
+	Redirected() bool
 }
 
 // Redis's error replies.

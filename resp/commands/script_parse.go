@@ -26,7 +26,7 @@ func parseScript(text []byte) (*script, error) {
 	case err != nil:
 		return nil, fmt.Errorf("ERR Error compiling script (new function): %w", err)
 	default:
-		s.template, s.typed = templateOf(s.main), typedCallOf(s.main)
+		s.template, s.typed, s.derived = templateOf(s.main), typedCallOf(s.main), derivedKeysOf(text)
 	}
 	return s, nil
 }

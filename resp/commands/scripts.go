@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/lua"
 )
@@ -43,6 +44,8 @@ type script struct {
 	refused  *fault.Error // why it cannot be run; nil if it can
 	readOnly bool         // it declares that it writes nothing
 	tx       *transaction // it is one, and no text
+
+	derived *scriptkeys.Script // see derivedKeysOf
 
 	text     string // its key in Scripts.byText; empty if it was not parsed
 	bytes    int    // what it takes in the cache
@@ -102,6 +105,9 @@ func (s *Scripts) parse(text []byte) (*script, error) {
 	if script.refused == nil {
 		script.text = string(text)
 		script.bytes += perByte * len(text)
+	}
+	if script.derived != nil {
+		script.bytes += script.derived.Size()
 	}
 	return script, nil
 }

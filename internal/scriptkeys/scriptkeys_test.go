@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/scriptkeys"
 )
 
 // In want, ? is an unknown part and a final ... marks an incomplete list.

@@ -1,0 +1,31 @@
+package commands
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestScriptWithMalformedCallsLoads(t *testing.T) {
+	for name := range strings.FieldsSeq("get mset rename lmove zunionstore eval publish nonsense") {
+		for _, args := range []string{"", ",'a'", ",'a',9", ",'a',-1,'b'", ",unpack(ARGV)"} {
+			text := "return redis.call('" + name + "'" + args + ")"
+			if _, err := NewScripts().Load([]byte(text)); err != nil {
+				t.Errorf("%s: %v", text, err)
+			}
+		}
+	}
+}
+
+func TestDerivedKeysAreBounded(t *testing.T) {
+	s, err := parseScript([]byte("for i = 1, #KEYS do redis.call('del', KEYS[i] .. ARGV[1]) end"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	declared := slices.Repeat([][]byte{[]byte("k")}, 1000)
+	derived := s.reach(declared, [][]byte{make([]byte, 10_000)})[len(declared):]
+	if size := len(bytes.Join(derived, nil)); size == 0 || size > maxDerivedBytes {
+		t.Errorf("got %d bytes of derived keys, want 1 to %d", size, maxDerivedBytes)
+	}
+}

@@ -10,6 +10,7 @@
 //	go run ./torture -one-fault -cells host,kill -repeat 5
 //	go run ./torture -one-fault -restricted   # on masters that deny every optional command
 //	go run ./torture -slow-only               # slowness must cause no errors
+//	go run ./torture -application             # locks must protect values on the data backend
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything
 //
@@ -56,6 +57,10 @@
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.
+//
+// With -application, clients of two proxies increment values on a data backend under locks, with
+// and without a client-side cache (package application). Each proxy's link to the backend has a
+// changing delay. An error or a lost increment fails the run.
 //
 // In the other modes, every excused outcome needs evidence and has a ceiling (package excuse).
 // Their only expected failure is a split delete, which needs the masters' record of who deleted each copy.

@@ -64,7 +64,7 @@ func TestAdvise(t *testing.T) {
 	c := dial(t, r.Addr())
 	expect(t, c, "+OK", "SET", "app:7:mutex", "secret", "PX", "600000")
 	expect(t, c, "+OK", "MSET", "cache:1", "secret", "blocklist:1", "x", "clock:1", "x")
-	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+monitor", "+scan", "+pttl", "+info", "+select", "+script|exists")
+	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+monitor", "+scan", "+pttl", "+info", "+select", "+script|exists", "+client|list")
 	out := adviseDuring(t, c, "redis://reader:secret@"+r.Addr(), func() {
 		use("lock:report")
 		use("lock:invoice")
@@ -79,7 +79,7 @@ func TestAdvise(t *testing.T) {
 	}
 	expect(t, c, "[]", "ACL", "LOG")
 
-	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "-monitor")
+	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "-monitor", "-client|list")
 	code, out := runProxy(t, nil, "advise", "redis://reader:secret@"+r.Addr())
 	if code != 0 || !strings.Contains(out, "All advice is unverified") || advisedKeys(out) != "app:*:mutex" {
 		t.Errorf("without MONITOR, exit code %d: %s", code, out)

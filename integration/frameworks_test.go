@@ -46,19 +46,22 @@ func TestFollowingTheAdvice(t *testing.T) {
 			if advisedKeys(advice) != tt.patterns || !strings.Contains(left, tt.left) {
 				t.Fatalf("want the patterns %q, and %q left on the backend", tt.patterns, tt.left)
 			}
-			p := followAdvice(t, run, backend, tt.patterns)
+			p := followAdvice(t, run, backend, advice)
 			run(t, "REDIS_URL=redis://"+p.Addr, "BACKEND_URL=redis://"+backend.Addr())
 		})
 	}
 }
 
-// followAdvice returns a proxy on which the patterns are in force.
-func followAdvice(t *testing.T, run application, backend *harness.Redis, patterns string) *harness.Proxy {
+// followAdvice returns a proxy on which the advised patterns are in force.
+func followAdvice(t *testing.T, run application, backend *harness.Redis, advice string) *harness.Proxy {
 	m := startMasters(t, 3)
+	start := func(keysFlag string) *harness.Proxy {
+		return startProxy(t, m, append(advisedWaitFlags(advice), "--application", "shop", "--data", backend.Addr(), keysFlag, advisedKeys(advice))...)
+	}
 	direct := dial(t, backend.Addr())
 	reset := func() { expect(t, direct, "+OK", "FLUSHALL") } // the applications expect unused rate limits
 	reset()
-	p := startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--try-lock-keys", patterns)
+	p := start("--try-lock-keys")
 	run(t, "REDIS_URL=redis://"+p.Addr)
 	status := do(t, p.Addr, "REDLOCK", "STATUS")
 	t.Log(status[strings.Index(status, "Data backend"):])
@@ -68,7 +71,7 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, pattern
 	reset()
 	moveUntil(t, p, "DATA")
 	old := p
-	p = startProxy(t, m, "--application", "shop", "--data", backend.Addr(), "--lock-keys", patterns)
+	p = start("--lock-keys")
 	old.Kill()
 	_ = direct.Close()
 	moveUntil(t, p, "MASTERS", "NODOWNGRADE")

@@ -38,6 +38,7 @@ func Advise(ctx context.Context, w io.Writer, addr dial.Addr, span time.Duration
 		}
 	}
 	a.events = a.connected(context.WithoutCancel(ctx), a.findEventSubscribers) != nil || a.events
+	_ = a.connected(context.WithoutCancel(ctx), a.findQueueingClients) // without it, the report still mentions --data-wait
 	a.Advice = a.seen.Advice()
 	var text strings.Builder
 	a.write(&text)
@@ -82,6 +83,9 @@ func (a *adviser) findLibraries(_ context.Context, c *dial.Conn) error {
 	for i, e := range replies[0].Elements() {
 		if e.Int() == 1 && i < len(scripts) && !slices.Contains(a.libraries, scripts[i].library) {
 			a.libraries = append(a.libraries, scripts[i].library)
+			if slices.Contains(nodeLockLibraries, scripts[i].library) {
+				a.addQueueing(scripts[i].library)
+			}
 		}
 	}
 	return nil
@@ -183,6 +187,7 @@ func (a *adviser) readWindow(lines *bufio.Reader) error {
 		case a.seen.Line(line):
 			a.window.commands++
 			a.events = a.events || eventSubscription.Match(line)
+			a.readHandshake(line)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,6 +26,8 @@ const (
 // balancedSite is three proxies behind the shipped HAProxy configuration.
 type balancedSite struct {
 	proxies [3]*harness.Proxy
+	links   [3][]*harness.Relay // from each proxy to a majority of the masters
+	haproxy *harness.Process
 	addr    string
 }
 
@@ -32,16 +35,23 @@ func startBalancedSite(t *testing.T, flags ...string) *balancedSite {
 	t.Helper()
 	s, m := &balancedSite{}, startMasters(t, 3)
 	for i := range s.proxies {
-		s.proxies[i] = startProxy(t, m, flags...)
+		links, addrs := relayed(t, m[:2])
+		s.links[i], s.proxies[i] = links, startProxyOn(t, append(addrs, m[2].Addr()), flags...)
 	}
-	haproxy, addr := startHAProxy(t, s.proxies, "mode tcp", "mode tcp\n    option log-health-checks")
-	s.addr = addr
-	t.Cleanup(func() { t.Log(haproxy.Log()) })
+	s.haproxy, s.addr = startHAProxy(t, s.proxies, "mode tcp", "mode tcp\n    option log-health-checks")
+	t.Cleanup(func() { t.Log(s.haproxy.Log()) })
 	// Until a server has passed a check, one failure marks it down.
-	eventually(t, soon, func() error {
-		return errorUnless(strings.Contains(haproxy.Log(), "locks/proxy-1 succeeded"), "HAProxy has not checked the first proxy")
-	})
+	for _, backend := range regexp.MustCompile(`(?m)^backend (\w+)`).FindAllStringSubmatch(read(t, "deploy/haproxy.cfg"), -1) {
+		s.awaitLog(t, " "+backend[1]+"/proxy-1 succeeded")
+	}
 	return s
+}
+
+func (s *balancedSite) awaitLog(t *testing.T, text string) {
+	t.Helper()
+	eventually(t, soon, func() error {
+		return errorUnless(strings.Contains(s.haproxy.Log(), text), "HAProxy has not logged: "+text)
+	})
 }
 
 // reaches returns an error unless a new connection leads to the proxy.

@@ -17,19 +17,16 @@ func adoptPlacement(t *testing.T, released []any, values string) {
 	pod := &of[*appsv1.Deployment](t, released, "redlock-proxy").Spec.Template.Spec
 	pod.Affinity, pod.TopologySpreadConstraints = current.Affinity, current.TopologySpreadConstraints
 	pod.Containers[0].LivenessProbe = current.Containers[0].LivenessProbe
-	of[*corev1.Service](t, released, "redlock-proxy").Spec.SessionAffinity = corev1.ServiceAffinityClientIP
+	of[*corev1.Service](t, released, "redlock-proxy").Spec.SessionAffinity = corev1.ServiceAffinityNone
 }
 
 func TestChartClientAffinity(t *testing.T) {
 	for values, want := range map[string]corev1.ServiceAffinity{
-		"":                                 "ClientIP",
-		"service: {sessionAffinity: null}": "ClientIP",
+		"":                                 "None",
+		"service: {sessionAffinity: null}": "None",
 		"service: {sessionAffinity: None}": "None",
-		"service: {type: NodePort}":        "None",
-		"service: {type: LoadBalancer}":    "None",
-		"sentinel: {enabled: true}":        "None",
-		"cluster: {enabled: true}":         "None",
 
+		"service: {sessionAffinity: ClientIP}":                              "ClientIP",
 		"service: {type: LoadBalancer, sessionAffinity: ClientIP}":          "ClientIP",
 		"{service: {sessionAffinity: ClientIP}, sentinel: {enabled: true}}": "ClientIP",
 	} {
@@ -39,6 +36,20 @@ func TestChartClientAffinity(t *testing.T) {
 	}
 	if _, err := helmTemplate(t, "helm", "service: {sessionAffinity: false}"); err == nil || !strings.Contains(err.Error(), "ClientIP") {
 		t.Errorf("sessionAffinity false: got %v, want an error that lists the valid values", err)
+	}
+}
+
+func TestChartNotesSendRedissonToTheSentinelPort(t *testing.T) {
+	const address = `://redlock-proxy.shop:26379")`
+	for values, want := range map[string][]string{
+		"":                                       {"Redisson", "sentinel.enabled=true"},
+		"sentinel: {enabled: true, name: locks}": {`setMasterName("locks")`, "setCheckSentinelsList(false)", `("redis` + address},
+		"{sentinel: {enabled: true}, tls: {existingSecret: certs, only: true}}": {`("rediss` + address},
+	} {
+		out, err := runHelm(t, values, "install", "shop", "helm", "--namespace=shop", "--dry-run=client")
+		must(t, err)
+		_, notes, _ := strings.Cut(string(out), "\nNOTES:\n")
+		checkContains(t, notes, want...)
 	}
 }
 

@@ -42,25 +42,30 @@ func TestScheduler(t *testing.T) {
 	}
 }
 
+// stickyRelease is 0.7.0, whose chart defaults to ClientIP.
+const stickyRelease = "86a39d82"
+
 func TestAPIServerChangesClientAffinity(t *testing.T) {
 	requireArtifacts(t)
 	c := startControlPlane(t)
 	n := namespace{c, t, "shop", c.createNamespace(t, "shop")}
 	n.deploy("shop", releasedChart(t, harness.Format4Release), "")
+	sticky := releasedChart(t, stickyRelease)
 	for _, step := range []struct {
-		values string
-		want   corev1.ServiceAffinity
+		chart, values string
+		want          corev1.ServiceAffinity
 	}{
-		{"", "ClientIP"},
-		{"service: {sessionAffinity: None}", "None"},
-		{`service: {sessionAffinity: ""}`, "ClientIP"},
-		{"service: {type: LoadBalancer}", "None"},
+		{sticky, "", "ClientIP"},
+		{"helm", "", "None"},
+		{"helm", "service: {sessionAffinity: ClientIP}", "ClientIP"},
+		{"helm", "", "ClientIP"},
+		{"helm", `service: {sessionAffinity: ""}`, "None"},
 	} {
-		n.deploy("shop", "helm", step.values, "--reuse-values")
+		n.deploy("shop", step.chart, step.values, "--reuse-values")
 		var service corev1.Service
 		must(t, n.call("GET", n.path+"/services/redlock-proxy", nil, &service))
 		if got := service.Spec.SessionAffinity; got != step.want {
-			t.Errorf("upgrade with %q: got session affinity %q, want %q", step.values, got, step.want)
+			t.Errorf("upgrade to %s with %q: got session affinity %q, want %q", step.chart, step.values, got, step.want)
 		}
 	}
 	n.deploy("shop", "helm", "", "--reset-values")

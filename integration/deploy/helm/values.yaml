@@ -54,9 +54,9 @@ service:
   type: ClusterIP
   port: 6379
   annotations: {}
-  # ClientIP keeps each client on one proxy, which saves rounds. One proxy's REDLOCK_MAXCLIENTS
-  # must then cover all clients. None spreads the connections. The default is ClientIP for
-  # the type ClusterIP, unless sentinel or cluster is enabled. See docs/platforms.md.
+  # The default is None, which spreads the connections. ClientIP keeps each client on one proxy,
+  # which saves rounds, but also for about 50 s after that proxy's node has failed.
+  # See "Client affinity" in docs/platforms.md.
   sessionAffinity: ""
 
 # Adds a port for Redis Sentinel clients to the Service. They are then directed to a

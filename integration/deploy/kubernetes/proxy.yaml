@@ -114,9 +114,8 @@ metadata:
   name: redlock-proxy
   labels: {app: redlock-proxy}
 spec:
-  # Keeps each client on one proxy, which saves rounds. One proxy's REDLOCK_MAXCLIENTS must cover
-  # all clients. See "Client affinity" in docs/platforms.md.
-  sessionAffinity: ClientIP
+  # ClientIP would keep clients on a failed node. See "Client affinity" in docs/platforms.md.
+  sessionAffinity: None
   selector: {app: redlock-proxy}
   ports:
     - {name: redis, port: 6379, targetPort: redis}

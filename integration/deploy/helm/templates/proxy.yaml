@@ -104,8 +104,7 @@ spec:
   {{- if ne $v.service.type "ClusterIP" }}
   type: {{ $v.service.type }}
   {{- end }}
-  {{- $sticky := and (eq $v.service.type "ClusterIP") (not $v.sentinel.enabled) (not $v.cluster.enabled) }}
-  sessionAffinity: {{ $v.service.sessionAffinity | default (ternary "ClientIP" "None" $sticky) }}
+  sessionAffinity: {{ $v.service.sessionAffinity | default "None" }}
   selector: {app: {{ $name }}}
   ports:
     {{- range $ports }}

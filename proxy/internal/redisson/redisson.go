@@ -1,0 +1,82 @@
+// Package redisson recognizes the lock scripts of Redisson that must not run twice.
+//
+// Redisson's Sentinel client polls for the master's address. When the address changes, it closes
+// its connections and resends the unanswered scripts. A repeated acquire raises the hold count,
+// so the lock stays held after its release. A repeated release of a semaphore adds a permit.
+//
+// Renewals, reads and releases that leave a marker are safe to repeat, and are not recognized.
+// Neither is a latch's countDown, which Redisson never resends.
+package redisson
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidwall/redcon"
+
+	"redlock-proxy/internal/descriptor"
+)
+
+// SwitchTime covers Redisson's default poll interval of 1 s and the opening of its new pool.
+// Together with the pause of all clients, it is less than Redisson's default timeout of 3 s.
+const SwitchTime = 2 * time.Second
+
+const (
+	unlockMarker     = "redisson_unlock_latch:"
+	semaphoreChannel = "redisson_sc:"
+	// semaphoreAcquire identifies the only script whose arguments have nothing of Redisson's.
+	semaphoreAcquire = "then local val = redis.call('decrby', KEYS[1], ARGV[1]); return 1; end;"
+)
+
+var (
+	// holder is the client's UUID and a thread's ID.
+	holder = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:-?\d+(:write)?$`)
+	// countsHolds matches a change of a hold count. The fair locks set the first hold with HSET.
+	countsHolds = regexp.MustCompile(`(?i)'hincrby', KEYS\[1\]|'hset', KEYS\[1\], ARGV\[2\], 1\)`)
+	// countsPermits does not match the return of expired permits, which is also part of a renewal.
+	countsPermits = regexp.MustCompile(`'(in|de)crby', KEYS\[1\], (ARGV|removed)|'set', KEYS\[1\], \S+ \+ `)
+)
+
+// MayBeLibrary reports whether a client with this LIB-NAME may be Redisson, which sends none so far.
+func MayBeLibrary(name string) bool {
+	return name == "" || strings.Contains(strings.ToLower(name), "redisson")
+}
+
+// UnsafeToRepeat reports whether a batch is one such script, followed at most by waits for replicas.
+// The batch must not be empty. textOf returns the script with a SHA1, or "".
+func UnsafeToRepeat(batch []redcon.Command, textOf func(sha []byte) string) bool {
+	args := batch[0].Args
+	if len(args) < 4 || slices.ContainsFunc(batch[1:], isNotWait) {
+		return false
+	}
+	switch descriptor.For(args).Name {
+	case "eval":
+		return changesCount(string(args[1]), args[3:])
+	case "evalsha":
+		return changesCount(textOf(args[1]), args[3:])
+	}
+	return false
+}
+
+func isNotWait(cmd redcon.Command) bool {
+	return !bytes.EqualFold(cmd.Args[0], []byte("wait")) && !bytes.EqualFold(cmd.Args[0], []byte("waitaof"))
+}
+
+// changesCount reports whether each run of a script changes a number of holds or permits.
+func changesCount(script string, keysAndArgs [][]byte) bool {
+	names := func(part string) bool {
+		return slices.ContainsFunc(keysAndArgs, func(arg []byte) bool { return bytes.Contains(arg, []byte(part)) })
+	}
+	switch {
+	case names(unlockMarker):
+		return false
+	case names(semaphoreChannel):
+		return countsPermits.MatchString(script)
+	case slices.ContainsFunc(keysAndArgs, holder.Match):
+		return countsHolds.MatchString(script)
+	}
+	return strings.Contains(script, semaphoreAcquire)
+}

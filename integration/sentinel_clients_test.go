@@ -47,17 +47,7 @@ func TestSentinelClientsFollowDrainAndKill(t *testing.T) {
 	first, standbys := awaitLeader(t, all)
 	clients := startSentinelClients(t, []string{first.sentinel, standbys[0].sentinel, standbys[1].sentinel})
 	clients.awaitProgress(t)
-
-	first.Signal(syscall.SIGTERM)
-	if code, err := first.Wait(soon); code != 0 || err != nil {
-		t.Fatalf("drain: exit code %d, %v", code, err)
-	}
-	clients.awaitProgress(t)
-	for name, output := range clients {
-		if errs := regexp.MustCompile(name+" error .*").FindAllString(output(), 3); errs != nil {
-			t.Errorf("errors during the drain: %q", errs)
-		}
-	}
+	clients.expectCleanDrain(t, first)
 
 	second, standbys := awaitLeader(t, standbys)
 	events := subscribeToSwitches(t, standbys[0])
@@ -74,6 +64,21 @@ func TestSentinelClientsFollowDrainAndKill(t *testing.T) {
 	for name := range clients {
 		clients.await(t, name, "done", 1)
 		expect(t, c, ":0", "EXISTS", name+":held")
+	}
+}
+
+// expectCleanDrain stops the leader, and fails if any client has reported an error.
+func (c sentinelClients) expectCleanDrain(t *testing.T, leader sentinelProxy) {
+	t.Helper()
+	leader.Signal(syscall.SIGTERM)
+	if code, err := leader.Wait(soon); code != 0 || err != nil {
+		t.Fatalf("drain: exit code %d, %v", code, err)
+	}
+	c.awaitProgress(t)
+	for name, output := range c {
+		if errs := regexp.MustCompile(name+" error .*").FindAllString(output(), 3); errs != nil {
+			t.Errorf("errors during the drain: %q", errs)
+		}
 	}
 }
 

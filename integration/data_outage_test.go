@@ -145,7 +145,7 @@ func TestDataCommandsWaitWhileTheBackendLoads(t *testing.T) {
 	do(t, s.backend.Addr(), "EVAL", "for i = 1, 1500 do redis.call('set', i, string.rep('x', 10000)) end", "0") // while loading, Redis answers after every 2 MB
 	do(t, s.backend.Addr(), "SAVE")
 	writer := dial(t, s.proxy.Addr)
-	expectReplies(t, writer, "SET page x; WAIT 0 1; SET page x", "OK :0 OK")
+	expectReplies(t, writer, "SET page x; WAIT 1 1; SET page x", "OK :0 OK")
 	s.killBackend()
 	c := s.hold("GET page")
 	sendTogether(t, writer, "GET page")

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"

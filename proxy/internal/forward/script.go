@@ -8,8 +8,8 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"

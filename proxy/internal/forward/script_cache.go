@@ -10,9 +10,9 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/resp"
 )
 

@@ -25,16 +25,20 @@ const (
 	FrozenMajority Failure = "frozen majority"
 
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
-	// acquire's deadline. The copy is then on probation, so "set, or extend if mine" cannot count it.
+	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
+	// "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion"
 
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
+	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones"
 
-	// FrozenContenders: the leaver and the joiner of a replacement both hung, while two attempts were frozen.
+	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
+	// undecided. The register froze both, and only the leaver's vote could decide between them.
 	FrozenContenders Failure = "frozen contenders"
 
-	// SparedContender: both hung, and a contended attempt that may have had the leaver's vote timed out.
+	// SparedContender: the leaver and the joiner of a replacement both hung, and a contended attempt
+	// that may have had the leaver's vote timed out.
 	SparedContender Failure = "spared contender"
 
 	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
@@ -57,13 +61,15 @@ const (
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
 
-	// ForgottenCounter: no surviving master or proxy knew of a key without a TTL, so no delayed restart waited for it.
+	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
+	// so the delayed restart did not wait for that key's hour.
 	ForgottenCounter Failure = "forgotten counter"
 )
 
 // Only in record format 3, or without grant IDs. The default mode is their remedy.
 const (
-	// ErasedVote: in record format 3, a rival's release erased one of the votes by which a GETSET found its key free.
+	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
+	// had deleted the key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
 
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
@@ -81,7 +87,8 @@ const (
 
 // Open bugs.
 const (
-	// UnansweredRelease: a release got an error or no reply. It freed the lock, but did not wake the waiters.
+	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
+	// message did not reach the waiters.
 	UnansweredRelease Failure = "unanswered release"
 
 	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
@@ -92,14 +99,16 @@ const (
 	// received or had revoked one of its votes. The denied client then read the lock as free.
 	YieldedGrant Failure = "yielded grant"
 
-	// TiedContender is YieldedGrant for an attempt on half of the masters, while one hung during a replacement.
+	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
+	// denied another acquire. It then gave way, and the denied client read the lock as free.
 	TiedContender Failure = "tied contender"
 
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
 	// the masters that the release had not reached, a quorum showed the lock again.
 	LateCopy Failure = "late copy"
 
-	// SplitDelete: a DEL answered 0, because it and other proxies each removed a minority of a key's copies.
+	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
+	// among them assumed that another had removed a majority, so it answered 0.
 	SplitDelete Failure = "split delete"
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
@@ -123,9 +132,11 @@ const (
 	// RestartedLeftover is AdoptedLeftover after a durable restart, which has lost no vote.
 	RestartedLeftover Failure = "restarted leftover"
 
-	// ReplacedSource: a resync copied a leftover to an intact master from the old server at a moved address.
+	// ReplacedSource: the old server at a moved address missed a release, and kept running while
+	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source"
 
-	// RevertedWatch: EXEC ran although another proxy had changed a watched key, because it had restored the value.
+	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
+	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"
 )

@@ -46,9 +46,22 @@ func TestRegisterMetricsShowContention(t *testing.T) {
 	})
 }
 
-// Release 0.6.0 can lose track of a write among so many proxies, so errors count as unknown outcomes.
 func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
-	m, programs := startMasters(t, 3), []string{binary, releasedBinary(t, harness.LastRelease)}
+	checkHotKeyBeside(t, harness.LastRelease)
+}
+
+func TestHotKeyOnManyProxiesBesideAnOlderRelease(t *testing.T) {
+	checkHotKeyBeside(t, harness.UnpinnedRelease)
+}
+
+// crowd has one client on each of many proxies, half of which run a release.
+type crowd struct {
+	clients []*harness.Conn
+	release string
+}
+
+func checkHotKeyBeside(t *testing.T, commit string) {
+	m, programs := startMasters(t, 3), []string{binary, releasedBinary(t, commit)}
 	var distant []string
 	for _, r := range m {
 		relay, err := harness.StartRelay(r.Addr())
@@ -59,36 +72,38 @@ func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
 		relay.Delay(2 * time.Millisecond)
 		distant = append(distant, relay.Addr())
 	}
-	var clients []*harness.Conn
+	cr := crowd{release: commit}
 	for i := range 12 {
 		p := startProgram(t, programs[i%2], distant)
 		if err := p.WaitReady(soon); err != nil {
 			t.Fatal(err)
 		}
-		clients = append(clients, dial(t, p.Addr))
+		cr.clients = append(cr.clients, dial(t, p.Addr))
 	}
-	t.Run("counter", func(t *testing.T) { countTogether(t, clients, 40) })
-	t.Run("lock", func(t *testing.T) { lockInTurn(t, clients, 8) })
+	t.Run("counter", func(t *testing.T) { cr.countTogether(t, 40) })
+	t.Run("lock", func(t *testing.T) { cr.lockInTurn(t, 8) })
 }
 
-// unknownOutcome reports whether a reply is NOQUORUM. Any other failure fails the test.
-func unknownOutcome(t *testing.T, reply string, err error) bool {
+// unknownOutcome reports whether a reply is NOQUORUM. That is expected only beside release 0.6.0,
+// which can lose track of a write among so many proxies. Any other failure fails the test.
+func (cr crowd) unknownOutcome(t *testing.T, reply string, err error) bool {
 	t.Helper()
 	unknown := strings.HasPrefix(reply, "-NOQUORUM")
-	if err != nil || !unknown && strings.HasPrefix(reply, "-") {
+	excused := unknown && cr.release == harness.UnpinnedRelease
+	if err != nil || !excused && strings.HasPrefix(reply, "-") {
 		t.Errorf("got %s, %v", reply, err)
 	}
 	return unknown
 }
 
-func countTogether(t *testing.T, clients []*harness.Conn, each int) {
+func (cr crowd) countTogether(t *testing.T, each int) {
 	t.Helper()
-	given := make([][]int, len(clients))
+	given := make([][]int, len(cr.clients))
 	var running sync.WaitGroup
-	for i, c := range clients {
+	for i, c := range cr.clients {
 		running.Go(func() {
 			for range each {
-				if reply, err := c.Do("INCR", "hits"); !unknownOutcome(t, reply, err) {
+				if reply, err := c.Do("INCR", "hits"); !cr.unknownOutcome(t, reply, err) {
 					n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":"))
 					given[i] = append(given[i], n)
 				}
@@ -96,23 +111,23 @@ func countTogether(t *testing.T, clients []*harness.Conn, each int) {
 		})
 	}
 	running.Wait()
-	all, sent := slices.Sorted(slices.Values(slices.Concat(given...))), each*len(clients)
-	last, _ := strconv.Atoi(strings.TrimPrefix(on(t, clients[0], "INCRBY", "hits", "0"), ":"))
+	all, sent := slices.Sorted(slices.Values(slices.Concat(given...))), each*len(cr.clients)
+	last, _ := strconv.Atoi(strings.TrimPrefix(on(t, cr.clients[0], "INCRBY", "hits", "0"), ":"))
 	if len(all) < sent/2 || len(slices.Compact(slices.Clone(all))) < len(all) || last < slices.Max(all) || last > sent {
 		t.Errorf("%d increments gave the counts %v, and left %d", sent, all, last)
 	}
 }
 
 // lockInTurn has each client poll a re-entrant lock until it has held it several times.
-func lockInTurn(t *testing.T, clients []*harness.Conn, each int) {
+func (cr crowd) lockInTurn(t *testing.T, each int) {
 	t.Helper()
 	var holders atomic.Int32
 	var running sync.WaitGroup
 	deadline := time.Now().Add(2 * time.Minute)
-	for i, c := range clients {
+	for i, c := range cr.clients {
 		running.Go(func() {
 			for held := 0; held < each && !t.Failed(); time.Sleep(10 * time.Millisecond) {
-				if pollLock(t, c, strconv.Itoa(i), &holders) {
+				if cr.pollLock(t, c, strconv.Itoa(i), &holders) {
 					held++
 				} else if time.Now().After(deadline) {
 					t.Errorf("client %d has held the lock only %d times", i, held)
@@ -124,10 +139,10 @@ func lockInTurn(t *testing.T, clients []*harness.Conn, each int) {
 }
 
 // pollLock tries the lock once, and releases it if it may have been granted.
-func pollLock(t *testing.T, c *harness.Conn, owner string, holders *atomic.Int32) (granted bool) {
+func (cr crowd) pollLock(t *testing.T, c *harness.Conn, owner string, holders *atomic.Int32) (granted bool) {
 	t.Helper()
 	reply, err := c.Do("EVAL", holdHash, "1", "lock", "600000", owner)
-	unknown := unknownOutcome(t, reply, err)
+	unknown := cr.unknownOutcome(t, reply, err)
 	if granted = reply == "$-1"; granted {
 		if holders.Add(1) > 1 {
 			t.Error("the lock has two holders")
@@ -137,7 +152,7 @@ func pollLock(t *testing.T, c *harness.Conn, owner string, holders *atomic.Int32
 	}
 	for first := true; granted && first || unknown; first = false {
 		reply, err = c.Do("EVAL", dropHash, "1", "lock", owner)
-		if unknown = unknownOutcome(t, reply, err); granted && first && !unknown && reply != ":1" {
+		if unknown = cr.unknownOutcome(t, reply, err); granted && first && !unknown && reply != ":1" {
 			t.Errorf("the holder's release got %s", reply)
 		}
 	}

@@ -50,8 +50,13 @@ func awaitExpiry(t *testing.T, p *harness.Proxy, keys []string) {
 
 func TestEachOverrunCountsOnceInTheFleet(t *testing.T) {
 	t.Parallel()
+	t.Run("same build", func(t *testing.T) { checkOverrunsBeside(t, binary) })
+	t.Run("last release", func(t *testing.T) { checkOverrunsBeside(t, releasedBinary(t, harness.LastRelease)) })
+}
+
+func checkOverrunsBeside(t *testing.T, program string) {
 	m := startMasters(t, 3)
-	proxies := []*harness.Proxy{startProxy(t, m), startProxy(t, m)}
+	proxies := []*harness.Proxy{startProxy(t, m), startReady(t, program, m)}
 	awaitPeer(t, proxies[0], proxies[1])
 	at := []*harness.Conn{dial(t, proxies[0].Addr), dial(t, proxies[1].Addr)}
 	expect(t, at[0], "+OK", "SET", "punctual", "a", "NX", "PX", "1500")
@@ -125,10 +130,27 @@ func TestListsCoverAllProxiesAndShowGaps(t *testing.T) {
 	wantText(t, listOf(t, a, "CONTENDED"), "INCOMPLETE", `1 0 "hot\xff"`)
 }
 
+func TestListsBesideTheLastRelease(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	proxies := []*harness.Proxy{startReady(t, releasedBinary(t, harness.LastRelease), m), startProxy(t, m)}
+	long := strings.Repeat("k", 100)
+	for _, key := range []string{"hot", long + "hidden"} {
+		expect(t, dial(t, proxies[0].Addr), "+OK", acquire(key, "holder", lockTTL)...)
+		for _, p := range proxies {
+			expect(t, dial(t, p.Addr), "$-1", acquire(key, "rival", lockTTL)...)
+		}
+	}
+	for i, p := range proxies {
+		awaitPeer(t, p, proxies[1-i])
+		wantText(t, listOf(t, p, "CONTENDED"), "minutes: 2 DENIED", "2 0 hot", "2 0 "+long)
+	}
+}
+
 func TestListsBesideAReleaseThatDoesNotShareThem(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 3)
-	old, current := startReady(t, releasedBinary(t, harness.LastRelease), m), startProxy(t, m)
+	old, current := startReady(t, releasedBinary(t, harness.UnpinnedRelease), m), startProxy(t, m)
 	c := dial(t, old.Addr)
 	expect(t, c, "+OK", "CLIENT", "SETNAME", "old-worker")
 	expect(t, c, "+OK", "SET", "held", "a", "NX", "PX", "60000")

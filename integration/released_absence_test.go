@@ -32,13 +32,15 @@ func withdrawLast(t *testing.T, m masters, proxies ...*harness.Proxy) {
 	waitReply(t, m[:1], "+OK", "CONFIG", "SET", "maxmemory", "0")
 }
 
-// A withdrawal needs the consent of both proxies. Only the first has a backlog, so only it proposes one.
 func TestWithdrawalBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	forUpgradeAndRollback(t, harness.LastRelease, func(t *testing.T, proposer, other string) {
-		m := startMasters(t, 3)
-		withdrawLast(t, m, startReady(t, proposer, m), startReady(t, other, m))
-	})
+	forUpgradeAndRollback(t, harness.LastRelease, agreeOnWithdrawal)
+}
+
+// agreeOnWithdrawal needs the consent of both proxies. Only the first has a backlog, so only it proposes a withdrawal.
+func agreeOnWithdrawal(t *testing.T, proposer, other string) {
+	m := startMasters(t, 3)
+	withdrawLast(t, m, startReady(t, proposer, m), startReady(t, other, m))
 }
 
 func TestUpgradeAndRollbackKeepWithdrawnVotes(t *testing.T) {

@@ -18,6 +18,7 @@ func rollbackTargets() map[string][]storedState {
 		harness.Format4Release:   format4State(),
 		harness.UnstampedRelease: format4State(),
 		harness.UnsealedRelease:  format4State(),
+		harness.UnpinnedRelease:  format4State(),
 	}
 }
 
@@ -61,7 +62,7 @@ func unfinishedWorkTests() stateTests {
 
 func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
 	t.Parallel()
-	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease)
+	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
 }
 
 func bookkeepingTests() stateTests {
@@ -74,7 +75,7 @@ func bookkeepingTests() stateTests {
 
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
 	t.Parallel()
-	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease)
+	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
 }
 
 func markerTests() stateTests {
@@ -88,22 +89,45 @@ func markerTests() stateTests {
 
 func TestOlderReleasesShareMarkers(t *testing.T) {
 	t.Parallel()
-	markerTests().runBeside(t, harness.UnsealedRelease)
+	markerTests().runBeside(t, harness.UnsealedRelease, harness.UnpinnedRelease)
+}
+
+func membershipTests() stateTests {
+	return stateTests{
+		"seals":           keepSeals,
+		"replacements":    finishReplacement,
+		"withdrawn votes": keepWithdrawnVote,
+		"marked horizons": keepMarkedHorizons,
+	}
+}
+
+func TestOlderReleasesShareMembership(t *testing.T) {
+	t.Parallel()
+	tests := membershipTests()
+	tests["consent to a withdrawal"] = agreeOnWithdrawal
+	tests.runBeside(t, harness.UnpinnedRelease)
+}
+
+// Release 0.6.0 writes no pins, but finds them after a rollback.
+func TestOlderReleasesKeepPins(t *testing.T) {
+	t.Parallel()
+	keepPins(t, binary, releasedBinary(t, harness.UnpinnedRelease))
 }
 
 func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	release := releasedBinary(t, harness.UnsealedRelease)
 	for name, test := range map[string]func(*testing.T, string){
 		"add": loseMasterDuringAdd, "refill": loseMasterDuringRefill, "replace": loseMastersDuringReplace,
 	} {
-		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, release) })
+		for _, commit := range []string{harness.UnsealedRelease, harness.UnpinnedRelease} {
+			t.Run(commit+"/"+name, func(t *testing.T) { t.Parallel(); test(t, releasedBinary(t, commit)) })
+		}
 	}
 }
 
 func TestOlderReleasesShareTokens(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease} {
+	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease} {
 		t.Run(commit, func(t *testing.T) { checkTokensBeside(t, commit) })
 	}
 }

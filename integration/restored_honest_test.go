@@ -47,6 +47,7 @@ func TestHonestRestartsAreNoRestores(t *testing.T) {
 		"rollback and second upgrade": rebootAroundRollback,
 		"beside release 0.4.0":        rebootBesideRelease,
 		"beside release 0.5.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnsealedRelease, shareStamps) },
+		"beside release 0.6.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnpinnedRelease, shareStamps) },
 		"beside the last release":     func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
 		"membership changes":          rebootAfterChanges,
 		"swapped addresses":           rebootWithSwappedAddresses,

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // inSlot records its slot in a file, and runs until the file "done" exists.
@@ -248,4 +250,24 @@ func TestRunHoldersOnTheClusterPort(t *testing.T) {
 		waiter.finish(t)
 		first.finish(t)
 	}
+}
+
+func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
+	t.Parallel()
+	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
+}
+
+// keepSlots lets one version's runner wait for a slot that another's holds. If they named the
+// slots differently, the lock would have too many holders.
+func keepSlots(t *testing.T, writer, reader string) {
+	addr := startProxy(t, startMasters(t, 3)).Addr
+	expect(t, dial(t, addr), "+OK", acquire("job", "other", lockTTL)...)
+	holder := startJobWith(t, writer, t.TempDir(), inSlot, holdersFlags(addr, 2)...)
+	holder.expectSlot(t, 2)
+	startJobWith(t, reader, t.TempDir(), "true", holdersFlags(addr, 2)...).expect(t, exitHeld, "is held by")
+	waiter := startJobWith(t, reader, t.TempDir(), inSlot, holdersFlags(addr, 2, "--wait")...)
+	waiter.awaitTurn(t, addr)
+	holder.finish(t)
+	waiter.expectSlot(t, 2)
+	waiter.finish(t)
 }

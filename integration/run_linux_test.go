@@ -24,7 +24,13 @@ type job struct {
 
 func startJob(t *testing.T, dir, script string, flags ...string) job {
 	t.Helper()
-	p, err := harness.Start(binary, slices.Concat([]string{"run"}, flags, []string{"job", "--", "sh", "-c", `cd "$0"; ` + script, dir}))
+	return startJobWith(t, binary, dir, script, flags...)
+}
+
+// startJobWith is startJob with another build as the runner.
+func startJobWith(t *testing.T, program, dir, script string, flags ...string) job {
+	t.Helper()
+	p, err := harness.Start(program, slices.Concat([]string{"run"}, flags, []string{"job", "--", "sh", "-c", `cd "$0"; ` + script, dir}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,8 @@ func TestAPIServer(t *testing.T) {
 		"from-0-3-0":   func(n namespace) { n.upgradesFrom(harness.Format4Release) },
 		"from-0-4-0":   func(n namespace) { n.upgradesFrom(harness.UnstampedRelease) },
 		"from-0-5-0":   func(n namespace) { n.upgradesFrom(harness.UnsealedRelease) },
-		"from-0-6-0":   func(n namespace) { n.upgradesFrom(harness.LastRelease) },
+		"from-0-6-0":   func(n namespace) { n.upgradesFrom(harness.UnpinnedRelease) },
+		"from-0-7-0":   func(n namespace) { n.upgradesFrom(harness.LastRelease) },
 	} {
 		t.Run(name, func(t *testing.T) { run(namespace{c, t, name, c.createNamespace(t, name)}) })
 	}

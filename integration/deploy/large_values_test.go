@@ -21,11 +21,8 @@ const memoryLimit = 512 << 20
 // of two proxies renews its lock.
 func TestLargeValuesUnderAMemoryLimit(t *testing.T) {
 	t.Run("two proxies", func(t *testing.T) { checkLargeValues(t, "") })
-	t.Run("beside the last release", func(t *testing.T) {
-		old, err := harness.BuildRelease("../..", harness.LastRelease)
-		must(t, err)
-		checkLargeValues(t, old)
-	})
+	t.Run("beside the last release", func(t *testing.T) { checkLargeValues(t, harness.LastRelease) })
+	t.Run("beside release 0.6.0", func(t *testing.T) { checkLargeValues(t, harness.UnpinnedRelease) })
 	t.Run("Redis 8", func(t *testing.T) {
 		server := os.Getenv("TEST_REDIS8_SERVER")
 		if server == "" {
@@ -36,6 +33,7 @@ func TestLargeValuesUnderAMemoryLimit(t *testing.T) {
 	})
 }
 
+// checkLargeValues runs the second proxy from the commit of a release, or from this build if that is empty.
 func checkLargeValues(t *testing.T, release string) {
 	last, err := harness.StartRedis(t.TempDir())
 	must(t, err)
@@ -48,11 +46,15 @@ func checkLargeValues(t *testing.T, release string) {
 	must(t, p.WaitReady(time.Minute))
 	proxies := []*harness.Proxy{p, nil}
 	var replies testing.TB = t
+	if release == harness.UnpinnedRelease {
+		replies = expectOldScan(t, masters)
+	}
 	if release == "" {
 		proxies[1] = limited()
 	} else {
-		replies = expectOldScan(t, masters)
-		proxies[1], err = harness.StartProxy(release, masters)
+		old, err := harness.BuildRelease("../..", release)
+		must(t, err)
+		proxies[1], err = harness.StartProxy(old, masters)
 		must(t, err)
 		t.Cleanup(proxies[1].Kill)
 	}
@@ -65,7 +67,7 @@ func checkLargeValues(t *testing.T, release string) {
 		holders.Go(func() { keepRenewing(ctx, replies, proxy.Addr) })
 	}
 
-	useLargeValues(replies, p.Addr, release == "", func() {
+	useLargeValues(replies, p.Addr, release != harness.UnpinnedRelease, func() {
 		must(t, last.Restart())
 		must(t, harness.Eventually(2*time.Minute, func() error {
 			found, err := harness.Do(last.Addr(), "EXISTS", "huge0", "huge7", "redlock-proxy:{redlock}:record")

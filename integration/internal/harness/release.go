@@ -14,15 +14,16 @@ import (
 const (
 	Prerelease       = "741b497" // the version before the first release
 	FirstRelease     = "9b7504e"
-	Format3Release   = "e2ac49e" // the last without record format 4
-	Format4Release   = "8f5a896" // the first with it; has no fence queue, repair marks or stop notes
-	UnstampedRelease = "a00fa44" // 0.4.0, the last without stamps, carry markers and the foreign note
-	UnsealedRelease  = "392c36d" // 0.5.0, the last without seals, withdrawals, marked horizons and seats
-	LastRelease      = "33685571"
+	Format3Release   = "e2ac49e"  // the last without record format 4
+	Format4Release   = "8f5a896"  // the first with it; has no fence queue, repair marks or stop notes
+	UnstampedRelease = "a00fa44"  // 0.4.0, the last without stamps, carry markers and the foreign note
+	UnsealedRelease  = "392c36d"  // 0.5.0, the last without seals, withdrawals, marked horizons and seats
+	UnpinnedRelease  = "33685571" // 0.6.0, the last without pins, slots of run and reports for other proxies
+	LastRelease      = "86a39d82"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.6.0"
+const LastVersion = "0.7.0"
 
 // shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
 // on a busy machine.

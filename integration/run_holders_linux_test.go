@@ -205,8 +205,8 @@ func TestRunHoldersNeedTheirKeys(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "acl"), []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := startProxy(t, startMasters(t, 3), "--aclfile", filepath.Join(dir, "acl"), "--data", startRedis(t).Addr(), "--lock-keys", "job,{a}:job,{b}:job*")
-	for _, key := range []string{"job", "{a}:job", "{b}:job"} {
+	p := startProxy(t, startMasters(t, 3), "--aclfile", filepath.Join(dir, "acl"), "--data", startRedis(t).Addr(), "--lock-keys", "job,{a}:job,{b}:job*,*2],{c}?1?2?:*")
+	for _, key := range []string{"job", "{a}:job", "{b}:job", "{a}[1,2]", "{c}[1,2]"} {
 		expect(t, dial(t, p.Addr), "+OK", "SET", key, "other", "NX", "PX", "600000")
 	}
 	const permissions, badName = "+mget and the keys {LOCK}:*", "an empty hash tag or a lone brace"
@@ -219,7 +219,9 @@ func TestRunHoldersNeedTheirKeys(t *testing.T) {
 		{"no-keys", "job", exitRefused, permissions},
 		{"no-mget", "job", exitRefused, permissions},
 		{"default", "{b}:job", 0, "slot 2"},
-		{"default", "{a}:job", exitRefused, "--lock-keys"},
+		{"default", "{a}:job", exitRefused, "add the pattern {a}:job:* to --lock-keys"},
+		{"default", "{a}[1,2]", exitRefused, "add the pattern {a}?1?2?:* to --lock-keys"},
+		{"default", "{c}[1,2]", 0, "slot 2"},
 		{"default", "{}job", exitRefused, badName},
 		{"default", "{job", exitRefused, badName},
 		{"default", "job}", exitRefused, badName},

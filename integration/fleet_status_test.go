@@ -168,3 +168,18 @@ func TestListsBesideAReleaseThatDoesNotShareThem(t *testing.T) {
 	do(t, current.Addr, "SET", "also-held", "a", "NX", "PX", "60000")
 	wantText(t, listOf(t, old, "LOCKS"), ", through ")
 }
+
+func TestLongKeysWithTheSameBeginningAreCountedApart(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	a, b := startProxy(t, m), startProxy(t, m)
+	long := strings.Repeat("k", 120)
+	for key, rivals := range map[string][]*harness.Proxy{long + "1": {a, b}, long + "2": {a, a, b, b, b}} {
+		expect(t, dial(t, a.Addr), "+OK", acquire(key, "holder", lockTTL)...)
+		for _, p := range rivals {
+			expect(t, dial(t, p.Addr), "$-1", acquire(key, "rival", lockTTL)...)
+		}
+	}
+	wantText(t, listOf(t, a, "CONTENDED"), "minutes: 2 DENIED", "5 0 kkk", "2 0 kkk")
+	wantText(t, pageOf(b), "5 ×", "2 ×")
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/zeebo/xxh3"
 )
 
 // contended counts the acquires that were denied, by key, for the keys that are
@@ -35,6 +37,7 @@ type contendedSet struct {
 // denied is a place: a key and how often it was denied.
 type denied struct {
 	hash    uint64
+	digest  uint64 // see digestOf
 	count   uint64
 	surplus uint64 // of count, what may belong to other keys
 	clients uint64 // a bit for each, by the id of the connection
@@ -61,8 +64,17 @@ func (c *contended) deny(hash uint64, db int, key []byte, now time.Time, client 
 			least = d
 		}
 	}
-	*least = denied{hash: hash, count: least.count + 1, surplus: least.count, clients: 1 << (client % 64), db: db}
+	*least = denied{hash: hash, digest: digestOf(key), count: least.count + 1, surplus: least.count, clients: 1 << (client % 64), db: db}
 	least.length = copy(least.key[:], key)
+}
+
+// digestOf distinguishes keys that are shortened to the same name. Unlike the sketch's hash, it is
+// equal on all proxies, so it must not change between releases. It is 0 for a key that is shown in full.
+func digestOf(key []byte) uint64 {
+	if len(key) <= maxShownKey {
+		return 0
+	}
+	return xxh3.Hash(key)
 }
 
 // advance begins a new minute when the present one is over.
@@ -87,7 +99,10 @@ type contendedCount struct {
 	Count   uint64 // denied acquires in the last one to two minutes, at most
 	Surplus uint64 // Count less this is the least it can be
 	Clients uint64 // see denied
+	Digest  uint64 `json:",omitzero"` // see digestOf; release 0.7.0 sends none
 }
+
+func (k *contendedCount) id() wantedKey { return wantedKey{k.DB, k.Key, k.Digest} }
 
 // waiting is about how many clients were denied it: ids follow each other, so that a
 // few rarely share a bit. With 64 it may be more.
@@ -102,21 +117,25 @@ func (c *contended) top(n int, now time.Time) (all []contendedCount) {
 		c[i].mu.Unlock()
 		for _, d := range counts {
 			if d.count > 0 {
-				all = append(all, contendedCount{d.db, quote(string(shown(d.key[:d.length]))), d.count, d.surplus, d.clients})
+				all = append(all, contendedCount{d.db, quote(string(shown(d.key[:d.length]))), d.count, d.surplus, d.clients, d.digest})
 			}
 		}
 	}
 	return mostContended(all, n)
 }
 
-// mostContended adds up the counts of each key, and returns the n largest.
+// mostContended adds up the counts of each key, and returns the n largest. A count without a digest
+// may belong to any key with its name, so those keys share one sum.
 func mostContended(counts []contendedCount, n int) []contendedCount {
 	sums := map[wantedKey]contendedCount{}
-	for _, k := range counts {
-		sum := sums[wantedKey{k.DB, k.Key}]
-		sums[wantedKey{k.DB, k.Key}] = contendedCount{k.DB, k.Key, sum.Count + k.Count, sum.Surplus + k.Surplus, sum.Clients | k.Clients}
+	for _, k := range slices.SortedFunc(slices.Values(counts), byDigest) { // those without one come first
+		id := k.id().in(sums)
+		sum := sums[id]
+		sums[id] = contendedCount{k.DB, k.Key, sum.Count + k.Count, sum.Surplus + k.Surplus, sum.Clients | k.Clients, id.digest}
 	}
 	return slices.SortedFunc(maps.Values(sums), func(a, b contendedCount) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB))
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB), byDigest(a, b))
 	})[:min(n, len(sums))]
 }
+
+func byDigest(a, b contendedCount) int { return cmp.Compare(a.Digest, b.Digest) }

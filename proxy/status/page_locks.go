@@ -39,10 +39,20 @@ const (
 	pageUnheld = 20 // denials from which on a key is shown that nobody holds at the moment
 )
 
-// wantedKey tells keys that were denied apart, as far as they are kept.
+// wantedKey tells keys that were denied apart.
 type wantedKey struct {
-	db  int
-	key string
+	db     int
+	key    string
+	digest uint64 // see digestOf
+}
+
+// in returns the key's index in sums, which lacks the digest if its name has a shared sum.
+func (k wantedKey) in(sums map[wantedKey]contendedCount) wantedKey {
+	name := wantedKey{db: k.db, key: k.key}
+	if _, shared := sums[name]; shared {
+		return name
+	}
+	return k
 }
 
 // showLocks lists held locks before free ones, each by contention and then by
@@ -50,7 +60,7 @@ type wantedKey struct {
 func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, now time.Time) {
 	wanted := map[wantedKey]contendedCount{}
 	for _, k := range contended {
-		wanted[wantedKey{k.DB, k.Key}] = k
+		wanted[k.id()] = k
 	}
 	held, more := 0, ""
 	if !seen.whole() {
@@ -65,7 +75,8 @@ func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, 
 		} else {
 			more = "+"
 		}
-		row, id := j.viewLock(d, l, now), wantedKey{d.db, quote(string(shown([]byte(l.Key))))}
+		row, key := j.viewLock(d, l, now), []byte(l.Key)
+		id := wantedKey{d.db, quote(string(shown(key))), digestOf(key)}.in(wanted)
 		if k, denied := wanted[id]; denied {
 			row.denied, row.Denied = k.Count, k.shown()
 			delete(wanted, id)

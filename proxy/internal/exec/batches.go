@@ -18,7 +18,7 @@ const maxBatchedKeys = 100_000
 
 var (
 	errBatchedKeys  = fault.New(fault.Limit, "ERR this proxy takes at most "+strconv.Itoa(maxBatchedKeys)+" keys in one command")
-	errBatchedReply = fault.New(fault.Limit, "ERR redlock-proxy: the reply exceeds --maxmemory-clients; ask for fewer values at a time")
+	errBatchedReply = fault.New(fault.Limit, "ERR redlock-proxy: the reply exceeds half of --maxmemory-clients; ask for fewer values at a time")
 )
 
 // needsBatches reports whether a command, such as DEL, has more independent keys than one job may.

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"sync"
 
+	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
 )
+
+var errFetchedReply = fault.New(fault.Limit, "ERR redlock-proxy: the reply exceeds a third of --maxmemory-clients; ask for fewer values at a time")
 
 // fetchWithheld repeats the operations that lacked a large value, and reports whether the job goes on.
 // Each connection has one job waiting for the budget, so the connections take turns.
@@ -61,7 +64,7 @@ func (j *job) fetchEach(size int) {
 	e, shows := j.engine, j.ops[0].Swap.Shows
 	if memory := 3 * int64(size); shows { // as outcomes, as the reply, and as output
 		if j.replyRoom != nil && int(memory) > j.replyRoom() {
-			j.slot.Fail(errBatchedReply)
+			j.slot.Fail(errFetchedReply)
 			return
 		}
 		e.building.Add(memory)

@@ -203,3 +203,19 @@ func TestTheLogRemindsOfWhatLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryOutageHasAReason(t *testing.T) {
+	for first := range membership.WrongName + 1 {
+		for others := range membership.WrongName + 1 {
+			if first == membership.NoMember || others == membership.NoMember {
+				continue // the sentence then counts the members that are not listed
+			}
+			masters := []Master{masterIn("a", first, "why"), masterIn("b", others, "why"), masterIn("c", others, "why")}
+			got := Of(masters, 3, 2)
+			explained := strings.Contains(got.Sentence, "why") || strings.Contains(got.Sentence, "the same server")
+			if got.Tone == NoLocks && !explained {
+				t.Errorf("causes %d and %d: %q gives no reason", first, others, got.Sentence)
+			}
+		}
+	}
+}

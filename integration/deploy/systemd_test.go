@@ -79,3 +79,21 @@ func TestUnitLeavesSomaxconnReadable(t *testing.T) {
 		t.Error("ProcSubset=pid hides /proc/sys")
 	}
 }
+
+// node_exporter uses port 9100, but existing installations are scraped and probed there.
+func TestOnlyNewInstallationsGetAnotherMetricsPort(t *testing.T) {
+	dir := t.TempDir()
+	script := strings.NewReplacer("/etc/redlock-proxy", dir, "/run/systemd/system", filepath.Join(dir, "absent")).Replace(readFile(t, "release/postinst"))
+	install := func(want string) {
+		t.Helper()
+		runIn(t, dir, "sh", "-c", script)
+		settings := readFile(t, "redlock-proxy.service") + readFile(t, filepath.Join(dir, "env")) // the file overrides the unit
+		all := regexp.MustCompile(`(?m)^(?:Environment=)?REDLOCK_METRICS_ADDR=(.*)$`).FindAllStringSubmatch(settings, -1)
+		if len(all) == 0 || all[len(all)-1][1] != want {
+			t.Errorf("got the settings %q, want %s last", all, want)
+		}
+	}
+	install("127.0.0.1:9479")
+	must(t, os.WriteFile(filepath.Join(dir, "env"), []byte("REDLOCK_MASTERS=a,b,c\n"), 0o600))
+	install("127.0.0.1:9100")
+}

@@ -433,3 +433,19 @@ func TestComplain(t *testing.T) {
 		}
 	}
 }
+
+func TestPprofWarnings(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--pprof":                               "--pprof has no effect without --metrics-addr",
+		"--pprof --metrics-addr=:9000":          "anyone who can reach :9000 can profile the proxy, which slows it down; set --metrics-password-file",
+		"--pprof --metrics-addr=127.0.0.1:9000": "",
+		"--pprof=false":                         "",
+
+		"--pprof --metrics-addr=:9000 --metrics-password-file=/m": "",
+	} {
+		c, err := Parse(strings.Fields(flags+" --status-page=false"), nil, files(map[string]string{"/m": "secret"}))
+		if got := strings.Join(c.Warnings, "\n"); err != nil || got != want {
+			t.Errorf("%s: got warnings %q and error %v, want %q", flags, got, err, want)
+		}
+	}
+}

@@ -68,6 +68,9 @@ func offeredBy(t *testing.T, program string) offered {
 	if o["flag --metrics-keys"] {
 		flags = append(flags, "--metrics-keys", "lock:*")
 	}
+	if o["flag --pprof"] {
+		flags = append(flags, "--pprof")
+	}
 	p := startReady(t, program, m, flags...)
 	if o["flag --data"] { // a separate proxy, because it forwards INFO, COMMAND and CONFIG
 		o.addMetrics(t, startReady(t, program, m, dataBackendFlags(startRedis(t))...))
@@ -165,7 +168,7 @@ func (o offered) addCommands(t *testing.T, p *harness.Proxy) {
 }
 
 func (o offered) addRoutes(t *testing.T, p *harness.Proxy) {
-	for _, path := range []string{"/", "/live", "/metrics", "/healthz", "/readyz"} {
+	for _, path := range []string{"/", "/live", "/metrics", "/healthz", "/readyz", "/debug/pprof/"} {
 		code, _, err := p.Get(path)
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"time"
@@ -87,6 +88,9 @@ type Config struct {
 	StatusAddr     string // where [Listen] opens a port for the status server; empty: nowhere
 	StatusPage     bool   // serve the page at / of the status server
 	StatusPassword string // for the page and the metrics; empty: none
+
+	// StatusProfiles, if set, serves /debug/pprof/ on the status server, behind StatusPassword.
+	StatusProfiles http.Handler
 
 	// [Run] reloads RequirePass and StatusPassword from these sources, if set.
 	RequirePassSource, StatusPasswordSource reload.PasswordSource

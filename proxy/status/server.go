@@ -34,6 +34,7 @@ type Options struct {
 	Page      bool          // the page at /
 	Password  string        // for the page and the metrics; empty: none
 	OpTimeout time.Duration // after which a command fails
+	Profiles  http.Handler  // serves /debug/pprof/, behind the password; nil: off
 }
 
 // NewServer returns a server that shows what is in a journal.
@@ -51,6 +52,9 @@ func NewServer(j *Journal, o Options) *Server {
 		mux.Handle("GET /live", t.guarded(t.page.live))
 	} else {
 		mux.HandleFunc("GET /{$}", index)
+	}
+	if o.Profiles != nil {
+		mux.Handle("GET /debug/pprof/", t.guarded(t.untilShutdown(o.Profiles)))
 	}
 	t.http = http.Server{
 		Handler:           mux,
@@ -81,6 +85,17 @@ func (s *Server) guarded(h http.HandlerFunc) http.Handler {
 		}
 		h(w, r)
 	})
+}
+
+// untilShutdown cancels a handler's requests at Shutdown, which would otherwise wait for them.
+func (s *Server) untilShutdown(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		stop := context.AfterFunc(s.ctx, cancel)
+		defer stop()
+		h.ServeHTTP(w, r.WithContext(ctx))
+	}
 }
 
 // admits reports whether a request has the password, or needs none.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 // inSlot records its slot in a file, and runs until the file "done" exists.
@@ -203,8 +205,8 @@ func TestRunHoldersNeedTheirKeys(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "acl"), []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := startProxy(t, startMasters(t, 3), "--aclfile", filepath.Join(dir, "acl"), "--data", startRedis(t).Addr(), "--lock-keys", "job,{a}:job,{b}:job*")
-	for _, key := range []string{"job", "{a}:job", "{b}:job"} {
+	p := startProxy(t, startMasters(t, 3), "--aclfile", filepath.Join(dir, "acl"), "--data", startRedis(t).Addr(), "--lock-keys", "job,{a}:job,{b}:job*,*2],{c}?1?2?:*")
+	for _, key := range []string{"job", "{a}:job", "{b}:job", "{a}[1,2]", "{c}[1,2]"} {
 		expect(t, dial(t, p.Addr), "+OK", "SET", key, "other", "NX", "PX", "600000")
 	}
 	const permissions, badName = "+mget and the keys {LOCK}:*", "an empty hash tag or a lone brace"
@@ -217,7 +219,9 @@ func TestRunHoldersNeedTheirKeys(t *testing.T) {
 		{"no-keys", "job", exitRefused, permissions},
 		{"no-mget", "job", exitRefused, permissions},
 		{"default", "{b}:job", 0, "slot 2"},
-		{"default", "{a}:job", exitRefused, "--lock-keys"},
+		{"default", "{a}:job", exitRefused, "add the pattern {a}:job:* to --lock-keys"},
+		{"default", "{a}[1,2]", exitRefused, "add the pattern {a}?1?2?:* to --lock-keys"},
+		{"default", "{c}[1,2]", 0, "slot 2"},
 		{"default", "{}job", exitRefused, badName},
 		{"default", "{job", exitRefused, badName},
 		{"default", "job}", exitRefused, badName},
@@ -248,4 +252,24 @@ func TestRunHoldersOnTheClusterPort(t *testing.T) {
 		waiter.finish(t)
 		first.finish(t)
 	}
+}
+
+func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
+	t.Parallel()
+	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
+}
+
+// keepSlots lets one version's runner wait for a slot that another's holds. If they named the
+// slots differently, the lock would have too many holders.
+func keepSlots(t *testing.T, writer, reader string) {
+	addr := startProxy(t, startMasters(t, 3)).Addr
+	expect(t, dial(t, addr), "+OK", acquire("job", "other", lockTTL)...)
+	holder := startJobWith(t, writer, t.TempDir(), inSlot, holdersFlags(addr, 2)...)
+	holder.expectSlot(t, 2)
+	startJobWith(t, reader, t.TempDir(), "true", holdersFlags(addr, 2)...).expect(t, exitHeld, "is held by")
+	waiter := startJobWith(t, reader, t.TempDir(), inSlot, holdersFlags(addr, 2, "--wait")...)
+	waiter.awaitTurn(t, addr)
+	holder.finish(t)
+	waiter.expectSlot(t, 2)
+	waiter.finish(t)
 }

@@ -1,14 +1,20 @@
 package data
 
 import (
+	"context"
 	"errors"
 
-	"redlock-proxy/proxy/internal/outage"
 	"redlock-proxy/redlock/dial"
 )
 
-// Outages says when commands should wait for the backend; see [Config.Wait]. It is for use within this module.
-func (r *Redis) Outages() *outage.Tracker { return &r.outages }
+// WaitState reports whether the backend is usable, or else the window during which commands should wait
+// for it, if there is one. Without [Config.Wait], it reports neither. It is for use within this module.
+func (r *Redis) WaitState() (usable bool, window context.Context) {
+	if r.cfg.Wait == 0 {
+		return false, nil
+	}
+	return r.outages.State()
+}
 
 // noteProbe records the state of a server that has answered the monitor.
 func (m *monitor) noteProbe() {

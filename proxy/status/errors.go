@@ -13,7 +13,7 @@ import (
 var causeTexts = [fault.Counted]struct{ label, problem, action string }{
 	fault.Client:      {label: "client"},
 	fault.NoQuorum:    {"no_quorum", "the masters did not decide in time", "Run REDLOCK FAILURES to see which masters; check their latency and load, or raise --op-timeout to 5s or more."},
-	fault.Backend:     {"data_backend", "the data backend is not usable", finding.RestoreBackend},
+	fault.Backend:     {"data_backend", "the data backend is not usable", finding.RestoreBackend + " " + dataWaitAdvice},
 	fault.MixedKeys:   {"mixed_keys", "they use lock keys together with other keys", "Run REDLOCK FAILURES for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
 	fault.Migration:   {"migration", "locks are migrating", "Complete the migration with REDLOCK MOVE, and give every proxy the same --data."},
 	fault.Limit:       {"limit", "they exceed a limit", "Run REDLOCK FAILURES for the clients and the limit."},
@@ -98,3 +98,5 @@ func commandName(name []byte) string {
 	}
 	return text
 }
+
+const dataWaitAdvice = "--data-wait hides short outages, but a client that blocks then needs leases of three times that wait."

@@ -13,15 +13,14 @@ import (
 // awaitBackend holds the routed command back while package outage says so. It reports whether the
 // connection is usable.
 func (c *Conn) awaitBackend(args [][]byte) bool {
-	outages := c.cfg.Redis.Outages()
-	if outages.Wait == 0 || !c.mayWait(args) {
-		return true
-	}
 	for {
-		usable, window := outages.State()
+		usable, window := c.cfg.Redis.WaitState()
+		if !usable && window == nil || !c.mayWait(args) {
+			return true
+		}
 		if usable && (c.used == nil || c.used.Lost()) {
 			_, _ = c.connect() // a failure begins an outage, unless the backend refuses the connection
-			usable, window = outages.State()
+			usable, window = c.cfg.Redis.WaitState()
 		}
 		if c.expectsBackend = usable; window == nil {
 			return true
@@ -41,7 +40,7 @@ func (c *Conn) missedWait() {
 }
 
 func (c *Conn) commandsWait() bool {
-	_, window := c.cfg.Redis.Outages().State()
+	_, window := c.cfg.Redis.WaitState()
 	return window != nil
 }
 

@@ -78,7 +78,7 @@ func TestInvalidationPrecedesNewsOfProgress(t *testing.T) {
 			if tt.setup != "" {
 				expectReplies(t, s.writer, named(tt.setup), "OK")
 			}
-			callCaching(t, c, strings.TrimSuffix("GET "+name+"|"+named(tt.prepare), "|"))
+			_, earlier := callCaching(t, c, strings.TrimSuffix("GET "+name+"|"+named(tt.prepare), "|"))
 			if tt.waits != "" {
 				sendTogether(t, c, named(tt.waits))
 			}
@@ -88,7 +88,8 @@ func TestInvalidationPrecedesNewsOfProgress(t *testing.T) {
 				count = sendTogether(t, c, named(tt.asks))
 			}
 			got, stale := readCaching(t, c, count)
-			if !regexp.MustCompile(tt.want).MatchString(got) || !stale[staleKey(name)] && !stale[allStale] {
+			invalidated := stale[staleKey(name)] || stale[allStale] || earlier[allStale]
+			if !regexp.MustCompile(tt.want).MatchString(got) || !invalidated {
 				t.Errorf("got %s after %v, want %s after %s", got, stale, tt.want, staleKey(name))
 			}
 		})

@@ -149,11 +149,12 @@ func (f *fencing) decide() {
 			return
 		}
 	}
-	mayBeChanging := f.q.clock.Now() < f.began+f.q.times.MembershipChange() && f.q.ExpectsQuorum() // a change voids the votes
+	// A change voids the votes. A draw belongs to a write of the register, which outlasts the change.
+	mayBeChanging := (f.ask.Draw || f.q.clock.Now() < f.began+f.q.times.MembershipChange()) && f.q.ExpectsQuorum()
 	switch {
 	case mine+unknown < f.voters.Need():
 		f.finish(0, nil)
-	case f.silent > 0:
+	case f.silent > 0 && (!f.ask.Draw || mine < f.voters.Need()): // another draw is quicker than a stalled master
 	case mine >= f.voters.Need(): // some have given another number, or a larger one to somebody else
 		f.ask.Anew = true
 		f.send(max(largest+1, f.q.wall()))

@@ -19,8 +19,9 @@ import (
 
 // keyRules is what a reconciler needs to recognize foreign strings.
 type keyRules struct {
-	unique  patterns // see [Config.UniqueTokens]
-	ignored patterns // see [Config.IgnoreForeignKeys]
+	unique    patterns // see [Config.UniqueTokens]
+	ignored   patterns // see [Config.IgnoreForeignKeys]
+	consensus patterns // see [Config.ConsensusKeys]
 	// size is [redlock.Quorum.Size], or nil for embedded masters, which have no other clients.
 	size func() (masters, need int)
 }

@@ -53,7 +53,7 @@ func (c *failureCounts) overCeiling(test string, n int) (excess []string) {
 // expectFailure counts a finding whose cause the caller has established.
 func (s *sim) expectFailure(f expected.Failure, key string) {
 	s.note("EXPECTED FAILURE, %s: %s", f, key)
-	if s.count.failures.add(f, 1); *simStrict {
+	if s.count.failures.add(f, 1); *simStrict || s.cfg.consensus == consensusOnAll {
 		s.fault("%s: %s", f, key)
 	}
 }

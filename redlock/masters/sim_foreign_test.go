@@ -12,7 +12,7 @@ import (
 )
 
 func (p *simProxy) keyRules() *keyRules {
-	r := &keyRules{ignored: patterns{"ignored"}}
+	r := &keyRules{ignored: patterns{"ignored"}, consensus: p.s.cfg.consensus.keysOf(p.slot)}
 	if cfg := &p.s.cfg; cfg.unique && (!cfg.differing || p.slot != 1) {
 		r.unique = patterns{"*"}
 	}

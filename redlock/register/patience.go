@@ -31,6 +31,13 @@ func (rd *round) metFullMasters() bool {
 	return len(rd.replies)-full < rd.need
 }
 
+// readsInsteadOfFailing reports whether a turn tries a Read because the masters have no memory for its
+// promise. That answers the release of an absent key, and anything else that writes nothing.
+func (t *turn) readsInsteadOfFailing() bool {
+	untried := !t.readWhenFull && len(t.tried) == 0
+	return untried && !t.ops[0].isAlone() && t.round.metFullMasters()
+}
+
 // overdueAfterPause reports whether a write has become too old in a pause of the proxy's
 // machine, which Clock does not count. Its client may have moved on: a release could then
 // delete the next holder of a shared token.

@@ -27,8 +27,10 @@ import (
 // settle ends a turn whose operations have left the chosen value st as it is.
 func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 	switch newer := rd.showsNewer(st.ballot); {
+	case t.clearsPromise(rd, st):
 	case t.r.Off.Settled, !newer && !rd.mayHideWrite(st.ballot):
-		t.keepUnused(rd, st)
+		t.keepUnused(rd, a, st)
+		t.returnPromise(rd, st)
 		return t.end(a, nil)
 	case !newer && rd.pending > 0 && !rd.waited:
 		if t.round = rd; rd.attempt == nil {
@@ -37,8 +39,7 @@ func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 		}
 		return func() {}
 	case rd.step.Kind == acceptor.Read:
-		t.round = nil
-		return t.prepare
+		return t.afterUnsettledRead(rd)
 	}
 	st.stored = st.store(st.value)
 	return t.propose(rd, a, st)

@@ -40,7 +40,7 @@ func (j *job) requestFence(token []byte) {
 	case j.stored == nil:
 		s.FenceString(key, token, granted, j.fenced)
 	default:
-		s.Fence(key, token, j.fenced)
+		s.FenceLock(key, token, j.stored.Lock, j.fenced)
 	}
 }
 

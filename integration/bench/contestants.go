@@ -75,6 +75,9 @@ const withUniqueTokens = ", `--unique-tokens '*'`"
 
 var uniqueTokensFlags = []string{"--unique-tokens", "*"}
 
+// withConsensus ends the name of a row whose string locks use the register.
+const withConsensus = ", `--consensus-keys '*'`"
+
 // The names of contestants that are compared with each other.
 const (
 	rueidisProxy   = "rueidis → redlock-proxy"

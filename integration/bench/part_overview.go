@@ -40,6 +40,8 @@ func (on storeServers) overviewEntries(callers int) []entry {
 			contestant{name: "redsync", where: onMasters, open: openRedsyncRueidis(0)},
 			contestant{name: proxy, open: openRueidis}),
 		rows(on.durable, contestant{name: durable, open: openRueidis}),
+		rows(on.consensus, contestant{name: proxy + withConsensus, open: openRueidis}),
+		rows(on.durableConsensus, contestant{name: durable + withConsensus, open: openRueidis}),
 		[]entry{on.etcd.entry(etcdContestant, callers), on.zoo.entry(zooContestant, callers)},
 		rows(on.plain,
 			contestant{name: "**Redisson's lock** on " + oneRedis, where: onOne, open: openHash},

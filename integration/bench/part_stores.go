@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"redlock-proxy/integration/internal/harness"
 )
 
 const (
@@ -57,10 +59,12 @@ func requireStores() (notes []string, err error) {
 func (b *bench) stores(medium, dir string) (all []result, err error) {
 	err = b.withStores(dir, func(on storeServers) error {
 		for _, callers := range b.callers {
-			strictly := on.durable.entries(distinctKeys, callers, viaProxy[:1])
-			strictly[0].name += persistent
+			row := func(f *field, suffix string) []entry {
+				return f.entries(distinctKeys, callers, []contestant{{name: rueidisProxy + suffix, open: openRueidis}})
+			}
 			entries := slices.Concat([]entry{on.etcd.entry(etcdContestant, callers), on.zoo.entry(zooContestant, callers)},
-				strictly, on.plain.entries(distinctKeys, callers, viaProxy[:1]))
+				row(on.durable, persistent), row(on.plain, ""),
+				row(on.durableConsensus, persistent+withConsensus), row(on.consensus, withConsensus))
 			results, err := b.contest("data on "+medium, nodeCount, callers, entries)
 			if err != nil {
 				return err
@@ -74,25 +78,35 @@ func (b *bench) stores(medium, dir string) (all []result, err error) {
 
 // storeServers are masters with and without persistence, beside etcd and ZooKeeper.
 type storeServers struct {
-	plain, durable *field
-	etcd, zoo      *cluster
+	plain, durable              *field
+	consensus, durableConsensus *field // with --consensus-keys
+	etcd, zoo                   *cluster
 }
 
 // withStores calls use while the servers run with their data in dir.
 func (b *bench) withStores(dir string, use func(storeServers) error) error {
 	say("starting etcd and ZooKeeper")
-	inDir := *b
-	inDir.dir = dir
-	plain, err := inDir.startField(nodeCount)
-	if err != nil {
-		return err
+	var on storeServers
+	durable := []string{"--appendonly", "yes", "--appendfsync", "always"}
+	for _, kind := range []struct {
+		field                 **field
+		proxyFlags, redisArgs []string
+	}{
+		{&on.plain, nil, nil},
+		{&on.durable, nil, durable},
+		{&on.consensus, harness.ConsensusFlags(), nil},
+		{&on.durableConsensus, harness.ConsensusFlags(), durable},
+	} {
+		setup := *b
+		setup.dir, setup.flags = dir, slices.Concat(b.flags, kind.proxyFlags)
+		setup.other = "" // no row uses it, and a release may lack the flags
+		f, err := setup.startField(nodeCount, kind.redisArgs...)
+		if err != nil {
+			return err
+		}
+		defer f.close()
+		*kind.field = f
 	}
-	defer plain.close()
-	strict, err := inDir.startField(nodeCount, "--appendonly", "yes", "--appendfsync", "always")
-	if err != nil {
-		return err
-	}
-	defer strict.close()
 	etcd, err := startEtcd(dir)
 	if err != nil {
 		return err
@@ -107,7 +121,8 @@ func (b *bench) withStores(dir string, use func(storeServers) error) error {
 	if _, err := zoo.entry(zooContestant, slices.Max(b.callers)).sample(3 * b.seconds); err != nil { // its compiler takes a while
 		return err
 	}
-	return use(storeServers{plain, strict, etcd, zoo})
+	on.etcd, on.zoo = etcd, zoo
+	return use(on)
 }
 
 // entry is a client of the cluster, with callers on keys of their own.

@@ -76,6 +76,9 @@ func StartProxy(binary string, masters []string, flags ...string) (*Proxy, error
 	return startProxy("127.0.0.1", binary, masters, flags)
 }
 
+// ConsensusFlags returns the flags that make a proxy store every string lock in the register.
+func ConsensusFlags() []string { return []string{"--consensus-keys", "*"} }
+
 // StartPublicProxy is StartProxy for one that listens on every interface.
 func StartPublicProxy(binary string, masters []string, flags ...string) (*Proxy, error) {
 	return startProxy("0.0.0.0", binary, masters, flags)

@@ -56,6 +56,13 @@ func TestSameRepliesAsRedis(t *testing.T) {
 	newServers(t, startProxies(t)).check(t, slices.Sorted(maps.Keys(syntax)))
 }
 
+// This is the gate's sample. With -consensus, every test runs in this mode.
+func TestSameRepliesWithConsensusKeys(t *testing.T) {
+	t.Parallel()
+	d := startProxiesWith(t, harness.ConsensusFlags(), startRedis(t), startRedis(t), startRedis(t))
+	newServers(t, d).checkLayouts(t, lockLayouts, []string{"lock"})
+}
+
 // Record format 3 matches Redis only for keys that are all string locks.
 func TestSameRepliesInFormat3(t *testing.T) {
 	t.Parallel()
@@ -164,6 +171,8 @@ type deployment struct {
 
 var restricted = flag.Bool("restricted", false, "the masters deny every optional command, such as CLIENT LIST")
 
+var consensus = flag.Bool("consensus", false, "run the proxies with --consensus-keys '*'")
+
 func startProxies(t *testing.T) deployment {
 	var flags []string
 	if *restricted {
@@ -173,9 +182,17 @@ func startProxies(t *testing.T) deployment {
 }
 
 func startProxiesOn(t *testing.T, masters ...string) deployment {
+	var flags []string
+	if *consensus {
+		flags = harness.ConsensusFlags()
+	}
+	return startProxiesWith(t, flags, masters...)
+}
+
+func startProxiesWith(t *testing.T, flags []string, masters ...string) deployment {
 	d, binary := deployment{}, proxyBinary(t)
 	for i := range d.proxyAddrs {
-		d.proxyAddrs[i] = startProxy(t, binary, masters)
+		d.proxyAddrs[i] = startProxy(t, binary, masters, flags)
 	}
 	return d
 }
@@ -191,9 +208,9 @@ func proxyBinary(t *testing.T) string {
 	return binary
 }
 
-// startProxy uses the default flags, except that it permits FLUSHDB and FLUSHALL.
-func startProxy(t *testing.T, binary string, masters []string) (addr string) {
-	p, err := harness.StartProxy(binary, masters, "--allow-flush=true")
+// startProxy permits FLUSHDB and FLUSHALL, in addition to the given flags.
+func startProxy(t *testing.T, binary string, masters, flags []string) (addr string) {
+	p, err := harness.StartProxy(binary, masters, append([]string{"--allow-flush=true"}, flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // runOutage runs that scenario with the error code that the manual recommends for PHP.
 func runOutage(suites []suite, b builder, o options, expected []expectation) error {
-	scenarios, proxyFlags = []string{"no-quorum"}, []string{"--noquorum-code", "unavailable"}
+	scenarios, proxyFlags = []string{"no-quorum"}, append(proxyFlags, "--noquorum-code", "unavailable")
 	b.env = []string{"OUTAGE=1"}
 	results, problems := runAll(suites, b, o)
 	sortResults(results)

@@ -31,8 +31,17 @@ const (
 	standInName = "redis-server"
 )
 
+// consensusVariable passes -consensus to the copies of this program that start the proxies.
+const consensusVariable = "UPSTREAM_CONSENSUS"
+
 // proxyFlags let tests begin with an empty server.
-var proxyFlags = []string{"--allow-flush", "true", "--log-level", "warn"}
+func proxyFlags() []string {
+	flags := []string{"--allow-flush", "true", "--log-level", "warn"}
+	if os.Getenv(consensusVariable) == "true" {
+		flags = append(flags, harness.ConsensusFlags()...)
+	}
+	return flags
+}
 
 // runInside starts a server in this network, and runs tests with it.
 func runInside(server string, command []string) error {
@@ -81,7 +90,7 @@ func startProxy(dir string) error {
 		}
 		masters = append(masters, m.Addr())
 	}
-	args := append([]string{"--listen", address, "--metrics-addr", metrics, "--masters", strings.Join(masters, ",")}, proxyFlags...)
+	args := append([]string{"--listen", address, "--metrics-addr", metrics, "--masters", strings.Join(masters, ",")}, proxyFlags()...)
 	if _, err := harness.StartProxyAs(address, metrics, os.Getenv("TEST_PROXY_BINARY"), args...); err != nil {
 		return err
 	}
@@ -137,7 +146,7 @@ func standIn() error {
 	}
 	addr := harness.LocalAddr(port)
 	proxy, err := harness.StartProxyAs(addr, "", os.Getenv("TEST_PROXY_BINARY"),
-		append([]string{"--listen", addr, "--status-page", "false"}, proxyFlags...)...)
+		append([]string{"--listen", addr, "--status-page", "false"}, proxyFlags()...)...)
 	if err != nil {
 		return err
 	}

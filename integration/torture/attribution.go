@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"redlock-proxy/integration/torture/internal/cause"
 	"redlock-proxy/integration/torture/ledger"
@@ -24,10 +25,10 @@ type attribution struct {
 func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) attribution {
 	a := attribution{kinds: map[ledger.Kind]int{}, expected: map[expected.Failure][]ledger.Finding{}}
 	for key, found := range byKey(findings) {
-		evidence := t.evidence(key, timeline)
+		evidence := sync.OnceValue(func() cause.Evidence { return t.evidence(key, timeline) })
 		for _, f := range found {
 			a.kinds[f.Kind]++
-			if failure, ok := cause.Of(f, evidence); ok {
+			if failure, ok := t.explain(f, evidence); ok {
 				a.expected[failure] = append(a.expected[failure], f)
 			} else {
 				a.unexplained = append(a.unexplained, f)
@@ -35,6 +36,14 @@ func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) a
 		}
 	}
 	return a
+}
+
+// explain returns the expected failure that caused a finding. A strict run has none.
+func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expected.Failure, bool) {
+	if t.strict {
+		return "", false
+	}
+	return cause.Of(f, evidence())
 }
 
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {
@@ -75,7 +84,9 @@ func (t *trial) reject(w io.Writer, findings []ledger.Finding) {
 			_, _ = fmt.Fprintf(w, "UNEXPLAINED %s: %v\n", key, f)
 		}
 		t.ledger.WriteHistory(w, key)
-		t.printWrites(w, key)
+		if slices.ContainsFunc(grouped[key], func(f ledger.Finding) bool { return f.Kind != ledger.Slow }) {
+			t.printWrites(w, key)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@
 //	go run ./torture -one-fault               # clients must not notice any single fault
 //	go run ./torture -one-fault -cells host,kill -repeat 5
 //	go run ./torture -one-fault -restricted   # on masters that deny every optional command
+//	go run ./torture -one-fault -consensus -proxies 3
 //	go run ./torture -slow-only               # slowness must cause no errors
 //	go run ./torture -application             # locks must protect values on the data backend
 //	go run ./torture -planted                 # are planted bugs noticed?
@@ -34,7 +35,7 @@
 // With -maintenance there are no faults. Masters and proxies restart in turn, while clients
 // use locks with a TTL of an hour. No command may fail, and no lock may be lost or revived.
 //
-// With -one-fault, two proxies and three masters run in zones that are 1 to 2 ms apart. The
+// With -one-fault, two or three proxies and three masters run in zones that are 1 to 2 ms apart. The
 // proxies have default flags, except for credentials by which the network tells them apart.
 // Each cell starts new servers and injects one fault or maintenance operation (fault.Cells), under
 // a light load of contended locks, counters and one-time tokens with 5-second leases. An error, a
@@ -54,6 +55,12 @@
 // (package expected) only with evidence of its cause on that key (package cause), and print the
 // counts. The evidence is the clients' history and the masters' writes.
 // Any other finding fails the run, and is printed with the history of its key.
+//
+// With -consensus, the proxies of these two modes have --consensus-keys '*', and the checks are strict.
+// Nothing is an expected failure. Clients of all proxies also race on strings, whose histories must be
+// linearizable without any exemption. Each job ends with a read of its key through every proxy in service,
+// also after an unknown outcome. Two more cells cut the link between two zones, and isolate one zone.
+// -strict applies the same checks to Redlock, which fails them.
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.

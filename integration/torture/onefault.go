@@ -22,12 +22,16 @@ const (
 
 	// waitersAlone multiplies the waiters of a cell that has no other load.
 	waitersAlone = 3
+
+	// allCells is the default of -cells.
+	allCells = "all"
 )
 
 // zoneRoundTrips is indexed by proxy and master. Only membership changes use the fourth master.
 var zoneRoundTrips = [][]time.Duration{
 	{0, 2 * time.Millisecond, time.Millisecond, 1500 * time.Microsecond},
 	{2 * time.Millisecond, 0, 1500 * time.Microsecond, time.Millisecond},
+	{time.Millisecond, 1500 * time.Microsecond, 0, 2 * time.Millisecond},
 }
 
 // oneFault runs the selected cells, also after one has failed.
@@ -56,6 +60,10 @@ func (o options) oneFault() error {
 func (o options) selectCells() ([]fault.Cell, error) {
 	if o.repeat < 1 || o.victim < 1 || o.victim > 3 {
 		return nil, errors.New("-repeat must be positive, and -victim must be 1, 2 or 3")
+	}
+	if o.cells == allCells {
+		usable := slices.DeleteFunc(fault.Cells(), func(c fault.Cell) bool { return c.Consensus && !o.strict })
+		return slices.Repeat(usable, o.repeat), nil
 	}
 	var cells []fault.Cell
 	for name := range strings.SplitSeq(o.cells, ",") {
@@ -94,7 +102,7 @@ func (o options) runCell(cell fault.Cell) error {
 }
 
 func (o options) startCell(cell fault.Cell) (t *trial, err error) {
-	o.masters, o.proxies = cell.Masters, len(zoneRoundTrips)
+	o.masters = cell.Masters
 	if cell.Direct {
 		o.proxies = 0
 	}
@@ -125,7 +133,7 @@ func (t *trial) inject(cell fault.Cell) cellResult {
 	for _, v := range t.ledger.Violations() { // this load leaves only the comparison of leases to the ledger
 		findings = append(findings, ledger.Finding{Kind: ledger.Second, Key: v.Key, What: v.What})
 	}
-	return cellResult{cell, totals, t.attribute(findings, site.Timeline), errors.Join(faultErr, loadErr)}
+	return cellResult{cell, t.strict, totals, t.attribute(findings, site.Timeline), errors.Join(faultErr, loadErr)}
 }
 
 // reportCell shows why a cell failed. It returns errFound, unless it cannot write the report.
@@ -138,6 +146,7 @@ func (t *trial) reportCell(c cellResult) error {
 	if err := t.writeReport(r); err != nil {
 		return err
 	}
-	fmt.Printf("report: %s\nrepeat: torture -one-fault -cells %s -victim %d -restricted=%t -seed %d\n", r.report, c.cell.Name, t.victim, t.restricted, t.seed)
+	fmt.Printf("report: %s\nrepeat: torture -one-fault -cells %s -victim %d -proxies %d -restricted=%t -consensus=%t -strict=%t -seed %d\n",
+		r.report, c.cell.Name, t.victim, len(t.crew.Proxies), t.restricted, t.consensus, t.strict, t.seed)
 	return errFound
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"redlock-proxy/integration/torture/caller"
 	"redlock-proxy/integration/torture/fault"
@@ -14,6 +15,7 @@ import (
 // cellResult is one row in the output of -one-fault.
 type cellResult struct {
 	cell   fault.Cell
+	strict bool
 	totals caller.Totals
 	attribution
 	err error // the fault, the recovery or the load did not complete
@@ -21,6 +23,9 @@ type cellResult struct {
 
 func (r cellResult) passed() bool {
 	if r.cell.MustFail() {
+		if r.strict && !slices.ContainsFunc(r.unexplained, func(f ledger.Finding) bool { return f.What == ledger.NotLinearizable }) {
+			return false
+		}
 		return len(r.expected) == 0 && r.kinds[ledger.Lost] > 0 && r.kinds[ledger.Wrong] > 0 && r.kinds[ledger.Second] > 0 && r.kinds[ledger.Asleep] > 0
 	}
 	return r.err == nil && len(r.unexplained) == 0
@@ -31,7 +36,7 @@ func (r cellResult) verdict() string {
 	case r.cell.MustFail() && r.passed():
 		return "ok, caught"
 	case r.cell.MustFail():
-		return "FAILED: the checker must find lost locks, wrong replies, second holders and sleeping waiters"
+		return "FAILED: the checker must find lost locks, wrong replies, second holders and sleeping waiters, and with -strict a history that is not linearizable"
 	case r.err != nil:
 		return "FAILED: " + r.err.Error()
 	case !r.passed():

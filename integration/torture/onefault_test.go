@@ -42,6 +42,7 @@ func TestSelectCells(t *testing.T) {
 	}{
 		{"host,kill,host", 2, 3, 6},
 		{"host,hots", 1, 3, 0},
+		{allCells, 1, 3, len(fault.Cells()) - 2}, // without those that divide the zones
 		{"", 1, 3, 0},
 		{"host", 0, 3, 0},
 		{"host", 1, 4, 0},

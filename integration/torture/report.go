@@ -92,6 +92,10 @@ func (r *result) print(w io.Writer) {
 	}
 }
 
+// detailedKeys limits the keys for which a report searches the masters' commands. An overloaded
+// machine can cause findings on hundreds of keys, and the search would then take minutes.
+const detailedKeys = 20
+
 // writeReport writes what led to the violations: faults, the history of each
 // key concerned, and what the proxies logged.
 func (t *trial) writeReport(r *result) error {
@@ -110,6 +114,8 @@ func (t *trial) writeReport(r *result) error {
 	for _, v := range r.violations {
 		if !written[v.Key] {
 			t.ledger.WriteHistory(f, v.Key)
+		}
+		if !written[v.Key] && len(written) < detailedKeys {
 			for _, m := range t.stage.Masters {
 				m.WriteExecuted(f, v.Key, t.ledger.Start())
 			}

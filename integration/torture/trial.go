@@ -99,7 +99,7 @@ func (t *trial) start(cfg stage.Config) (err error) {
 		t.ledger = ledger.New()
 	}
 	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.timeout(), Slack: t.slack(),
-		SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied, SplitDelete: t.stage.SplitDelete}
+		Strict: t.strict, SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied, SplitDelete: t.stage.SplitDelete}
 	for _, p := range t.stage.Proxies {
 		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
 	}
@@ -110,6 +110,9 @@ func (t *trial) start(cfg stage.Config) (err error) {
 func (t *trial) flags() (flags []string) {
 	if t.opTimeout != 0 {
 		flags = append(flags, "--op-timeout", t.opTimeout.String())
+	}
+	if t.consensus {
+		flags = append(flags, harness.ConsensusFlags()...)
 	}
 	if t.anyLoss {
 		flags = append(flags, "--default-ttl", caller.DefaultTTL.String())

@@ -24,6 +24,9 @@ const LongestTTL = 3 * time.Second
 
 // Crew is all callers.
 type Crew struct {
+	// Strict makes a [Paced] load also require linearizable histories, and that every key can be decided.
+	Strict bool
+
 	Ledger    *ledger.Ledger
 	Proxies   []string // addresses
 	Direct    bool     // those are plain Redis servers

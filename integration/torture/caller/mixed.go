@@ -105,20 +105,30 @@ func (c *caller) mix(key *mixedKey, first []linear.Verb, n int) (history []linea
 
 // send runs one command through any proxy.
 func (c *caller) send(key *mixedKey, verb linear.Verb) linear.Command {
-	command := linear.Command{Verb: verb, Value: key.written.Add(valueGap), Expected: key.seen.Load()}
+	command := key.newCommand(verb)
 	r := c.do(c.proxy(), key.name, arguments(key.name, &command)...)
 	command.Sent, command.Arrived, command.Known = r.sent, r.arrived, r.known()
 	command.Disturbed = c.crew.disturbed(r)
 	if !r.known() {
 		return command
 	}
-	switch command.Reply = c.integer(key.name, r.text); {
-	case command.Reply > 0 && (verb == linear.Get || verb == linear.Incr):
-		key.seen.Store(command.Reply)
-	case verb == linear.GetSet, command.Reply == 1 && (verb == linear.SetNX || verb == linear.Set || verb == linear.CompareSet):
-		key.seen.Store(command.Value)
-	}
+	command.Reply = c.integer(key.name, r.text)
+	key.observe(command)
 	return command
+}
+
+func (k *mixedKey) newCommand(verb linear.Verb) linear.Command {
+	return linear.Command{Verb: verb, Value: k.written.Add(valueGap), Expected: k.seen.Load()}
+}
+
+// observe makes later comparisons expect the value that an answered command has read or written.
+func (k *mixedKey) observe(c linear.Command) {
+	switch verb := c.Verb; {
+	case c.Reply > 0 && (verb == linear.Get || verb == linear.Incr):
+		k.seen.Store(c.Reply)
+	case verb == linear.GetSet, c.Reply == 1 && (verb == linear.SetNX || verb == linear.Set || verb == linear.CompareSet):
+		k.seen.Store(c.Value)
+	}
 }
 
 func arguments(key string, c *linear.Command) []string {
@@ -133,6 +143,7 @@ func arguments(key string, c *linear.Command) []string {
 		linear.Del:           {"DEL", key},
 		linear.CompareDelete: releases[0](key, expected),
 		linear.CompareSet:    {"EVAL", replaceScript, "1", key, expected, value, millis(historyTTL)},
+		linear.CompareExpire: extends[0](key, expected, historyTTL),
 	}
 	return all[c.Verb]
 }

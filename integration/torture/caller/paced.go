@@ -48,19 +48,24 @@ type Totals struct {
 	Worst     time.Duration // the longest wait for a reply, apart from waiters
 }
 
-// NewPaced returns a load on the crew's two proxies.
+// NewPaced returns a load on the crew's proxies.
 func NewPaced(c *Crew) *Paced {
 	p := NewWaiters(c, 1)
-	p.workloads, p.leaders = workloads, leaders
+	p.workloads, p.leaders = slices.Concat(workloads, p.workloads), leaders
 	return p
 }
 
 // NewWaiters returns a load that has only waiters, scale times as many as [NewPaced] has.
+// With [Crew.Strict], it also records histories.
 func NewWaiters(c *Crew, scale int) *Paced {
-	return &Paced{pool: newPool(c.Proxies), crew: c, scale: scale,
+	p := &Paced{pool: newPool(c.Proxies), crew: c, scale: scale,
 		bursts: rand.New(rand.NewPCG(c.Seed, 0)), delays: rand.New(rand.NewPCG(c.Seed, 2)),
 		stopped: make(chan struct{}), last: newTrigger(), next: newTrigger(),
 		finished: map[string]int{}, handOvers: map[string]int{}}
+	if c.Strict {
+		p.workloads = strictWorkloads
+	}
+	return p
 }
 
 // During starts jobs while a function runs, and then waits for them. It returns an error if a
@@ -129,6 +134,9 @@ func (p *Paced) start(w workload) {
 	j := &job{caller: p.crew.newCallers(w.name, 1)[0], load: p, key: fmt.Sprintf("%s:%d", w.name, p.started), home: p.started}
 	p.running.Go(func() {
 		w.run(j)
+		if p.crew.Strict {
+			j.requireDecidable()
+		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.finished[w.name]++

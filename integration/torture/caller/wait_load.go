@@ -45,6 +45,9 @@ func (j *job) keepWaiting(ctx context.Context, s waitStyle) {
 		j.key, j.home = fmt.Sprintf("%s.%d", name, n), j.proxy()
 		q := j.newWaiting(s, j.chance(50))
 		q.run(q.shortly())
+		if j.crew.Strict {
+			j.requireDecidable()
+		}
 		j.sleep(leastPatience, mostPatience)
 	}
 }

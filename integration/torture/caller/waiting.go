@@ -174,7 +174,7 @@ func (q *waiting) end(a arrival) bool {
 	w.settle(q.style.mechanism, a)
 	q.remove(w)
 	switch {
-	case w.interrupted() || q.unsure:
+	case w.interrupted() || q.mayBeUndecidable():
 	case w.Left != 0 && q.style.mechanism == wakeup.Queue: // the proxy abandons the acquire with an error
 	case w.Outcome == wakeup.Unknown:
 		q.find(ledger.Error, w.Op, "the wait fails")
@@ -236,10 +236,11 @@ func (q *waiting) audit() {
 	}
 }
 
-// observe sends a read of the checker. Like the other jobs, it demands nothing of a key after
-// an unknown outcome.
+func (q *waiting) mayBeUndecidable() bool { return q.unsure && !q.crew.Strict }
+
+// observe sends a read of the checker. It demands nothing of a key that may be undecidable.
 func (q *waiting) observe(args ...string) ledger.Op {
-	if !q.unsure {
+	if !q.mayBeUndecidable() {
 		return q.call(q.proxy(), args...)
 	}
 	c := q.load.get(q.proxy())

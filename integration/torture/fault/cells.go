@@ -30,6 +30,8 @@ type Cell struct {
 	Direct  bool // a control: clients use the servers without a proxy
 	Waiters bool // only the workloads with waiters run
 
+	Consensus bool // only locks that match --consensus-keys survive it
+
 	leaving int
 	run     func(*Site) error
 }
@@ -55,6 +57,8 @@ func Cells() []Cell {
 		{Name: "cut-link", Masters: 3, run: cutLink},
 		{Name: "flapping", Masters: 3, run: flapLinks},
 		{Name: "host", Masters: 3, run: powerOffHost},
+		{Name: "zones-cut", Masters: 3, Consensus: true, run: cutZones},
+		{Name: "zone-isolated", Masters: 3, Consensus: true, run: isolateZone},
 		{Name: "proxy-killed", Masters: 3, run: killProxy},
 		{Name: "proxy-paused", Masters: 3, run: pauseProxy},
 		{Name: "rolling-restart", Masters: 3, run: restartInTurn},
@@ -141,8 +145,12 @@ func cutLink(s *Site) error {
 }
 
 func flapLinks(s *Site) error {
+	var proxies []int
+	for _, p := range s.Stage.Proxies {
+		proxies = append(proxies, p.Number)
+	}
 	for _, millis := range []time.Duration{1500, 300, 2000, 800} {
-		s.cut(millis*time.Millisecond, 0, 1)
+		s.cut(millis*time.Millisecond, proxies...)
 		time.Sleep(700 * time.Millisecond)
 	}
 	return nil
@@ -159,6 +167,27 @@ func powerOffHost(s *Site) error {
 	time.Sleep(outageLength)
 	kill(m)
 	return errors.Join(s.start(m), s.restartProxy())
+}
+
+// cutZones cuts the link between the first two zones. Each proxy still reaches a majority.
+func cutZones(s *Site) error {
+	s.Clients.Burst()
+	defer s.divide(0, 1)()
+	time.Sleep(outageLength)
+	return nil
+}
+
+// isolateZone cuts the first zone off from the others. Its proxy keeps running without a majority,
+// and what it has sent arrives when the links return.
+func isolateZone(s *Site) error {
+	s.aimAtProxy()
+	s.FailedProxies = append(s.FailedProxies, 0)
+	var rejoin func()
+	s.Clients.Pause(0, func() { rejoin = s.divide(0, 1, 2) })
+	defer s.Clients.Restore(0)
+	time.Sleep(outageLength)
+	rejoin()
+	return s.Stage.AwaitVotes(len(s.Stage.Masters))
 }
 
 func killProxy(s *Site) error {

@@ -124,6 +124,27 @@ func (s *Site) cut(length time.Duration, proxies ...int) {
 	s.Events("the links return")
 }
 
+// divide cuts the links between a zone and some others. A zone has the master and the proxy of its number.
+func (s *Site) divide(zone int, others ...int) (rejoin func()) {
+	var resumes []func()
+	hold := func(proxy, master int) {
+		if proxy < len(s.Stage.Proxies) {
+			s.Events("proxy %d loses its link to master %d", proxy+1, master+1)
+			resumes = append(resumes, s.Stage.Masters[master].Gateway.Hold(proxy))
+		}
+	}
+	for _, other := range others {
+		hold(zone, other)
+		hold(other, zone)
+	}
+	return func() {
+		s.Events("the links return")
+		for _, resume := range resumes {
+			resume()
+		}
+	}
+}
+
 // rejectWrites makes the victim answer writes with an error code, between two commands.
 func (s *Site) rejectWrites(code, begin, end string) error {
 	server := s.aim().Server()

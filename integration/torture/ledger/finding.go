@@ -25,8 +25,9 @@ var Kinds = []Kind{Error, Lost, Stuck, Wrong, Second, Slow, Asleep}
 
 // Descriptions of wrong replies in a race.
 const (
-	NoWinner       = "nobody wins the race"
-	WinnerNotShown = "a read after the acquire does not show the winner"
+	NoWinner        = "nobody wins the race"
+	WinnerNotShown  = "a read after the acquire does not show the winner"
+	NotLinearizable = "the history is not linearizable"
 )
 
 // Finding is a failure that a client noticed. Unlike a [Violation], it does not end the run,

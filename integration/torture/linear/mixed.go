@@ -23,6 +23,7 @@ const (
 	Del
 	CompareDelete
 	CompareSet
+	CompareExpire
 )
 
 // Absent is the value of a key that does not exist. Other values are positive.
@@ -99,6 +100,8 @@ func (c *Command) run(value int64) (next, reply int64) {
 		return value + 1, value + 1
 	case c.Verb == Set, c.Verb == SetNX && value == Absent, c.Verb == CompareSet && value == c.Expected:
 		return c.Value, 1
+	case c.Verb == CompareExpire && value == c.Expected:
+		return value, 1
 	case value != Absent && c.deletes(value):
 		return Absent, 1
 	}
@@ -122,6 +125,17 @@ func CheckMixed(history []Command, copied Copied, timeout time.Duration) (Result
 		}
 		return search(limit.model(), ops, timeout)
 	}, DeniedByAttempt, ConcurrentDeletes, RolledBack, Leftover, Reappeared)
+}
+
+// CheckStrict is [CheckMixed] without any limit. A command with an unknown outcome takes effect once
+// or never, and is not rolled back.
+func CheckStrict(history []Command, timeout time.Duration) Result {
+	ops := make([]porcupine.Operation, len(history))
+	for i := range history {
+		c := &history[i]
+		ops[i] = porcupine.Operation{ClientId: i, Input: input{Command: c}, Call: int64(c.Sent), Return: int64(c.end())}
+	}
+	return search(None.model(), ops, timeout)
 }
 
 // input is a command, and whether it may have had its reply without any effect.

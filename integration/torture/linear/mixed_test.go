@@ -25,6 +25,8 @@ func TestCheckMixed(t *testing.T) {
 		limit   Limit
 	}{
 		{"sequence", []Command{do(CompareSet, 20, 1, 3, 4), do(Incr, 0, 21, 5, 6), do(GetSet, 30, 21, 7, 8)}, Fine, None},
+		{"extend", []Command{do(CompareExpire, 0, 1, 3, 4), do(Get, 0, 10, 5, 6)}, Fine, None},
+		{"extend after the release", []Command{del, do(CompareExpire, 0, 1, 5, 6)}, Impossible, None},
 		{"two holders", []Command{slow(do(SetNX, 20, 1, 3, 4))}, Impossible, None},
 		{"INCR misses the lock", []Command{slow(do(Incr, 0, 1, 3, 4))}, Impossible, None},
 		{"lost overwrite", []Command{slow(do(Set, 20, 1, 3, 4)), slow(do(Get, 0, Absent, 5, 6))}, Impossible, None},
@@ -46,6 +48,10 @@ func TestCheckMixed(t *testing.T) {
 		{"returns without a late copy", []Command{slow(do(Del, 0, 1, 51, 52)), do(Get, 0, 10, 60, 61)}, Impossible, None},
 		{"returns over the next holder", []Command{slow(del), do(SetNX, 20, 1, 5, 6), do(Get, 0, 10, 60, 61)}, Impossible, None},
 	} {
+		strict := CheckStrict(append(tt.history, do(SetNX, 10, 1, 1, 2)), noTimeout)
+		if want := tt.want == Fine && tt.limit == None; (strict == Fine) != want {
+			t.Errorf("%s: got %v from the strict check, want it to pass: %t", tt.name, strict, want)
+		}
 		got, limit := CheckMixed(append(tt.history, do(SetNX, 10, 1, 1, 2)), copiedAt("10", 50), noTimeout)
 		if got != tt.want || limit != tt.limit {
 			t.Errorf("%s: got %v with %q, want %v with %q", tt.name, got, limit, tt.want, tt.limit)

@@ -23,6 +23,7 @@ func TestVersionsAgree(t *testing.T) {
 
 func TestChartRejectsBadValues(t *testing.T) {
 	for values, want := range map[string]string{
+		"consensusKeys: true":                 "consensusKeys",
 		"replicas: two":                       "replicas",
 		"image: {tag: 1.10}":                  "tag",
 		"master: {count: 5}":                  "'master'",
@@ -86,14 +87,29 @@ func TestChartAsSubchart(t *testing.T) {
 func TestChartPassesListsThatTheProxyReads(t *testing.T) {
 	env := environment(proxyPod(t, render(t, "helm", `env: {REDLOCK_MASTERS: ["a:1", "b:1", "c:1"], REDLOCK_WAIT: [a*=1s, b*=2s],
   REDLOCK_UNIQUE_TOKENS: [c*, d*], REDLOCK_METRICS_KEYS: [e*, f*], REDLOCK_LOG_LOCKS: [g*, h*]}`)).Containers[0])
+	checkContains(t, printedConfig(t, env), "a:1,b:1,c:1", "a*=1s,b*=2s", "c*,d*", "e*,f*", "g*,h*")
+}
+
+func TestChartSetsConsensusKeys(t *testing.T) {
+	for _, values := range []string{
+		`consensusKeys: ["*:leader", "{a}:*"]`,
+		`{consensusKeys: [overridden], env: {REDLOCK_CONSENSUS_KEYS: ["*:leader", "{a}:*"]}}`,
+	} {
+		env := environment(proxyPod(t, render(t, "helm", values)).Containers[0])
+		checkContains(t, printedConfig(t, env), "*:leader,{a}:*")
+	}
+}
+
+// printedConfig returns the settings that the proxy reads from an environment, without its files.
+func printedConfig(t *testing.T, env map[string]string) string {
+	t.Helper()
 	command := []string{"-i"}
 	for name, value := range env {
 		if !strings.HasSuffix(name, "_FILE") {
 			command = append(command, name+"="+value)
 		}
 	}
-	config := runIn(t, ".", "env", append(command, build(t), "--print-config")...)
-	checkContains(t, config, "a:1,b:1,c:1", "a*=1s,b*=2s", "c*,d*", "e*,f*", "g*,h*")
+	return runIn(t, ".", "env", append(command, build(t), "--print-config")...)
 }
 
 func TestChartWarnsAboutDoubtfulValues(t *testing.T) {

@@ -220,6 +220,16 @@ groups:
           summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them; run redlock-proxy advise to protect them."
           runbook: "docs/monitoring.md#alerts RedlockUnprotectedLocks"
 
+      # A rollout of the flag causes this finding too, until ten minutes after its end.
+      - alert: RedlockConsensusKeysUnprotected
+        expr: group by (job, instance) (redlock_proxy_finding{name="consensus_keys"})
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has locks that match --consensus-keys but lack its protection. Run REDLOCK STATUS."
+          runbook: "docs/monitoring.md#alerts RedlockConsensusKeysUnprotected"
+
       - alert: RedlockNeedsAction
         expr: |
           group by (job, instance, name) (redlock_proxy_finding{

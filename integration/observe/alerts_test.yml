@@ -114,6 +114,27 @@ tests:
             exp_annotations:
               summary: 'a: an action is needed for the finding record_format. Run REDLOCK STATUS.'
               runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
+  - name: 'RedlockConsensusKeysUnprotected: a lasting difference, beside a rollout'
+    interval: 1m
+    input_series:
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="consensus_keys",severity="warning"}'
+        values: '1x40'
+      - series: 'redlock_proxy_finding{job="redlock",instance="b",name="consensus_keys",severity="warning"}'
+        values: '1x20 stale'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RedlockConsensusKeysUnprotected
+        exp_alerts: []
+      - eval_time: 31m
+        alertname: RedlockConsensusKeysUnprotected
+        exp_alerts:
+          - exp_labels: {job: redlock, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a has locks that match --consensus-keys but lack its protection. Run REDLOCK STATUS.'
+              runbook: 'docs/monitoring.md#alerts RedlockConsensusKeysUnprotected'
+      - eval_time: 50m
+        alertname: RedlockConsensusKeysUnprotected
+        exp_alerts: []
   - name: 'RedlockEmbeddedMasters: a restart with an empty REDLOCK_MASTERS'
     interval: 1m
     input_series:

@@ -19,6 +19,10 @@ imagePullSecrets: [] # for proxies and masters: [{name: my-registry}]
 
 replicas: 2 # replicaCount is an alias
 
+# Patterns of the string locks that must stay usable when a node or zone fails, such as ["leader:*"].
+# They cost more round trips, CPU time and memory. See docs/consensus.md.
+consensusKeys: []
+
 # Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
 # For a new installation with a data backend, name the application and write patterns as one string:

@@ -35,7 +35,7 @@ Lists, maps and null are rendered as JSON, which the proxy reads only in $lists.
 with a text such as "null" in $optional: as a name, as a pattern, or while the feature is off.
 */}}
 {{- define "redlock.validateEnv" -}}
-{{- $lists := list "REDLOCK_MASTERS" "REDLOCK_WAIT" "REDLOCK_UNIQUE_TOKENS" "REDLOCK_METRICS_KEYS" "REDLOCK_LOG_LOCKS" "REDLOCK_TLS_PROTOCOLS" }}
+{{- $lists := list "REDLOCK_MASTERS" "REDLOCK_WAIT" "REDLOCK_CONSENSUS_KEYS" "REDLOCK_UNIQUE_TOKENS" "REDLOCK_METRICS_KEYS" "REDLOCK_LOG_LOCKS" "REDLOCK_TLS_PROTOCOLS" }}
 {{- $optional := "^REDLOCK_(UNIQUE_TOKENS|LOG_LOCKS|QUORUM_NAME|SENTINEL_(NAME|USER|PASSWORD_FILE)|TLS_.*_FILE|DATA_(PASSWORD|TLS_CA_CERT_FILE))$" }}
 {{- $ignored := list "REDLOCK_VERSION" "REDLOCK_HELP" "REDLOCK_PRINT_CONFIG" }}
 {{- range $name, $value := .env }}

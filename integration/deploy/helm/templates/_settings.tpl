@@ -14,6 +14,9 @@ REDLOCK_MASTERS: {{ join "," $masters | quote }}
 REDLOCK_METRICS_ADDR: 0.0.0.0:9100
 REDLOCK_DRAIN_TIME: 15s
 REDLOCK_LOG_FORMAT: json
+{{- with $v.consensusKeys }}
+REDLOCK_CONSENSUS_KEYS: {{ toJson . | quote }}
+{{- end }}
 
 {{- if or $v.masters.usePassword (not $external) }}
 REDLOCK_MASTERS_PASSWORD_FILE: /run/secrets/redlock/masters

@@ -123,9 +123,11 @@ func (c *contenders) finish(t *testing.T) {
 // TestLocksMoveUnderLoad from the Redis that had them to the masters, and back, while two
 // proxies are at work, and first others without a proxy. No lock has two holders, none is
 // lost, and one is held all the time.
-func TestLocksMoveUnderLoad(t *testing.T) {
+func TestLocksMoveUnderLoad(t *testing.T) { moveLocksUnderLoad(t) }
+
+func moveLocksUnderLoad(t *testing.T, flags ...string) {
 	m, old := startMasters(t, 3), startBackend(t)
-	flags := []string{"--data", "redis://" + old.Addr(), "--lock-keys", "lock:*"}
+	flags = append(flags, "--data", "redis://"+old.Addr(), "--lock-keys", "lock:*")
 	p, other := startProxy(t, m, flags...), startProxy(t, m, flags...)
 	move := func(addr, to, want string) {
 		t.Helper()

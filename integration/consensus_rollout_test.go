@@ -67,11 +67,13 @@ func TestConsensusKeysAreCarried(t *testing.T) {
 	m, backend := startMasters(t, 3), startBackend(t)
 	a, b := startConsensusPair(t, m, dataBackendFlags(backend)...)
 	eventually(t, soon, func() error { return moved(t, a.Addr, "DATA") })
-	direct, c := dial(t, backend.Addr()), dial(t, b.Addr)
-	expect(t, direct, "+OK", acquire("lock:held", "mine", "600000")...)
+	c := dial(t, b.Addr)
+	expect(t, c, "+OK", acquire("lock:held", "mine", "600000")...)
 	for _, step := range []struct{ to, onBackend string }{{"MASTERS", ":0"}, {"DATA", ":1"}} {
 		awaitReplyParts(t, a, "REDLOCK MOVE "+step.to+" NODOWNGRADE", "Locks are on ")
-		expect(t, direct, step.onBackend, "EXISTS", "lock:held")
+		if got := do(t, backend.Addr(), "EXISTS", "lock:held"); got != step.onBackend {
+			t.Errorf("EXISTS on the backend after MOVE %s: got %s, want %s", step.to, got, step.onBackend)
+		}
 		expect(t, c, "$-1", acquire("lock:held", "rival", lockTTL)...)
 		expect(t, c, ":1", extend("lock:held", "mine", "600000")...)
 	}

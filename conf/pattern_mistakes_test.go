@@ -33,3 +33,14 @@ func TestMistakenPatternsAreReportedAndKept(t *testing.T) {
 		}
 	}
 }
+
+// A pattern that matches nothing would leave its locks with Redlock, and status could not notice.
+func TestMistakenConsensusKeysAreReported(t *testing.T) {
+	c := parse(t, []string{"--consensus-keys", "job:*", "--consensus-keys", "leader:"})
+	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "write 'leader:*'") {
+		t.Errorf("got warnings %q, want one about the missing *", c.Warnings)
+	}
+	if got, want := strings.Join(c.ConsensusKeys, ","), "job:*,leader:"; got != want {
+		t.Errorf("got patterns %s, want %s", got, want)
+	}
+}

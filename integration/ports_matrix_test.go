@@ -118,12 +118,7 @@ func expectReplies(t *testing.T, c *harness.Conn, commands, pattern string) {
 	t.Helper()
 	var replies []string
 	for pipeline := range strings.SplitSeq(commands, ";") {
-		for command := range strings.SplitSeq(pipeline, "|") {
-			c.Queue(strings.Fields(command)...)
-		}
-		if err := c.Flush(); err != nil {
-			t.Fatal(err)
-		}
+		sendTogether(t, c, pipeline)
 		for command := range strings.SplitSeq(pipeline, "|") {
 			reply, err := c.Read()
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/keystore"
+	"redlock-proxy/proxy/internal/locktrace"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/resp/keyspace"
@@ -81,8 +82,7 @@ func (j *job) isAcquire() bool {
 		return len(j.ops) == 1 && j.mayAcquire(&j.ops[0].Swap)
 	}
 	var written [][]byte
-	keys := keyspace.New(nil, nil)
-	keys.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func(key []byte) { written = append(written, bytes.Clone(key)) }})
+	keys := locktrace.EmptyDatabase(func(key []byte) { written = append(written, bytes.Clone(key)) })
 	j.cmd.RunOn(keys, 2)
 	return slices.ContainsFunc(written, func(key []byte) bool {
 		ttl, _ := keys.Lifetime(key)

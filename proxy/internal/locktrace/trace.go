@@ -107,14 +107,25 @@ func (t *tracer) addFailures(r *Result, cmd *commands.Command) {
 	}
 }
 
+// EmptyDatabase returns keys on which a command shows what it does with a free lock. written, unless
+// nil, is called for each key that the command writes.
+func EmptyDatabase(written func(key []byte)) *keyspace.Keys {
+	ignore := func([]byte) {}
+	if written == nil {
+		written = ignore
+	}
+	keys := keyspace.New(nil, nil)
+	keys.SetScope(&keyspace.Scope{Use: ignore, Write: written})
+	return keys
+}
+
 // addDenials runs the command in an empty database, and reports whether it acquires a lock there.
 func (t *tracer) addDenials(r *Result, cmd *commands.Command) (acquires bool) {
 	if cmd.OnlyLooks() {
 		return false
 	}
-	dry, empty := tracers.Get().(*tracer), keyspace.New(nil, nil)
+	dry, empty := tracers.Get().(*tracer), EmptyDatabase(nil)
 	defer dry.release()
-	empty.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func([]byte) {}})
 	changed := dry.run(cmd, empty, 2).Changed
 	for i := range dry.traces {
 		use := dry.useOf(&dry.traces[i], changed)

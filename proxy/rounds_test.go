@@ -37,10 +37,10 @@ func (c *heldClock) AfterFunc(d time.Duration, f func()) {
 	c.Clock.AfterFunc(max(d, time.Duration(c.until.Load())-c.Now()), f)
 }
 
-func countRounds(t *testing.T, f func(c roundCounter)) {
+func countRounds(t *testing.T, f func(c roundCounter), consensusKeys ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := &heldClock{Clock: redlock.SystemClock()}
-		locks, err := masters.Open(masters.Config{Embedded: 3, Clock: clock, Logger: slog.New(slog.DiscardHandler)})
+		locks, err := masters.Open(masters.Config{Embedded: 3, ConsensusKeys: consensusKeys, Clock: clock, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}

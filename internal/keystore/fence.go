@@ -50,11 +50,12 @@ func (s *Store) drawAndRestart(t *Task, d *draw) {
 // fenceGrant gives a lock that r has created the token that was drawn for it, if that is still valid.
 func (g *group) fenceGrant(t *Task, r *run) {
 	key := t.Keys[0]
-	r.Lock, _ = g.Keys.Lock(key)
+	l, _ := g.Keys.Lock(key)
+	r.Lock = &l
 	valid := t.drawn != nil && (t.drawn.promise == g.view.Promise || g.s.r.Off.Drawn)
 	if valid && r.Changed {
-		r.Lock.Fence = t.drawn.number
-		g.Keys.SetLock(key, r.Lock)
+		l.Fence = t.drawn.number
+		g.Keys.SetLock(key, l)
 	}
 }
 
@@ -65,24 +66,24 @@ func (s *Store) Fence(key, token []byte, done func(number int64, err error)) {
 			done(0, err)
 			return
 		}
-		s.FenceLock(key, token, l, done)
+		s.FenceLock(key, token, &l, done)
 	})
 }
 
 // FenceLock is Fence for a caller that may know the token's grant from [Result.Lock].
-func (s *Store) FenceLock(key, token []byte, l keyspace.Lock, done func(number int64, err error)) {
+func (s *Store) FenceLock(key, token []byte, l *keyspace.Lock, done func(number int64, err error)) {
 	switch {
-	case l.ID == 0 || !bytes.Equal(l.Token, token):
+	case l == nil || l.ID == 0 || !bytes.Equal(l.Token, token):
 		s.Fence(key, token, done)
 	case l.Fence != 0:
 		done(l.Fence, nil)
 	default:
 		s.q.Draw(key, func(number int64, err error) {
-			if l.Fence = number; err != nil {
+			if err != nil {
 				done(0, err)
 				return
 			}
-			s.fence(key, token, l, func(l keyspace.Lock, err error) { done(l.Fence, err) })
+			s.fence(key, token, keyspace.Lock{ID: l.ID, Fence: number}, func(l keyspace.Lock, err error) { done(l.Fence, err) })
 		})
 	}
 }

@@ -82,6 +82,7 @@ func fencedLocks(e *episode) {
 // Proxy 0 draws its token, and then proxy 1 grants and releases the lock before proxy 0 hears of that draw.
 func drawIsOvertaken(e *episode) {
 	var earlier, later int64
+	e.cfg.length = e.now + time.Second
 	e.on(0).lockAndFence("a", func(fence int64) { later = fence })
 	e.poll(10*time.Microsecond, func() bool { return e.proxies[0].register.IsAhead([]byte(e.key)) }, func() { e.proxies[0].pause(millis(50)) })
 	e.at(10, func() {

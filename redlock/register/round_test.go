@@ -3,14 +3,13 @@ package register
 import (
 	"testing"
 
-	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
 // A proposer that waits retries at once. With split promises that would go on until its deadline.
 func TestProposerWaitsOnlyIfAnotherCanHaveAQuorum(t *testing.T) {
 	answer := func(done bool) reply {
-		return reply{Answer: redlock.Answer{Votes: true, Step: &acceptor.Answer{Held: acceptor.Ours, Done: done}}}
+		return reply{Votes: true, Step: &acceptor.Answer{Held: acceptor.Ours, Done: done}}
 	}
 	promised, refused, silent := answer(true), answer(false), reply{}
 	for name, tt := range map[string]struct {

@@ -120,11 +120,11 @@ func all(t *testing.T, c *harness.Conn, commands [][]string) []string {
 // sameTTL compares PTTL through the proxy with that of a plain server, some
 // time apart. What ends with the last millisecond that a server can count cannot be
 // kept any longer there than that, so a client is shown a little less. The register stores
-// a TTL above 71,000 years as no expiry.
+// a TTL above 107,000 years as no expiry.
 func sameTTL(got, want string) bool {
 	g, err1 := strconv.ParseInt(got[1:], 10, 64)
 	w, err2 := strconv.ParseInt(want[1:], 10, 64)
-	return err1 == nil && err2 == nil && (g == w || g == -1 && w > 1<<51 || g > 0 && w > 0 && max(g-w, w-g) < max(10_000, w/1000))
+	return err1 == nil && err2 == nil && (g == w || g == -1 && w > 3<<50 || g > 0 && w > 0 && max(g-w, w-g) < max(10_000, w/1000))
 }
 
 // TestTokensAndKeysAreByteExact, whatever is in them and however long they are

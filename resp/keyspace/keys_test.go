@@ -86,6 +86,14 @@ func TestLifeOfWhatHasNoEnd(t *testing.T) {
 	}
 }
 
+// The tests of node-redlock extend a lock by three tenths of JavaScript's largest safe integer.
+func TestTTLOfNodeRedlockIsKept(t *testing.T) {
+	k := New([]byte("a"), nil)
+	if got, want := do(t, k, "SET a 1 PX 2702159776422297", "PTTL a"), ":2702159776422297\r\n"; got != want {
+		t.Errorf("got TTL %q, want %q", got, want)
+	}
+}
+
 func TestGivenIsTheShortestTTLThatIsOfUse(t *testing.T) {
 	k := New([]byte("a"), nil)
 	for _, test := range []struct {

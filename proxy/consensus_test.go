@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/redlock/register"
 )
 
 func TestRoundsOfAConsensusKey(t *testing.T) {
@@ -38,5 +40,18 @@ func TestRoundsOfAFencedConsensusKey(t *testing.T) {
 			c.b.say("REDLOCK FENCE k me", reply)
 			c.want("release", 1, 0, func() { c.a.say("DEL k", ":1") })
 		}
+	}, "*")
+}
+
+// The register would keep trying until long after the lease has ended.
+func TestKeepOfAConsensusKeyRepliesWithAThirdOfItsLeaseLeft(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		c.a.say("SET k me NX PX 3000", "+OK")
+		c.a.send("REDLOCK KEEP k me 3000")
+		time.Sleep(500 * time.Millisecond)
+		stall := func([]byte, time.Duration) register.Result { time.Sleep(4 * time.Second); return register.Result{} }
+		c.r.Do(&register.Op{Group: []byte("k"), ReadOnly: true, Run: stall, Done: func(register.Result, error) {}})
+		c.a.answered("+LOST", 1500*time.Millisecond)
+		c.a.say("GET k", "$-1")
 	}, "*")
 }

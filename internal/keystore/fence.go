@@ -2,6 +2,8 @@ package keystore
 
 import (
 	"bytes"
+	"sync"
+	"sync/atomic"
 
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/redlock/register/acceptor"
@@ -17,7 +19,7 @@ import (
 // draw is a fencing token for a grant that does not exist yet.
 type draw struct {
 	promise acceptor.Ballot // under which the key was free
-	number  int64
+	number  atomic.Int64    // 0 unless the draw has succeeded
 }
 
 // drawsFirst reports whether an acquire waits for its fencing token before it runs. With a kept
@@ -30,33 +32,30 @@ func (g *group) drawsFirst(t *Task) bool {
 	return prepared && g.Keys.LifeOf(t.Keys[0]) == 0
 }
 
-// awaitDraw is the step of such an acquire.
-func (g *group) awaitDraw() register.Result {
-	return register.Result{Reply: &draw{promise: g.view.Promise}, KeepsPromise: true}
-}
-
-// drawAndRestart completes d, and starts the acquire over.
-func (s *Store) drawAndRestart(t *Task, d *draw) {
-	s.q.Draw(t.Keys[0], func(number int64, err error) {
-		if err != nil {
-			t.Done(Result{}, err)
-			return
-		}
-		d.number, t.drawn = number, d
-		s.route(t)
-	})
+// awaitDraw is the step of such an acquire. The turn waits with it, so that no release overtakes it.
+// If the draw fails or is slow, the acquire goes on without a token.
+func (g *group) awaitDraw(t *Task) register.Result {
+	s, d := g.s, &draw{promise: g.view.Promise}
+	return register.Result{Awaits: func(resume func()) {
+		t.drawn, resume = d, sync.OnceFunc(resume)
+		s.r.Clock.AfterFunc(s.times.Recheck(s.writes.Slowest()), resume)
+		s.q.Draw(bytes.Clone(t.Keys[0]), func(number int64, _ error) {
+			d.number.Store(number)
+			resume()
+		})
+	}}
 }
 
 // fenceGrant gives a lock that r has created the token that was drawn for it, if that is still valid.
 func (g *group) fenceGrant(t *Task, r *run) {
 	key := t.Keys[0]
 	l, _ := g.Keys.Lock(key)
-	r.Lock = &l
 	valid := t.drawn != nil && (t.drawn.promise == g.view.Promise || g.s.r.Off.Drawn)
 	if valid && r.Changed {
-		l.Fence = t.drawn.number
+		l.Fence = t.drawn.number.Load()
 		g.Keys.SetLock(key, l)
 	}
+	r.Lock = &l
 }
 
 // Fence is [redlock.Quorum.Fence] for a frozen key.

@@ -1,12 +1,14 @@
 package masters
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/masters/internal/codec"
 )
 
 // This file checks the guarantee of --consensus-keys in the single-fault simulation. Every finding is a
@@ -79,12 +81,28 @@ func fencedLocks(e *episode) {
 	e.verify = func() { e.checkFree(e.key) }
 }
 
+// duringDraw calls f as soon as a master has issued the key's first fencing token.
+func (e *episode) duringDraw(f func()) {
+	e.cfg.length = e.now + time.Second
+	entry := codec.FenceKeys(simQuorum, []byte(e.key))[0]
+	issued := func(m *simMaster) bool { return m.store.numberAt(m.wall(), entry) != 0 }
+	e.poll(10*time.Microsecond, func() bool { return slices.ContainsFunc(e.masters, issued) }, f)
+}
+
+// A client gives up its acquire, and releases the lock over another connection.
+func TestSimulatedReleaseDoesNotOvertakeADraw(t *testing.T) {
+	checkSeeds(t, 4, keyspaceScene(func(e *episode) {
+		e.on(0).lockAndFence("a", func(int64) {})
+		e.duringDraw(func() { e.proxies[0].handOver(unlockSwap(e.key, "a"), new(redlock.Handover), func(redlock.Outcome) {}) })
+		e.verify = func() { e.checkFree(e.key) }
+	}))
+}
+
 // Proxy 0 draws its token, and then proxy 1 grants and releases the lock before proxy 0 hears of that draw.
 func drawIsOvertaken(e *episode) {
 	var earlier, later int64
-	e.cfg.length = e.now + time.Second
 	e.on(0).lockAndFence("a", func(fence int64) { later = fence })
-	e.poll(10*time.Microsecond, func() bool { return e.proxies[0].register.IsAhead([]byte(e.key)) }, func() { e.proxies[0].pause(millis(50)) })
+	e.duringDraw(func() { e.proxies[0].pause(millis(50)) })
 	e.at(10, func() {
 		e.on(1).lockAndFence("b", func(fence int64) {
 			earlier = fence

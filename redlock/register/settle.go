@@ -29,7 +29,7 @@ func (t *turn) settle(rd *round, a *attempt, st *state) func() {
 	switch newer := rd.showsNewer(st.ballot); {
 	case t.clearsPromise(rd, st):
 	case t.r.Off.Settled, !newer && !rd.mayHideWrite(st.ballot):
-		t.keepUnused(rd, a, st)
+		t.keepUnused(rd, st)
 		t.returnPromise(rd, st)
 		return t.end(a, nil)
 	case !newer && rd.pending > 0 && !rd.waited:

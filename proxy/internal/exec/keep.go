@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"bytes"
 	"cmp"
 	"net"
 	"sync/atomic"
@@ -48,6 +49,8 @@ func (c *Conn) Keep(cmd *Command) {
 	}
 	j.state, j.slot.Renews = renewing, true
 	j.lease = &lease{ttl: ttl, renewal: j.cmd.Swaps[0], sent: j.q.Now()}
+	// A renewal in the register may outlast the command's buffers.
+	j.lease.renewal.Key, j.lease.renewal.Token = bytes.Clone(j.lease.renewal.Key), bytes.Clone(j.lease.renewal.Token)
 	if timeout > 0 {
 		j.lease.until = j.lease.sent + timeout
 	}

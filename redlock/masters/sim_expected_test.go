@@ -29,7 +29,7 @@ var failureRates = failureCounts{
 	expected.DividedZones: 800, expected.OrphanedAttempt: 1000, expected.FrozenMajority: 60, expected.DeleteInChange: 40, expected.AmbiguousRelease: 20,
 	expected.ShortLease: 15, expected.LateCompletion: 3, expected.UnpinnedGrant: 3, expected.LateCopy: 1, expected.ForgottenExpiry: 1, expected.LateAcquire: 1,
 	expected.WithdrawnVote: 50, expected.RestartedVote: 4, expected.ErasedVote: 1,
-	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.RestartedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
+	expected.ForgottenCounter: 1, expected.AdoptedLeftover: 1, expected.OvertakenGrant: 1, expected.ReplacedSource: 1,
 	expected.OrphanedDiscard: 1, expected.SummedAttempts: 1, expected.YieldedGrant: 2, expected.PinnedContender: 1, expected.SparedContender: 1,
 	expected.TiedContender: 8, expected.FrozenContenders: 4, expected.StackedPlaceholders: 1, expected.SplitDelete: 1,
 }

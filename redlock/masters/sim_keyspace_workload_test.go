@@ -64,7 +64,7 @@ func (e *episode) checkFree(key string) {
 		case !ok || value == "" || e.refused > 0 || e.leftByError(value):
 		case e.acquiredAfterRelease(value) || e.grantedAfterRelease(out.State.ID):
 			e.expectFailure(expected.LateAcquire, key)
-		case e.adoptedLeftover(key, expected.AdoptedLeftover):
+		case e.adoptedLeftover(key):
 			e.expectFailure(expected.AdoptedLeftover, key)
 		default:
 			e.fault("%s is locked without a holder", key)
@@ -181,8 +181,6 @@ func exchangeWorkload(e *episode) {
 				switch was, known := stored[value]; {
 				case taken[value] == 1 && known && !was && e.revivedAfterLoss(value):
 					e.excuse(excuseRevived, e.key)
-				case taken[value] == 2 && last == value && e.adoptedLeftover(e.key, expected.RestartedLeftover):
-					e.expectFailure(expected.RestartedLeftover, e.key)
 				case taken[value] > 1, taken[value] > 0 && known && !was:
 					e.fault("%s: %s was handed out %d times (stored: %v)", e.key, value, taken[value], was)
 				case taken[value] == 0 && was:

@@ -64,7 +64,7 @@ func TestSimulatedForgottenCounter(t *testing.T) {
 }
 
 // noteFrozenLeftovers follows a placeholder, and marks the revoked attempts that a minority still holds
-// frozen. See [expected.AdoptedLeftover] if the master lost data, and [expected.RestartedLeftover] if not.
+// frozen. See [expected.AdoptedLeftover].
 func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 	copies, members := map[redlock.GrantID]int{}, on.s.members()
 	for _, m := range members {
@@ -73,53 +73,59 @@ func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 		}
 	}
 	for id, n := range copies {
-		switch {
-		case n > len(members)/2:
-		case on.lacksData:
-			e.leftovers[id] = expected.AdoptedLeftover
-		case on.durable && on.restarts == 1 && e.leftovers[id] == "":
-			e.leftovers[id] = expected.RestartedLeftover
+		if n <= len(members)/2 && on.lacksData {
+			e.leftovers[id] = true
 		}
 	}
 }
 
-// adoptedLeftover reports whether the register holds such an attempt at a key, for the given cause.
-func (s *sim) adoptedLeftover(key string, cause expected.Failure) bool {
+// adoptedLeftover reports whether the register holds such an attempt at a key.
+func (s *sim) adoptedLeftover(key string) bool {
 	return slices.ContainsFunc(s.members(), func(m *simMaster) bool {
 		l, ok := m.groupOf(key).Keys.Lock([]byte(key))
-		return ok && s.end.leftovers[l.ID] == cause
+		return ok && s.end.leftovers[l.ID]
 	})
 }
 
-// leftoverMeetsRestart has m2 keep a frozen copy of a revoked attempt while the lock is used in the
-// register. m1 then restarts.
-func leftoverMeetsRestart(restart restartKind, verify func(*episode)) *sim {
+const leftoverID = 1 << 20
+
+// leftoverMeetsRestart has m2 keep a frozen copy of a revoked attempt, while the register stores a
+// value with write and then deletes it. m1 then restarts.
+func leftoverMeetsRestart(restart restartKind, write, verify func(*episode)) keyspaceSchedule {
 	return keyspaceScene(func(e *episode) {
 		e.key, e.healthyFrom = string(simKey), millis(15_000)
-		e.proxies[0].keys.Do(scriptTask("SET " + e.key + " b PX 30000"))
+		write(e)
 		e.at(10, func() { e.proxies[0].keys.Do(scriptTask("DEL " + e.key)) })
 		e.at(20, func() {
-			const attempt = 1 << 20
 			e.masters[2].plant("a")
-			e.masters[2].setTag(e.key, codec.Tag{ID: attempt})
-			e.end.revoked[attempt] = true
+			e.masters[2].setTag(e.key, codec.Tag{ID: leftoverID})
+			e.end.revoked[leftoverID] = true
 			e.freezeOn(2)
 			restart(e.masters[1], nil)
 		})
 		e.verify = func() { verify(e) }
-	})(1, rules.Off{})
+	})
 }
 
 func TestSimulatedAdoptedLeftover(t *testing.T) {
-	wantOnlyFailure(t, leftoverMeetsRestart(restartsEmpty, func(e *episode) { e.checkFree(e.key) }), expected.AdoptedLeftover)
+	rivalWrites := func(e *episode) { e.proxies[0].keys.Do(scriptTask("SET " + e.key + " b PX 30000")) }
+	run := leftoverMeetsRestart(restartsEmpty, rivalWrites, func(e *episode) { e.checkFree(e.key) })
+	wantOnlyFailure(t, run(1, rules.Off{}), expected.AdoptedLeftover)
 }
 
-func TestSimulatedRestartedLeftover(t *testing.T) {
-	value := "unread"
-	s := leftoverMeetsRestart(restartsDurable, func(e *episode) { e.get(e.key, func(got string) { value = got }) })
-	if report(t, 1, s); value != "a" || !s.adoptedLeftover(string(simKey), expected.RestartedLeftover) {
-		t.Errorf("got %q and the leftovers %v; delete the entry if it is fixed", value, s.end.leftovers)
+// repeatMeetsRestart is leftoverMeetsRestart for an attempt that the register has repeated.
+func repeatMeetsRestart(restart restartKind) keyspaceSchedule {
+	repeat := func(e *episode) {
+		h := &redlock.Handover{Revoked: []redlock.Grant{{Key: simKey, Token: []byte("a"), ID: leftoverID}}}
+		e.proxies[0].handOver(lockSwap(e.key, "a"), h, func(redlock.Outcome) {})
 	}
+	return leftoverMeetsRestart(restart, repeat, func(e *episode) {
+		e.get(e.key, func(value string) {
+			if value != "" {
+				e.fault("the deleted value %q is back", value)
+			}
+		})
+	})
 }
 
 // overtakenGrant recognizes [expected.OvertakenGrant] in a command's error.

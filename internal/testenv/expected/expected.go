@@ -129,9 +129,6 @@ const (
 	WithdrawnVote Failure = "withdrawn vote"
 	RestartedVote Failure = "restarted vote"
 
-	// RestartedLeftover is AdoptedLeftover after a durable restart, which has lost no vote.
-	RestartedLeftover Failure = "restarted leftover"
-
 	// ReplacedSource: the old server at a moved address missed a release, and kept running while
 	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source"

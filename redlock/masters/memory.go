@@ -57,9 +57,18 @@ func (r roster) halfUsed(baseline map[*upstream]int64) (used bool) {
 	return used
 }
 
-// memoryFinding names the members that are nearly full. A member without a vote
+// memoryFinding reports masters that are nearly full or will be, and withdrawals.
+func (c *Cluster) memoryFinding(masters []health.Master, size int) health.Finding {
+	f := fullFinding(masters, size, len(c.cfg.ConsensusKeys) > 0)
+	if f.Name == "" {
+		f = c.adoptionFinding(masters)
+	}
+	return c.withWithdrawals(f)
+}
+
+// fullFinding names the members that are nearly full. A member without a vote
 // is a likely cause: it may hold older values, so the others must keep their expired records.
-func memoryFinding(masters []health.Master, size int) health.Finding {
+func fullFinding(masters []health.Master, size int, consensus bool) health.Finding {
 	var full, absent []string
 	voting := 0
 	for i := range masters {
@@ -79,9 +88,13 @@ func memoryFinding(masters []health.Master, size int) health.Finding {
 	if len(full) == 0 {
 		return health.Finding{}
 	}
-	remedy := "Raise maxmemory, or delete keys."
+	remedy, kept := "Raise maxmemory, or delete keys.", "Expired counters and collections"
+	if consensus {
+		remedy = "Raise maxmemory, delete keys, or narrow --consensus-keys, whose locks need about three times the memory."
+		kept = "Released locks of --consensus-keys, and expired counters and collections, can"
+	}
 	if voting < size && len(absent) > 0 { // a master that has left may still be listed
-		remedy = "Expired counters and collections stay in memory until every master votes: raise maxmemory, then restore " +
+		remedy = kept + " stay in memory until every master votes: raise maxmemory, then restore " +
 			strings.Join(absent, ", ") + " or run REDLOCK MASTERS REPLACE."
 	}
 	problem := fmt.Sprintf("Memory is over %d%% of maxmemory on %s.", health.MemoryWarning, strings.Join(full, ", "))

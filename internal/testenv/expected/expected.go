@@ -3,6 +3,11 @@
 // A check may attribute a finding to an entry only with evidence of the entry's cause on the same
 // key; any other finding fails the check. Each entry has a scene in the gate that must fail, so a
 // fix must delete the entry. docs/limits.md describes their effects.
+//
+// "Avoided by consensus" marks the failures that do not affect a key which every proxy lists in
+// --consensus-keys, in record format 4. "Simulated" means that the single-fault simulation finds the
+// failure without the flag, and not with it. "Reasoned" means that no check compares the two modes,
+// but the failure needs a Redlock copy, which such a key never gets.
 package expected
 
 // Failure names a cause of findings.
@@ -14,48 +19,67 @@ type Failure string
 const (
 	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
 	// its release was in flight. Only that master's vote could decide the key.
-	OrphanedAttempt Failure = "orphaned attempt"
+	OrphanedAttempt Failure = "orphaned attempt" // avoided by consensus: simulated
 
 	// OrphanedDiscard: masters skipped a release of several keys because one key was frozen. A proxy
 	// and a master then failed together, while that proxy was deleting the remaining copies.
-	OrphanedDiscard Failure = "orphaned discard"
+	OrphanedDiscard Failure = "orphaned discard" // avoided by consensus: reasoned
 
 	// FrozenMajority: the register froze a key before its grant was completed, and one of the
 	// granting masters was missing.
-	FrozenMajority Failure = "frozen majority"
-
-	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
-	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
-	// "set, or extend if mine" cannot count it.
-	LateCompletion Failure = "late completion"
+	FrozenMajority Failure = "frozen majority" // avoided by consensus: simulated
 
 	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
 	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
-	DividedZones Failure = "divided zones"
+	DividedZones Failure = "divided zones" // avoided by consensus: simulated
 
 	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
 	// undecided. The register froze both, and only the leaver's vote could decide between them.
-	FrozenContenders Failure = "frozen contenders"
+	FrozenContenders Failure = "frozen contenders" // avoided by consensus: reasoned
 
 	// SparedContender: the leaver and the joiner of a replacement both hung, and a contended attempt
 	// that may have had the leaver's vote timed out.
-	SparedContender Failure = "spared contender"
+	SparedContender Failure = "spared contender" // avoided by consensus: reasoned
 
 	// PinnedContender: a reader pinned an attempt that was giving way. Its proxy lacked the vote that
 	// would decide between it and a rival's copy, so the acquire failed, but its lock stayed held.
-	PinnedContender Failure = "pinned contender"
+	PinnedContender Failure = "pinned contender" // avoided by consensus: reasoned
 
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.
-	AmbiguousRelease Failure = "ambiguous release"
+	AmbiguousRelease Failure = "ambiguous release" // avoided by consensus: simulated
+)
+
+// Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
+// A second holder or a lost write with at most one fault is never an accepted cost.
+const (
+	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
+	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
+	// "set, or extend if mine" cannot count it.
+	LateCompletion Failure = "late completion" // avoided by consensus: reasoned
+
+	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
+	// received or had revoked one of its votes. The denied client then read the lock as free.
+	YieldedGrant Failure = "yielded grant" // avoided by consensus: simulated
+
+	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
+	// denied another acquire. It then gave way, and the denied client read the lock as free.
+	TiedContender Failure = "tied contender" // avoided by consensus: reasoned
 
 	// AdoptedLeftover: one master kept a frozen copy of a revoked attempt, and another lost its
 	// data. The register could not rule out a quorum of the two, and adopted the attempt.
-	AdoptedLeftover Failure = "adopted leftover"
+	AdoptedLeftover Failure = "adopted leftover" // avoided by consensus: reasoned
 
 	// StackedPlaceholders: a master lost its data before the register had decided a key on which
 	// another had a placeholder. Placeholders on a majority may stand for a held lock.
-	StackedPlaceholders Failure = "stacked placeholders"
+	StackedPlaceholders Failure = "stacked placeholders" // avoided by consensus: reasoned
+
+	// RestartedVote is WithdrawnVote after a durable restart. A resync does not rely on an honest fsync.
+	RestartedVote Failure = "restarted vote" // avoided by consensus: reasoned
+
+	// ReplacedSource: the old server at a moved address missed a release, and kept running while
+	// the members restarted. A resync copied its leftover to an intact master.
+	ReplacedSource Failure = "replaced source" // avoided by consensus: reasoned
 
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
@@ -64,58 +88,10 @@ const (
 	// ForgottenCounter: every master and proxy that knew of a key without a TTL lost its state,
 	// so the delayed restart did not wait for that key's hour.
 	ForgottenCounter Failure = "forgotten counter"
-)
 
-// Only in record format 3, or without grant IDs. The default mode is their remedy.
-const (
-	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
-	// had deleted the key on one of those masters in between. The next client finds it free too.
-	ErasedVote Failure = "erased vote"
-
-	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
-	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
-	OvertakenGrant Failure = "overtaken grant"
-
-	// UnpinnedGrant: a client read its own token from a grant without an ID, which is never pinned. Its
-	// proxy then gave way to a rival, because it had not received or had revoked one of the votes.
-	UnpinnedGrant Failure = "unpinned grant"
-
-	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
-	// attempts, neither of which had a quorum. The proxy then rolled them back.
-	SummedAttempts Failure = "summed attempts"
-)
-
-// Open bugs.
-const (
 	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
 	// message did not reach the waiters.
 	UnansweredRelease Failure = "unanswered release"
-
-	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
-	// It died before it had written the signal and notified that proxy.
-	UnannouncedWaiter Failure = "unannounced waiter"
-
-	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
-	// received or had revoked one of its votes. The denied client then read the lock as free.
-	YieldedGrant Failure = "yielded grant"
-
-	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
-	// denied another acquire. It then gave way, and the denied client read the lock as free.
-	TiedContender Failure = "tied contender"
-
-	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
-	// the masters that the release had not reached, a quorum showed the lock again.
-	LateCopy Failure = "late copy"
-
-	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
-	// among them assumed that another had removed a majority, so it answered 0.
-	SplitDelete Failure = "split delete"
-
-	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
-	LateAcquire Failure = "late acquire"
-
-	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
-	DeleteInChange Failure = "delete in a membership change"
 
 	// ShortLease: a contended write in the register took longer than its TTL.
 	ShortLease Failure = "short lease"
@@ -123,15 +99,50 @@ const (
 	// MissedCarry: proxies near different masters contended for a group, so that masters often lacked
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
 	MissedCarry Failure = "missed carry"
+)
 
-	// WithdrawnVote and RestartedVote: only an absent master's vote could decide a key. It lost no data,
-	// but the resync after its withdrawal or durable restart replaced that vote with a placeholder.
-	WithdrawnVote Failure = "withdrawn vote"
-	RestartedVote Failure = "restarted vote"
+// Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.
+const (
+	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
+	// had deleted the key on one of those masters in between. The next client finds it free too.
+	ErasedVote Failure = "erased vote"
 
-	// ReplacedSource: the old server at a moved address missed a release, and kept running while
-	// the members restarted. A resync copied its leftover to an intact master.
-	ReplacedSource Failure = "replaced source"
+	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
+	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
+	OvertakenGrant Failure = "overtaken grant" // avoided by consensus: reasoned
+
+	// UnpinnedGrant: a client read its own token from a grant without an ID, which is never pinned. Its
+	// proxy then gave way to a rival, because it had not received or had revoked one of the votes.
+	UnpinnedGrant Failure = "unpinned grant" // avoided by consensus: reasoned
+
+	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
+	// attempts, neither of which had a quorum. The proxy then rolled them back.
+	SummedAttempts Failure = "summed attempts" // avoided by consensus: reasoned
+)
+
+// Open bugs.
+const (
+	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
+	// the masters that the release had not reached, a quorum showed the lock again.
+	LateCopy Failure = "late copy" // avoided by consensus: reasoned
+
+	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
+	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned
+
+	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
+	// among them assumed that another had removed a majority, so it answered 0.
+	SplitDelete Failure = "split delete" // avoided by consensus: reasoned
+
+	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
+	DeleteInChange Failure = "delete in a membership change" // avoided by consensus: simulated
+
+	// WithdrawnVote: only an absent master's vote could decide a key. It lost no data, but the
+	// resync after its withdrawal replaced that vote with a placeholder.
+	WithdrawnVote Failure = "withdrawn vote" // avoided by consensus: reasoned
+
+	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
+	// It died before it had written the signal and notified that proxy.
+	UnannouncedWaiter Failure = "unannounced waiter"
 
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.

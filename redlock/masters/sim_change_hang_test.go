@@ -314,8 +314,9 @@ func TestSimulatedShorteningMeetsAReplacement(t *testing.T) {
 }
 
 // In this schedule, two attempts each get one master while the leaver and the joiner hang.
+// It needs exact timing, which the cleanup after a voided attempt on another key would shift.
 func TestSimulatedSparedContender(t *testing.T) {
-	s := oneFaultSchedule((*oneFault).hangInReplace, contendedWorkloads...)(193779164+17<<48, rules.Off{})
+	s := oneFaultSchedule((*oneFault).hangInReplace, contendedWorkloads...)(193779164+17<<48, rules.Off{Voided: true})
 	if report(t, 1, s); s.count.failures[expected.SparedContender] == 0 {
 		t.Errorf("got %v; delete the entry if it is fixed", s.count.failures)
 	}

@@ -79,11 +79,11 @@ func (all polledGroups) put(group []byte, p polling, now time.Duration) {
 
 // notePolling counts a turn that has ended with the attempt a. Register.mu is locked.
 func (t *turn) notePolling(a *attempt) {
-	r, p := t.r, t.polling
-	if !t.mayReadFirst() {
+	r, p, wrote := t.r, t.polling, a.ballot != (acceptor.Ballot{})
+	if wrote && p.polls == 0 || !t.mayReadFirst() {
 		return
 	}
-	switch now, wrote := r.Clock.Now(), a.ballot != (acceptor.Ballot{}); {
+	switch now := r.Clock.Now(); {
 	case wrote && p.isPolled() && t.usedKept && !p.wrote:
 		p.wrote = true
 		r.polled.put(t.group, p, now)
@@ -113,7 +113,8 @@ func (t *turn) yieldsPromise() bool { return t.polling.wrote && t.isPoll() }
 // readOrPrepare reads if the turn will probably write nothing, because a read delays no rival.
 func (t *turn) readOrPrepare() {
 	t.mu.Lock()
-	reads := t.isPoll() || t.followsCrowdedDenial() && len(t.tried) == 0 && t.mayReadFirst()
+	crowded := t.followsCrowdedDenial() && len(t.tried) == 0 && t.mayReadFirst()
+	reads := crowded || t.isPoll()
 	t.mu.Unlock()
 	if reads {
 		t.read()

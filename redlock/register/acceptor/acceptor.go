@@ -63,11 +63,13 @@ func (b Ballot) Append(dst []byte) []byte {
 	return append(dst, text[:]...)
 }
 
-// spell fills dst with the last digits of n.
+// spell fills dst, whose length is a multiple of four, with the last digits of n. Each division of n
+// waits for the previous one, so it yields four digits.
 func spell(dst []byte, n uint64) {
-	for i := len(dst) - 1; i >= 0; i-- {
-		dst[i] = byte('0' + n%10)
-		n /= 10
+	for i := len(dst); i >= 4; i, n = i-4, n/10_000 {
+		four, digits := uint32(n%10_000), dst[i-4:i]
+		high, low := byte(four/100), byte(four%100)
+		digits[0], digits[1], digits[2], digits[3] = '0'+high/10, '0'+high%10, '0'+low/10, '0'+low%10
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // refuses expects that a move to the masters fails its check.
 func (s *carrySite) refuses(parts ...string) {
 	s.t.Helper()
-	reply := do(s.t, s.a.Addr, "REDLOCK", "MOVE", "MASTERS", "NODOWNGRADE")
+	reply := do(s.t, s.a.Addr, "REDLOCK", "MOVE", "MASTERS", "CARRY")
 	for _, part := range append(parts, "nothing has moved") {
 		if !strings.Contains(reply, part) {
 			s.t.Fatalf("got %s, want an error with %q", reply, part)
@@ -28,7 +28,7 @@ func TestCarryNeedsMemoryOnEveryMaster(t *testing.T) {
 	}
 	s.checkIdleKeys()
 	do(t, m[0].Addr(), "CONFIG", "SET", "maxmemory", fmt.Sprint(usedMemory(t, m[0])+3<<20))
-	awaitTextInReply(t, s.a.Addr, "Locks are on", "REDLOCK", "MOVE", "MASTERS", "NODOWNGRADE", "FORCE")
+	awaitTextInReply(t, s.a.Addr, "Locks are on", "REDLOCK", "MOVE", "MASTERS", "CARRY", "FORCE")
 }
 
 func TestCarryKnowsThePrefixesOfOtherProxies(t *testing.T) {

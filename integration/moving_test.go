@@ -146,7 +146,7 @@ func TestLocksMoveUnderLoad(t *testing.T) {
 			expect(t, c, ":1", extend("lock:held", "mine", lockTTL)...)
 		}
 	}
-	move(p.Addr, "DATA", "Locks are on "+old.Addr())
+	move(p.Addr, "DATA", "Locks are on the backend ("+old.Addr())
 	without := startUnreadyProxy(t, m.addrs()) // --data, and so without a way to know who has a lock
 	answers := func(want string) {
 		t.Helper()

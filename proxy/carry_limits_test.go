@@ -21,7 +21,7 @@ func TestCarryNeedsMemoryOnTheBackend(t *testing.T) {
 			s := newCarrySite(t)
 			s.exchange("SET lock:a t EX 600", "+OK")
 			s.backend.exchange("CONFIG SET maxmemory 4mb", "+OK", "CONFIG SET maxmemory-policy "+policy, "+OK")
-			s.refused("REDLOCK MOVE MASTERS NODOWNGRADE", "nothing has moved", "maxmemory")
+			s.refused("REDLOCK MOVE MASTERS CARRY", "nothing has moved", "maxmemory")
 			if !forceable {
 				s.refused(carryIn, "maxmemory")
 				return

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	carryIn  = "REDLOCK MOVE MASTERS NODOWNGRADE FORCE"
-	carryOut = "REDLOCK MOVE DATA NODOWNGRADE"
+	carryIn  = "REDLOCK MOVE MASTERS CARRY FORCE"
+	carryOut = "REDLOCK MOVE DATA CARRY"
 	arrived  = "*1 +Locks are on"
 )
 
@@ -131,7 +131,7 @@ func TestCarryNamesItsObstacle(t *testing.T) {
 			s := newCarrySite(t)
 			s.exchange(evalOf("return redis.call('get',ARGV[#KEYS])", "1 lock:a lock:b"), "$-1")
 			s.backend.exchange(tt.setup...)
-			s.refused("REDLOCK MOVE MASTERS NODOWNGRADE", tt.want...)
+			s.refused("REDLOCK MOVE MASTERS CARRY", tt.want...)
 			if phase := s.server.moves.Present().Phase; phase != membership.OnData {
 				t.Errorf("phase %d has begun", phase)
 			}
@@ -211,10 +211,10 @@ func TestWaitingMigrationLeavesNoCompanionBehind(t *testing.T) {
 	s := newCarrySite(t)
 	const counter = "redisson_lock_token:{lock:a}"
 	s.exchange("INCR "+counter, ":1", "RPUSH redisson_lock_queue:{lock:a} me", ":1")
-	s.refused("REDLOCK MOVE MASTERS", "counts fencing tokens", "NODOWNGRADE")
+	s.refused("REDLOCK MOVE MASTERS", "counts fencing tokens", "CARRY")
 	s.exchange("DEL "+counter, ":1")
 	s.begin(membership.ToMasters)
-	s.refused("REDLOCK MOVE MASTERS", "redisson_lock_queue", "NODOWNGRADE")
+	s.refused("REDLOCK MOVE MASTERS", "redisson_lock_queue", "CARRY")
 }
 
 func TestBlockedClientIsNotLeftOnTheOldSide(t *testing.T) {

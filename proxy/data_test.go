@@ -544,7 +544,7 @@ func TestALockThatIsNotProtectedIsToldOf(t *testing.T) {
 	c.want("+OK", "+OK", "+OK", "+OK", "+OK", ":0", ":1")
 	c.send("REDLOCK STATUS")
 	const want = "+Possible locks that are not protected (uses: 4): app:mutex, job:*:run, mylock; " +
-		"run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys.\r\n"
+		"run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys, together with the other keys of their scripts and transactions.\r\n"
 	for line := ""; line != want; {
 		var err error
 		if line, err = c.r.ReadString('\n'); err != nil || strings.Contains(line, "Possible locks") && line != want {

@@ -12,7 +12,7 @@ const changePatterns = `Restore the previous patterns, or change them in this or
   1. Run REDLOCK MOVE DATA on a running proxy until the locks are on the data backend.
   2. Restart the proxies with the new patterns.
   3. Run REDLOCK MOVE MASTERS.
-Append NODOWNGRADE to both commands to carry held locks and counters, if no proxy of release 0.4.0 or earlier runs or will start.
+Append CARRY to both commands to carry held locks and counters.
 If this proxy serves another application, give it another --application.`
 
 // checkPatterns returns an error if this proxy would be the first of its application to serve

@@ -144,7 +144,7 @@ func (s *strays) note(shape string) (added bool) {
 	return s.uses.add(shape)
 }
 
-const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys"
+const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys, together with the other keys of their scripts and transactions"
 
 // Strays returns how often non-lock keys were used as locks, and a line about them unless that is 0.
 func (r *Redis) Strays() (n int, line string) {

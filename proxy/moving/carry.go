@@ -249,7 +249,7 @@ func (m *Moves) checkArrived(ctx context.Context, at membership.Phase) error {
 		return err
 	}
 	return fmt.Errorf("locks are acquired on the masters, but the data backend has keys that match --lock-keys (%s). "+
-		"Make all clients use the proxies, run REDLOCK MOVE DATA NODOWNGRADE, then repeat this command", left)
+		"Make all clients use the proxies, run REDLOCK MOVE DATA CARRY, then repeat this command", left)
 }
 
 // checkWaiting says why a phase that waits for the keys must not begin.
@@ -274,7 +274,7 @@ func carryAdvice(to membership.Phase) string {
 	if to == membership.OnMasters {
 		place = "MASTERS"
 	}
-	return "To move the keys with their values now, run REDLOCK MOVE " + place + " NODOWNGRADE; no proxy of release 0.4.0 or earlier may start until that is complete"
+	return "To move the keys with their values now, run REDLOCK MOVE " + place + " CARRY"
 }
 
 // progress is a sentence about the latest job, or empty.

@@ -10,7 +10,7 @@
  *  - An attempt spans at most one tick, and a receipt at least two.  The masters accept no write after its attempt.
  *
  * OLD=1 adds a proxy of release 0.4.0 under the strongest possible guard: it starts only while no attempt runs, and none begins afterwards.
- * That is still violated, because a proxy that died has left the key on both sides.  Carrying therefore needs the option NODOWNGRADE.
+ * That is still violated, because a proxy that died has left the key on both sides.  Carrying therefore needs the option CARRY.
  */
 #ifndef OLD
 #define OLD 0

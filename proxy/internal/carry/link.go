@@ -16,13 +16,17 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/redlock/dial"
 )
 
 //go:embed step.lua
-var script string
+var steps string
 
-var scriptSHA = fmt.Sprintf("%x", sha1.Sum([]byte(script)))
+var (
+	script    = movable.Functions + steps
+	scriptSHA = fmt.Sprintf("%x", sha1.Sum([]byte(script)))
+)
 
 const (
 	maxLinks  = 256

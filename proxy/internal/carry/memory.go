@@ -40,16 +40,16 @@ func (k *Check) checkMemory(arriving int64) error {
 // fullMasters describes the masters that lack room for the arriving keys, or returns "". They would
 // reject new locks, and the renewals of those that have not moved.
 func (k *Check) fullMasters() string {
-	if !k.t.toMasters || k.total == 0 {
+	if !k.t.toMasters || k.sizes.Total == 0 {
 		return ""
 	}
 	masters, err := k.t.cfg.Memory(k.t.ctx)
 	if err != nil {
 		return err.Error() + ". Repeat this command, or append FORCE"
 	}
-	needed := workingMemory + 2*k.total
-	for group := range k.sizes {
-		needed += int64(groupOverhead + 3*len(group.name)) // the register stores the name again
+	needed := workingMemory + 2*k.sizes.Total
+	for group := range k.sizes.Groups {
+		needed += int64(groupOverhead + 3*len(group)) // the register stores the name again
 	}
 	var full []string
 	for name, m := range masters {

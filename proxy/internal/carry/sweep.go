@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/movable"
 )
 
 const (
@@ -95,9 +96,9 @@ func (t *Transfer) remedy(e *StuckError) string {
 	case e.Reason == isUnrouted:
 		return "Start a proxy whose patterns match it, or wait until it is released or expires"
 	case t.toMasters && t.phase.Place() == toMasters.Place():
-		return "To leave it on the backend, run REDLOCK MOVE DATA, and restart the proxies with the key in --data-keys"
+		return "To leave it on the backend, run REDLOCK MOVE DATA, and restart the proxies with other patterns: " + movable.LeaveTogether
 	case t.toMasters:
-		return "To leave it on the backend, restart the proxies with the key in --data-keys"
+		return "To leave it on the backend, restart the proxies with other patterns: " + movable.LeaveTogether
 	case In(t.phase):
 		return "Run REDLOCK MOVE MASTERS to use it again, and move when it has shrunk or expired"
 	}

@@ -9,7 +9,12 @@ import (
 // refuses expects that a move to the masters fails its check.
 func (s *carrySite) refuses(parts ...string) {
 	s.t.Helper()
-	reply := do(s.t, s.a.Addr, "REDLOCK", "MOVE", "MASTERS", "CARRY")
+	s.refusesTo("MASTERS", parts...)
+}
+
+func (s *carrySite) refusesTo(to string, parts ...string) {
+	s.t.Helper()
+	reply := s.move(to)
 	for _, part := range append(parts, "nothing has moved") {
 		if !strings.Contains(reply, part) {
 			s.t.Fatalf("got %s, want an error with %q", reply, part)
@@ -36,9 +41,10 @@ func TestCarryKnowsThePrefixesOfOtherProxies(t *testing.T) {
 	const script = "return redis.call('exists', ARGV[1] .. tostring(7))"
 	s := startCarrySite(t, startMasters(t, 3).addrs(), 1001)
 	c := dial(t, s.b.Addr)
-	expect(t, c, ":1", "EVAL", script, "1", "lock:a", "lock:idle:")
+	expect(t, c, "+OK", "MULTI") // outside a transaction, the script would not wait
+	expect(t, c, "+QUEUED", "EVAL", script, "1", "lock:a", "lock:idle:")
 	for i := range 511 { // they make the largest message between proxies
-		expect(t, c, ":0", "EVAL", script, "1", "lock:a", fmt.Sprint("lock:", i, strings.Repeat("\xff", 200)))
+		expect(t, c, "+QUEUED", "EVAL", script, "1", "lock:a", fmt.Sprint("lock:", i, strings.Repeat("\xff", 200)))
 	}
 	s.refuses(`1001 keys that match "lock:idle:*"`, "FORCE")
 }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -18,6 +19,7 @@ type carrySite struct {
 	t       *testing.T
 	masters []string
 	backend *harness.Redis
+	link    string // the proxies' address of the backend, if it differs
 	a, b    *harness.Proxy
 	keys    int
 }
@@ -31,24 +33,29 @@ func startCarrySite(t *testing.T, masters []string, keys int) *carrySite {
 }
 
 func (s *carrySite) start(program string) *harness.Proxy {
-	p := startProgram(s.t, program, s.masters, "--data", s.backend.Addr(), "--lock-keys", "lock:*")
+	p := startProgram(s.t, program, s.masters, "--data", cmp.Or(s.link, s.backend.Addr()), "--lock-keys", "lock:*")
 	if err := p.WaitReady(soon); err != nil {
 		s.t.Fatal(err)
 	}
 	return p
 }
 
-// carry repeats REDLOCK MOVE only while it shows progress.
+// carry expects that a move completes.
 func (s *carrySite) carry(to string) {
+	s.t.Helper()
+	if !strings.Contains(s.move(to), "Locks are on") {
+		s.t.Fatal("want progress or completion")
+	}
+}
+
+// move repeats REDLOCK MOVE only while it shows progress. It uses the name of CARRY that earlier releases know.
+func (s *carrySite) move(to string) string {
 	s.t.Helper()
 	for began := time.Now(); ; {
 		reply := do(s.t, s.a.Addr, "REDLOCK", "MOVE", to, "NODOWNGRADE")
 		s.t.Logf("%v: %s", time.Since(began).Round(time.Millisecond), reply)
-		if strings.Contains(reply, "Locks are on") {
-			return
-		}
 		if !strings.Contains(reply, "is not complete yet") || time.Since(began) > 5*time.Minute {
-			s.t.Fatal("want progress or completion")
+			return reply
 		}
 	}
 }
@@ -207,34 +214,50 @@ func TestCarryWithRealLibraries(t *testing.T) {
 	})
 	t.Run("Redisson", func(t *testing.T) {
 		redissonApp(t) // installs it
-		carryBeneath(t, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "clients/java/redisson3/target/lib/*", "apps/redisson/Contend.java")
+		carryBeneath(t, "java", redisson4("Contend.java")...)
 	})
 }
 
 func carryBeneath(t *testing.T, program string, args ...string) {
 	s := startCarrySite(t, startMasters(t, 3).addrs(), 3000)
 	app := startApp(t, nil, program, append(args, s.a.Addr, s.b.Addr)...)
-	works := func() {
-		t.Helper()
-		do(t, s.a.Addr, "DEL", "uses")
-		eventually(t, 3*soon, func() error {
-			if !app.Alive() {
-				t.Fatal(app.Log())
-			}
-			uses, _ := strconv.Atoi(strings.Trim(do(t, s.a.Addr, "GET", "uses"), `"`))
-			return errorUnless(uses >= 100, "the application makes no progress")
-		})
-	}
-	works()
+	s.awaitUses(app)
 	for _, to := range []string{"MASTERS", "DATA"} {
 		s.killCoordinator(to)
-		works()
+		s.awaitUses(app)
 		s.carry(to)
-		works()
+		s.awaitUses(app)
 	}
+	s.stop(app)
+	s.checkIdleKeys()
+}
+
+// awaitUses waits until the application has made progress.
+func (s *carrySite) awaitUses(app *harness.Process) {
+	t := s.t
+	t.Helper()
+	do(t, s.a.Addr, "DEL", "uses")
+	eventually(t, 3*soon, func() error {
+		if !app.Alive() {
+			t.Fatal(app.Log())
+		}
+		uses, _ := strconv.Atoi(strings.Trim(do(t, s.a.Addr, "GET", "uses"), `"`))
+		return errorUnless(uses >= 100, "the application makes no progress")
+	})
+}
+
+// stop expects that the application ends without an error.
+func (s *carrySite) stop(app *harness.Process) {
+	t := s.t
+	t.Helper()
 	do(t, s.a.Addr, "SET", "stop", "1")
 	if code, err := app.Wait(3 * soon); code != 0 || err != nil {
 		t.Fatalf("exit code %d, %v\n%s", code, err, app.Log())
 	}
-	s.checkIdleKeys()
+}
+
+// redisson4 returns the arguments of java for a program with Redisson 4. Release 3.52.0 can lose
+// a read lock that it renews together with another one, even on a single Redis.
+func redisson4(program string) []string {
+	return []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "clients/java/plain/target/lib/*", "apps/redisson/" + program}
 }

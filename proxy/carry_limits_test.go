@@ -107,7 +107,7 @@ func TestStuckKeyIsNotNamedToARestrictedUser(t *testing.T) {
 	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~lock:a +@all"))
 	s.exchange("XADD lock:secret * f 1", "$")
 	s.carryTo(membership.OnMasters)
-	script := evalOf("return redis.call('get',(redis.call('get',KEYS[1])))", "1 lock:a")
+	script := evalOf("return redis.call('keys',KEYS[1])", "1 lock:a")
 	s.refused(script, "lock:secret")
 	if got := sayAll(t, s.addr, "AUTH app p", script); strings.Contains(got, "secret") || !strings.Contains(got, "could not be carried") {
 		t.Errorf("got %q, want an error without the key", got)

@@ -129,7 +129,7 @@ func TestCarryNamesItsObstacle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newCarrySite(t)
-			s.exchange(evalOf("return redis.call('get',ARGV[#KEYS])", "1 lock:a lock:b"), "$-1")
+			s.exchange(evalOf("return redis.call('keys',KEYS[1])", "1 lock:a"), "*0")
 			s.backend.exchange(tt.setup...)
 			s.refused("REDLOCK MOVE MASTERS CARRY", tt.want...)
 			if phase := s.server.moves.Present().Phase; phase != membership.OnData {

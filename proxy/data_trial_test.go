@@ -59,11 +59,3 @@ func TestTheDryRunShowsMovesAndChangesNoRoute(t *testing.T) {
 	}
 	dial(t, redis.Addr).exchange("EXISTS new:1 new:2 page", ":3", "EXISTS old:1 both:1", ":0")
 }
-
-func TestTheDryRunAdmitsUnknownScripts(t *testing.T) {
-	redis, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"*:lock"}}))
-	sayAll(t, redis.Addr, "SCRIPT LOAD "+takeJob)
-	if status := statusAfter(t, addr, "EVALSHA "+digestOf(takeJob)+" 1 q:active q:17"); !strings.Contains(status, "judged only by their KEYS: 1.") {
-		t.Error(status)
-	}
-}

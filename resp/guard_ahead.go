@@ -38,3 +38,6 @@ func (g *Guard) Silence() time.Duration {
 }
 
 func (g *Guard) noteInput() { g.lastInput.Store(int64(time.Since(g.opened))) }
+
+// Buffered reports whether input has been read but not returned. Only the reader may call it.
+func (g *Guard) Buffered() bool { return len(g.batch)+len(g.unread.bytes())+len(g.ahead) > 0 }

@@ -16,3 +16,6 @@ const (
 	Migrating  = "migrating"
 	MaxClients = "max number of clients reached"
 )
+
+// Unfetched completes [ScriptRefused]. No client sees it: the proxy carries the key, and runs the script again.
+const Unfetched = "uses a key that has not migrated yet"

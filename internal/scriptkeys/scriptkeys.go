@@ -147,6 +147,9 @@ func (s *Script) Opaque(argv [][]byte) bool {
 		})
 }
 
+// Lists reports whether the script is seen to list keys.
+func (s *Script) Lists() bool { return s.lists }
+
 // Selects reports whether the script is seen to use another database.
 func (s *Script) Selects() bool { return s.selects }
 

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/proxy/internal/outage"
 	"redlock-proxy/proxy/internal/replication"
 	"redlock-proxy/redlock/dial"
@@ -50,6 +51,7 @@ type Config struct {
 type Redis struct {
 	cfg    Config
 	trial  *Trial
+	usage  movable.Usage
 	bus    *pubsub.Bus
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
@@ -91,6 +93,9 @@ func Open(cfg Config) *Redis {
 	r.bus = pubsub.OpenSingle(cfg.Addr.Address, r.openTracked, cfg.Timeout, cfg.Logger)
 	if cfg.Sentinel != nil {
 		r.ended.Go(func() { r.follow(ctx) })
+	}
+	if r.trial != nil {
+		r.ended.Go(func() { r.watchTrialKeys(ctx) })
 	}
 	r.ended.Go(func() { (&monitor{Redis: r}).run(ctx) })
 	return r

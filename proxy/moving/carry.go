@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -185,12 +185,28 @@ func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order
 	if err := cmp.Or(check.DropLateWrites(), check.Obstacle()); err != nil {
 		return err
 	}
-	seen, err := m.checkProxies(j.to) // last, because the other checks take long
+	seen, err := m.checkProxies(j.to)
 	if err != nil || j.force {
 		return err
 	}
-	if risks := check.Risks(seen.Prefixes, seen.RestrictedScript); len(risks) > 0 {
-		return errors.New(strings.Join(risks, ". Also, "))
+	var longWait string
+	if reverses := t.isOnWay() && (t.Phase+1).Place() != j.to; !reverses {
+		if longWait, err = check.LongWait(seen.waits); err != nil {
+			return err
+		}
+	}
+	risks, err := m.usageObstacles(t)
+	if err != nil {
+		return err
+	}
+	if seen, err = m.checkProxies(j.to); err != nil { // again, because timing a scan takes long
+		return err
+	}
+	if longWait != "" {
+		risks = append(risks, longWait)
+	}
+	if risks = append(risks, check.Risks(seen.restricted)...); len(risks) > 0 {
+		return errors.New(joinRisks(risks))
 	}
 	return nil
 }
@@ -198,23 +214,45 @@ func (m *Moves) obstacle(ctx context.Context, t *Term, j *job, order carry.Order
 // readiness is what a proxy that can carry keys adds to its introduction.
 type readiness struct {
 	Keeps            bool
-	OpaqueScript     string
+	OpaqueScript     string // the script of the empty prefix, for earlier releases
 	RestrictedScript bool
-	Prefixes         []carry.Prefix `json:",omitempty"` // none from release 0.5.0
+	carry.Waits                   // on the way to the backend; release 0.7.0 sends no calls, and 0.5.0 no prefixes
+	ToMasters        *carry.Waits // nil up to release 0.7.0, whose scripts wait in both directions
 }
 
 func (c *coordinator) readiness() *readiness {
 	if c == nil {
 		return nil
 	}
-	return &readiness{
-		Keeps: c.Keeps.Load() > 0, OpaqueScript: *cmp.Or(c.OpaqueScript.Load(), new("")),
-		RestrictedScript: c.RestrictedScript.Load(), Prefixes: c.Prefixes.All(),
+	r := &readiness{Keeps: c.Keeps.Load() > 0, RestrictedScript: c.RestrictedScript.Load(), Waits: c.ToBackend.Waits(), ToMasters: new(c.ToMasters.Waits())}
+	for _, prefix := range r.Prefixes {
+		if len(prefix.Text) == 0 {
+			r.OpaqueScript = prefix.Script
+		}
 	}
+	return r
+}
+
+// seenScripts is what the proxies know about the lock scripts of their clients.
+type seenScripts struct {
+	waits      carry.Waits
+	restricted bool
+}
+
+// add adds a proxy's scripts. allWait says that none can rely on finding its keys by running.
+func (s *seenScripts) add(r *readiness, allWait bool) {
+	waits := r.Waits
+	if !allWait {
+		waits = *r.ToMasters
+	} else if r.OpaqueScript != "" {
+		s.waits.Prefixes = append(s.waits.Prefixes, carry.Prefix{Script: r.OpaqueScript})
+	}
+	s.waits.Prefixes, s.waits.Calls = append(s.waits.Prefixes, waits.Prefixes...), append(s.waits.Calls, waits.Calls...)
+	s.restricted = s.restricted || r.RestrictedScript
 }
 
 // checkProxies returns the scripts that any proxy has seen.
-func (m *Moves) checkProxies(to membership.Phase) (seen readiness, err error) {
+func (m *Moves) checkProxies(to membership.Phase) (seen seenScripts, err error) {
 	answers, complete, err := m.peers.Load().ask()
 	if err != nil {
 		return seen, err
@@ -222,6 +260,8 @@ func (m *Moves) checkProxies(to membership.Phase) (seen readiness, err error) {
 	if !complete {
 		return seen, errors.New("a proxy does not answer. Wait for it, or stop it")
 	}
+	// A script that one proxy has seen may also reach a proxy of an earlier release.
+	allWait := to == membership.OnData || slices.ContainsFunc(answers, func(i introduction) bool { return i.Carry == nil || i.Carry.ToMasters == nil })
 	for _, proxy := range append(answers, introduction{Carry: m.coordinator.readiness()}) {
 		switch {
 		case proxy.Carry == nil:
@@ -229,11 +269,7 @@ func (m *Moves) checkProxies(to membership.Phase) (seen readiness, err error) {
 		case proxy.Carry.Keeps && to == membership.OnData:
 			return seen, errors.New("a client is in REDLOCK KEEP, which renews only on the masters. Wait until it has released its lock")
 		}
-		if script := proxy.Carry.OpaqueScript; script != "" {
-			seen.Prefixes = append(seen.Prefixes, carry.Prefix{Script: script})
-		}
-		seen.Prefixes = append(seen.Prefixes, proxy.Carry.Prefixes...)
-		seen.RestrictedScript = seen.RestrictedScript || proxy.Carry.RestrictedScript
+		seen.add(proxy.Carry, allWait)
 	}
 	return seen, nil
 }
@@ -265,6 +301,12 @@ func (m *Moves) checkWaiting(ctx context.Context, t *Term, to membership.Phase, 
 	}
 	if key := check.FencingCounter(); key != "" {
 		return fmt.Errorf("nothing has moved, because %.64q counts fencing tokens and will never expire. %s", key, carryAdvice(to))
+	}
+	switch obstacles, err := m.usageObstacles(t); {
+	case err != nil:
+		return err
+	case len(obstacles) > 0:
+		return errors.New("nothing has moved, because " + joinRisks(obstacles))
 	}
 	return check.DropLateWrites()
 }

@@ -82,6 +82,7 @@ func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 	defer tasks.Wait()
 	tasks.Go(func() { m.watchPeers(ctx, log) })
 	tasks.Go(func() { m.watchBackend(ctx, log) })
+	tasks.Go(func() { m.requestScripts(ctx) })
 	m.watchOldProxy(ctx)
 }
 

@@ -12,6 +12,7 @@ import (
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/inquiry"
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
@@ -29,7 +30,9 @@ const (
 type introduction struct {
 	ID       string
 	Question bool
-	Carry    *readiness `json:",omitempty"` // nil from release 0.4.0
+	Carry    *readiness     `json:",omitempty"` // nil from release 0.4.0
+	Usage    movable.Report `json:",omitzero"`  // zero up to release 0.7.0
+	Wanted   []string       `json:",omitempty"` // SHA1 of scripts that a proxy lacks
 	data.Routing
 }
 
@@ -52,6 +55,7 @@ func (m *Moves) Join(bus *pubsub.Bus) {
 	p := &peers{redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
 		p.note(time.Time{}, question)
+		p.coordinator.offer(question.Wanted)
 		return p.introduce(question.ID, false)
 	})
 	m.peers.Store(p)
@@ -60,16 +64,18 @@ func (m *Moves) Join(bus *pubsub.Bus) {
 
 func (p *peers) introduce(id string, question bool) introduction {
 	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
-	return introduction{ID: id, Question: question, Carry: p.coordinator.readiness(), Routing: p.redis.Routing()}
+	return introduction{ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing()}
 }
 
 // ask returns the answers of the other proxies, and whether all have answered. A nil p has none.
-func (p *peers) ask() (answers []introduction, complete bool, err error) {
+// Before they answer, they send the wanted scripts that they have to all proxies.
+func (p *peers) ask(wanted ...string) (answers []introduction, complete bool, err error) {
 	if p == nil {
 		return nil, true, nil
 	}
-	asked := time.Now()
-	answers, complete, err = p.channel.Ask(p.introduce(rand.Text(), true), answersAwaited)
+	asked, question := time.Now(), p.introduce(rand.Text(), true)
+	question.Wanted = wanted
+	answers, complete, err = p.channel.Ask(question, answersAwaited)
 	if err != nil {
 		return nil, false, fmt.Errorf("cannot ask the other proxies for their data backends: %w", err)
 	}

@@ -7,6 +7,7 @@
  *
  *  - The key may vanish from the source: it expires, or a DEL of an earlier phase arrives, whose reply is withheld.
  *  - The proxy evaluates a write to the masters, and they accept it later, unless another write has come between.
+ *  - A script reads the masters first, and only then computes the name of the key.  Another command may fetch the key in between.
  *  - An attempt spans at most one tick, and a receipt at least two.  The masters accept no write after its attempt.
  *
  * OLD=1 adds a proxy of release 0.4.0 under the strongest possible guard: it starts only while no attempt runs, and none begins afterwards.
@@ -41,6 +42,12 @@
 #ifndef BACK
 #define BACK 1         /* after turning back, a mark on the backend counts too */
 #endif
+#ifndef FETCHED
+#define FETCHED 1      /* a script's run that computes the key's name is refused unless the key was fetched */
+#endif
+#ifndef BEFORE
+#define BEFORE 1       /* … before the run began */
+#endif
 
 #define DATA 0
 #define MASTERS 1
@@ -57,6 +64,7 @@
 byte phase=1, truth=1; bit vanished, old;
 byte key[2], received[2], life[2]; bit mark[2];      /* by side */
 byte st[2], by[2], value[2], age[2]; bit outbid[2];  /* by proxy */
+bit running, fetched, stale;                         /* the script of proxy 0 */
 
 c_decl {
   extern int printf(const char *, ...);
@@ -88,6 +96,13 @@ c_decl {
 #define A_DIE(c) :: d_step { st[c]!=IDLE -> END(c); printf("ACT %d dies or gives up\n",c) }
 #define PER(c) A_LOOK(c) A_READ(c) A_WRITE(c) A_ACCEPT(c) A_DELETE(c) A_RUN(c,0) A_RUN(c,1) A_RUN(c,2) A_DIE(c)
 
+#define HAS_KEY (st[0]==RUNS && by[0]==phase)
+#define A_SCRIPT :: d_step { !running && phase%2==MASTERS -> running=1; fetched=HAS_KEY; \
+    stale=!(key[MASTERS]==truth || vanished && !key[MASTERS]); printf("ACT a script reads %d on the masters\n",key[MASTERS]) } \
+  :: d_step { running -> \
+    if :: fetched || !FETCHED || !BEFORE && HAS_KEY -> printf("ACT the script uses the key\n"); assert(!stale); c_code { REACH(4, "a script uses the key") } \
+       :: else -> printf("ACT the script is refused\n") fi; running=0; fetched=0; stale=0 }
+
 /* Release 0.4.0 uses the side that has the key, and the masters if both do. */
 #define A_OLD(at,v) :: d_step { old && at==(key[MASTERS] -> MASTERS : (key[DATA] -> DATA : phase%2)) -> \
     printf("ACT the old proxy finds %d on side %d and leaves %d\n",key[at],at,v); COMMAND(at,v) }
@@ -97,7 +112,7 @@ c_decl {
 active proctype Run() {
   key[DATA]=1;
   do
-  PER(0) PER(1)
+  PER(0) PER(1) A_SCRIPT
   A_OLD(DATA,0) A_OLD(DATA,2) A_OLD(MASTERS,0) A_OLD(MASTERS,2)
   :: d_step { OLD && !old && st[0]==IDLE && st[1]==IDLE -> old=1; printf("ACT an old proxy starts\n") }
   :: d_step { key[1-phase%2] -> key[1-phase%2]=0; vanished=1; printf("ACT the key vanishes from the source\n") }

@@ -55,7 +55,7 @@ func isTypedOnOneKey(args []lua.Symbol) bool {
 
 // fill makes p what a run would have made it, unless that could end before the call.
 func (c *typedCall) fill(p *plan) bool {
-	if p.env.Forbids != nil || len(p.keys) < c.keys || len(p.args) < c.args {
+	if p.env.inspectsCalls() || len(p.keys) < c.keys || len(p.args) < c.args {
 		return false
 	}
 	if keys := p.keys[:c.keys]; !shorterThanAStep(keys) || !shorterThanAStep(p.args[:c.args]) || slices.ContainsFunc(keys, p.env.reserves) {

@@ -95,7 +95,7 @@ func (t *template) fill(p *plan) bool {
 // and do the same whatever the arguments hold. Comparing and passing them on is
 // free if they are shorter than what counts as a step.
 func (t *template) fits(p *plan) bool {
-	if p.readOnly || p.env.Forbids != nil || len(p.keys) < t.keys || len(p.args) < t.args {
+	if p.readOnly || p.env.inspectsCalls() || len(p.keys) < t.keys || len(p.args) < t.args {
 		return false
 	}
 	return shorterThanAStep(p.keys[:t.keys]) && shorterThanAStep(p.args[:t.args]) && !p.env.reserves(p.input(t.key))

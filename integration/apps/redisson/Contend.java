@@ -25,8 +25,8 @@ public final class Contend {
         List<RLock> held = new ArrayList<>();
         List<Thread> workers = new ArrayList<>();
         for (String address : addresses) {
-            Config config = new Config().setLockWatchdogTimeout(15_000);
-            config.useSingleServer().setAddress("redis://" + address).setConnectionMinimumIdleSize(2).setTimeout(60_000);
+            Config config = new Config();
+            config.useSingleServer().setAddress("redis://" + address).setConnectionMinimumIdleSize(2);
             RedissonClient client = Redisson.create(config);
             held.add(client.getReadWriteLock("lock:held").readLock());
             workers.addAll(List.of(new Thread(() -> work(client)), new Thread(() -> work(client))));

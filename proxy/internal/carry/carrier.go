@@ -37,6 +37,9 @@ type Config struct {
 	// Memory asks the masters for their current use of memory, by address.
 	Memory func(context.Context) (map[string]health.Memory, error)
 
+	// OfferScript sends a script to the other proxies, if this one has its text.
+	OfferScript func(sha string)
+
 	// DialMasters opens an in-process session with all permissions. Its scripts fail at TIME
 	// with the text that guard returns, unless that is empty.
 	DialMasters func(guard func() string) net.Conn
@@ -52,11 +55,11 @@ type Leases interface {
 
 // Carrier holds one proxy's state across phases. It is safe for concurrent use.
 type Carrier struct {
-	Keeps            atomic.Int64           // running REDLOCK KEEP commands
-	OpaqueScript     atomic.Pointer[string] // SHA1 of a lock script that may use any key
-	Prefixes         Prefixes               // of the names that other lock scripts compute
-	RestrictedScript atomic.Bool            // a user with limited permissions has run a lock script
-	OldProxy         atomic.Bool            // a proxy of an earlier release is running
+	Keeps            atomic.Int64 // running REDLOCK KEEP commands
+	ToMasters        Waiters      // the scripts that would wait for a scan on the way to the masters
+	ToBackend        Waiters      // the same on the way back, where Redis runs them
+	RestrictedScript atomic.Bool  // a user with limited permissions has run a lock script
+	OldProxy         atomic.Bool  // a proxy of an earlier release is running
 
 	cfg      Config
 	leases   Leases
@@ -74,6 +77,9 @@ func (c *Carrier) Attach(leases Leases) context.Context {
 	c.leases = leases
 	return c.cfg.Context
 }
+
+// OfferScript calls [Config.OfferScript].
+func (c *Carrier) OfferScript(sha string) { c.cfg.OfferScript(sha) }
 
 // Enter notes that this proxy has learned of a phase.
 func (c *Carrier) Enter(phase membership.Phase) {

@@ -6,6 +6,7 @@
 //
 //   - An attempt reads the source, writes the target and deletes the source. Only then may a
 //     command use the key.
+//   - A script that finds its keys by running may use only those that were fetched before the run began.
 //   - The write leaves a receipt, which suppresses later writes of its phase. They renew it.
 //   - The read marks the source. A marked key is carried even if it has expired since, which
 //     suppresses a write in flight.

@@ -71,6 +71,11 @@ func (t *Transfer) FetchEverywhere(own int, keys, prefixes []string, beforeWait 
 	return err
 }
 
+// HasFetched reports whether all keys with some prefixes are known to be on the target.
+func (t *Transfer) HasFetched(db int, prefixes []string) bool {
+	return len(t.unfetched(db, prefixes, true)) == 0
+}
+
 func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string) {
 	t.state.Lock()
 	defer t.state.Unlock()

@@ -16,8 +16,8 @@ const (
 	maxPrefixLength = 128
 )
 
-// Prefix is the known beginning of a key name that a script computes. In a carrying phase, the
-// script waits for all keys with that prefix.
+// Prefix is the known beginning of a key name that a script computes. It is empty if the script may
+// use any key. Unless the script finds its keys by running, it waits for all keys with that prefix.
 type Prefix struct {
 	Text   []byte // JSON would alter a string that is not UTF-8
 	Script string // SHA1

@@ -25,12 +25,17 @@ var errReceipt = fault.Invalid("ERR keys that begin with '" + receipt.Prefix + "
 // fetch brings the routed command's keys to the target, and routes it there.
 func (c *Conn) fetch(args [][]byte) {
 	c.side = homeOf(c.term)
-	if isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !does(args, descriptor.ScriptText) {
+	if c.lacksText(args) {
 		c.err = errNoScript // only its text tells which keys it uses
 		return
 	}
 	keys, prefixes := c.reach(args)
 	transfer := c.cfg.Carrier.During(c.term.Phase)
+	discovers := c.side == data.Locks && c.mayDiscover() && c.discovery.runs < maxRuns
+	if discovers && !transfer.HasFetched(c.client.DB, prefixes) {
+		keys, prefixes = append(keys, c.discovery.keys...), nil
+		c.guard = newRunGuard(c.cfg.Redis.IsLock, keys)
+	}
 	fetch := transfer.Fetch
 	if c.leavesDatabase(args) {
 		fetch = transfer.FetchEverywhere
@@ -43,6 +48,11 @@ func (c *Conn) fetch(args [][]byte) {
 	case err != nil:
 		c.err = c.notCarried(err)
 	}
+}
+
+// lacksText reports whether the routed command calls a script whose text is unknown.
+func (c *Conn) lacksText(args [][]byte) bool {
+	return isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !does(args, descriptor.ScriptText)
 }
 
 // leavesDatabase reports whether a command may use another database than the connection's.
@@ -79,20 +89,23 @@ func (c *Conn) reach(args [][]byte) (keys, prefixes []string) {
 	return keys, prefixes
 }
 
-// noteRisks remembers a lock script that the backend may deny, or that would have to wait for many
-// keys in a carrying phase.
+// noteRisks remembers a lock script that the backend may deny, or that would have to wait for a
+// scan in a carrying phase.
 func (c *Conn) noteRisks(args [][]byte) {
 	if restricted := &c.cfg.Carrier.RestrictedScript; c.script != nil && !restricted.Load() && !c.client.Account.Rights().Unlimited() {
 		restricted.Store(true)
 	}
-	if s := c.script; s != nil && !s.onlyMarked && c.cfg.Carrier.OpaqueScript.Load() == nil {
-		if n, _ := keyspace.ParseInt(args[2]); s.Opaque(args[3+n:]) {
-			c.cfg.Carrier.OpaqueScript.Store(&s.sha)
-		} else if s.Computes() {
-			_, prefixes := c.reach(args)
-			for _, prefix := range prefixes {
-				c.cfg.Carrier.Prefixes.Add([]byte(prefix), s.sha)
-			}
+	s := c.script
+	if s == nil || s.onlyMarked {
+		return
+	}
+	if n, _ := keyspace.ParseInt(args[2]); !s.Computes() && !s.Opaque(args[3+n:]) {
+		return
+	}
+	if keys, prefixes := c.reach(args); len(prefixes) > 0 {
+		c.cfg.Carrier.ToBackend.Add(s.sha, c.client.DB, keys, prefixes)
+		if !c.mayDiscover() {
+			c.cfg.Carrier.ToMasters.Add(s.sha, c.client.DB, keys, prefixes)
 		}
 	}
 }

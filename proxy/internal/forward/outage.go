@@ -82,6 +82,6 @@ func (c *Conn) UsesLock(args [][]byte) bool {
 		return false
 	}
 	shadow := Conn{cfg: c.cfg, client: c.client}
-	shadow.routeByKeys(args, false, func() {})
+	shadow.routeByKeys(args, false)
 	return shadow.side == data.Locks
 }

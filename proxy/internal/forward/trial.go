@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"bytes"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,8 +15,8 @@ import (
 
 // trial routes a client's commands a second time, by --try-lock-keys. It sends nothing.
 type trial struct {
-	shadow      Conn   // has the trial's patterns and script cache, and no pipeline
-	lock, other []byte // a key of each side in the transaction or its WATCH
+	shadow Conn // has the trial's patterns and script cache, and no pipeline
+	tx     txKeys
 }
 
 // forTrial returns the configuration of the dry run.
@@ -35,16 +34,23 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 		return
 	}
 	if !c.queueing() && c.watched == nil && !c.locks.Watching() {
-		c.trial.lock, c.trial.other = nil, nil
+		c.trial.tx = txKeys{}
 	}
-	shadow := &c.trial.shadow
-	args = shadow.routeByKeys(args, c.queueing(), counts.UnknownScript)
+	args = c.trial.shadow.routeByKeys(args, c.queueing())
+	if c.unseen = c.trial.shadow.unseen; !c.unseen || c.queueing() { // otherwise it is counted when its text arrives
+		c.trial.count(counts, c, args, c.queueing() || is(args, "watch"))
+	}
+}
+
+// count compares the shadow's route of a command with that of c.
+func (t *trial) count(counts *data.Trial, c *Conn, args [][]byte, inTransaction bool) {
+	shadow := &t.shadow
 	var refusal string
 	if shadow.err != nil {
 		refusal = shadow.err.Text
 	}
-	if refusal == "" && (c.queueing() || is(args, "watch")) {
-		refusal = c.trial.join(args)
+	if refusal == "" && inTransaction {
+		refusal = t.tx.join(shadow, shadow.side, args)
 	}
 	if refusal == "" && shadow.side == data.Locks && c.side == data.Data {
 		refusal = shadow.rejectedByMasters(args)
@@ -61,7 +67,7 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 
 // routeByKeys is the part of [Conn.Route] that depends on the patterns. It returns the command
 // with the text of its script, if that is known.
-func (c *Conn) routeByKeys(args [][]byte, queued bool, unknownScript func()) [][]byte {
+func (c *Conn) routeByKeys(args [][]byte, queued bool) [][]byte {
 	c.route = route{}
 	c.side, c.err = c.sideOf(args)
 	switch {
@@ -74,31 +80,13 @@ func (c *Conn) routeByKeys(args [][]byte, queued bool, unknownScript func()) [][
 		c.refineScript(args)
 	default:
 		if s := c.cfg.scripts.bySHA(args[1]); s == nil {
-			unknownScript()
+			c.unseen = true
 		} else if s.text != nil {
 			args = slices.Concat([][]byte{[]byte("eval"), s.text}, args[2:])
 			c.refineScript(args)
 		}
 	}
 	return args
-}
-
-// join adds the routed command to the transaction, and returns an error if it is on the other side.
-func (t *trial) join(args [][]byte) (errText string) {
-	switch key := t.shadow.cfg.Redis.KeyOf(args); {
-	case isNeutral(strings.ToLower(string(args[0]))):
-		return ""
-	case t.shadow.side == data.Locks:
-		t.lock = []byte(t.shadow.firstLock(args))
-	case t.shadow.side == data.Data, t.shadow.side == data.Server:
-		t.other = bytes.Clone(key)
-	default:
-		return ""
-	}
-	if t.lock != nil && t.other != nil {
-		return data.Mixed(t.lock, t.other)
-	}
-	return ""
 }
 
 // rejectedByMasters says why the masters would not serve a command, or is empty.

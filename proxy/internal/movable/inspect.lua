@@ -40,13 +40,12 @@ local function page(kind, cursor, count)
   return #items < count and '0' or cursor + count, items
 end
 
--- Returns the bytes, the number of items and the TTL. It stops reading once the key is too large.
+-- Returns the bytes and the number of items. It stops reading once the key is too large.
 local function measure(side)
   local kind, length = inspect(side)
   if not kind then return stuck(length) end
-  if kind == 'none' then return {0, 0, -2} end
-  local ttl = redis.call('PTTL', key)
-  if kind == 'string' then return {length + elementOverhead, 1, ttl} end
+  if kind == 'none' then return {0, 0} end
+  if kind == 'string' then return {length + elementOverhead, 1} end
   local size, cursor = length * elementOverhead, '0'
   repeat
     if size > maxBytes then return stuck('is too large') end
@@ -56,5 +55,5 @@ local function measure(side)
     if why then return stuck(why) end
     for i = 1, #items do size = size + #items[i] end
   until cursor == '0'
-  return {size, (kind == 'hash' or kind == 'zset') and 2 * length or length, ttl}
+  return {size, (kind == 'hash' or kind == 'zset') and 2 * length or length}
 end

@@ -4,14 +4,14 @@
 //	var survey movable.Survey
 //	keys, err := survey.Measure(conn.Do, db, names) // for each batch
 //
-// Measuring runs a script that only reads. No value leaves the server.
+// Measuring runs a script that only reads. No value leaves the server. [Usage] does the same job for
+// the commands that clients send.
 package movable
 
 import (
 	_ "embed"
 	"fmt"
 	"strings"
-	"time"
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock/dial"
@@ -43,7 +43,6 @@ const LeaveTogether = "take it and every key that shares a script, a transaction
 type Key struct {
 	DB   int
 	Name string
-	TTL  time.Duration // negative if the key is absent or does not expire
 
 	// Reason completes a sentence that begins with the key, such as "is a stream". It is empty if
 	// the key can be carried to the masters.
@@ -99,7 +98,7 @@ func (s *Survey) Measure(do func(...[]string) ([]dial.Reply, error), db int, nam
 
 // Add judges a key by the reply of the Lua function measure.
 func (s *Survey) Add(db int, name string, reply dial.Reply) (Key, error) {
-	key, counts := Key{DB: db, Name: name, TTL: -1}, reply.Elements()
+	key, counts := Key{DB: db, Name: name}, reply.Elements()
 	switch reason, stuck := strings.CutPrefix(reply.Text, "STUCK "); {
 	case db >= membership.MaxDatabases:
 		key.Reason = OutsideDatabases
@@ -107,7 +106,7 @@ func (s *Survey) Add(db int, name string, reply dial.Reply) (Key, error) {
 	case reply.IsError() && stuck:
 		key.Reason = reason
 		return key, nil
-	case len(counts) != 3:
+	case len(counts) != 2:
 		return key, fmt.Errorf("the server refuses the script that measures keys (%s)", dial.ErrorCode(reply.Text))
 	}
 	if s.groups == nil {
@@ -116,12 +115,9 @@ func (s *Survey) Add(db int, name string, reply dial.Reply) (Key, error) {
 	g, size := group{db, string(keyspace.Group([]byte(name)))}, counts[0].Int()+int64(keyOverhead+2*len(name))
 	s.Total += size
 	s.groups[g] += size
-	key.TTL, key.CanLeave = time.Duration(min(counts[2].Int(), maxMillis))*time.Millisecond, s.groups[g] <= maxLeaving
+	key.CanLeave = s.groups[g] <= maxLeaving
 	if s.groups[g] > maxArriving || counts[1].Int() > maxItems {
 		key.Reason = "is too large, alone or with the other keys of its hash tag"
 	}
 	return key, nil
 }
-
-// maxMillis keeps a TTL within a [time.Duration].
-const maxMillis = 1 << 40

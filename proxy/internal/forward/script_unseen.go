@@ -1,0 +1,113 @@
+package forward
+
+import (
+	"bytes"
+	"encoding/hex"
+	"strings"
+
+	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/movable"
+)
+
+// The backend of a running application has cached its scripts, so clients never send their text. The
+// dry run and REDLOCK MOVE MASTERS need it, so the proxy answers NOSCRIPT once per script. Few clients
+// can handle that in a transaction or a pipeline, so there the call passes.
+
+// These bound the call that is kept until the text arrives.
+const (
+	maxKeptArgs     = 128
+	maxKeptArgBytes = 512
+)
+
+// askForText lists the routed script as unseen, and fails the command if its client should send the text.
+func (c *Conn) askForText(args [][]byte) {
+	if len(args[1]) != descriptor.SHALength {
+		return
+	}
+	usage, sha := c.cfg.Redis.Usage(), strings.ToLower(string(args[1]))
+	if !usage.Lists(sha) && !c.backendMayHave(sha) {
+		return // the backend answers NOSCRIPT itself
+	}
+	onLock, mayAsk := c.term != nil, !c.queueing() && !c.owner.Pipelined()
+	listed := usage.Update(sha, func(s *movable.Unseen) {
+		if s.Review == nil || onLock && !s.OnLock {
+			s.Review, s.OnLock = c.keepCall(sha, args, onLock).review, onLock
+		}
+		if mayAsk && !s.Asked {
+			s.Asked, c.err = true, errNoScript
+		}
+	})
+	if counts := c.cfg.Redis.Trial(); counts != nil && !listed {
+		counts.UnknownScript()
+	}
+}
+
+func (c *Conn) backendMayHave(sha string) bool {
+	if _, err := hex.DecodeString(sha); err != nil {
+		return false
+	}
+	conn, err := c.controlConn()
+	if err != nil {
+		return false // the call fails too
+	}
+	replies, _ := conn.Ask([]string{"SCRIPT", "EXISTS", sha})
+	return replies[0] != "*1\r\n:0\r\n"
+}
+
+// keptCall is a call that could not be judged. A rare job may not repeat it before the move.
+type keptCall struct {
+	cfg    *Config
+	client admin.Client
+	sha    []byte
+	args   [][]byte // nil if there are too many
+	onLock bool
+}
+
+func (c *Conn) keepCall(sha string, args [][]byte, onLock bool) *keptCall {
+	k := &keptCall{cfg: c.cfg, client: admin.Client{Account: c.client.Account, DB: c.client.DB}, sha: []byte(sha), onLock: onLock}
+	if len(args) <= maxKeptArgs {
+		for _, arg := range args {
+			k.args = append(k.args, bytes.Clone(arg[:min(len(arg), maxKeptArgBytes)]))
+		}
+	}
+	return k
+}
+
+// review implements [movable.Unseen.Review].
+func (k *keptCall) review() bool {
+	if known := k.cfg.seenScript(k.sha) != nil; !known || k.args == nil {
+		return known
+	}
+	current := Conn{cfg: k.cfg, client: &k.client}
+	if current.routeByKeys(k.args, false); k.onLock && current.refusedAsMixed() {
+		k.cfg.Redis.Usage().NoteMixed(withoutIDs(current.err.Text))
+	}
+	if counts := k.cfg.Redis.Trial(); counts != nil {
+		t := trial{shadow: Conn{cfg: k.cfg.forTrial(counts), client: &k.client}}
+		t.count(counts, &current, t.shadow.routeByKeys(k.args, false), false)
+	}
+	return true
+}
+
+// seenScript returns a script whose text this proxy has seen, or nil.
+func (cfg *Config) seenScript(sha []byte) *script {
+	if counts := cfg.Redis.Trial(); counts != nil {
+		cfg = cfg.forTrial(counts) // without --lock-keys, only the dry run learns from EVAL
+	}
+	if s := cfg.scripts.bySHA(sha); s != nil && !s.onlyMarked {
+		return s
+	}
+	return nil
+}
+
+// OfferScript sends a script to the other proxies, if this one has its text.
+func (cfg *Config) OfferScript(sha string) {
+	if s := cfg.seenScript([]byte(sha)); s != nil && s.text != nil {
+		cfg.SendScript(s.text)
+	}
+}
+
+// runsUnseen reports whether the backend is about to run a script whose text a check needs.
+func (c *Conn) runsUnseen() bool { return c.unseen && c.err == nil && c.side == data.Data }

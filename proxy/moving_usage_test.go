@@ -1,0 +1,105 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/redlock/membership"
+)
+
+const (
+	countsDenials = `"if redis.call('set',KEYS[1],1,'NX') then return 1 end redis.call('incr','denied:'..KEYS[1]) return 0"`
+	checksLock    = `"return redis.call('exists',KEYS[1])"`
+)
+
+func wantInStatus(t *testing.T, addr string, parts ...string) {
+	t.Helper()
+	status := sayAll(t, addr, "REDLOCK STATUS")
+	for _, part := range parts {
+		if !strings.Contains(status, part) {
+			t.Fatalf("want %q in %s", part, status)
+		}
+	}
+}
+
+func TestMixedCommandsRunOnTheBackendAndStopTheMove(t *testing.T) {
+	for name, commands := range map[string]string{
+		"command":     "MSET lock:1 t page:1 v",
+		"script":      "EVAL " + countsDenials + " 1 lock:1",
+		"transaction": "MULTI;SET page:1 v;SET lock:1 t;SET lock:2 t;EXEC",
+		"queued":      "MULTI;DEL lock:1 page:1;EXEC",
+		"watch":       "WATCH lock:1;MULTI;SET page:1 v;EXEC",
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, commands := newCarrySite(t), strings.Split(commands, ";")
+			statusAfter(t, s.addr, commands...)
+			wantInStatus(t, s.addr, "would fail on the masters (1 so far)", `"lock:*" is a lock and`)
+			for _, move := range []string{"REDLOCK MOVE MASTERS", carryInChecked} {
+				s.refused(move, "nothing has moved", `"lock:*" is a lock and`, "CARRY FORCE")
+			}
+			s.carryTo(membership.OnMasters)
+			if replies := sayAll(t, s.addr, commands...); !strings.Contains(replies, "different servers") {
+				t.Errorf("want a refusal during the move, got %s", replies)
+			}
+			s.begin(s.server.moves.Present().Next(membership.OnData))
+			statusAfter(t, s.addr, commands...)
+		})
+	}
+}
+
+func TestCommandsThatWorkOnTheMastersDoNotStopTheMove(t *testing.T) {
+	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~page +@all"))
+	statusAfter(t, s.addr, "DEL lock:a page", "WATCH page", "UNWATCH", "WATCH lock:a", "GET page",
+		"MULTI", "SET lock:a t", "PUBLISH news 1", "TIME", "EXEC", "MULTI", "SET page v", "PUBLISH lock:a 1", "EXEC")
+	dial(t, s.addr).exchange("AUTH app p", "+OK", "MSET lock:a t page v", "-NOPERM")
+	s.exchange("EVALSHA "+strings.Repeat("a", 40)+" 1 lock:a", "-NOSCRIPT", carryInChecked, arrived)
+}
+
+func TestMixedTransactionDoesNotOutliveAForcedMove(t *testing.T) {
+	s := newCarrySite(t)
+	open := dial(t, s.addr)
+	open.exchange("MULTI", "+OK", "MSET lock:a t page v", "+QUEUED")
+	s.exchange(carryIn, arrived)
+	open.exchange("EXEC", "-EXECABORT")
+	s.backend.exchange("EXISTS lock:a page", ":0")
+}
+
+func TestMoveNeedsTheTextOfLockScripts(t *testing.T) {
+	for name, script := range map[string]string{"lock": checksLock, "mixed": countsDenials} {
+		t.Run(name, func(t *testing.T) {
+			s, call := newCarrySite(t), "EVALSHA "+digestOf(script)+" 1 lock:a"
+			s.backend.exchange("SCRIPT LOAD "+script, "$40", "PING", "+PONG")
+			s.exchange(call, "-NOSCRIPT", call, ":")
+			wantInStatus(t, s.addr, digestOf(script), "SCRIPT LOAD")
+			s.refused("REDLOCK MOVE MASTERS", digestOf(script), "SCRIPT LOAD")
+			if s.exchange("SCRIPT LOAD "+script, "$40"); name == "mixed" {
+				s.refused(carryInChecked, `"denied:lock:a" is not`)
+			} else {
+				s.exchange(carryInChecked, arrived, call, ":0")
+			}
+		})
+	}
+}
+
+func TestTheDryRunAsksForAScriptOnce(t *testing.T) {
+	redis, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+	sayAll(t, redis.Addr, "SCRIPT LOAD "+countsDenials)
+	call := "EVALSHA " + digestOf(countsDenials) + " 1 lock:a"
+	statusAfter(t, addr, call, call) // a pipeline
+	dial(t, addr).exchange("MULTI", "+OK", call, "+QUEUED", "EXEC", "*1 :0")
+	dial(t, addr).exchange(call, "-NOSCRIPT")
+	dial(t, addr).exchange(call, ":0")
+	wantInStatus(t, addr, "would be refused: unknown", "incomplete", digestOf(countsDenials))
+	if status := statusAfter(t, addr, "SCRIPT LOAD "+countsDenials); strings.Contains(status, "incomplete") || !strings.Contains(status, "would be refused: 1.") {
+		t.Error(status)
+	}
+}
+
+func TestTheDryRunNamesKeysThatCannotBeCarried(t *testing.T) {
+	t.Parallel()
+	_, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+	statusAfter(t, addr, fillSet("lock:{t}:1", 5000), fillSet("lock:{t}:2", 5000), fillSet("lock:fits", 5000), "XADD events * f 1")
+	eventually(t, "the keys are measured", func() bool { return strings.Contains(sayAll(t, addr, "REDLOCK STATUS"), "cannot be carried: 1.") })
+	wantInStatus(t, addr, "is too large", "every key that shares a script")
+}

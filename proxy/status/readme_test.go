@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status/locktest"
 )
@@ -74,6 +75,7 @@ func (testCertificates) Expires() time.Time { return time.Unix(2e9, 0) }
 type testData struct{}
 
 func (testData) State() (string, bool) { return "What is no lock is away.", false }
+func (testData) Usage() *movable.Usage { return new(movable.Usage) }
 func (testData) Strays() (int, string) { return 2, "Two are not protected." }
 
 // TestTheOtherRedisIsToldOf where people look.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,4 +83,21 @@ func TestMoveComparesAScriptsWaitWithItsTTL(t *testing.T) {
 	s.refused(carryOut, "nothing has moved", "1001 keys")
 	s.begin(s.server.moves.Present().Next(membership.ToMasters))
 	s.exchange(carryOut, arrived) // a reversal is not refused
+}
+
+func TestContendingScriptsRunOnceOnCarriedKeys(t *testing.T) {
+	const clients, calls = 4, 5
+	s := newCarrySite(t)
+	s.backend.exchange(evalOf("for i=1,20 do redis.call('set','lock:n:'..i,1) end", "0"), "$-1", "ACL SETUSER default -scan", "+OK")
+	s.carryTo(membership.OnMasters)
+	var all []*testConn
+	for range clients {
+		c := dial(t, s.addr)
+		c.send(slices.Repeat([]string{evalOf("return redis.call('incr',KEYS[1]..':'..redis.call('incr',KEYS[1]))", "1 lock:n")}, calls)...)
+		all = append(all, c)
+	}
+	for _, c := range all {
+		c.want(slices.Repeat([]string{":2"}, calls)...)
+	}
+	s.exchange("GET lock:n", "$2 20")
 }

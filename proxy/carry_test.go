@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -277,8 +278,8 @@ func TestLateStepsChangeNothing(t *testing.T) {
 	}
 	for deadline, side := range map[string]*data.Conn{"1": backend, "": locks} {
 		replies, _ := side.Ask([]string{"SET", "lock:a", "t", "NX"},
-			[]string{"EVAL", string(step), "2", "lock:a", receipt.Of("lock:a"), "delete", deadline},
-			[]string{"EVAL", string(step), "2", "lock:b", receipt.Of("lock:b"), "write", deadline, "1000", "1", "string", "-1", "u"},
+			[]string{"EVAL", movable.Functions + string(step), "2", "lock:a", receipt.Of("lock:a"), "delete", deadline},
+			[]string{"EVAL", movable.Functions + string(step), "2", "lock:b", receipt.Of("lock:b"), "write", deadline, "1000", "1", "string", "-1", "u"},
 			[]string{"MGET", "lock:a", "lock:b"})
 		if !strings.Contains(replies[1], "LATE") || !strings.Contains(replies[2], "LATE") || replies[3] != "*2\r\n$1\r\nt\r\n$-1\r\n" {
 			t.Errorf("deadline %q: got %q", deadline, replies)

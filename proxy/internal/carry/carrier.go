@@ -106,9 +106,10 @@ type Transfer struct {
 	busy      chan struct{} // a semaphore for links
 	indexes   [membership.MaxDatabases]index
 
-	state   sync.Mutex // guards the maps
+	state   sync.Mutex // guards the fields below
 	idle    map[int][]*link
-	fetched map[item]bool
+	fetched map[item]uint64 // the value of fetches once it was on the target
+	fetches uint64
 }
 
 // During returns the transfer of a carrying phase. Earlier phases' leases must have ended.
@@ -130,7 +131,7 @@ func (c *Carrier) start(ctx context.Context, phase membership.Phase, toMasters b
 	ctx, cancel := context.WithCancelCause(ctx)
 	t := &Transfer{
 		Carrier: c, ctx: ctx, phase: phase, toMasters: toMasters,
-		busy: make(chan struct{}, maxLinks), idle: map[int][]*link{}, fetched: map[item]bool{},
+		busy: make(chan struct{}, maxLinks), idle: map[int][]*link{}, fetched: map[item]uint64{},
 	}
 	go func() {
 		for ctx.Err() == nil && c.leases.Refresh() == phase {

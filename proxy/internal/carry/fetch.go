@@ -76,11 +76,25 @@ func (t *Transfer) HasFetched(db int, prefixes []string) bool {
 	return len(t.unfetched(db, prefixes, true)) == 0
 }
 
+// FetchedSoFar returns a test for the keys that are known to be on the target at this moment. It never
+// accepts a key that arrives later, but may forget one.
+func (t *Transfer) FetchedSoFar(db int) func(key string) bool {
+	t.state.Lock()
+	defer t.state.Unlock()
+	now := t.fetches
+	return func(key string) bool {
+		t.state.Lock()
+		defer t.state.Unlock()
+		at, fetched := t.fetched[item{db, key, false}]
+		return fetched && at <= now
+	}
+}
+
 func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string) {
 	t.state.Lock()
 	defer t.state.Unlock()
 	for _, name := range names {
-		if !t.fetched[item{db, name, prefix}] && !reserved.Is(name) {
+		if t.fetched[item{db, name, prefix}] == 0 && !reserved.Is(name) {
 			rest = append(rest, name)
 		}
 	}
@@ -90,12 +104,12 @@ func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string
 func (t *Transfer) remember(db int, names []string, prefix bool) {
 	t.state.Lock()
 	defer t.state.Unlock()
-	if len(t.fetched) > maxRemembered {
+	if t.fetches++; len(t.fetched) > maxRemembered {
 		clear(t.fetched)
 	}
 	for _, name := range names {
 		if len(name) <= maxNameLength {
-			t.fetched[item{db, name, prefix}] = true
+			t.fetched[item{db, name, prefix}] = t.fetches
 		}
 	}
 }

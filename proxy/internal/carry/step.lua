@@ -1,6 +1,7 @@
 -- One step of carrying a key. It runs on the data backend and on the masters.
 -- KEYS: the key and its receipt. ARGV: the step, then the arguments of its function.
 -- It continues inspect.lua of package movable.
+-- luacheck: read globals key types stuck inspect unfit measure
 local receipt = KEYS[2]
 local firstItem = 7
 local steps = {size = measure}

@@ -32,9 +32,8 @@ func (c *Conn) fetch(args [][]byte) {
 	keys, prefixes := c.reach(args)
 	transfer := c.cfg.Carrier.During(c.term.Phase)
 	discovers := c.side == data.Locks && c.mayDiscover() && c.discovery.runs < maxRuns
-	if discovers && !transfer.HasFetched(c.client.DB, prefixes) {
+	if discovers = discovers && !transfer.HasFetched(c.client.DB, prefixes); discovers {
 		keys, prefixes = append(keys, c.discovery.keys...), nil
-		c.guard = newRunGuard(c.cfg.Redis.IsLock, keys)
 	}
 	fetch := transfer.Fetch
 	if c.leavesDatabase(args) {
@@ -47,6 +46,8 @@ func (c *Conn) fetch(args [][]byte) {
 		c.mode = deleteStuck
 	case err != nil:
 		c.err = c.notCarried(err)
+	case discovers:
+		c.guard = newRunGuard(c.cfg.Redis.IsLock, transfer.FetchedSoFar(c.client.DB), keys)
 	}
 }
 

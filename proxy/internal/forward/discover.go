@@ -34,17 +34,18 @@ func (c *Conn) mayDiscover() bool {
 
 // runGuard confines one run to the fetched keys. The register may evaluate the run on any goroutine.
 type runGuard struct {
-	isLock  func(key []byte) bool
-	fetched map[string]bool // constant, so that all evaluations get the same answers
+	isLock   func(key []byte) bool
+	byOthers func(key string) bool // other commands had fetched it before the run
 
 	mu        sync.Mutex
+	fetched   map[string]bool // it forgets no key, so all evaluations get the same answers
 	missing   map[string]bool
 	size      int // of missing
 	needsScan bool
 }
 
-func newRunGuard(isLock func([]byte) bool, fetched []string) *runGuard {
-	g := &runGuard{isLock: isLock, fetched: map[string]bool{}, missing: map[string]bool{}}
+func newRunGuard(isLock func([]byte) bool, byOthers func(string) bool, fetched []string) *runGuard {
+	g := &runGuard{isLock: isLock, byOthers: byOthers, fetched: map[string]bool{}, missing: map[string]bool{}}
 	for _, key := range fetched {
 		g.fetched[key] = true
 	}
@@ -62,6 +63,10 @@ func (g *runGuard) unfetched(args [][]byte) (found bool) {
 	}
 	for key := range d.KeysIn(args) {
 		if g.fetched[string(key)] || !g.isLock(key) {
+			continue
+		}
+		if g.byOthers(string(key)) {
+			g.fetched[string(key)] = true
 			continue
 		}
 		if found = true; g.size < maxMissingBytes && !g.missing[string(key)] {

@@ -41,7 +41,7 @@ local function page(kind, cursor, count)
 end
 
 -- Returns the bytes and the number of items. It stops reading once the key is too large.
-local function measure(side)
+local function measure(side) -- luacheck: ignore 211
   local kind, length = inspect(side)
   if not kind then return stuck(length) end
   if kind == 'none' then return {0, 0} end

@@ -26,7 +26,7 @@ public final class Contend {
         List<Thread> workers = new ArrayList<>();
         for (String address : addresses) {
             Config config = new Config();
-            config.useSingleServer().setAddress("redis://" + address).setConnectionMinimumIdleSize(2);
+            config.useSingleServer().setAddress("redis://" + address).setConnectionMinimumIdleSize(2).setTimeout(60_000);
             RedissonClient client = Redisson.create(config);
             held.add(client.getReadWriteLock("lock:held").readLock());
             workers.addAll(List.of(new Thread(() -> work(client)), new Thread(() -> work(client))));

@@ -6,6 +6,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -65,7 +66,7 @@ func (c *Conn) countMixed(args [][]byte) {
 		text = c.txKeys.join(c, side, args)
 	}
 	if text != "" {
-		c.cfg.Redis.Usage().NoteMixed(withoutIDs(text))
+		movable.UsageOf(c.cfg.Redis).NoteMixed(withoutIDs(text))
 	}
 }
 

@@ -26,7 +26,7 @@ func (c *Conn) askForText(args [][]byte) {
 	if len(args[1]) != descriptor.SHALength {
 		return
 	}
-	usage, sha := c.cfg.Redis.Usage(), strings.ToLower(string(args[1]))
+	usage, sha := movable.UsageOf(c.cfg.Redis), strings.ToLower(string(args[1]))
 	if !usage.Lists(sha) && !c.backendMayHave(sha) {
 		return // the backend answers NOSCRIPT itself
 	}
@@ -82,7 +82,7 @@ func (k *keptCall) review() bool {
 	}
 	current := Conn{cfg: k.cfg, client: &k.client}
 	if current.routeByKeys(k.args, false); k.onLock && current.refusedAsMixed() {
-		k.cfg.Redis.Usage().NoteMixed(withoutIDs(current.err.Text))
+		movable.UsageOf(k.cfg.Redis).NoteMixed(withoutIDs(current.err.Text))
 	}
 	if counts := k.cfg.Redis.Trial(); counts != nil {
 		t := trial{shadow: Conn{cfg: k.cfg.forTrial(counts), client: &k.client}}

@@ -21,7 +21,7 @@ func TestCarryNeedsMemoryOnTheBackend(t *testing.T) {
 			s := newCarrySite(t)
 			s.exchange("SET lock:a t EX 600", "+OK")
 			s.backend.exchange("CONFIG SET maxmemory 4mb", "+OK", "CONFIG SET maxmemory-policy "+policy, "+OK")
-			s.refused("REDLOCK MOVE MASTERS NODOWNGRADE", "nothing has moved", "maxmemory")
+			s.refused("REDLOCK MOVE MASTERS CARRY", "nothing has moved", "maxmemory")
 			if !forceable {
 				s.refused(carryIn, "maxmemory")
 				return
@@ -107,7 +107,7 @@ func TestStuckKeyIsNotNamedToARestrictedUser(t *testing.T) {
 	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~lock:a +@all"))
 	s.exchange("XADD lock:secret * f 1", "$")
 	s.carryTo(membership.OnMasters)
-	script := evalOf("return redis.call('get',(redis.call('get',KEYS[1])))", "1 lock:a")
+	script := evalOf("return redis.call('keys',KEYS[1])", "1 lock:a")
 	s.refused(script, "lock:secret")
 	if got := sayAll(t, s.addr, "AUTH app p", script); strings.Contains(got, "secret") || !strings.Contains(got, "could not be carried") {
 		t.Errorf("got %q, want an error without the key", got)

@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/movable"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
@@ -16,8 +17,8 @@ import (
 )
 
 const (
-	carryIn  = "REDLOCK MOVE MASTERS NODOWNGRADE FORCE"
-	carryOut = "REDLOCK MOVE DATA NODOWNGRADE"
+	carryIn  = "REDLOCK MOVE MASTERS CARRY FORCE"
+	carryOut = "REDLOCK MOVE DATA CARRY"
 	arrived  = "*1 +Locks are on"
 )
 
@@ -129,9 +130,9 @@ func TestCarryNamesItsObstacle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newCarrySite(t)
-			s.exchange(evalOf("return redis.call('get',ARGV[#KEYS])", "1 lock:a lock:b"), "$-1")
+			s.exchange(evalOf("return redis.call('keys',KEYS[1])", "1 lock:a"), "*0")
 			s.backend.exchange(tt.setup...)
-			s.refused("REDLOCK MOVE MASTERS NODOWNGRADE", tt.want...)
+			s.refused("REDLOCK MOVE MASTERS CARRY", tt.want...)
 			if phase := s.server.moves.Present().Phase; phase != membership.OnData {
 				t.Errorf("phase %d has begun", phase)
 			}
@@ -211,10 +212,10 @@ func TestWaitingMigrationLeavesNoCompanionBehind(t *testing.T) {
 	s := newCarrySite(t)
 	const counter = "redisson_lock_token:{lock:a}"
 	s.exchange("INCR "+counter, ":1", "RPUSH redisson_lock_queue:{lock:a} me", ":1")
-	s.refused("REDLOCK MOVE MASTERS", "counts fencing tokens", "NODOWNGRADE")
+	s.refused("REDLOCK MOVE MASTERS", "counts fencing tokens", "CARRY")
 	s.exchange("DEL "+counter, ":1")
 	s.begin(membership.ToMasters)
-	s.refused("REDLOCK MOVE MASTERS", "redisson_lock_queue", "NODOWNGRADE")
+	s.refused("REDLOCK MOVE MASTERS", "redisson_lock_queue", "CARRY")
 }
 
 func TestBlockedClientIsNotLeftOnTheOldSide(t *testing.T) {
@@ -277,8 +278,8 @@ func TestLateStepsChangeNothing(t *testing.T) {
 	}
 	for deadline, side := range map[string]*data.Conn{"1": backend, "": locks} {
 		replies, _ := side.Ask([]string{"SET", "lock:a", "t", "NX"},
-			[]string{"EVAL", string(step), "2", "lock:a", receipt.Of("lock:a"), "delete", deadline},
-			[]string{"EVAL", string(step), "2", "lock:b", receipt.Of("lock:b"), "write", deadline, "1000", "1", "string", "-1", "u"},
+			[]string{"EVAL", movable.Functions + string(step), "2", "lock:a", receipt.Of("lock:a"), "delete", deadline},
+			[]string{"EVAL", movable.Functions + string(step), "2", "lock:b", receipt.Of("lock:b"), "write", deadline, "1000", "1", "string", "-1", "u"},
 			[]string{"MGET", "lock:a", "lock:b"})
 		if !strings.Contains(replies[1], "LATE") || !strings.Contains(replies[2], "LATE") || replies[3] != "*2\r\n$1\r\nt\r\n$-1\r\n" {
 			t.Errorf("deadline %q: got %q", deadline, replies)

@@ -25,7 +25,7 @@ public final class Contend {
         List<RLock> held = new ArrayList<>();
         List<Thread> workers = new ArrayList<>();
         for (String address : addresses) {
-            Config config = new Config().setLockWatchdogTimeout(15_000);
+            Config config = new Config();
             config.useSingleServer().setAddress("redis://" + address).setConnectionMinimumIdleSize(2).setTimeout(60_000);
             RedissonClient client = Redisson.create(config);
             held.add(client.getReadWriteLock("lock:held").readLock());

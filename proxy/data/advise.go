@@ -40,6 +40,7 @@ func Advise(ctx context.Context, w io.Writer, addr dial.Addr, span time.Duration
 	a.events = a.connected(context.WithoutCancel(ctx), a.findEventSubscribers) != nil || a.events
 	_ = a.connected(context.WithoutCancel(ctx), a.findQueueingClients) // without it, the report still mentions --data-wait
 	a.Advice = a.seen.Advice()
+	a.unmeasured = a.connected(context.WithoutCancel(ctx), a.measure)
 	var text strings.Builder
 	a.write(&text)
 	_, err := io.WriteString(w, text.String())

@@ -39,7 +39,7 @@ func TestAdviseAndTheManualGiveTheSameSteps(t *testing.T) {
 
 func TestAdviseSuggestsAnotherTryOnlyIfItFoundNothing(t *testing.T) {
 	found := []lockuse.Finding{{Pattern: "results"}}
-	for want, advice := range map[string]lockuse.Advice{"Try again": {}, "None of the locks": {Inseparable: found}, "If you recognize": {Possible: found}} {
+	for want, advice := range map[string]lockuse.Advice{"Try again": {}, "None of the locks": {Inseparable: found}, "If you recognize": {Possible: []lockuse.Set{found}}} {
 		if got := adviceText(advice); !strings.Contains(got, want) || want != "Try again" && strings.Contains(got, "Try again") {
 			t.Errorf("got %s, want only %q", got, want)
 		}

@@ -5,8 +5,8 @@
 // A shape matches its key and the keys that differ from it only in their IDs. It is safe in
 // a log, between single quotes in a shell, and in the comma-separated list of --lock-keys.
 //
-// Numbers, UUIDs, e-mail addresses, random tokens and binary data are IDs. An ID that is an
-// ordinary word, such as a user name, cannot be recognized and stays in the shape.
+// Numbers, UUIDs, e-mail addresses, host names after "@", random tokens and binary data are IDs.
+// An ID that is an ordinary word, such as a user name, cannot be recognized and stays in the shape.
 package keyshape
 
 import (
@@ -30,6 +30,7 @@ func Of(key string) string {
 	tokens := split(buf[:0], key)
 	hideAddresses(tokens)
 	hideFragments(tokens)
+	hidePodSuffixes(tokens)
 	var shape strings.Builder
 	shape.Grow(len(key))
 	for _, t := range tokens {
@@ -105,9 +106,9 @@ func isRandom(letters string) bool {
 // camelCase matches letters in which every capital starts a word of at least two letters.
 var camelCase = regexp.MustCompile(`^(?:[A-Z]?[a-z])*$`)
 
-// hideAddresses replaces both sides of each e-mail address.
+// hideAddresses replaces both sides of each e-mail address, and the host in a worker's name such as "celery@web-a".
 func hideAddresses(tokens []token) {
-	for i := 1; i+3 < len(tokens); i++ {
+	for i := 1; i+1 < len(tokens); i++ {
 		if tokens[i].text != "@" || !isAlphanumeric(tokens[i-1].text[0]) {
 			continue
 		}
@@ -115,11 +116,15 @@ func hideAddresses(tokens []token) {
 		for first > 0 && isAddressPart(tokens[first-1].text) {
 			first--
 		}
-		for last+1 < len(tokens) && isAddressPart(tokens[last+1].text) && !isLockWord(tokens[last+1].text) {
+		for last+1 < len(tokens) && (isAddressPart(tokens[last+1].text) || tokens[last+1].text == "-") {
 			last++
 		}
 		for !isAlphanumeric(tokens[last].text[0]) && last > i {
 			last--
+		}
+		hasDomain := slices.ContainsFunc(tokens[i:last], func(t token) bool { return t.text == "." })
+		if !hasDomain && tokens[i-1].shape != "*" {
+			first = i + 1
 		}
 		for j := first; j <= last; j++ {
 			tokens[j].shape = "*"
@@ -129,6 +134,16 @@ func hideAddresses(tokens []token) {
 
 func isAddressPart(s string) bool {
 	return isAlphanumeric(s[0]) && !isLockWord(s) || s == "." || s == "+"
+}
+
+// hidePodSuffixes replaces the five random characters that end the name of a Kubernetes pod.
+// They may lack a digit, but never have a vowel.
+func hidePodSuffixes(tokens []token) {
+	for i := 2; i < len(tokens); i++ {
+		if t := &tokens[i]; tokens[i-1].text == "-" && len(t.text) == 5 && strings.Trim(t.text, "bcdfghjklmnpqrstvwxz2456789") == "" {
+			t.shape = "*"
+		}
+	}
 }
 
 // hideFragments replaces the short pieces into which punctuation cuts a Base64 token.

@@ -48,6 +48,12 @@ func TestOf(t *testing.T) {
 		"PHPREDIS_SESSION:ghijklmnopqrstuvabcdefghij_LOCK": "PHPREDIS_SESSION:*_LOCK",
 		`unique:App\Jobs\SendWelcomeEmailNotification17`:   "unique:App?Jobs?SendWelcomeEmailNotification*",
 
+		"held:17@worker-a":                       "held:*",
+		"held:17@worker-a.eu-west.internal:keys": "held:*:keys",
+		"held:celery@alpha":                      "held:celery@*",
+		"cron@alpha-lock":                        "cron@*-lock",
+		"held:web-7d9f8b6c5-xkcdq":               "held:web-*",
+
 		strings.Repeat("a:", maxKey): strings.Repeat("a:", maxKey/2) + "*",
 	} {
 		if got := Of(key); got != want || !glob.Match(got, key) {

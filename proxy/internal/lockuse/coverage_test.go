@@ -27,7 +27,7 @@ func TestPatternsWidenToALockPrefix(t *testing.T) {
 		{"word IDs before the prefix", lock("user:alice:lock:write") + ";" + lock("user:bob:lock:write"), "user:*:lock:*"},
 		{"a hash tag after the prefix", lock("lock:{report}"), "lock:*"},
 		{"a companion", lock("lock:a") + "; EVALSHA s 2 lock:a lock-signal:a; > get lock:a; > lpush lock-signal:a 1; > del lock:a", "lock:*"},
-		{"a longer prefix avoids data", lock("lock:jobs:poll") + "; INCR lock:count", "lock:jobs:*, leave lock:count"},
+		{"a longer prefix avoids data", lock("lock:jobs:poll") + "; INCR lock:count", "lock:jobs:*, possible lock:count"},
 
 		{"an ordinary prefix", lock("jobs:poll:lock") + ";" + lock("clock:tick"), "clock:tick, jobs:poll:lock"},
 		{"a prefix inside a hash tag", lock("{lock:a}"), "{lock:a}"},
@@ -36,8 +36,8 @@ func TestPatternsWidenToALockPrefix(t *testing.T) {
 		{"data that is only read", lock("lock:poll") + "; GET lock:settings", "lock:poll, unverified lock:settings"},
 		{"a collection that is only read", lock("lock:poll") + "; HGETALL lock:settings", "lock:poll, unverified lock:settings"},
 		{"an unsupported command", lock("lock:poll") + "; XLEN lock:events", "lock:poll, leave lock:events"},
-		{"a lock in a field", lock("lock:poll") + "; HSETNX lock:all:jobs a 1; HDEL lock:all:jobs a", "lock:poll, leave lock:all:jobs"},
-		{"an inseparable sibling", lock("lock:a") + ";" + lock("lock:b") + "; EVALSHA s 2 lock:b page", "lock:a, leave lock:b"},
+		{"a lock in a field", lock("lock:poll") + "; HSETNX lock:all:jobs a 1; HDEL lock:all:jobs a", "lock:poll, possible lock:all:jobs"},
+		{"an inseparable sibling", lock("lock:a") + ";" + lock("lock:b") + "; EVALSHA s 2 lock:b page", "lock:a, possible lock:b + page"},
 		{"a partner outside the prefix", lock("lock:a") + ";" + lock("owner:a") + "; EVALSHA s 2 lock:a owner:a", "lock:a, owner:a"},
 	})
 }
@@ -49,14 +49,14 @@ func TestWidenedPatternNamesItsIdleKeys(t *testing.T) {
 	}
 }
 
-func TestLocksThatCannotMoveAreNamed(t *testing.T) {
+func TestLocksBesideDataAreOnlyOffered(t *testing.T) {
 	checkAdvice(t, []adviceCase{
-		{"a field beside data", "HSETNX results report 1; HSET results job x; HDEL results report", "leave results"},
-		{"a field named like a lock", "HSETNX results lock.report 1; HSET results job x", "leave results"},
-		{"a field with a default", "HSETNX job:1 created 1; HSET job:1 state x; HDEL job:1 state; DEL job:1", ""},
-		{"never released", "EVALSHA s 2 sweep active; > exists sweep; > setex sweep 1 1; > lrange active 0 -1", "leave sweep"},
-		{"only renewed", "EVALSHA s 2 leader stats; > get leader; > pexpire leader 9; > hset stats seen 1", "leave leader"},
-		{"renewed by overwriting", lock("leader") + "; SET leader t EX 9", "leave leader"},
+		{"a field beside data", "HSETNX results report 1; HSET results job x; HDEL results report", "possible results"},
+		{"a field named like a lock", "HSETNX results lock.report 1; HSET results job x", "possible results"},
+		{"a field with a default", "HSETNX job:1 created 1; HSET job:1 state x; HDEL job:1 state; DEL job:1", "possible job:*"},
+		{"never released", "EVALSHA s 2 sweep active; > exists sweep; > setex sweep 1 1; > lrange active 0 -1", "possible active + sweep"},
+		{"only renewed", "EVALSHA s 2 leader stats; > get leader; > pexpire leader 9; > hset stats seen 1", "possible leader + stats"},
+		{"renewed by overwriting", lock("leader") + "; SET leader t EX 9", "possible leader"},
 		{"the proxy's own keys", "SET redlock-proxy:wait 1; DEL redlock-proxy:wait; stored redlock-proxy:wait", ""},
 		{"too few arguments", "HSETNX a; HDEL b; HDEL; WATCH; GET", ""},
 	})
@@ -72,7 +72,7 @@ func TestOwnerCheckInATransaction(t *testing.T) {
 		{"another client's read", "WATCH a; b@0 GET a; MULTI; DEL a; EXEC", ""},
 		{"an earlier transaction's read", "WATCH a; GET a; UNWATCH; WATCH a; MULTI; DEL a; EXEC", ""},
 		{"an update of data", "WATCH cart; GET cart; MULTI; SET cart v; EXPIRE cart 9; EXEC; DEL cart", "possible cart"},
-		{"data that is consumed", "SET code:1 v EX 9; WATCH code:1; GET code:1; MULTI; DEL code:1; EXEC", ""},
+		{"data that is consumed", "SET code:1 v EX 9; WATCH code:1; GET code:1; MULTI; DEL code:1; EXEC", "possible code:*"},
 		{"a queue", "WATCH due; ZSCORE due 1; MULTI; ZREM due 1; EXEC", ""},
 	})
 }

@@ -15,16 +15,19 @@
 //     checks the owner.
 //  3. Keys with the same shape form a family. A family is a lock if it is acquired and also
 //     released or named like a lock, or if a unit checks the owner before it releases or extends.
-//     A family that is only acquired, or is also read like a cache entry, is a possible lock.
-//     One that is only named so is unverified. A renewed family is a lock if it is named like a lock or
-//     a leader's key, and otherwise possible unless it has an ID. One that is claimed and then overwritten
-//     is possible. A family that only a lock's scripts write is private, and has that lock's rank.
+//     So is a counter that is named like a lock and is freed, and a renewed family that is named like
+//     a lock or a leader's key. A family that only a lock's scripts write is private, and counts as a lock.
+//     One that is only named like a lock is unverified. Any other family through which clients could
+//     exclude each other is a possible lock.
 //  4. A family's pattern is its shape, or else the shape of its hash tag. Lock names that differ in
-//     one segment share a pattern.
+//     one segment share a pattern. A part of a name that a unit also passes as an argument is an ID.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
 //     that the masters cannot serve.
 //  6. A lock's pattern is widened to its shortest prefix that is named like a lock, holds nothing
 //     else, and shares no unit with a key outside it.
+//  7. Possible locks and rejected patterns are offered for the user to decide. Each comes in a set with
+//     all families that must move with it. A set is left out only if the masters cannot serve it, or
+//     if it has no usable patterns.
 //
 // Key and field names stay in memory and only key shapes are returned. Of a value, only a checksum is kept.
 // No window proves that a command never occurs; --try-lock-keys covers the rare ones.

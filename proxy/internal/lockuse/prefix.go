@@ -51,7 +51,7 @@ func (j *judge) holdsOnlyLocks(pattern string) bool {
 		if k.unserved != "" || j.isData(k, certain) {
 			return false
 		}
-		if f := j.all[k.shape]; f != nil && (f.isField() || f.has(fetched) && !f.has(accompanies)) {
+		if f := j.all[k.shape]; f.isField() || f.has(fetched) && !f.has(accompanies) {
 			return false
 		}
 	}
@@ -61,19 +61,26 @@ func (j *judge) holdsOnlyLocks(pattern string) bool {
 // idleNote names the shapes under a widened pattern that only their name marks as locks. A lock that
 // is held throughout the window looks the same as idle data with a TTL.
 func (j *judge) idleNote(pattern string) string {
+	if shapes := j.quoteShapes(pattern, func(f *family) bool { return f.rank < certain && !f.has(accompanies) }); shapes != "" {
+		return "; check that " + shapes + " are locks too"
+	}
+	return ""
+}
+
+// quoteShapes lists some of the families that a pattern matches, or returns "" if it includes none.
+func (j *judge) quoteShapes(pattern string, include func(*family) bool) string {
 	const maxNamed = 5
 	var shapes []string
-	for k := range j.matches(pattern) {
-		if f := j.all[k.shape]; f != nil && f.rank < certain && !f.has(accompanies) {
-			shapes = append(shapes, k.shape)
+	for _, f := range j.familiesOf(pattern) {
+		if include(f) {
+			shapes = append(shapes, f.shape)
 		}
 	}
-	slices.Sort(shapes)
-	switch shapes = slices.Compact(shapes); {
+	switch {
 	case len(shapes) > maxNamed:
-		return fmt.Sprintf("; check that %q and %d more are locks too", shapes[:maxNamed], len(shapes)-maxNamed)
+		return fmt.Sprintf("%q and %d more", shapes[:maxNamed], len(shapes)-maxNamed)
 	case len(shapes) > 0:
-		return fmt.Sprintf("; check that %q are locks too", shapes)
+		return fmt.Sprintf("%q", shapes)
 	}
 	return ""
 }

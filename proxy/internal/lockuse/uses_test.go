@@ -39,7 +39,7 @@ func TestIdempotencyKeys(t *testing.T) {
 		{"a result", "SET pay:1 running NX EX 9; SET pay:1 done EX 99; GET pay:1", "possible pay:*"},
 		{"a result with SETEX", "SETNX pay:1 running; SETEX pay:1 99 done", "possible pay:*"},
 		{"a failed request", "SET pay:1 running NX EX 9; SET pay:1 done; SET pay:2 running NX EX 9; DEL pay:2", "possible pay:*"},
-		{"a pattern that matches other data", "SET pay:1 a NX EX 9; SET pay:1 b EX 9; SET pay:1:total 5", "leave pay:*"},
+		{"a pattern that matches other data", "SET pay:1 a NX EX 9; SET pay:1 b EX 9; SET pay:1:total 5", "possible pay:*"},
 		{"a counter", "SET hits:1 0 NX EX 9; INCR hits:1", ""},
 		{"no prefix for a lock", lock("lock:a") + "; SET lock:pay:1 a NX EX 9; SET lock:pay:1 b EX 9", "lock:a, possible lock:pay:*"},
 	})
@@ -64,22 +64,22 @@ func TestPrivateKeysMoveWithTheirLock(t *testing.T) {
 		{"IDs that are words", fenced("lock:a", "fence:a") + ";" + fenced("lock:b", "fence:b"), "fence:*, lock:*"},
 		{"a hash tag that is an ID", fenced("lock:{7}", "fence:{7}"), "fence:{*}, lock:{*}"},
 		{"a hash tag that is also data", fenced("lock:{user:7}", "fence:{user:7}") + "; SET user:7 v", "fence:{user:*}, lock:{user:*}"},
-		{"a possible lock", "EVALSHA a 2 once:7 n; > set once:7 t NX PX 9; > incr n", "possible n, possible once:*"},
+		{"a possible lock", "EVALSHA a 2 once:7 n; > set once:7 t NX PX 9; > incr n", "possible n + once:*"},
 		{"a fair lock", fairWaiter + "; EVALSHA a 2 printer redisson_lock_queue:{printer}; > exists printer; > hset printer a 1; > pexpire printer 9; DEL printer", "printer"},
 		{"a fair lock that stays held", fairWaiter + "; endless redisson_lock_queue:{printer}; EVALSHA e 1 printer; > hexists printer a; > pexpire printer 9", "printer"},
 		{"several keys under one hash tag", fifo, "n"},
 		{"an index", indexed, "job:*, owner:*"},
 
-		{"a counter that clients increment", fenced("order:7", "orders") + "; INCR orders", "leave order:*"},
-		{"a counter that another script increments", fenced("order:7", "orders") + "; EVALSHA x 1 orders; > incr orders", "leave order:*"},
-		{"a counter beside data", fenced("order:7", "n") + "; MULTI; GET n; SET page v; EXEC", "leave order:*"},
-		{"a transaction", "MULTI; SET order:7 t NX PX 9; INCR orders; EXEC; DEL order:7", "leave order:*"},
-		{"a key that clients read", indexed + "; GET owner:8", "leave job:*"},
-		{"a queue of unique jobs", "EVALSHA a 2 lock:7 jobs; > set lock:7 t NX PX 9; > lpush jobs 7", "leave lock:*"},
-		{"a queue that a scheduler fills", "EVALSHA a 2 cron:lock jobs; > set cron:lock t NX PX 9; > lpush jobs 7; BRPOP jobs 1", "leave cron:lock"},
-		{"a queue that a worker drains", "EVALSHA a 2 work:lock jobs; > set work:lock t NX PX 9; > rpop jobs", "leave work:lock"},
+		{"a counter that clients increment", fenced("order:7", "orders") + "; INCR orders", "possible order:* + orders"},
+		{"a counter that another script increments", fenced("order:7", "orders") + "; EVALSHA x 1 orders; > incr orders", "possible order:* + orders"},
+		{"a counter beside data", fenced("order:7", "n") + "; MULTI; GET n; SET page v; EXEC", "possible n + order:* + page"},
+		{"a transaction", "MULTI; SET order:7 t NX PX 9; INCR orders; EXEC; DEL order:7", "possible order:* + orders"},
+		{"a key that clients read", indexed + "; GET owner:8", "possible job:* + owner:*"},
+		{"a queue of unique jobs", "EVALSHA a 2 lock:7 jobs; > set lock:7 t NX PX 9; > lpush jobs 7", "possible jobs + lock:*"},
+		{"a queue that a scheduler fills", "EVALSHA a 2 cron:lock jobs; > set cron:lock t NX PX 9; > lpush jobs 7; BRPOP jobs 1", "possible cron:lock + jobs"},
+		{"a queue that a worker drains", "EVALSHA a 2 work:lock jobs; > set work:lock t NX PX 9; > rpop jobs", "possible jobs + work:lock"},
 		{"only the workers of a tagged queue", "EVALSHA a 2 {q}:wait {q}:active; > rpoplpush {q}:wait {q}:active; > set {q}:1:lock t PX 9;" +
-			"EVALSHA r 2 {q}:wait {q}:active; > get {q}:1:lock; > del {q}:1:lock; > lrem {q}:active 1 1", "leave {q}:*:lock"},
+			"EVALSHA r 2 {q}:wait {q}:active; > get {q}:1:lock; > del {q}:1:lock; > lrem {q}:active 1 1", "possible q"},
 	})
 }
 

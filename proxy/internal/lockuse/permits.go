@@ -1,0 +1,65 @@
+package lockuse
+
+import (
+	"bytes"
+	"hash/crc32"
+	"slices"
+	"strings"
+)
+
+// listUse counts the commands on a list. MONITOR shows no replies, so a pop may have found nothing.
+type listUse struct {
+	pushes, pops int
+	trimmed      bool
+	elements     map[uint32]bool // checksums
+}
+
+// notePermits records what a command puts into a counter or a collection, or takes out of it.
+// position is the index of the key among the command's keys.
+func (k *key) notePermits(command string, args [][]byte, position int) {
+	switch last := args[len(args)-1]; command {
+	case "sadd", "zadd", "hset", "hmset":
+		k.evidence |= added
+	case "srem", "spop", "zrem", "hdel":
+		k.evidence |= removed
+	case "incr", "incrby", "hincrby", "decr", "decrby":
+		if isNegative := len(args) > 2 && bytes.HasPrefix(last, []byte("-")); isNegative == strings.HasPrefix(command, "decr") {
+			k.evidence |= incremented
+		} else {
+			k.evidence |= decremented
+		}
+	case "lpush", "rpush", "lpushx", "rpushx", "linsert":
+		k.notePush(crc32.ChecksumIEEE(last))
+	case "lpop", "rpop", "blpop", "brpop", "lrem":
+		k.list.pops++
+	case "lmove", "blmove", "rpoplpush", "brpoplpush":
+		if position == 0 { // the destination does not grow while a client polls an empty source
+			k.list.pops++
+		}
+	case "ltrim", "del", "unlink":
+		k.list.trimmed = true
+	}
+}
+
+func (k *key) notePush(element uint32) {
+	if k.list.elements == nil {
+		k.list.elements = map[uint32]bool{}
+	}
+	if k.list.elements[element] && k.list.pops > 0 {
+		k.evidence |= recycled
+	}
+	k.list.elements[element] = true
+	k.list.pushes++
+}
+
+// growingLists returns the shapes of the lists that got several elements more than they lost.
+// A TTL does not bound such a list, because each push usually renews it.
+func growingLists(keys map[*key]bool) (shapes []string) {
+	for k := range keys {
+		if k.list.pushes > k.list.pops+1 && !k.list.trimmed {
+			shapes = append(shapes, k.shape)
+		}
+	}
+	slices.Sort(shapes)
+	return slices.Compact(shapes)
+}

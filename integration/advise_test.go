@@ -40,9 +40,9 @@ func adviseDuring(t *testing.T, admin *harness.Conn, url string, work func()) st
 	return advise.Log()
 }
 
-// advisedKeys returns the value of --lock-keys in the advice, or "".
+// advisedKeys returns the value of --lock-keys in the advised steps, or "".
 func advisedKeys(advice string) string {
-	if match := regexp.MustCompile(` --lock-keys '(.*)'`).FindStringSubmatch(advice); match != nil {
+	if match := regexp.MustCompile(`redlock-proxy .* --lock-keys '(.*)'`).FindStringSubmatch(advice); match != nil {
 		return match[1]
 	}
 	return ""
@@ -64,13 +64,14 @@ func TestAdvise(t *testing.T) {
 	c := dial(t, r.Addr())
 	expect(t, c, "+OK", "SET", "app:7:mutex", "secret", "PX", "600000")
 	expect(t, c, "+OK", "MSET", "cache:1", "secret", "blocklist:1", "x", "clock:1", "x")
-	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+monitor", "+scan", "+pttl", "+info", "+select", "+script|exists", "+client|list")
+	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+monitor", "+scan", "+pttl", "+info", "+select", "+script|exists", "+client|list",
+		"+eval", "+evalsha", "+type", "+strlen")
 	out := adviseDuring(t, c, "redis://reader:secret@"+r.Addr(), func() {
 		use("lock:report")
 		use("lock:invoice")
 		expect(t, c, "+OK", "SET", "cache:1", "secret")
 	})
-	order := `(?s): redsync\n.*Locks:.*"lock:\*".*Unverified.*"app:\*:mutex".*USER:PASSWORD.* --try-lock-keys 'lock:\*'\n.*move data\n.* --lock-keys 'lock:\*'\n.*move masters nodowngrade\n`
+	order := `(?s): redsync\n.*Locks:.*"lock:\*".*Unverified.*"app:\*:mutex".*USER:PASSWORD.* --try-lock-keys 'lock:\*'\n.*move data\n.* --lock-keys 'lock:\*'\n.*move masters carry\n`
 	if !regexp.MustCompile(order).MatchString(out) {
 		t.Errorf("want %s in %s", order, out)
 	}
@@ -79,9 +80,9 @@ func TestAdvise(t *testing.T) {
 	}
 	expect(t, c, "[]", "ACL", "LOG")
 
-	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "-monitor", "-client|list")
+	expect(t, c, "+OK", "ACL", "SETUSER", "reader", "-monitor", "-client|list", "-eval", "-evalsha")
 	code, out := runProxy(t, nil, "advise", "redis://reader:secret@"+r.Addr())
-	if code != 0 || !strings.Contains(out, "All advice is unverified") || advisedKeys(out) != "app:*:mutex" {
+	if code != 0 || !regexp.MustCompile(`(?s)All advice is unverified.*not all keys were measured`).MatchString(out) || advisedKeys(out) != "app:*:mutex" {
 		t.Errorf("without MONITOR, exit code %d: %s", code, out)
 	}
 }
@@ -165,8 +166,8 @@ func TestAdviceLeavesALockWithItsQueue(t *testing.T) {
 	backend := startRedis(t)
 	direct := dial(t, backend.Addr())
 	advice := adviseDuring(t, direct, backend.Addr(), func() { work(direct) })
-	left := `(?s)Leave on the backend.*"jobs:mail:\*:lock".*inseparable from "jobs:mail:active".*"tasks:timer-lock:default".*inseparable from "tasks:timer:\*"`
-	if !regexp.MustCompile(left).MatchString(advice) || advisedKeys(advice) != "report:lock" {
+	offered := `(?s)"jobs:mail:wait".*may be a job queue.*'report:lock,tasks:timer-lock:\*,tasks:timer:\*'.*'report:lock,jobs:mail:\*:lock,jobs:mail:active,jobs:mail:wait'`
+	if !regexp.MustCompile(offered).MatchString(advice) || advisedKeys(advice) != "report:lock" {
 		t.Fatalf("got %s", advice)
 	}
 	work(dial(t, startProxy(t, startMasters(t, 3), "--data", backend.Addr(), "--lock-keys", advisedKeys(advice)).Addr))

@@ -74,7 +74,7 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, advice 
 	p = start("--lock-keys")
 	old.Kill()
 	_ = direct.Close()
-	moveUntil(t, p, "MASTERS", "NODOWNGRADE")
+	moveUntil(t, p, "MASTERS", "CARRY")
 	return p
 }
 

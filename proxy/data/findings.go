@@ -40,6 +40,6 @@ func (s *strays) finding() health.Finding {
 	return health.Finding{
 		Name: finding.UnprotectedLocks, Severity: health.Warning, Quiet: true,
 		Problem: "Keys outside --lock-keys were used like locks in the last hour.",
-		Action:  "Run redlock-proxy advise.",
+		Action:  "Run redlock-proxy advise. If it says to leave these keys on the backend, or they are not locks, list them in --data-keys to end this warning.",
 	}
 }

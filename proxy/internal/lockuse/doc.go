@@ -20,7 +20,8 @@
 //     One that is only named like a lock is unverified. Any other family through which clients could
 //     exclude each other is a possible lock.
 //  4. A family's pattern is its shape, or else the shape of its hash tag. Lock names that differ in
-//     one segment share a pattern. A part of a name that a unit also passes as an argument is an ID.
+//     one segment share a pattern. A part of a name is an ID if it is also an argument of the unit,
+//     or the token of its lock.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
 //     that the masters cannot serve.
 //  6. A lock's pattern is widened to its shortest prefix that is named like a lock, holds nothing

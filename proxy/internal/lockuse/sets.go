@@ -165,14 +165,11 @@ func (j *judge) familiesOf(pattern string) []*family {
 // widestPattern also covers the keys that were not seen, if it can. A script would be refused if it
 // used one of those together with a key of the set.
 func (o *offerer) widestPattern(f *family, c *closure) string {
-	if len(c.bound) == 1 {
-		return f.shape
-	}
-	var wider []string
-	if tag := string(keyspace.Group([]byte(f.shape))); tag != f.shape && hasFixedPart(tag) {
+	wider, hasPartners := f.ownerlessPatterns(), len(c.bound) > 1
+	if tag := string(keyspace.Group([]byte(f.shape))); hasPartners && tag != f.shape && hasFixedPart(tag) {
 		wider = append(wider, tag)
 	}
-	if !c.sharesLastWord(f) {
+	if hasPartners && !c.sharesLastWord(f) {
 		siblings := slices.DeleteFunc(f.widerPatterns(), func(pattern string) bool { return len(o.familiesOf(pattern)) < 2 })
 		wider = slices.Concat(wider, lockPrefixes(f.shape), siblings)
 	}

@@ -61,6 +61,11 @@ func TestPatternsNameNoWorker(t *testing.T) {
 	checkAdvice(t, []adviceCase{
 		{"a private key", "EVALSHA a 2 cron by:alpha alpha; > set cron alpha NX; > sadd by:alpha cron; DEL cron", "by:*, cron"},
 		{"a transaction", "WATCH file:7; MULTI; HSET file:7 alpha W; SADD node:alpha:files 7; EXEC", "possible file:* + node:*:files"},
+		{"a list that looks acquired", "EVALSHA a 2 part:7 by:alpha; > scard by:alpha; > set part:7 alpha NX; > sadd by:alpha 7; > expire by:alpha 9;" +
+			"DEL part:7; SREM by:alpha 7", "by:*, part:*"},
+		{"a token from an earlier command", "SET doc:7 alpha NX; MULTI; DEL doc:7; SREM editor:alpha 7; EXEC", "possible doc:* + editor:*"},
+		{"a lease for each worker", "SET node:alpha:lease alpha NX; EXPIRE node:alpha:lease 9", "node:*:lease"},
+		{"a token that repeats the name", "SET app:cron cron NX; DEL app:cron", "app:cron"},
 		{"the lock's name is no worker", "EVALSHA a 0 cron; > set app:cron t NX; > incr fence:cron; DEL app:cron", "app:cron, fence:cron"},
 	})
 }

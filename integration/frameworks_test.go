@@ -29,14 +29,15 @@ func TestFollowingTheAdvice(t *testing.T) {
 		name           string
 		install        func(*testing.T) application
 		patterns, left string
+		offered        string // the first set of possible locks, which must also work
 	}{
-		{"Celery, redbeat and django-redis", celeryApp, ":*:lock:*,redbeat::lock,unacked_mutex", ""},
-		{"RQ", rqApp, "rq:clean_registries:default,rq:clean_started_registry:default", "rq:scheduler-lock:default"},
-		{"BullMQ", scriptApp("bullmq", "node", "app.cjs"), "lock:*", "bull:shop:*:lock"},
-		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:*,shop_mail*", ""},
-		{"Symfony", scriptApp("symfony", "php", "app.php"), "exports,invoice-*", ""},
-		{"PHP sessions", scriptApp("symfony", "php", "sessions.php"), "PHPREDIS_SESSION:*_LOCK", ""},
-		{"Redisson", redissonApp, "catalog,checkout,order:*", ""},
+		{"Celery, redbeat and django-redis", celeryApp, ":*:lock:*,redbeat::lock,unacked_mutex", "", ""},
+		{"RQ", rqApp, "rq:clean_registries:default,rq:clean_started_registry:default", "", "rq:scheduler-lock:*,rq:scheduler:*"},
+		{"BullMQ", scriptApp("bullmq", "node", "app.cjs"), "lock:*", "bull:shop:*:lock", ""},
+		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:*,shop_mail*", "", ""},
+		{"Symfony", scriptApp("symfony", "php", "app.php"), "exports,invoice-*", "", ""},
+		{"PHP sessions", scriptApp("symfony", "php", "sessions.php"), "PHPREDIS_SESSION:*_LOCK", "", ""},
+		{"Redisson", redissonApp, "catalog,checkout,order:*", "", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			run, backend := tt.install(t), startRedis(t)
@@ -48,6 +49,15 @@ func TestFollowingTheAdvice(t *testing.T) {
 			}
 			p := followAdvice(t, run, backend, advice)
 			run(t, "REDIS_URL=redis://"+p.Addr, "BACKEND_URL=redis://"+backend.Addr())
+			if tt.offered == "" {
+				return
+			}
+			withSet := flagAfter(t, advice, "With set 1: --lock-keys")
+			if withSet != tt.patterns+","+tt.offered {
+				t.Fatalf("want the offer %q", tt.offered)
+			}
+			p = followAdvice(t, run, startRedis(t), strings.ReplaceAll(advice, tt.patterns, withSet))
+			run(t, "REDIS_URL=redis://"+p.Addr)
 		})
 	}
 }

@@ -19,9 +19,6 @@ func (j *judge) widen(families []*family) {
 		return verdicts[pattern]
 	}
 	for _, f := range families {
-		if len(f.patterns) == 0 {
-			continue
-		}
 		prefixes := lockPrefixes(f.patterns[0])
 		if i := slices.IndexFunc(prefixes, isSafe); i >= 0 && prefixes[i] != f.patterns[0] {
 			f.widenedFrom, f.patterns = f.patterns[0], prefixes[i:i+1]

@@ -42,7 +42,7 @@ func (j *judge) offerSets() {
 	byName := j.covered(Patterns(j.advice.Unverified))
 	for _, f := range slices.SortedFunc(maps.Values(j.all), byLikelihood) {
 		isListed := f.isIn(o.offered) || f.rank == unverified && f.isIn(byName)
-		if f.rank != notLock && !f.omitted && !isListed {
+		if f.rank != notLock && !isListed {
 			o.offer(f)
 		}
 	}
@@ -86,7 +86,7 @@ func (o *offerer) offer(f *family) {
 	c := o.blocked[f]
 	switch {
 	case c != nil:
-	case o.examined >= maxPatterns:
+	case f.omitted, o.examined >= maxPatterns:
 		o.advice.Omitted++
 		return
 	default:

@@ -84,6 +84,22 @@ func TestScriptWithTooManyKeysStaysOnTheBackend(t *testing.T) {
 	})
 }
 
+func TestIDsThatAreWordsCostABoundedNumberOfComparisons(t *testing.T) {
+	const letters, maxCompared = "ghijklmnop", 250
+	compared := 0
+	r := lockuse.NewRecognizer(data.KeysOf, func(pattern string) func([]byte) bool { compared++; return data.Matcher(pattern) })
+	for i := range 2 * maxCompared {
+		set := fmt.Sprintf(`"SETNX" "user:%c%c%c:lock" "t"`, letters[i/100], letters[i/10%10], letters[i%10])
+		for _, command := range []string{`"MULTI"`, set, `"INCR" "total"`, `"EXEC"`} {
+			r.Line([]byte("+1 [0 a] " + command))
+		}
+	}
+	r.Flush()
+	if advice := r.Advice(); compared > maxCompared || advice.Omitted > 0 || !slices.Equal(advice.Offered(), []string{"total", "user:*:lock"}) {
+		t.Errorf("got %+v after comparing %d patterns with every key", advice, compared)
+	}
+}
+
 func TestGrowingListsAreReported(t *testing.T) {
 	const release = "SET lock:7 t NX EX 9; EVALSHA r 2 lock:7 signal:7; > get lock:7; > del lock:7; > rpush signal:7 t; > expire signal:7 9"
 	for trace, want := range map[string]string{

@@ -30,6 +30,7 @@ type closure struct {
 type offerer struct {
 	*judge
 	partners map[*family]map[*family]bool
+	siblings map[string]int
 	offered  map[*key]bool        // by the locks and the sets so far
 	blocked  map[*family]*closure // by its bound families
 	left     map[string]*family   // the patterns of the blocked sets that were reported
@@ -39,6 +40,7 @@ type offerer struct {
 // offerSets handles each family that may be a lock and has no accepted pattern.
 func (j *judge) offerSets() {
 	o := offerer{judge: j, partners: j.findPartners(), offered: j.covered(nil), blocked: map[*family]*closure{}, left: map[string]*family{}}
+	o.siblings = o.countSiblings()
 	byName := j.covered(Patterns(j.advice.Unverified))
 	for _, f := range slices.SortedFunc(maps.Values(j.all), byLikelihood) {
 		isListed := f.isIn(o.offered) || f.rank == unverified && f.isIn(byName)
@@ -178,7 +180,7 @@ func (o *offerer) widestPattern(f *family, c *closure) string {
 			return pattern
 		}
 	}
-	return f.shape
+	return o.siblingPattern(f)
 }
 
 // sharesLastWord reports whether a partner that cannot be widened is named after the family, as "owner:a" is after "lock:a".

@@ -100,6 +100,19 @@ func TestIDsThatAreWordsCostABoundedNumberOfComparisons(t *testing.T) {
 	}
 }
 
+func TestManySiblingsShareASet(t *testing.T) {
+	var trace string
+	for team := range strings.FieldsSeq("red green blue pink gray white black brown gold teal") {
+		trace += fmt.Sprintf("EVALSHA s 2 slots:%[1]s limit:%[1]s; > get limit:%[1]s; > zadd slots:%[1]s 1 me;", team)
+	}
+	checkAdvice(t, []adviceCase{{"alone", trace + "PING", "possible limit:* + slots:*"}})
+	for _, other := range []string{"SET slots:page v", "stored slots:cache:7"} {
+		if advice := adviceFor(trace + other); slices.Contains(advice.Offered(), "slots:*") {
+			t.Errorf("got %q beside %s", advice.Offered(), other)
+		}
+	}
+}
+
 func TestGrowingListsAreReported(t *testing.T) {
 	const release = "SET lock:7 t NX EX 9; EVALSHA r 2 lock:7 signal:7; > get lock:7; > del lock:7; > rpush signal:7 t; > expire signal:7 9"
 	for trace, want := range map[string]string{

@@ -38,12 +38,15 @@ func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) a
 	return a
 }
 
-// explain returns the expected failure that caused a finding. A strict run has none.
+// explain returns the expected failure that caused a finding. A strict run has none, except the lost
+// wake-ups: a proxy wakes waiters after its write, whichever protocol stores the lock.
 func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expected.Failure, bool) {
-	if t.strict {
+	if t.strict && f.Kind != ledger.Asleep {
 		return "", false
 	}
-	return cause.Of(f, evidence())
+	failure, ok := cause.Of(f, evidence())
+	lostWakeUp := failure == expected.UnansweredRelease || failure == expected.UnannouncedWaiter
+	return failure, ok && (lostWakeUp || !t.strict)
 }
 
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {

@@ -120,3 +120,22 @@ func TestAcceptEndsSoonAfterTheDeadlineOfItsPrepare(t *testing.T) {
 		}
 	}
 }
+
+// With a master down, the first refusal already rules a quorum of promises out.
+func TestOutbidOperationsWaitWhileAMasterIsDown(t *testing.T) {
+	for _, readOnly := range []bool{true, false} {
+		s, op := newPatient(rules.Off{}), deniedOp(t)
+		op.ReadOnly, s.masters[0].cutOff = readOnly, always
+		s.promiseRival(8 * time.Second)
+		answered, check := false, op.Done
+		op.Done = func(r Result, err error) { answered = true; check(r, err) }
+		s.registers[0].Do(op)
+		for !answered && s.now < time.Minute {
+			s.masters[2].stopped = s.now + 20*time.Millisecond // so it answers last
+			s.run(s.now + 20*time.Millisecond + time.Microsecond)
+		}
+		if !answered {
+			t.Errorf("read-only %v: no answer", readOnly)
+		}
+	}
+}

@@ -22,6 +22,7 @@ func TestScriptFindsItsKeysWithoutAScan(t *testing.T) {
 		"caught error":  {"redis.call('incr',KEYS[1]) local _, v = pcall(redis.call,'get'," + next + ") return v", "lock:n", "$3 two", "2"},
 		"raised error":  {"redis.call('incr',KEYS[1]) return #redis.call('get'," + next + ")", "lock:n", ":3", "2"},
 		"whole name":    {"return redis.call('get',(redis.call('get'," + next + ")))", "lock:n", "$3 two", "1"},
+		"many strings":  {"local n = 0 for i = 1, 40 do n = n + redis.call('exists',KEYS[1]..':'..i) end return n", "lock:n", ":2", "1"},
 		"long name":     {"return redis.call('exists',KEYS[1]..string.rep('x',600))", "lock:n", ":0", "1"},
 		"similar error": {"redis.call('incr',KEYS[1]) redis.call('get'," + next + ") return {err='" + fault.ScriptRefused + fault.Unfetched + "'}", "lock:n", "-ERR", "2"},
 	} {

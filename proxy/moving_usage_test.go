@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/redlock/membership"
 )
@@ -52,6 +53,7 @@ func TestCommandsThatWorkOnTheMastersDoNotStopTheMove(t *testing.T) {
 	s := newCarrySite(t, withUsers(t, "user default on nopass ~* &* +@all", "user app on >p ~page +@all"))
 	statusAfter(t, s.addr, "DEL lock:a page", "WATCH page", "UNWATCH", "WATCH lock:a", "GET page",
 		"MULTI", "SET lock:a t", "PUBLISH news 1", "TIME", "EXEC", "MULTI", "SET page v", "PUBLISH lock:a 1", "EXEC")
+	s.exchange("SET lock:a t EX 0", "-ERR", "HSET lock:h f 1", ":1", "DEL"+strings.Repeat(" lock:b", 5000), ":0")
 	dial(t, s.addr).exchange("AUTH app p", "+OK", "MSET lock:a t page v", "-NOPERM")
 	s.exchange("EVALSHA "+strings.Repeat("a", 40)+" 1 lock:a", "-NOSCRIPT", carryInChecked, arrived)
 }
@@ -102,4 +104,53 @@ func TestTheDryRunNamesKeysThatCannotBeCarried(t *testing.T) {
 	statusAfter(t, addr, fillSet("lock:{t}:1", 5000), fillSet("lock:{t}:2", 5000), fillSet("lock:fits", 5000), "XADD events * f 1")
 	eventually(t, "the keys are measured", func() bool { return strings.Contains(sayAll(t, addr, "REDLOCK STATUS"), "cannot be carried: 1.") })
 	wantInStatus(t, addr, "is too large", "every key that shares a script")
+}
+
+func TestUnsupportedCommandsStopTheDryRunAndTheMove(t *testing.T) {
+	const setsBit = `"return redis.call('setbit',KEYS[1],1,1)"`
+	long := `"return redis.call('exists',KEYS[1]) --` + strings.Repeat("x", scriptkeys.MaxText) + `"`
+	for name, commands := range map[string][]string{
+		"command":     {"PFADD lock:1 a"},
+		"script":      {"EVAL " + setsBit + " 1 lock:1"},
+		"loaded":      {"SCRIPT LOAD " + setsBit, "EVALSHA " + digestOf(setsBit) + " 1 lock:1"},
+		"long script": {"SCRIPT LOAD " + long, "EVALSHA " + digestOf(long) + " 1 lock:1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newCarrySite(t)
+			_, dryRun := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+			statusAfter(t, dryRun, commands...)
+			wantInStatus(t, dryRun, "would be refused: 1.")
+			statusAfter(t, s.addr, commands...)
+			wantInStatus(t, s.addr, "do not support")
+			for _, move := range []string{"REDLOCK MOVE MASTERS", carryInChecked} {
+				s.refused(move, "nothing has moved", `on "lock:*"`, "CARRY FORCE")
+			}
+			s.exchange(carryIn, arrived, commands[len(commands)-1], "-ERR")
+		})
+	}
+}
+
+func TestPublishFollowsADataTransactionAfterTheMove(t *testing.T) {
+	s := newCarrySite(t)
+	s.exchange(carryInChecked, arrived)
+	subscriber := dial(t, s.addr)
+	subscriber.exchange("SUBSCRIBE lock:a", "*3")
+	s.exchange("MULTI", "+OK", "SET page v", "+QUEUED", "PUBLISH lock:a 1", "+QUEUED", "EXEC", "*2 +OK :")
+	subscriber.want("*3", "$7", "message", "$6", "lock:a")
+}
+
+func TestTheDryRunJudgesEarlierCallsWhenTheTextArrives(t *testing.T) {
+	const script = `"return redis.call('exists',unpack(KEYS))"`
+	call := "EVALSHA " + digestOf(script)
+	for name, pipeline := range map[string][]string{
+		"later call": {call + " 1 page", call + " 1 lock:a", call + " 2 lock:a page"},
+		"many keys":  {"PING", call + " 201" + strings.Repeat(" lock:a", 200) + " page"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			redis, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+			sayAll(t, redis.Addr, "SCRIPT LOAD "+script)
+			statusAfter(t, addr, append(pipeline, "SCRIPT LOAD "+script)...)
+			wantInStatus(t, addr, "would be refused: 1.")
+		})
+	}
 }

@@ -3,12 +3,15 @@ package forward
 import (
 	"bytes"
 	"encoding/hex"
+	"slices"
+	"strconv"
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/admin"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/resp/keyspace"
 )
 
 // The backend of a running application has cached its scripts, so clients never send their text. The
@@ -17,7 +20,7 @@ import (
 
 // These bound the call that is kept until the text arrives.
 const (
-	maxKeptArgs     = 128
+	maxKeptArgs     = 64 // of KEYS, and of ARGV
 	maxKeptArgBytes = 512
 )
 
@@ -32,8 +35,8 @@ func (c *Conn) askForText(args [][]byte) {
 	}
 	onLock, mayAsk := c.term != nil, !c.queueing() && !c.owner.Pipelined()
 	listed := usage.Update(sha, func(s *movable.Unseen) {
-		if s.Review == nil || onLock && !s.OnLock {
-			s.Review, s.OnLock = c.keepCall(sha, args, onLock).review, onLock
+		if review := &s.Reviews[c.callKind()]; *review == nil || onLock && !s.OnLock {
+			*review, s.OnLock = c.keepCall(sha, args, onLock).review, s.OnLock || onLock
 		}
 		if mayAsk && !s.Asked {
 			s.Asked, c.err = true, errNoScript
@@ -42,6 +45,17 @@ func (c *Conn) askForText(args [][]byte) {
 	if counts := c.cfg.Redis.Trial(); counts != nil && !listed {
 		counts.UnknownScript()
 	}
+}
+
+// callKind classifies the routed call of an unseen script, by the dry run's patterns if there are any.
+func (c *Conn) callKind() int {
+	switch {
+	case c.trial == nil, c.trial.shadow.side == data.Locks:
+		return movable.LockCall
+	case c.trial.shadow.refusedAsMixed():
+		return movable.MixedCall
+	}
+	return movable.DataCall
 }
 
 func (c *Conn) backendMayHave(sha string) bool {
@@ -61,28 +75,43 @@ type keptCall struct {
 	cfg    *Config
 	client admin.Client
 	sha    []byte
-	args   [][]byte // nil if there are too many
+	args   [][]byte // nil if the call is malformed
 	onLock bool
 }
 
 func (c *Conn) keepCall(sha string, args [][]byte, onLock bool) *keptCall {
 	k := &keptCall{cfg: c.cfg, client: admin.Client{Account: c.client.Account, DB: c.client.DB}, sha: []byte(sha), onLock: onLock}
-	if len(args) <= maxKeptArgs {
-		for _, arg := range args {
-			k.args = append(k.args, bytes.Clone(arg[:min(len(arg), maxKeptArgBytes)]))
-		}
+	n, ok := keyspace.ParseInt(args[2])
+	if !ok || n < 0 || n > int64(len(args)-3) {
+		return k
+	}
+	keys, argv := bothEnds(args[3:3+n]), bothEnds(args[3+n:])
+	for _, arg := range slices.Concat(args[:2], [][]byte{[]byte(strconv.Itoa(len(keys)))}, keys, argv) {
+		k.args = append(k.args, bytes.Clone(arg[:min(len(arg), maxKeptArgBytes)]))
 	}
 	return k
 }
 
-// review implements [movable.Unseen.Review].
+// bothEnds drops the middle of a long list. Scripts take their special arguments first or last.
+func bothEnds(args [][]byte) [][]byte {
+	if len(args) <= maxKeptArgs {
+		return args
+	}
+	return slices.Concat(args[:maxKeptArgs/2], args[len(args)-maxKeptArgs/2:])
+}
+
+// review is one of [movable.Unseen.Reviews].
 func (k *keptCall) review() bool {
 	if known := k.cfg.seenScript(k.sha) != nil; !known || k.args == nil {
 		return known
 	}
 	current := Conn{cfg: k.cfg, client: &k.client}
-	if current.routeByKeys(k.args, false); k.onLock && current.refusedAsMixed() {
+	switch args := current.routeByKeys(k.args, false); {
+	case !k.onLock:
+	case current.refusedAsMixed():
 		movable.UsageOf(k.cfg.Redis).NoteMixed(withoutIDs(current.err.Text))
+	case current.side == data.Locks:
+		current.noteIfRejected(args)
 	}
 	if counts := k.cfg.Redis.Trial(); counts != nil {
 		t := trial{shadow: Conn{cfg: k.cfg.forTrial(counts), client: &k.client}}

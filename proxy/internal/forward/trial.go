@@ -9,8 +9,6 @@ import (
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/keyshape"
-	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/commands"
 )
 
 // trial routes a client's commands a second time, by --try-lock-keys. It sends nothing.
@@ -87,24 +85,6 @@ func (c *Conn) routeByKeys(args [][]byte, queued bool) [][]byte {
 		}
 	}
 	return args
-}
-
-// rejectedByMasters says why the masters would not serve a command, or is empty.
-func (c *Conn) rejectedByMasters(args [][]byte) string {
-	prefix := strings.ToUpper(string(args[0])) + " on " + strconv.Quote(c.firstLock(args))
-	var cmd commands.Command
-	switch route := descriptor.RouteOf(args[0]); {
-	case c.client.DB >= membership.MaxDatabases:
-		return errLockDatabase.Text
-	case route == descriptor.Unknown:
-		return prefix + " is not supported on lock keys"
-	case route != descriptor.Keys, is(args, "watch"):
-		return ""
-	}
-	if errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB); errText != "" && errText != errNoScript.Text && !cmd.NeedsKeys() {
-		return prefix + " is rejected on lock keys" // errText may contain a value
-	}
-	return ""
 }
 
 func (c *Conn) firstLock(args [][]byte) string {

@@ -1,6 +1,7 @@
 package movable
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,10 +19,11 @@ const LoadScripts = "Send each script with SCRIPT LOAD through a proxy"
 type Usage struct {
 	reviewing sync.Mutex // held while calls are judged
 
-	mu        sync.Mutex
-	mixed     int64
-	lastMixed string
-	unseen    map[string]Unseen // by SHA1
+	mu          sync.Mutex
+	mixed       int64
+	lastMixed   string
+	unsupported string            // the latest such command
+	unseen      map[string]Unseen // by SHA1
 }
 
 // UsageOf returns the usage of a data backend, whose exported method does not name the type.
@@ -31,14 +33,33 @@ func UsageOf(backend interface{ Usage() any }) *Usage { return backend.Usage().(
 type Unseen struct {
 	OnLock bool // it was called on a lock key
 	Asked  bool // a client has got NOSCRIPT, so that it sends the text
-	// Review judges the first call and reports true, or reports false if the text is still unknown.
-	Review func() bool
+	// Reviews has a function for the first call of each kind, or nil. The function judges that call
+	// and reports true, or reports false if the text is still unknown.
+	Reviews [callKinds]func() bool
+}
+
+// The kinds of script call, by the keys that they declare.
+const (
+	DataCall = iota
+	LockCall
+	MixedCall
+	callKinds
+)
+
+func (s *Unseen) review() bool {
+	for _, review := range s.Reviews {
+		if review != nil && !review() {
+			return false
+		}
+	}
+	return true
 }
 
 // Report is one proxy's [Usage], as the others receive it.
 type Report struct {
 	Mixed       int64    `json:",omitempty"` // commands and transactions with both kinds of key
 	LastMixed   string   `json:",omitempty"`
+	Unsupported string   `json:",omitempty"` // the latest command that the masters would not serve
 	LockScripts []string `json:",omitempty"` // SHA1 of the unseen scripts that were called on lock keys
 	Scripts     []string `json:"-"`          // SHA1 of all unseen scripts
 }
@@ -50,6 +71,13 @@ func (u *Usage) NoteMixed(description string) {
 	u.mixed, u.lastMixed = u.mixed+1, description
 }
 
+// NoteUnsupported records a command that the masters would not serve. The description must not contain IDs or values.
+func (u *Usage) NoteUnsupported(description string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.unsupported = description
+}
+
 // Lists reports whether a script is listed as unseen.
 func (u *Usage) Lists(sha string) bool {
 	u.mu.Lock()
@@ -59,7 +87,7 @@ func (u *Usage) Lists(sha string) bool {
 }
 
 // Update calls change with the entry of an unseen script, which is zero at first. change must not
-// block, and must leave Review set. Update reports false if the list is full.
+// block, and must leave a review set. Update reports false if the list is full.
 func (u *Usage) Update(sha string, change func(*Unseen)) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -82,14 +110,14 @@ func (u *Usage) Report() (r Report) {
 	u.mu.Lock()
 	judged := maps.Clone(u.unseen)
 	u.mu.Unlock()
-	maps.DeleteFunc(judged, func(_ string, script Unseen) bool { return !script.Review() })
+	maps.DeleteFunc(judged, func(_ string, script Unseen) bool { return !script.review() })
 
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for sha := range judged {
 		delete(u.unseen, sha)
 	}
-	r = Report{Mixed: u.mixed, LastMixed: u.lastMixed, Scripts: slices.Sorted(maps.Keys(u.unseen))}
+	r = Report{Mixed: u.mixed, LastMixed: u.lastMixed, Unsupported: u.unsupported, Scripts: slices.Sorted(maps.Keys(u.unseen))}
 	r.LockScripts = slices.DeleteFunc(slices.Clone(r.Scripts), func(sha string) bool { return !u.unseen[sha].OnLock })
 	return r
 }
@@ -99,6 +127,7 @@ func (r *Report) Add(other Report) {
 	if r.Mixed += other.Mixed; other.Mixed > 0 {
 		r.LastMixed = other.LastMixed
 	}
+	r.Unsupported = cmp.Or(r.Unsupported, other.Unsupported)
 	r.LockScripts = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.LockScripts, other.LockScripts))))
 }
 
@@ -108,6 +137,10 @@ func (r *Report) Obstacles() (all []string) {
 	if r.Mixed > 0 {
 		all = append(all, fmt.Sprintf("commands that mix lock keys with other keys would fail on the masters (%d so far): %s. "+
 			"Restart the proxies with patterns that match all keys of these commands or none%s", r.Mixed, r.LastMixed, force))
+	}
+	if r.Unsupported != "" {
+		all = append(all, fmt.Sprintf("clients use commands that the masters do not support: %s. "+
+			"Restart the proxies after stopping these commands, or with patterns that match none of their keys%s", r.Unsupported, force))
 	}
 	if len(r.LockScripts) > 0 {
 		all = append(all, fmt.Sprintf("lock scripts whose text is unknown would get NOSCRIPT on the masters: %s. %s%s", Digests(r.LockScripts), LoadScripts, force))

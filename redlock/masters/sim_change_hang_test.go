@@ -313,11 +313,19 @@ func TestSimulatedShorteningMeetsAReplacement(t *testing.T) {
 	}
 }
 
-// In this schedule, two attempts each get one master while the leaver and the joiner hang.
-// It needs exact timing, which the cleanup after a voided attempt on another key would shift.
-func TestSimulatedSparedContender(t *testing.T) {
-	s := oneFaultSchedule((*oneFault).hangInReplace, contendedWorkloads...)(193779164+17<<48, rules.Off{Voided: true})
-	if report(t, 1, s); s.count.failures[expected.SparedContender] == 0 {
-		t.Errorf("got %v; delete the entry if it is fixed", s.count.failures)
-	}
+// racesAtHungRemoval starts races while only one proxy knows that the leaver has been removed. The
+// leaver and the joiner hang, and each of the other masters is close to one proxy.
+func racesAtHungRemoval(e *episode) {
+	f := e.one
+	f.begins, f.length, f.apart[2] = f.now+millis(1000), millis(5000), millis(6)
+	f.at(1000, func() { f.change(SetChange{Add: f.spare(), Remove: f.master.name()}) })
+	removed := func(p *simProxy) bool { return len(p.quorum.Voters().Masters) == 3 }
+	f.at(1500, func() {
+		f.hang(2, 3)
+		f.poll(time.Millisecond, func() bool { return slices.ContainsFunc(f.proxies, removed) }, func() {
+			for i := range 24 {
+				f.at(i, func() { f.begin(raceWorkload) })
+			}
+		})
+	})
 }

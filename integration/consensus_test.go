@@ -62,24 +62,6 @@ func awaitReplyParts(t *testing.T, p *harness.Proxy, command string, parts ...st
 	awaitParts(t, func() string { return do(t, p.Addr, strings.Fields(command)...) }, parts...)
 }
 
-// beginCommand sends a command that blocks. The result waits for its reply.
-func beginCommand(t *testing.T, p *harness.Proxy, args ...string) (reply func() string) {
-	t.Helper()
-	c := dial(t, p.Addr)
-	c.Queue(args...)
-	if err := c.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	return func() string {
-		t.Helper()
-		text, err := c.Read()
-		if err != nil {
-			t.Fatalf("%q: %v", args, err)
-		}
-		return text
-	}
-}
-
 func positiveReply(t *testing.T, reply string) int64 {
 	t.Helper()
 	n, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
@@ -113,7 +95,7 @@ func fenceQueueAndRenew(t *testing.T) {
 	}
 	expect(t, viaB, first, "REDLOCK", "FENCE", "leader", "first")
 
-	waiter := beginCommand(t, b, "REDLOCK", "LOCK", "leader", "second", lockTTL, "WAIT", "600000")
+	waiter := sendNow(t, b.Addr, "REDLOCK", "LOCK", "leader", "second", lockTTL, "WAIT", "600000")
 	awaitPageParts(t, b, "/metrics", "_queue_length 1\n")
 	m[0].Kill()
 	expect(t, viaA, ":1", release("leader", "first")...)

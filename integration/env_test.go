@@ -210,3 +210,20 @@ func runProxy(t *testing.T, env []string, args ...string) (int, string) {
 	}
 	return code, p.Log()
 }
+
+// sendNow writes a command on a connection of its own, and returns a function that reads the reply.
+func sendNow(t *testing.T, addr string, args ...string) (reply func() string) {
+	t.Helper()
+	c := dial(t, addr)
+	if c.Queue(args...); c.Flush() != nil {
+		t.Fatalf("cannot send %v", args)
+	}
+	return func() string {
+		t.Helper()
+		got, err := c.Read()
+		if err != nil {
+			t.Fatalf("%v: %v", args, err)
+		}
+		return got
+	}
+}

@@ -14,23 +14,6 @@ const (
 	stallHashFree = `if redis.call('hexists', KEYS[1], ARGV[1]) == 1 then return redis.call('del', KEYS[1]) end return 0`
 )
 
-// sendNow writes a command on a connection of its own, and returns a function that reads the reply.
-func sendNow(t *testing.T, addr string, args ...string) (reply func() string) {
-	t.Helper()
-	c := dial(t, addr)
-	if c.Queue(args...); c.Flush() != nil {
-		t.Fatalf("cannot send %v", args)
-	}
-	return func() string {
-		t.Helper()
-		got, err := c.Read()
-		if err != nil {
-			t.Fatalf("%v: %v", args, err)
-		}
-		return got
-	}
-}
-
 // waitForKeys waits until every master has all keys.
 func waitForKeys(t *testing.T, m masters, keys ...string) {
 	t.Helper()

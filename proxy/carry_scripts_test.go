@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/membership"
@@ -80,10 +81,28 @@ func TestMoveComparesAScriptsWaitWithItsTTL(t *testing.T) {
 	}
 	s.exchange("MULTI", "+OK", renew(20), "+QUEUED", "EXEC", "*1 +OK")
 	s.refused(carryInChecked, "nothing has moved", "1001 keys")
-	s.exchange(renew(3600), "+OK", carryInChecked, arrived, renew(20), "+OK")
+	s.exchange(renew(3600), "+OK")
+	s.followMove(carryInChecked)
+	s.exchange(renew(20), "+OK")
 	s.refused(carryOut, "nothing has moved", "1001 keys")
 	s.begin(s.server.moves.Present().Next(membership.ToMasters))
-	s.exchange(carryOut, arrived) // a reversal is not refused
+	s.followMove(carryOut) // a reversal is not refused
+}
+
+// followMove completes a move of many keys. After ten seconds, its reply asks for the command again.
+func (c *testConn) followMove(command string) {
+	c.t.Helper()
+	for began := time.Now(); ; {
+		c.send(command)
+		got, err := realredis.ReadReply(c.r)
+		_ = c.SetDeadline(time.Now().Add(patience)) // if this fails, so does the next command
+		if strings.HasPrefix(strings.ReplaceAll(got, "\r\n", " "), arrived) {
+			return
+		}
+		if !strings.Contains(got, "repeat this command to follow it") || time.Since(began) > 4*patience {
+			c.t.Fatalf("%s: got %q, %v; want %q", command, got, err, arrived)
+		}
+	}
 }
 
 func TestContendingScriptsRunOnceOnCarriedKeys(t *testing.T) {

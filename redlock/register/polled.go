@@ -35,10 +35,15 @@ type polling struct {
 	denials int             // those of them that were not read-only
 	changed bool            // the last of those turns found a new version
 	wrote   bool            // the last turn has written with a kept promise
+	crowded time.Duration   // see [turn.crowdedUntil]
 }
 
 func (p *polling) isPolled() bool      { return p.polls >= pollsToRead }
 func (p *polling) expectsDenial() bool { return p.denials >= pollsToRead }
+
+func (p *polling) readsFirst(now time.Duration) bool {
+	return now < p.crowded || now < p.until && p.isPolled()
+}
 
 // count adds a turn that has left a version unchanged. A count that is complete survives one new
 // version, which may be a renewal. Two in a row mean that the lock changes hands quickly, and a proxy
@@ -61,15 +66,16 @@ func (p *polling) count(version acceptor.Ballot, denied bool) {
 type polledGroups map[uint64]polling
 
 func (all polledGroups) find(group []byte, now time.Duration) polling {
-	if p := all[xxh3.Hash(group)]; now < p.until {
-		return p
+	p := all[xxh3.Hash(group)]
+	if now >= p.until {
+		return polling{crowded: p.crowded}
 	}
-	return polling{}
+	return p
 }
 
 func (all polledGroups) put(group []byte, p polling, now time.Duration) {
 	if len(all) >= maxPolled {
-		maps.DeleteFunc(all, func(_ uint64, old polling) bool { return now >= old.until || !old.isPolled() })
+		maps.DeleteFunc(all, func(_ uint64, old polling) bool { return !old.readsFirst(now) })
 		if len(all) > maxPolled/2 {
 			clear(all)
 		}
@@ -80,19 +86,23 @@ func (all polledGroups) put(group []byte, p polling, now time.Duration) {
 // notePolling counts a turn that has ended with the attempt a. Register.mu is locked.
 func (t *turn) notePolling(a *attempt) {
 	r, p, wrote := t.r, t.polling, a.ballot != (acceptor.Ballot{})
-	if wrote && p.polls == 0 || !t.mayReadFirst() {
-		return
-	}
-	switch now := r.Clock.Now(); {
-	case wrote && p.isPolled() && t.usedKept && !p.wrote:
+	firstKeptWrite := wrote && t.usedKept && !p.wrote
+	switch {
+	case !t.mayReadFirst():
+	case firstKeptWrite && p.isPolled():
 		p.wrote = true
-		r.polled.put(t.group, p, now)
 	case !wrote && a.version != (acceptor.Ballot{}) && !r.Off.Polled:
 		p.count(a.version, !t.onlyReads())
-		p.until = now + pollHolds*r.times.FirstHold(r.latency())
-		r.polled.put(t.group, p, now)
-	case p.polls > 0:
+		p.until = r.Clock.Now() + pollHolds*r.times.FirstHold(r.latency())
+	default:
+		p = polling{}
+	}
+	switch p.crowded = t.crowdedUntil(wrote); p {
+	case t.polling:
+	case polling{}:
 		delete(r.polled, xxh3.Hash(t.group))
+	default:
+		r.polled.put(t.group, p, r.Clock.Now())
 	}
 }
 

@@ -1,6 +1,11 @@
 package redlock
 
-import "time"
+import (
+	"context"
+	"time"
+)
+
+// Only this file uses real time or blocks. The simulation needs none of it.
 
 // SystemClock is the monotonic clock of the process.
 func SystemClock() Clock { return systemClock{time.Now()} }
@@ -15,4 +20,49 @@ func (c systemClock) AfterFunc(d time.Duration, f func()) {
 		return
 	}
 	time.AfterFunc(d, f)
+}
+
+func systemWall() int64 { return time.Now().UnixMicro() }
+
+// Run runs a swap for the proxy itself and waits for the outcome. A failed acquire is rolled back.
+func (q *Quorum) Run(s Swap) Outcome {
+	done := make(chan Outcome, 1)
+	q.Start(&Op{Swap: s, private: true, Done: func(op *Op) {
+		if q.Claim(op) {
+			q.Settle(op)
+			done <- op.Outcome
+		}
+	}}, 0)
+	return <-done
+}
+
+// Drain waits until every master has answered what was sent to it, undos
+// included, or ctx ends.
+func (q *Quorum) Drain(ctx context.Context) {
+	ticker := time.NewTicker(drainPeriod)
+	defer ticker.Stop()
+	for q.outstanding.Load() > 0 {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+const drainPeriod = 5 * time.Millisecond
+
+// later starts a new round in the place of again, or sends more to the masters
+// in its way, after delay.
+func (o *operation) later(again, more *round, delay time.Duration, unanswered bool) {
+	switch {
+	case again != nil && delay == 0:
+		o.restart(again)
+	case again != nil && unanswered:
+		o.q.clock.AfterFunc(delay, o.q.gate.Serialize(func() { o.restart(again) }))
+	case again != nil:
+		o.q.clock.AfterFunc(delay, func() { o.restart(again) })
+	default:
+		o.q.clock.AfterFunc(delay, more.resend)
+	}
 }

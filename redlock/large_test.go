@@ -3,8 +3,8 @@ package redlock
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"redlock-proxy/redlock/register/acceptor"
@@ -125,32 +125,14 @@ func TestLargeAcquireHasTimeForItsTransfer(t *testing.T) {
 	}
 }
 
-func TestStepsFetchOneLargeValueAtATime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newHandDriven(t, 1)
-		const groups = 3
-		answers := make(chan Answer, groups)
-		for i := range groups {
-			h.q.NewPoll().Ask(fmt.Append(nil, i), &acceptor.Step{Kind: acceptor.Read}, time.Second, func(_ int, a Answer) { answers <- a })
+func TestAskGetsALargeValue(t *testing.T) {
+	h := newHandDriven(t, 1)
+	for _, step := range []*acceptor.Step{nil, {Kind: acceptor.Read}, {Kind: acceptor.Prepare}} {
+		h.q.NewPoll().Ask([]byte("k"), step, time.Second, func(int, Answer) {})
+		if !h.take(0).Whole {
+			t.Errorf("step %+v lets the master withhold the value", step)
 		}
-		for range groups {
-			h.take(0).Deliver(Answer{Status: Answered, Votes: true, Withheld: largeSize})
-		}
-		for range groups {
-			synctest.Wait()
-			c := h.take(0)
-			if h.wantNoCalls(); !c.Whole || len(answers) > 0 {
-				t.Fatalf("got Whole %v and %d answers, want true and none", c.Whole, len(answers))
-			}
-			c.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
-			if a := <-answers; !a.Applied {
-				t.Errorf("got %+v, want the second answer", a)
-			}
-		}
-		if synctest.Wait(); h.q.outstanding.Load() != 0 {
-			t.Errorf("got %d outstanding calls, want 0", h.q.outstanding.Load())
-		}
-	})
+	}
 }
 
 func TestRepairNeedsNoValueOnWhichTheMastersAgree(t *testing.T) {
@@ -178,7 +160,7 @@ func TestRepairNeverCopiesAWithheldValue(t *testing.T) {
 	h.q.Heal([]byte("k"))
 	for range looksAtStray {
 		h.untilLook()
-		if !h.masters[0].calls[0].Table.HasToken {
+		if h.masters[0].calls[0].Whole {
 			return // it reads the value
 		}
 		h.deliver(withheldGrant(64), withheldGrant(64), Answer{Status: Answered, Votes: true})
@@ -196,6 +178,9 @@ func TestRepairKeepsFewLargeValues(t *testing.T) {
 	copied, shown := map[string]bool{}, shownValue(0)
 	for ; len(h.q.healing.keys) > 0 && h.now < time.Minute; h.pass(handTimeout) {
 		for i, m := range h.masters {
+			if reads := slices.DeleteFunc(slices.Clone(m.calls), func(c *Call) bool { return !c.Whole }); len(reads) > 1 {
+				t.Fatalf("got %d large reads in flight, want 1", len(reads))
+			}
 			for len(m.calls) > 0 {
 				switch c := h.take(i); {
 				case bytes.Equal(c.Table.Absent.Value, shown.Before.Value):
@@ -203,7 +188,7 @@ func TestRepairKeepsFewLargeValues(t *testing.T) {
 					c.Deliver(Answer{Status: Answered, Votes: true, Applied: true})
 				case i == 2 && !copied[string(c.Table.Key)]:
 					c.Deliver(Answer{Status: Answered, Votes: true})
-				case c.Table.HasToken:
+				case !c.Whole:
 					c.Deliver(withheldGrant(0))
 				default:
 					shown.Before.TTL = shown.End - h.now.Milliseconds()

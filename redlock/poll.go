@@ -32,30 +32,32 @@ func (p *Poll) Size() (masters, need int) { return len(p.voters.Masters), p.vote
 // asks only what is there.
 // answer is called once for each place, perhaps before Ask returns.
 func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
-	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline}, answer)
+	showsValue := s == nil || s.Kind != acceptor.Accept && !s.OmitsValue
+	p.AskOnce(group, s, showsValue, deadline, answer)
 }
 
 // AskOnce is Ask for a caller that paces large values itself. Unless whole is set, a master may
 // answer with [Answer.Withheld] and no vote. It is for use within this module.
 func (p *Poll) AskOnce(group []byte, s *acceptor.Step, whole bool, deadline time.Duration, answer func(place int, a Answer)) {
-	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole, once: true}, answer)
+	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole}, answer)
 }
 
-// readHeld passes on what one master holds now. A late or non-voting master is not heard.
-func (p *Poll) readHeld(key []byte, place int, then func(held)) {
+// readHeld passes on what one master holds now, for comparison with a grant. A late or non-voting master is not heard.
+func (p *Poll) readHeld(key []byte, grant *held, place int, then func(held)) {
 	q, now, master := p.q, p.q.clock.Now(), p.voters.Masters[place]
 	if master == membership.Nobody {
 		then(held{})
 		return
 	}
 	c := &Call{Table: &Swap{Key: key}, Begun: now, Deadline: now + q.times.Timeout(), index: int32(master)}
+	c.Whole = grant.id == 0 && len(grant.token) > q.sizes.Large // only its value identifies it
 	c.side = func(a Answer) {
 		if a.Status != Answered || !a.Votes || q.clock.Now() > c.Deadline || now < q.stood() {
 			then(held{})
 			return
 		}
 		b := &a.Before
-		then(held{heard: true, kind: b.Kind, token: string(b.Value), id: b.ID, end: a.End, until: now.Milliseconds() + b.TTL})
+		then(held{heard: true, kind: b.Kind, token: grant.tokenIn(&a), id: b.ID, end: a.End, until: now.Milliseconds() + b.TTL})
 	}
 	q.sendSide(c)
 }

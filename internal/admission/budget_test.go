@@ -7,10 +7,14 @@ import (
 	"time"
 )
 
+type realTimer struct{}
+
+func (realTimer) AfterFunc(d time.Duration, f func()) { time.AfterFunc(d, f) }
+
 func TestBudgetWaitsForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lease = time.Second
-		budget, began := NewBudget(lease), time.Now()
+		budget, began := NewBudget(realTimer{}, BudgetSize, lease), time.Now()
 		reserve := func(bytes int, want time.Duration) func() {
 			t.Helper()
 			free := budget.Wait(t.Context(), bytes)
@@ -30,6 +34,26 @@ func TestBudgetWaitsForRoom(t *testing.T) {
 		defer cancel()
 		if budget.Wait(ctx, 1) != nil || budget.Try(1) != nil {
 			t.Error("a full budget has admitted a caller")
+		}
+	})
+}
+
+func TestBudgetKeepsItsOrderUntilAWaiterLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const patience = time.Second
+		budget, began := NewBudget(realTimer{}, 10, time.Hour), time.Now()
+		budget.Try(5)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		go budget.Wait(ctx, 10)
+		synctest.Wait()
+		if budget.Try(1) != nil {
+			t.Error("a small transfer has overtaken a waiting one")
+		}
+		started := make(chan time.Duration)
+		budget.Request(1, func(func()) { started <- time.Since(began) })
+		if got := <-started; got != patience {
+			t.Errorf("the next transfer started after %v, want %v", got, patience)
 		}
 	})
 }

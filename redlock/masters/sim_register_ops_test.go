@@ -71,7 +71,7 @@ func keystoreOp(key string, readOnly bool, script func(*keyspace.Keys) int) user
 			}
 		}
 		t.Done = deliver
-		p.keys.Do(t)
+		p.do(t)
 	}
 }
 

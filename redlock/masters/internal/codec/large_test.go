@@ -56,6 +56,14 @@ func TestMasterWithholdsALargeValueAndChangesNothing(t *testing.T) {
 	if a.Step == nil || !a.Step.Done || a.Step.Accepted != accept.Ballot || a.Step.Promised != accept.Ballot || len(a.Step.Value) > 0 {
 		t.Errorf("read without the value: got %.200v, want only the ballots", a)
 	}
+	mastertest.Do(t, c, "SET", "a", string(value), "PXAT", "4000000000000")
+	for _, state := range []string{"plain", "frozen"} {
+		a = mastertest.Exchange(t, c, d, &redlock.Call{Table: &redlock.Swap{Key: key}, Step: census})
+		if a.Step == nil || len(a.Step.Copies) != 1 || len(a.Step.Copies[0].Token) > 0 {
+			t.Errorf("read of a %s copy without its token: got %.200v", state, a)
+		}
+		mastertest.Exchange(t, c, d, &redlock.Call{Table: &redlock.Swap{Key: key}, Step: step(acceptor.Prepare, 3), Whole: true})
+	}
 }
 
 func TestEncoderDoesNotCopyALargeValue(t *testing.T) {

@@ -1,0 +1,25 @@
+package admission
+
+// The product's [Sizes].
+const (
+	LargeValue = 32 << 10
+	HugeValue  = 1 << 20
+	// BudgetSize is what a master transfers within the slack of another client's grant.
+	BudgetSize = 4 << 20
+)
+
+// Sizes are the thresholds for large values, in bytes. Only the simulation changes them.
+type Sizes struct {
+	Large  int // masters withhold a string above this size
+	Huge   int // above this size, a caller waits for a group's value outside the register
+	Budget int // of each [Budget]
+}
+
+// DefaultSizes returns the product's thresholds.
+func DefaultSizes() Sizes { return Sizes{LargeValue, HugeValue, BudgetSize} }
+
+// LargeGroup is the size above which masters withhold the values of a group.
+func (s Sizes) LargeGroup() int { return 2 * s.Large }
+
+// Share is how many bytes each of a command's n groups may have before the command waits for room.
+func (s Sizes) Share(n int) int { return max(s.Huge/max(n, 1), s.LargeGroup()) }

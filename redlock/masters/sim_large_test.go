@@ -1,0 +1,118 @@
+package masters
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/register"
+)
+
+// This file runs the simulation with large values. The thresholds shrink to a few bytes, and
+// tokens get lengths on both sides of them.
+
+// largeSeeds is the first seed whose schedule has large values, in every simulation.
+const largeSeeds = 1_000_000_000_000_000_000
+
+// sizesOf returns the thresholds of a schedule. With the smallest, every group of the register is large.
+func sizesOf(seed uint64) admission.Sizes {
+	if seed < largeSeeds {
+		return admission.DefaultSizes()
+	}
+	large := []int{8, 32, 64}[seed/4%3]
+	return admission.Sizes{Large: large, Huge: 8 * large, Budget: 128 * large}
+}
+
+func (s *sim) hasLargeValues() bool { return s.sizes != admission.DefaultSizes() }
+
+// sized pads a token. A master shows a large value to a call whose token is equally long, so the lengths vary.
+func (s *sim) sized(token string) string {
+	if !s.hasLargeValues() {
+		return token
+	}
+	large := s.sizes.Large
+	lengths := []int{0, 0, large, large + 1, large + 1, large + 2, s.sizes.LargeGroup() + 1, s.sizes.Huge + 1}
+	return token + strings.Repeat(".", max(lengths[s.rand.IntN(len(lengths))]-len(token), 0))
+}
+
+// isBrief reports whether a connection lets the masters withhold a value from a swap, which it must
+// then be able to repeat.
+func (s *sim) isBrief(swap *redlock.Swap) bool {
+	hasRole := swap.IsAcquire() || !changes(swap, redlock.Set, redlock.Expire, redlock.Delete)
+	mayLearn := swap.NeedsLook() || swap.MayShorten() || swap.Replaces()
+	isBarrier, onlyCompares := mayLearn || len(swap.And) > 0, swap.HasToken && swap.Alike
+	return s.hasLargeValues() && (hasRole || isBarrier || onlyCompares)
+}
+
+// newOp returns the operation that a connection starts for a swap. With large values, half of the
+// releases and extends have one reply for an absent key and for another token, like the usual scripts.
+func (p *simProxy) newOp(swap redlock.Swap) *redlock.Op {
+	changesOnlyOwn := swap.HasToken && swap.Mine.Effect != redlock.Keep && swap.Absent.Effect == redlock.Keep
+	if p.s.hasLargeValues() && changesOnlyOwn && p.s.chance(0.5) {
+		swap.Alike = true
+	}
+	return &redlock.Op{Swap: swap, Unified: p.unified(), Brief: p.s.isBrief(&swap)}
+}
+
+// fetch starts a settled operation again, which then asks for the value that it has lacked.
+func (p *simProxy) fetch(op *redlock.Op) {
+	p.s.note("p%d fetches %d bytes of %s", p.slot, op.Outcome.Withheld, op.Swap.Key)
+	p.s.count.fetched++
+	op.Brief = false
+	p.quorum.Start(op, 0)
+}
+
+// do runs a task as a connection does, which starts it again with a higher limit if it is oversize.
+func (p *simProxy) do(t *keystore.Task) {
+	if p.s.hasLargeValues() {
+		p.doWithin(t, p.s.sizes.Huge, t.Done)
+	} else {
+		p.keys.Do(t)
+	}
+}
+
+func (p *simProxy) doWithin(t *keystore.Task, limit int, done func(keystore.Result, error)) {
+	t.MaxSize, t.Done = limit, func(r keystore.Result, err error) {
+		size, oversize := errors.AsType[register.OversizeError](err)
+		if !oversize {
+			done(r, err)
+			return
+		}
+		p.s.note("p%d fetches %d bytes of %s from the register", p.slot, size, t.Keys)
+		p.s.count.oversize++
+		p.AfterFunc(p.s.between(0, 2), func() { p.doWithin(t, int(size)+p.s.sizes.Huge, done) })
+	}
+	p.keys.Do(t)
+}
+
+// TestSimulationOfLargeValues runs the main simulations with large values, and with their usual checks.
+func TestSimulationOfLargeValues(t *testing.T) {
+	general := func(fix func(*simConfig)) schedule {
+		return func(seed uint64) *sim { return formatOf(seed).run(seed, fix) }
+	}
+	var total simCount
+	for name, run := range map[string]schedule{
+		"locks":        general(func(*simConfig) {}),
+		"several keys": general(func(c *simConfig) { c.several = true }),
+		"registers":    general(func(c *simConfig) { c.registers = true }),
+		"keyspace": func(seed uint64) *sim {
+			workloads := []func(*episode){lockWorkload, pairWorkload, leaseWorkload, counterWorkload, exchangeWorkload, transferWorkload}
+			faults := []func(*keyspaceSim){nil, (*keyspaceSim).delays, (*keyspaceSim).outages, (*keyspaceSim).losses, (*keyspaceSim).losses}
+			mixed := func(e *episode) { workloads[e.rand.IntN(len(workloads))](e) }
+			return keyspaceRaces(mixed, faults[seed%5])(seed, rules.Off{})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := runSchedules(t, max(*simSchedules/10, 12), func(seed uint64) *sim { return run(largeSeeds + seed) })
+			total.add(&c)
+		})
+	}
+	if counts := []int{total.withheld, total.fetched, total.oversize}; *simSeed == 0 && !t.Failed() && slices.Contains(counts, 0) {
+		t.Errorf("got %v withheld values, repeated swaps and repeated tasks, want some of each", counts)
+	}
+}

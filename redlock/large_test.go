@@ -60,14 +60,12 @@ func TestWithheldValuesCountOnlyByGrantID(t *testing.T) {
 }
 
 func TestSwapsThatNeedAValueGetNoStandIn(t *testing.T) {
-	key, large := []byte("k"), make([]byte, largeSize)
+	key := []byte("k")
 	for name, swap := range map[string]Swap{
-		"GET":         {Key: key, Shows: true},
-		"script":      {Key: key, Other: Leaf{Effect: Learn}},
-		"DEL":         {Key: key, Other: Leaf{Effect: Delete}},
-		"EXPIRE":      {Key: key, Other: Leaf{Effect: Expire, TTL: 1000}},
-		"large token": {Key: key, Token: large, HasToken: true},
-		"large value": {Key: key, Absent: Leaf{Effect: Set, Value: large, TTL: 1000}},
+		"GET":    {Key: key, Shows: true},
+		"script": {Key: key, Other: Leaf{Effect: Learn}},
+		"DEL":    {Key: key, Other: Leaf{Effect: Delete}},
+		"EXPIRE": {Key: key, Other: Leaf{Effect: Expire, TTL: 1000}},
 	} {
 		h := newHandDriven(t, 3)
 		op := h.startBrief(swap)
@@ -78,6 +76,34 @@ func TestSwapsThatNeedAValueGetNoStandIn(t *testing.T) {
 		if failures := h.q.Stats.NoQuorum.Load(); h.looked() || failures > 0 {
 			t.Errorf("%s: got a repair or %d failures, want neither", name, failures)
 		}
+	}
+}
+
+// A master shows a value that is as long as the swap's own, so a withheld one is another client's.
+func TestLargeTokenIsDeniedByAWithheldGrant(t *testing.T) {
+	key, large := []byte("k"), make([]byte, LargeValue+1)
+	for name, swap := range map[string]Swap{
+		"comparison": {Key: key, Token: large, HasToken: true},
+		"acquire":    {Key: key, Absent: Leaf{Effect: Set, Value: large, TTL: 1000}},
+	} {
+		h := newHandDriven(t, 3)
+		op := h.startBrief(swap)
+		h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
+		if out := op.Outcome; out.Err != nil || out.Applied || out.Case != CaseOther {
+			t.Errorf("%s: got case %d, Applied %v and error %v, want a denial", name, out.Case, out.Applied, out.Err)
+		}
+	}
+}
+
+// The rival has one copy, and the third master does not answer.
+func TestWithheldRivalSplitsAVoteLikeAnyOther(t *testing.T) {
+	h := newHandDriven(t, 3)
+	h.startBrief(plain(string(make([]byte, largeSize+1))))
+	h.take(0).Deliver(withheldGrant(64))
+	h.created(1)
+	h.take(2).Deliver(Answer{Status: Lost})
+	if got := h.q.Stats.SplitRetries.Load(); got != 1 {
+		t.Errorf("got %d retries of a split vote, want 1", got)
 	}
 }
 
@@ -101,7 +127,7 @@ func TestCoalescedAcquireIsNeverShownTheStandIn(t *testing.T) {
 	shows.Shows = true
 	h.startBrief(plain("a"))
 	leader, follower := h.startBrief(plain("b")), h.startBrief(shows)
-	h.q.pins.add(h.q.grantNumber(Grant{[]byte("k"), standIn[:], 64})) // so that only the stand-in keeps it from sharing
+	h.q.pins.add(h.q.grantNumber(Grant{[]byte("k"), standIn, 64})) // so that only the stand-in keeps it from sharing
 	for range 2 {
 		h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
 	}

@@ -3,6 +3,7 @@ package register
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -102,6 +103,23 @@ func TestWritesOfHugeValuesTakeTurns(t *testing.T) {
 			if wantSuccess(t, results...); m.mostSeen != 1 {
 				t.Errorf("after %s, the master has had %d huge values in flight, want 1", start, m.mostSeen)
 			}
+		}
+	})
+}
+
+// hungMaster never answers.
+type hungMaster struct{ *withholdingMaster }
+
+func (hungMaster) Send(*redlock.Call) bool { return true }
+
+func TestHungMasterDoesNotHoldTheBudget(t *testing.T) {
+	withHugeValues(t, func(t *testing.T, _ *Register, m *withholdingMaster) {
+		masters := []redlock.Master{m, &withholdingMaster{records: maps.Clone(m.records)}, hungMaster{}}
+		r := New(redlock.New(redlock.Config{Masters: masters, Clock: redlock.SystemClock()}))
+		r.Stage = func() stage.Stage { return stage.Unified }
+		began := time.Now()
+		if wantSuccess(t, startWrite(r, 0, 1, Op{}), startWrite(r, 1, 1, Op{})); time.Since(began) > 3*transferTime {
+			t.Errorf("two turns took %v, want at most three transfers", time.Since(began))
 		}
 	})
 }

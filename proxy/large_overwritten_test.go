@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -57,7 +58,7 @@ func TestCommandsOnTooManyHugeValuesFetchNone(t *testing.T) {
 	r.first = realredis.Dial(t, start(t, newWithMaxMemory(t, server, 128<<20)), 2)
 	keys, script := overwritten(23, value)
 	r.expect(r.first, script...)
-	const refused = "-ERR redlock-proxy: the command's values exceed a quarter of --maxmemory-clients; nothing was changed"
+	const refused = "-ERR redlock-proxy: the command's values exceed a third of --maxmemory-clients; nothing was changed"
 	const deleteAll = "for i = 0, ARGV[1] - 1 do redis.call('DEL', 'k' .. i) end return 1"
 	before := r.sent()
 	const repeats = 60 // more than the 46 values that a deep pass of the scrub may read meanwhile
@@ -144,4 +145,35 @@ func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 		}
 		other.say("STRLEN k7", ":2097152")
 	})
+}
+
+// The first command waits for a lock, so no reply can be written.
+func TestHugeRepliesDoNotPileUpBehindAWaiter(t *testing.T) {
+	for engine, store := range map[string]func(k *keeper, key, value string){
+		"register": (*keeper).overwrite,
+		"Redlock": func(k *keeper, key, value string) {
+			sendArgs(k, "SET", key, value, "NX", "EX", "600")
+			k.answered("+OK", 0)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newOnOneMaster(t)
+			value, waiter, holder := strings.Repeat("x", 3<<20), newKeeper(t, s), newKeeper(t, s)
+			holder.say("SET lock holder NX EX 600", "+OK")
+			keys, _ := overwritten(8, value)
+			commands := encodeArgs("REDLOCK", "LOCK", "lock", "waiter", "60000", "WAIT", "20000")
+			for _, key := range keys {
+				store(holder, key, value)
+				commands = append(commands, encodeArgs("GET", key)...)
+			}
+			go func() { _, _ = waiter.Write(commands) }() // a failure shows in the memory
+			time.Sleep(time.Second)
+			if got := int(s.memory.held.Load()); got > 5*len(value) {
+				t.Errorf("%s: the replies take %d bytes, want at most five values", engine, got)
+			}
+			if _, err := io.CopyN(io.Discard, waiter, int64(len(keys)*len(value))); err != nil {
+				t.Errorf("%s: %v", engine, err)
+			}
+		})
+	}
 }

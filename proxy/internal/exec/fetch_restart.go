@@ -1,0 +1,158 @@
+package exec
+
+import (
+	"bytes"
+	"errors"
+	"sync"
+
+	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register"
+)
+
+// fetchWithheld repeats the swaps that lacked a large value, and reports whether the job goes on.
+func (j *job) fetchWithheld() bool {
+	size := 0
+	for i := range j.outs {
+		if size += j.outs[i].Withheld; errors.Is(j.outs[i].Err, errOversize) {
+			j.slot.Fail(errOversize)
+			return true
+		}
+	}
+	if size == 0 {
+		return false
+	}
+	switch fetch := j.fetchOf(size); {
+	case j.slot.Role != pipeline.Other:
+		j.outs[0].Interrupted = true // it has had no effect, so an earlier job may rewind it
+		return j.slot.Repeat(0, fetch, j.voted)
+	case j.slot.HoldLater():
+		return false // a later command may have changed the key
+	default:
+		fetch()
+	}
+	return true
+}
+
+// fetchOf returns the function that queues the job's swaps.
+func (j *job) fetchOf(size int) func() {
+	restart := j.restartSwap
+	if len(j.ops) > 1 {
+		restart = j.restartEachSwap
+	}
+	return func() { j.slot.Fetch(size >= largeValue, func(f *pipeline.Fetch) { restart(f, size) }) }
+}
+
+func (j *job) restartSwap(f *pipeline.Fetch, size int) {
+	if j.conn.pipe.State().Dead {
+		return
+	}
+	if free := j.takeRoom(f, size, false); free != nil {
+		swap := j.ops[0].Swap
+		j.fetched, j.repeatBy = free, 0
+		j.resetDeadline()
+		j.run(j.state, &swap)
+	} else if !j.conn.pipe.State().Dead {
+		j.voted()
+	}
+}
+
+// restartEachSwap replaces the outcomes of independent keys, which are only read or deleted. It uses
+// separate operations, because a finished one keeps every master's copy of the value.
+func (j *job) restartEachSwap(f *pipeline.Fetch, size int) {
+	e, shows := j.engine, j.ops[0].Swap.Shows
+	if memory := valueCopies * int64(size); shows {
+		if !j.mayHold(size) {
+			j.slot.Fail(errOversize)
+			return
+		}
+		e.building.Add(memory)
+		defer e.building.Add(-memory)
+	}
+	var arrived sync.WaitGroup
+	defer arrived.Wait()
+	j.restart(func() {
+		defer j.finishOne()
+		for i := range j.ops {
+			if op := &j.ops[i]; op.Outcome.Withheld > 0 {
+				free := j.takeRoom(f, op.Outcome.Withheld, false)
+				if free == nil {
+					return
+				}
+				j.pending.Add(1)
+				arrived.Add(1)
+				j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
+					defer arrived.Done()
+					j.q.Settle(whole)
+					if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
+						value := op.Outcome.State.Value
+						op.Outcome.State.Value = bytes.Clone(value[:min(len(value), maxWatchedSize+1)])
+					}
+					free()
+					j.finishOne()
+				}}, 0)
+			}
+		}
+	})
+}
+
+// maxSize returns how many bytes of large values each of the job's tasks may use without waiting.
+func (j *job) maxSize() int {
+	if j.state == renewing { // its reply is not due before its lease ends
+		return 0
+	}
+	return admission.DefaultSizes().Share(len(j.ops))
+}
+
+// do runs a task with a MaxSize, and then calls free. A task that exceeds its size starts again.
+func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error)) {
+	j.origin.do(j.cmd.DB, t, func(r keystore.Result, err error) {
+		size, oversize := errors.AsType[register.OversizeError](err)
+		if !oversize {
+			done(r, err)
+			free()
+			return
+		}
+		free()
+		j.slot.Fetch(true, func(f *pipeline.Fetch) { j.restartTask(f, int(size), t, done) })
+	})
+}
+
+func (j *job) restartTask(f *pipeline.Fetch, size int, t *keystore.Task, done func(keystore.Result, error)) {
+	if !j.admitTask(size) {
+		done(keystore.Result{}, errOversize)
+	} else if free := j.takeRoom(f, size, !t.ReadOnly); free == nil {
+		done(keystore.Result{}, errLeft)
+	} else {
+		t.MaxSize = size + register.Huge
+		j.do(t, free, done)
+	}
+}
+
+// admitTask counts a task's values towards the job's limit, and reports whether they fit.
+func (j *job) admitTask(size int) bool {
+	switch {
+	case j.mayRunApart():
+		return size <= groupSize/2 || j.state != proposing
+	case len(j.ops) > 1: // an MGET that runs key by key
+		j.shown += size
+		size = j.shown
+	}
+	return size <= groupSize || j.mayHold(size)
+}
+
+// mayRunApart reports whether the command has independent keys, and does not return their values.
+func (j *job) mayRunApart() bool { return len(j.cmd.Swaps) > 1 && j.cmd.Name() != "mget" }
+
+// runApart runs a command key by key that has proved too large for a transaction.
+func (j *job) runApart() {
+	n := len(j.cmd.Swaps)
+	j.state, j.group, j.stored, j.unsent = voting, nil, nil, true
+	j.ops, j.outs = make([]redlock.Op, n), make([]redlock.Outcome, n)
+	for i, swap := range j.cmd.Swaps {
+		j.ops[i].Swap, j.outs[i].Handover = swap, new(redlock.Handover)
+	}
+	j.runEachInRegister()
+}

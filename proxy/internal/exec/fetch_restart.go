@@ -42,7 +42,7 @@ func (j *job) fetchOf(size int) func() {
 	if len(j.ops) > 1 {
 		restart = j.restartEachSwap
 	}
-	return func() { j.slot.Fetch(size >= largeValue, func(f *pipeline.Fetch) { restart(f, size) }) }
+	return func() { j.slot.Fetch(size, func(f *pipeline.Fetch) { restart(f, size) }) }
 }
 
 func (j *job) restartSwap(f *pipeline.Fetch, size int) {
@@ -116,7 +116,8 @@ func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error
 			return
 		}
 		free()
-		j.slot.Fetch(true, func(f *pipeline.Fetch) { j.restartTask(f, int(size), t, done) })
+		paced := max(int(size), pipeline.PacedFetch) // the task may be one of many
+		j.slot.Fetch(paced, func(f *pipeline.Fetch) { j.restartTask(f, int(size), t, done) })
 	})
 }
 

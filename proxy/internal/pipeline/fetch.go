@@ -8,16 +8,21 @@ import (
 // Jobs that need a large value start again one at a time, the earliest first, and only as fast as
 // their client reads. The connections thus take turns, and replies cannot pile up.
 
-// maxUnwritten is how many bytes of finished replies may wait for an earlier job before fetches pause.
-const maxUnwritten = 1 << 20
+const (
+	// PacedFetch is the size from which a fetch waits for the client.
+	PacedFetch = 256 << 10
+	// fetchWindow bounds the bytes that a connection fetches ahead of its first unanswered command.
+	fetchWindow = 4 << 20
+)
 
 // Fetch is a job's place in the queue.
 type Fetch struct {
 	// Waited says that the client or a budget has delayed this fetch. The job sets it if it blocks.
 	Waited bool
 
+	slot  *Slot
 	seq   uint64
-	paced bool
+	size  int
 	start func(*Fetch)
 }
 
@@ -27,14 +32,14 @@ type fetchQueue struct {
 	running bool
 }
 
-// Fetch queues start, which may block, and which is called even if the connection dies. A paced fetch
-// also waits for the client. Any goroutine may call it.
-func (s *Slot) Fetch(paced bool, start func(*Fetch)) {
+// Fetch queues start, which may block, and which is called even if the connection dies.
+// Any goroutine may call it.
+func (s *Slot) Fetch(size int, start func(*Fetch)) {
 	p, q := s.p, &s.p.fetches
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].seq > s.seq })
-	q.waiting = slices.Insert(q.waiting, at, &Fetch{seq: s.seq, paced: paced, start: start})
+	q.waiting = slices.Insert(q.waiting, at, &Fetch{slot: s, seq: s.seq, size: size, start: start})
 	if q.running {
 		p.progress.Broadcast()
 		return
@@ -58,29 +63,40 @@ func (p *Pipeline) nextFetch(waited bool) *Fetch {
 		*q = fetchQueue{}
 		return nil
 	}
-	for !p.dead && q.waiting[0].paced && p.hasUnreadReplies(q.waiting[0].seq) {
+	for !p.dead && p.mustWait(q.waiting[0]) {
 		waited = true
 		p.progress.Wait()
 	}
 	f := q.waiting[0]
 	q.waiting[0], f.Waited = nil, waited
 	q.waiting = q.waiting[1:]
+	if !p.dead {
+		f.slot.fetched += f.size
+	}
 	return f
 }
 
-// hasUnreadReplies reports whether the socket has yet to take some output, or large replies wait
-// for a job before seq. The mutex is held.
-func (p *Pipeline) hasUnreadReplies(seq uint64) bool {
-	if p.backlogged+p.outgoing > 0 {
+// mustWait reports whether the socket has yet to take some output, or other replies fill the window.
+// The mutex is held.
+func (p *Pipeline) mustWait(f *Fetch) bool {
+	switch {
+	case f.size < PacedFetch:
+		return false
+	case p.backlogged+p.outgoing > 0:
 		return true
+	case f.seq == p.head:
+		return false
 	}
-	unwritten := 0
-	for i := p.head; p.head < seq && i < p.committed; i++ {
-		if s := *p.at(i); s.ready {
-			unwritten += s.held - s.size
-		} else if s.heldBy != nil {
+	ahead := 0
+	for seq := p.head; seq < p.committed; seq++ {
+		switch s := *p.at(seq); {
+		case s.heldBy != nil && !s.ready:
 			return false // an earlier job awaits its outcome, which may need a fetch
+		case s.ready:
+			ahead += min(s.fetched, s.held-s.size)
+		case s != f.slot:
+			ahead += s.fetched
 		}
 	}
-	return unwritten > maxUnwritten
+	return ahead >= PacedFetch && ahead+f.size >= fetchWindow
 }

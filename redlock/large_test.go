@@ -60,15 +60,19 @@ func TestWithheldValuesCountOnlyByGrantID(t *testing.T) {
 }
 
 func TestSwapsThatNeedAValueGetNoStandIn(t *testing.T) {
-	key := []byte("k")
+	key, set := []byte("k"), Leaf{Effect: Set, Value: []byte("v"), TTL: 1000}
 	for name, swap := range map[string]Swap{
 		"GET":    {Key: key, Shows: true},
+		"GETSET": {Key: key, Shows: true, Absent: set, Other: set},
 		"script": {Key: key, Other: Leaf{Effect: Learn}},
 		"DEL":    {Key: key, Other: Leaf{Effect: Delete}},
 		"EXPIRE": {Key: key, Other: Leaf{Effect: Expire, TTL: 1000}},
 	} {
 		h := newHandDriven(t, 3)
 		op := h.startBrief(swap)
+		if h.masters[0].calls[0].Whole {
+			t.Errorf("%s asks for the value without room", name)
+		}
 		h.deliver(withheldGrant(64), withheldGrant(64), withheldGrant(64))
 		if out := op.Outcome; out.Err == nil || out.Withheld != largeSize {
 			t.Errorf("%s: got %d bytes withheld and error %v, want %d and an error", name, out.Withheld, out.Err, largeSize)

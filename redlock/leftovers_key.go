@@ -17,14 +17,27 @@ type leftoverCheck struct {
 }
 
 // start calls next once all masters have answered.
-func (c *leftoverCheck) start(q *Quorum, next func()) {
-	r := &repair{Poll: q.NewPoll(), d: &doubt{key: c.key}}
+func (c *leftoverCheck) start(q *Quorum, next func()) { c.read(q, &doubt{key: c.key}, next) }
+
+// read reads a second time if a master has withheld a token.
+func (c *leftoverCheck) read(q *Quorum, d *doubt, next func()) {
+	r := &repair{Poll: q.NewPoll(), d: d}
 	r.read(func() {
+		if d.large = int(r.withheld.Load()); d.large > 0 && c.mayBeLeft(r) {
+			q.withRoom(d, func(d *doubt, next func()) { c.read(q, d, next) }, next)
+			return
+		}
 		if c.finish(r) {
 			q.addLeftover(c.master, c.key, c.leftover)
 		}
 		next()
 	})
+}
+
+// mayBeLeft reports whether the master has a copy with the ID of a released grant.
+func (c *leftoverCheck) mayBeLeft(r *repair) bool {
+	place := slices.Index(r.voters.Masters, c.master)
+	return place >= 0 && r.saw[place].kind == Text && slices.ContainsFunc(c.grants, func(g releasedGrant) bool { return g.id == r.saw[place].id })
 }
 
 // finish acts on a read, and reports whether the key needs another check.

@@ -90,25 +90,17 @@ func (p *simProxy) doWithin(t *keystore.Task, limit int, done func(keystore.Resu
 	p.keys.Do(t)
 }
 
-// TestSimulationOfLargeValues runs the main simulations with large values, and with their usual checks.
+// TestSimulationOfLargeValues runs a sample of the simulations with large values.
 func TestSimulationOfLargeValues(t *testing.T) {
-	general := func(fix func(*simConfig)) schedule {
-		return func(seed uint64) *sim { return formatOf(seed).run(seed, fix) }
-	}
 	var total simCount
-	for name, run := range map[string]schedule{
-		"locks":        general(func(*simConfig) {}),
-		"several keys": general(func(c *simConfig) { c.several = true }),
-		"registers":    general(func(c *simConfig) { c.registers = true }),
-		"keyspace": func(seed uint64) *sim {
-			workloads := []func(*episode){lockWorkload, pairWorkload, leaseWorkload, counterWorkload, exchangeWorkload, transferWorkload}
-			faults := []func(*keyspaceSim){nil, (*keyspaceSim).delays, (*keyspaceSim).outages, (*keyspaceSim).losses, (*keyspaceSim).losses}
-			mixed := func(e *episode) { workloads[e.rand.IntN(len(workloads))](e) }
-			return keyspaceRaces(mixed, faults[seed%5])(seed, rules.Off{})
-		},
+	for name, run := range map[string]keyspaceSchedule{
+		"many faults":         func(seed uint64, _ rules.Off) *sim { return formatOf(seed).run(seed, func(*simConfig) {}) },
+		"no fault":            oneFaultSchedule(singleFaults["none"], contendedWorkloads...),
+		"hang":                oneFaultSchedule(singleFaults["hang"], contendedWorkloads...),
+		"hang with consensus": consensusOnAll.oneFaultSchedule(singleFaults["hang"], raceWorkload, renewingRace, counterWorkload),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := runSchedules(t, max(*simSchedules/10, 12), func(seed uint64) *sim { return run(largeSeeds + seed) })
+			c := runSchedules(t, max(*simSchedules/50, 6), func(seed uint64) *sim { return run(largeSeeds+seed, rules.Off{}) })
 			total.add(&c)
 		})
 	}

@@ -54,6 +54,7 @@ func catchIn(t *testing.T, format simFormat, off func(*simConfig)) {
 		})
 	}
 	passesIntact(t, format, seed, false, off)
+	passesIntact(t, format, seed, false, func(c *simConfig) { off(c); c.allLarge = true })
 	if unique {
 		passesIntact(t, format, seed, true, off)
 	}

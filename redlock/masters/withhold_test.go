@@ -3,11 +3,15 @@ package masters
 import (
 	"bytes"
 	"slices"
+	"strings"
+	"testing"
 
 	"redlock-proxy/internal/admission"
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/register/acceptor"
+	"redlock-proxy/resp/realredis"
 )
 
 // An embedded master shows every value. This file models what the scripts withhold, for the simulation.
@@ -74,4 +78,42 @@ func (s *store) withheldGroup(now int64, sizes admission.Sizes, c *redlock.Call)
 		return 0
 	}
 	return size
+}
+
+func TestServerAndStoreAgreeOnWithheldValues(t *testing.T) {
+	t.Parallel()
+	c := clientOf(t, realredis.Run(t))
+	d, rnd, sizes := dialectOf(t, c), testenv.Rand(t), admission.DefaultSizes()
+	value := func() string {
+		lengths := []int{5, sizes.Large, sizes.Large + 1, sizes.LargeGroup(), sizes.LargeGroup() + 1}
+		return strings.Repeat([]string{"a", "b"}[rnd.IntN(2)], lengths[rnd.IntN(len(lengths))])
+	}
+	withheld := 0
+	for range 400 {
+		key, held, token, s := []byte("a"), value(), value(), newStore()
+		do(t, c, "SET", "a", held, "EX", "600")
+		s.put(0, key, entry{kind: redlock.Text, value: []byte(held), expiry: 600_000})
+		withID := lockSwap("a", token)
+		withID.Absent.ID = 64
+		tables := []redlock.Swap{
+			{Key: key}, {Key: key, Other: redlock.Leaf{Effect: redlock.Expire, TTL: 900_000}}, lockSwap("a", token), withID,
+			unlockSwap("a", token), twoKeys(token, redlock.Leaf{}, redlock.Leaf{Effect: redlock.Delete}),
+		}
+		which, whole := rnd.IntN(len(tables)), rnd.IntN(4) == 0
+		read := &redlock.Call{Table: &tables[0], Step: &acceptor.Step{Kind: acceptor.Read, Freezes: true}, Whole: whole}
+		if got, want := exchange(t, c, d, read).Withheld, s.withheldGroup(0, sizes, read); got != want {
+			t.Fatalf("step on %d bytes: the server withholds %d, the model %d", len(held), got, want)
+		}
+		call := &redlock.Call{Table: &tables[which], Whole: whole}
+		v := s.apply(0, s.unlessWithheld(0, sizes, call))
+		got, want := exchange(t, c, d, call), v.answer(sizes, call)
+		if got.Withheld != want.Withheld || got.Applied != want.Applied {
+			t.Fatalf("table %d with %d bytes on %d: the server withholds %d and has Applied %v, the model %d and %v",
+				which, len(token), len(held), got.Withheld, got.Applied, want.Withheld, want.Applied)
+		}
+		withheld += min(got.Withheld, 1)
+	}
+	if withheld < 50 {
+		t.Errorf("only %d values were withheld", withheld)
+	}
 }

@@ -23,6 +23,26 @@ func (rd *round) discardUnseen() {
 	})
 }
 
+// fetchUnseen repeats the Prepare of a cleanup if a late answer has withheld its copies.
+func (rd *round) fetchUnseen() {
+	t, size := rd.t, 0
+	for i := range rd.replies {
+		size = max(size, rd.replies[i].withheld)
+	}
+	if size == 0 {
+		return
+	}
+	t.mu.Lock()
+	cleanup, late := t.ops[0], !t.whole
+	t.mu.Unlock()
+	if cleanup.Alone && late {
+		t.r.Do(&Op{
+			Group: t.group, Keys: cleanup.Keys, Alone: true, fetches: size,
+			Run: func([]byte, time.Duration) Result { return Result{} }, Done: func(Result, error) {},
+		})
+	}
+}
+
 func (rd *round) unseen() []Grant {
 	if !slices.ContainsFunc(rd.replies, func(a reply) bool { return a.Step != nil && len(a.Step.Copies) > 0 }) {
 		return nil

@@ -11,7 +11,6 @@ import (
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -87,45 +86,51 @@ func (s *sim) adoptedLeftover(key string) bool {
 	})
 }
 
-const leftoverID = 1 << 20
-
-// leftoverMeetsRestart has m2 keep a frozen copy of a revoked attempt, while the register stores a
-// value with write and then deletes it. m1 then restarts.
-func leftoverMeetsRestart(restart restartKind, write, verify func(*episode)) keyspaceSchedule {
+// leftoverMeetsRestart has an acquire meet a key that some commands have frozen on m0 and m1. Only m2
+// stores the attempt, and misses its rollback. The register answers the acquire, and a DEL then
+// frees the key and freezes the leftover. m1 restarts before any proxy has seen that copy.
+func leftoverMeetsRestart(restart restartKind, granted bool, verify func(*episode), commands ...string) keyspaceSchedule {
 	return keyspaceScene(func(e *episode) {
 		e.key, e.healthyFrom = string(simKey), millis(15_000)
-		write(e)
-		e.at(10, func() { e.proxies[0].keys.Do(scriptTask("DEL " + e.key)) })
-		e.at(20, func() {
-			e.masters[2].plant("a")
-			e.masters[2].setTag(e.key, codec.Tag{ID: leftoverID})
-			e.end.revoked[leftoverID] = true
-			e.freezeOn(2)
+		e.cut(1, 2, 10_000)
+		e.on(1).script(commands, func([]keyspace.Reply, bool) {})
+		e.at(10, func() {
+			e.delayAnswers(0, 200, 1) // so that the attempt may have a quorum
+			e.on(0).swap("acquire", e.acquireForLong("a"), func(out redlock.Outcome, ok bool) {
+				if !ok || out.Applied != granted || len(e.end.revoked) != 1 {
+					e.fault("got %+v and the revoked attempts %v, want one attempt and granted %v", out, e.end.revoked, granted)
+				}
+			})
+		})
+		e.at(12, func() { e.cut(0, 2, 10_000) })
+		e.at(400, func() {
+			e.delayAnswers(2, 100, 2)
+			e.on(2).script([]string{"DEL " + e.key}, func([]keyspace.Reply, bool) {})
+		})
+		e.at(450, func() { e.cut(2, 2, 0) })
+		e.at(800, func() {
+			if l := e.masters[2].held(e.key).Frozen; l == nil || e.pending > 0 {
+				e.fault("the scene needs a frozen leftover on m2, and a finished DEL")
+			}
+			e.cut(0, 1, 10_000) // without m2, these proxies would admit a durable m1 without a resync
+			e.cut(1, 1, 10_000)
 			restart(e.masters[1], nil)
 		})
 		e.verify = func() { verify(e) }
 	})
 }
 
+// The register denies the acquire, so it does not void the attempt.
 func TestSimulatedAdoptedLeftover(t *testing.T) {
-	rivalWrites := func(e *episode) { e.proxies[0].keys.Do(scriptTask("SET " + e.key + " b PX 30000")) }
-	run := leftoverMeetsRestart(restartsEmpty, rivalWrites, func(e *episode) { e.checkFree(e.key) })
-	wantOnlyFailure(t, run(1, rules.Off{}), expected.AdoptedLeftover)
+	run := leftoverMeetsRestart(restartsEmpty, false, func(e *episode) { e.checkFree(e.key) }, "SET lock rival PX 30000")
+	for seed := range uint64(2) {
+		wantOnlyFailure(t, run(seed, rules.Off{}), expected.AdoptedLeftover)
+	}
 }
 
 // repeatMeetsRestart is leftoverMeetsRestart for an attempt that the register has repeated.
 func repeatMeetsRestart(restart restartKind) keyspaceSchedule {
-	repeat := func(e *episode) {
-		h := &redlock.Handover{Revoked: []redlock.Grant{{Key: simKey, Token: []byte("a"), ID: leftoverID}}}
-		e.proxies[0].handOver(lockSwap(e.key, "a"), h, func(redlock.Outcome) {})
-	}
-	return leftoverMeetsRestart(restart, repeat, func(e *episode) {
-		e.get(e.key, func(value string) {
-			if value != "" {
-				e.fault("the deleted value %q is back", value)
-			}
-		})
-	})
+	return leftoverMeetsRestart(restart, true, func(e *episode) { e.want("") }, "INCR lock", "DEL lock")
 }
 
 // overtakenGrant recognizes [expected.OvertakenGrant] in a command's error.

@@ -305,11 +305,37 @@ func racesInHungReplacement(workload func(*episode), victims ...int) keyspaceSch
 	})
 }
 
-// In these schedules, an extend is repeated and then shortened, just as the leaver is removed or hangs.
+// shorteningAtRemoval calls fail between the two rounds of an extend that shortens a TTL.
+func shorteningAtRemoval(fail func(*episode)) keyspaceSchedule {
+	run := inFlightAtRemoval(func(e *episode) {
+		shorten := extendSwap(e.key, "a")
+		shorten.Mine.TTL = 15_000
+		e.delayAnswers(1, 12, 0, 1)
+		e.on(1).setsLastTTL(shorten)
+	}, fail)
+	// With an odd seed, proxy 1 has granted the lock, so it needs no round to find the grant.
+	return func(seed uint64, off rules.Off) *sim { return run(2*seed+1, off) }
+}
+
 func TestSimulatedShorteningMeetsAReplacement(t *testing.T) {
-	for seed, workloads := range map[uint64][]func(*episode){2193 + 17<<48: contendedWorkloads, 93000064 + 17<<48: simpleLocks} {
-		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, askingRedlockFirst(workloads)...)(seed, rules.Off{}))
-		report(t, seed, oneFaultSchedule((*oneFault).hangInReplace, workloads...)(seed, rules.Off{}))
+	for name, tt := range map[string]struct {
+		fail       func(*episode)
+		inRegister bool
+	}{
+		"the leaver hangs":            {func(*episode) {}, true},
+		"the removal voids its votes": {func(e *episode) { e.isolate(1, int(e.timeout().Milliseconds())-25) }, false}, // too late for an ordinary retry
+	} {
+		t.Run(name, func(t *testing.T) {
+			run := shorteningAtRemoval(tt.fail)
+			checkSeeds(t, 2, func(seed uint64, off rules.Off) *sim {
+				s := run(seed, off)
+				if s.usedRegister != tt.inRegister {
+					s.fault("the register was used: %v, want %v", s.usedRegister, tt.inRegister)
+				}
+				return s
+			})
+			wantViolation(t, run(1, rules.Off{Outlasted: true}), "write failed")
+		})
 	}
 }
 

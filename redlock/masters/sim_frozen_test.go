@@ -9,21 +9,6 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// askRedlockFirst makes the proxies lose their entries of frozen keys, as if other keys took the slots.
-func (s *sim) askRedlockFirst() {
-	for _, p := range s.proxies {
-		p.register.Grants = grants.DB{Table: grants.New()} // the quorum reads another table
-	}
-}
-
-// askingRedlockFirst is for the seeds of schedules whose commands must meet the freeze in Redlock.
-func askingRedlockFirst(workloads []func(*episode)) (all []func(*episode)) {
-	for _, workload := range workloads {
-		all = append(all, func(e *episode) { e.askRedlockFirst(); workload(e) })
-	}
-	return all
-}
-
 // hasEntry reports whether proxy 0 expects the episode's key in the register.
 func (e *episode) hasEntry() bool {
 	p := e.proxies[0]

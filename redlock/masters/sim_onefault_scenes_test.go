@@ -148,8 +148,23 @@ func TestSimulatedSingleFaults(t *testing.T) {
 	}
 }
 
-// In this schedule an acquire cannot be repeated, and has met only its own earlier attempts.
+// acquireBesideItsOwnAttempt repeats an acquire whose votes came after its TTL. The first attempt has
+// been extended, so it survives its rollback and refuses the second. A pipelined command rules out a
+// third attempt, and only the register can tell that the client holds the lock.
+func acquireBesideItsOwnAttempt(e *episode) {
+	acquire := lockSwap(e.key, "a")
+	acquire.Absent.TTL = 100
+	e.delayAnswers(0, 300, 0, 1, 2)
+	op := e.on(0).swap("acquire", acquire, func(out redlock.Outcome, _ bool) {
+		if !out.Applied || e.count.handovers != 1 {
+			e.fault("got %+v after %d handovers, want a grant from the register", out, e.count.handovers)
+		}
+	})
+	e.succeeds(5, 1, "the extend", extendSwap(e.key, "a"))
+	e.at(290, func() { e.isolate(0, 30) })
+	e.at(310, op.Follow)
+}
+
 func TestSimulatedAcquireBesideItsOwnAttempts(t *testing.T) {
-	const seed = 9600079
-	report(t, seed, oneFaultSchedule(singleFaults["add"], askingRedlockFirst(contendedWorkloads)...)(seed, rules.Off{}))
+	checkSeeds(t, 2, keyspaceScene(acquireBesideItsOwnAttempt))
 }

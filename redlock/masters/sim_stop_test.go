@@ -113,15 +113,19 @@ func (c *simConfig) rollout(byMarks bool) {
 	}
 }
 
-// probe is a disruption budget over readiness probes that have no patience.
-func (r *simRollout) probe() {
-	ready := 0
-	for _, m := range r.masters {
-		if mark, _, _ := m.get(readyKey); string(mark) == m.id.Run {
-			ready++
+// allMarkedReady reports whether every master would pass its readiness probe.
+func (s *sim) allMarkedReady() bool {
+	for _, m := range s.masters {
+		if mark, _, _ := m.get(readyKey); string(mark) != m.id.Run {
+			return false
 		}
 	}
-	if ready == len(r.masters) {
+	return true
+}
+
+// probe is a disruption budget over readiness probes that have no patience.
+func (r *simRollout) probe() {
+	if r.allMarkedReady() {
 		r.restartNext()
 	}
 	if r.now < r.cfg.length {

@@ -11,7 +11,7 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// This file recognizes [expected.LateAcquire] and [expected.LateCopy] for locks with a grant ID.
+// This file recognizes [expected.LateAcquire] and [expected.StuckCopy] for locks with a grant ID.
 
 // grantLog is what the masters have received of one grant, and of the deletes that name it.
 type grantLog struct {
@@ -93,6 +93,31 @@ func (s *sim) copiedAfterRelease(id redlock.GrantID) bool {
 	log := s.end.grants[id]
 	missed := log.stored &^ log.passed
 	return log.crossed && missed != 0 && countOf(log.recopied|missed) > len(s.members())/2
+}
+
+// repairCrossesMissedRelease has proxy 1's repair reach m0 after proxy 0's repair and a release. That
+// release is still on its way to m1, and never reaches m2. A read keeps the copy from being taken back.
+func repairCrossesMissedRelease(s *sim) {
+	s.lasts(12_000)
+	s.succeeds(0, 0, "the acquire", s.acquireForLong("a"))
+	s.try(5, 1, readSwap([]byte("a"))) // so that its repair needs no pin
+	s.at(10, func() {
+		s.masters[0].miss()
+		s.proxies[1].quorum.Heal(simKey)
+	})
+	s.at(60, func() { s.proxies[0].quorum.Heal(simKey) })
+	s.at(2000, func() { s.delayAnswers(1, 110, 1) })
+	s.at(2100, func() {
+		s.block(0, 1, 30)
+		s.cut(0, 2, 8000)
+		s.try(0, 0, s.release("a"), func() { s.end.release("a") })
+	})
+	s.try(2120, 1, readSwap([]byte("a")))
+}
+
+func TestSimulatedStuckCopy(t *testing.T) {
+	s := runChecked(repairCrossesMissedRelease)
+	wantOnlyFailure(t, s, expected.StuckCopy)
 }
 
 // releaseBeforeLateGrant has the acquire reach m0 after its release, which never reaches m2.

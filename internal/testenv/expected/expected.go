@@ -123,8 +123,12 @@ const (
 // Open bugs.
 const (
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
-	// the masters that the release had not reached, a quorum showed the lock again.
+	// the masters that the release had not reached, a quorum showed the lock until it arrived.
 	LateCopy Failure = "late copy" // avoided by consensus: reasoned
+
+	// StuckCopy: such a copy formed a quorum with masters that never got the release. It was not
+	// taken back, so the released lock stayed held until it expired.
+	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
 	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned

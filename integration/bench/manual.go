@@ -45,9 +45,12 @@ func manualParts(parts []part) []part {
 			}
 			s, err := p.run(&short)
 			for i := range s.tables {
-				for _, heading := range omittedColumns(p.name) {
+				for _, heading := range omittedColumns(p.name, s.tables[i]) {
 					s.tables[i] = s.tables[i].without(heading)
 				}
+			}
+			if p.name == "patterns" { // a note would list the errors of the other release
+				s.Results = slices.DeleteFunc(s.Results, ofOtherBuild)
 			}
 			if p.name == "cycles" && err == nil {
 				s.tables[0].rows = slices.DeleteFunc(s.tables[0].rows, inOverview)
@@ -58,12 +61,12 @@ func manualParts(parts []part) []part {
 	return narrowed
 }
 
-// omittedColumns lists the absolute figures that the manual leaves out of a part's tables.
+// omittedColumns lists the columns that the manual leaves out of a part's table.
 // Most of them measure a load of the overview again.
-func omittedColumns(part string) (headings []string) {
+func omittedColumns(part string, t table) (headings []string) {
 	switch part {
 	case "patterns":
-		return []string{"cycles/s"}
+		return t.head[patternColumnsInManual:]
 	case "cycles":
 		return []string{"redlock-proxy", "redsync", oneRedis, "proxy p99, ms", "redsync p99, ms"}
 	case "stopped", "growth":
@@ -73,6 +76,9 @@ func omittedColumns(part string) (headings []string) {
 	}
 	return headings
 }
+
+// ofOtherBuild reports whether a pattern's result is that of the build used for comparison.
+func ofOtherBuild(r result) bool { return r.Contestant != currentBuild && r.Contestant != oneRedis }
 
 // inOverview reports whether a row for three masters has a load of the overview.
 func inOverview(row []string) bool { return row[0] == "callers: 1" || row[0] == "callers: 64" }

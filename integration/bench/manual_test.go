@@ -27,6 +27,25 @@ func TestManualStatesAbsoluteFiguresOnce(t *testing.T) {
 	}
 }
 
+func TestPatternsInTheManualNameNoOtherRelease(t *testing.T) {
+	const release = "release 0.1.0"
+	measure := func(*bench) (section, error) {
+		failed := []sample{{Failed: 1, Failure: "NOQUORUM"}}
+		results := []result{{Contestant: release, Samples: failed}, {Contestant: currentBuild, Samples: failed}}
+		return section{tables: []table{patternTable(release)}, Results: results}, nil
+	}
+	s, err := manualParts([]part{{name: "patterns", run: measure}})[0].run(&bench{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	s.write(&text)
+	const want = "|  | ÷ one Redis | peak memory of a proxy, MB |\n|---|---:|---:|\n\n" + currentBuild
+	if got := text.String(); !strings.HasPrefix(got, want) || strings.Contains(got, release) {
+		t.Errorf("got %q, want only the figures and errors of the current build", got)
+	}
+}
+
 func TestOverviewComparesEachWorkloadWithItsOwnRedis(t *testing.T) {
 	of := func(name string, cycles float64) result {
 		return result{Contestant: name, Samples: []sample{{Cycles: cycles, P50: 500, P99: 2000, MasterCPU: 30}}}

@@ -123,8 +123,7 @@ func (b *bench) runPatterns() (s section, err error) {
 	if err != nil {
 		return s, err
 	}
-	release := variants[0].name
-	s.tables = []table{{head: []string{"", "cycles/s", "÷ " + release, "÷ " + oneRedis, "peak memory of a proxy, MB: current, " + release}}}
+	s.tables = []table{patternTable(variants[0].name)}
 	for _, p := range patterns() {
 		if strings.Contains(p.name, b.only) {
 			if err := b.measurePattern(&s, p, variants[:2]); err != nil {
@@ -133,6 +132,14 @@ func (b *bench) runPatterns() (s section, err error) {
 		}
 	}
 	return s, nil
+}
+
+// patternColumnsInManual is the number of leading columns that the manual shows. The others have
+// absolute rates, or concern another release.
+const patternColumnsInManual = 3
+
+func patternTable(release string) table {
+	return table{head: []string{"", "÷ " + oneRedis, "peak memory of a proxy, MB", "cycles/s", "÷ " + release, "peak memory of " + release + ", MB"}}
 }
 
 func (b *bench) measurePattern(s *section, p pattern, variants []*variant) (err error) {
@@ -169,8 +176,8 @@ func (b *bench) measurePattern(s *section, p pattern, variants []*variant) (err 
 	release, current := &results[0], &results[1]
 	s.Results = append(s.Results, results...)
 	s.tables[0].rows = append(s.tables[0].rows, []string{
-		p.name, perSecond(current), times(current, release, cyclesOf), fmt.Sprintf("%.2g×", ratio(current, &results[2], cyclesOf)),
-		peakMemory(f.proxy) + ", " + peakMemory(variants[0].field.proxy),
+		p.name, fmt.Sprintf("%.2g×", ratio(current, &results[2], cyclesOf)), peakMemory(f.proxy),
+		perSecond(current), times(current, release, cyclesOf), peakMemory(variants[0].field.proxy),
 	})
 	return nil
 }

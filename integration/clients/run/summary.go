@@ -7,8 +7,9 @@ import (
 )
 
 // summary renders results for the manual: one row per library, with all its variants and versions.
+// It leaves out the variants of which no scenario was run.
 func summary(results []result) string {
-	results = slices.Clone(results)
+	results = testedVariants(results)
 	sortResults(results)
 	var order []string
 	families := map[string][]result{}
@@ -24,6 +25,17 @@ func summary(results []result) string {
 		text += summaryRow(families[key])
 	}
 	return text
+}
+
+// testedVariants returns the results of the variants that ran at least one scenario.
+func testedVariants(results []result) []result {
+	tested := map[row]bool{}
+	for i := range results {
+		if results[i].Result != notRun {
+			tested[results[i].row()] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !tested[r.row()] })
 }
 
 func words(library string) []string { return strings.Fields(strings.ReplaceAll(library, ",", "")) }

@@ -16,3 +16,15 @@ func TestSummaryMergesVariantsAndShowsDifferences(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestSummaryOmitsOnlyVariantsThatNeverRan(t *testing.T) {
+	got := summary([]result{
+		{Language: "go", Library: "a (x)", Version: "1", Scenario: "contention", Result: pass},
+		{Language: "go", Library: "a (x)", Version: "1", Scenario: "master-killed", Result: notRun, Detail: "why"},
+		{Language: "go", Library: "a (y)", Version: "2", Scenario: "contention", Result: notRun, Detail: "missing"},
+	})
+	want := "---|\n| go | a (x) | 1 | ✓ except a (x) 1: not run (why) |\n"
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

@@ -33,10 +33,15 @@ func playSection(t *testing.T, blocks []block) {
 	}
 }
 
-// play runs the commands of a block. What follows one with a prompt is what it
-// has to say.
+// play runs the commands of a block.
 func (s *scene) play(t *testing.T, lines []string) {
 	t.Helper()
+	forEachCommand(lines, func(command string, want []string) { s.run(t, command, want) })
+}
+
+// forEachCommand calls run for each command of a block. The lines that follow a command with a
+// prompt are its expected output.
+func forEachCommand(lines []string, run func(command string, want []string)) {
 	for i := 0; i < len(lines); i++ {
 		command, prompted := strings.CutPrefix(lines[i], "$ ")
 		var want []string
@@ -44,7 +49,7 @@ func (s *scene) play(t *testing.T, lines []string) {
 			i++
 			want = append(want, lines[i])
 		}
-		s.run(t, command, want)
+		run(command, want)
 	}
 }
 

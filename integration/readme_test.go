@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,6 +16,10 @@ import (
 // are not run by TestTheReadmesCommands, and why.
 var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
+	"redlock-proxy --listen 6381":       "run by TestTheReadmesThreeMasters",
+	"$ redis-cli -p 6380 set job":       "run by TestTheReadmesThreeMasters",
+	"$ redlock-proxy healthcheck":       "run by TestFailureDrill",
+	"$ ssh redis-1":                     "run by TestFailureDrill",
 	"for host in":                       "needs remote hosts; TestOKToStopCarriesIdleDatabasesThroughARollingRestart runs the loop",
 	"./check.sh":                        "run by integration/run.sh",
 	"user redlock on":                   "run by TestDocumentedMasterACL",
@@ -41,7 +44,6 @@ var notRun = map[string]string{
 	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
 	"locks released or extended":        "no command: sample output",
 	"Locks work: 3 of 3":                "no command: sample output",
-	"No locks available, as":            "no command: sample output",
 	"time=":                             "no command: sample output",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",
 	"cd integration":                    "run by integration/run.sh",
@@ -162,39 +164,6 @@ func skipped(b block) string {
 		}
 	}
 	return ""
-}
-
-// TestTheReadmesThreeMasters runs the block that starts masters by a loop, with
-// other ports.
-func TestTheReadmesThreeMasters(t *testing.T) {
-	var lines []string
-	for _, b := range blocksOf(t, documents[0]) {
-		if strings.HasPrefix(b.lines[0], "for port in") {
-			lines = b.lines
-		}
-	}
-	if len(lines) == 0 {
-		t.Fatal("the README has no such block")
-	}
-	script := strings.Join(lines[:len(lines)-1], "\n")
-	start := lines[len(lines)-1]
-	for _, port := range []string{"7001", "7002", "7003"} {
-		free, err := harness.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		script = strings.ReplaceAll(script, port, fmt.Sprint(free))
-		start = strings.ReplaceAll(start, port, fmt.Sprint(free))
-		t.Cleanup(func() { harness.Do(harness.LocalAddr(free), "SHUTDOWN", "NOSAVE") })
-	}
-	cmd := exec.Command("bash", "-euc", script)
-	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	s := &scene{named: map[string]*harness.Redis{}}
-	s.run(t, start, nil)
-	s.redisCLI(t, []string{"set", "my-lock", "token", "NX", "PX", "30000"}, []string{"OK"})
 }
 
 // TestTheReadmesPersistence: a redis-server takes the configuration.

@@ -13,13 +13,14 @@ func manualPages() []string {
 	return pages
 }
 
-// packageReadmes returns the READMEs beside the code. It does not descend into the
+// packageReadmes returns the pages beside the code. It does not descend into the
 // client suites, which install their dependencies there.
 func packageReadmes() []string {
 	pages, _ := filepath.Glob("../integration/*/README.md")
+	pages = append(pages, "../integration/README.md")
 	for _, root := range []string{"../conf", "../internal", "../proxy", "../redlock", "../resp"} {
 		for depth := range 5 {
-			found, _ := filepath.Glob(root + strings.Repeat("/*", depth) + "/README.md")
+			found, _ := filepath.Glob(root + strings.Repeat("/*", depth) + "/*.md")
 			pages = append(pages, found...)
 		}
 	}

@@ -108,3 +108,38 @@ func TestSimulationOfLargeValues(t *testing.T) {
 		t.Errorf("got %v withheld values, repeated swaps and repeated tasks, want some of each", counts)
 	}
 }
+
+// Only the slowest master has the orphan, so a cleanup hears of it after it has decided.
+func TestSimulatedLargeOrphanInALateAnswer(t *testing.T) {
+	checkSeeds(t, 1, keyspaceScene(func(e *episode) {
+		p := e.proxies[0]
+		e.healthyFrom = millis(e.roundsMs(12))
+		e.plantOrphan(0, strings.Repeat("x", e.sizes.LargeGroup()+1))
+		p.links[0].detour = millis(10)
+		p.keys.Tidy([]byte(e.key))
+		e.verify = func() {
+			if held := e.masters[0].held(e.key); held.Kind == redlock.Text || held.Frozen != nil {
+				e.fault("the orphan is still there")
+			}
+		}
+	}))
+}
+
+// The lock changes hands while m0 stalls. The handoff must remove the old grant, whose token m0 withholds.
+func TestSimulatedHandoffOfALargeLock(t *testing.T) {
+	play(t, 1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			s.lasts(s.roundsMs(4))
+			s.succeeds(0, 0, "the first acquire", s.acquire("a"))
+			s.at(10, func() { s.stallMasters(s.longStall(), 0) })
+			s.succeeds(20, 0, "the release", s.release("a"))
+			s.succeeds(30, 0, "the second acquire", s.acquire("bb"))
+			s.AfterFunc(s.longStall()+millis(20), func() {
+				if !s.masters[0].holds("bb") {
+					s.fault("m0 lacks the new grant")
+				}
+			})
+		})
+		c.unique, c.allLarge = false, true
+	})
+}

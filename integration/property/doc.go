@@ -1,6 +1,7 @@
 // Package property sends random command sequences to two proxies on the same three
 // masters and to one plain Redis, and compares the replies and the stored data.
 // Each proxy has one client, and the clients take turns at random.
+// Some sequences use values on both sides of each size at which the proxy changes its method.
 // A failing sequence is shrunk before it is reported.
 //
 // The default seed is fixed. To search further:

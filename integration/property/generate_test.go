@@ -15,6 +15,8 @@ type word struct {
 	kind string // "key", the placeholder of an expiry, or empty for a literal
 	n    int    // which key or expiry
 	text string
+
+	operand string // the placeholder for which a literal was drawn, if any
 }
 
 type command []word
@@ -153,7 +155,7 @@ func drawWord(t *rapid.T, placeholder string, key word) word {
 		return word{text: "-1"}
 	}
 	if values := operands[placeholder]; values != nil {
-		return word{text: pick(t, values...)}
+		return word{text: pick(t, values...), operand: placeholder}
 	}
 	return word{text: placeholder}
 }

@@ -3,6 +3,7 @@ package property
 import (
 	"bufio"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math"
 	"net"
@@ -31,9 +32,27 @@ func (r reply) String() string {
 	case r.items != nil:
 		return fmt.Sprintf("%c%v", r.kind, r.items)
 	case r.kind == '$':
-		return strconv.Quote(r.text)
+		return strconv.Quote(abbreviate(r.text))
 	}
 	return string(r.kind) + r.text
+}
+
+// abbreviate replaces most of a large value by its length and checksum.
+func abbreviate(text string) string {
+	if len(text) <= 2<<10 {
+		return text
+	}
+	return fmt.Sprintf("<%d bytes, CRC %08x>%s", len(text), crc32.ChecksumIEEE([]byte(text)), text[len(text)-1:])
+}
+
+func abbreviateAll(commands [][]string) [][]string {
+	short := make([][]string, len(commands))
+	for i, args := range commands {
+		for _, arg := range args {
+			short[i] = append(short[i], abbreviate(arg))
+		}
+	}
+	return short
 }
 
 // field is the value of a name in a map, or in an array of names and values.

@@ -138,7 +138,7 @@ func (r *run) onRedis(commands ...[]string) []reply {
 func (r *run) pipeline(s step) {
 	commands := r.render(s.commands)
 	replies := r.send(commands)
-	r.logf("proxy %d: %q -> %v", r.index, commands, replies)
+	r.logf("proxy %d: %q -> %v", r.index, abbreviateAll(commands), replies)
 	for i, got := range replies {
 		r.compare(s.commands[i].name(), got, r.onRedis(commands[i])[0])
 		r.count(s.commands[i], pipeline, got)
@@ -149,7 +149,7 @@ func (r *run) pipeline(s step) {
 func (r *run) atomic(s step, commands [][]string) {
 	last := len(commands) - 1
 	got := r.send(commands)
-	r.logf("proxy %d: %q -> %v", r.index, commands, got[last])
+	r.logf("proxy %d: %q -> %v", r.index, abbreviateAll(commands), got[last])
 	if s.mode == transaction && got[last].items != nil {
 		switch {
 		case !r.watches.changed:

@@ -57,6 +57,7 @@ func awaitPageParts(t *testing.T, p *harness.Proxy, path string, parts ...string
 	}, parts...)
 }
 
+// awaitReplyParts repeats a command until its reply contains all the parts.
 func awaitReplyParts(t *testing.T, p *harness.Proxy, command string, parts ...string) {
 	t.Helper()
 	awaitParts(t, func() string { return do(t, p.Addr, strings.Fields(command)...) }, parts...)

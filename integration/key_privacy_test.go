@@ -30,6 +30,6 @@ func TestRoutesHideTheKeysOfAMigration(t *testing.T) {
 	backend := startRedis(t)
 	do(t, backend.Addr(), "XADD", "lock:private", "*", "f", "1")
 	p := startProxy(t, startMasters(t, 3), "--status-page=false", "--data", backend.Addr(), "--lock-keys", "lock:*")
-	awaitStatus(t, p, "has keys that match --lock-keys", "lock:private")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "has keys that match --lock-keys", "lock:private")
 	hidesKeys(t, p)
 }

@@ -66,7 +66,7 @@ func checkMemoryWarning(t *testing.T, p *harness.Proxy, full, down *harness.Redi
 	c := dialDB(t, full, 9)
 	expect(t, c, fmt.Sprint(":", ballast+1), "SETRANGE", "ballast", strconv.Itoa(ballast), "x")
 	expect(t, c, ":1", "EXPIRE", "ballast", "600")
-	awaitStatus(t, p, "Memory: "+full.Addr(), "(no limit)")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Memory: "+full.Addr(), "(no limit)")
 	eventually(t, soon, func() error {
 		if used := gauge("used"); used < ballast {
 			return fmt.Errorf("the metric shows %v bytes", used)
@@ -76,22 +76,8 @@ func checkMemoryWarning(t *testing.T, p *harness.Proxy, full, down *harness.Redi
 
 	limit := int(gauge("used") / .88)
 	expect(t, c, "+OK", "CONFIG", "SET", "maxmemory", strconv.Itoa(limit))
-	awaitStatus(t, p, "Memory is over 80% of maxmemory on "+full.Addr()+".", "raise maxmemory, then restore "+down.Addr()+" or run REDLOCK MASTERS REPLACE")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Memory is over 80% of maxmemory on "+full.Addr()+".", "raise maxmemory, then restore "+down.Addr()+" or run REDLOCK MASTERS REPLACE")
 	if got := gauge("max"); got != float64(limit) {
 		t.Errorf("the metric shows a limit of %v, want %d", got, limit)
 	}
-}
-
-// awaitStatus waits until REDLOCK STATUS contains all the parts.
-func awaitStatus(t *testing.T, p *harness.Proxy, parts ...string) {
-	t.Helper()
-	eventually(t, soon, func() error {
-		status := do(t, p.Addr, "REDLOCK", "STATUS")
-		for _, part := range parts {
-			if !strings.Contains(status, part) {
-				return fmt.Errorf("status lacks %q: %s", part, status)
-			}
-		}
-		return nil
-	})
 }

@@ -28,9 +28,9 @@ func TestStatusWarnsBeforeConsensusKeysFillTheMasters(t *testing.T) {
 	const room = 800_000 // bytes below the warning's threshold: about half of what the locks need
 	waitReply(t, m, "+OK", "CONFIG", "SET", "maxmemory", fmt.Sprint((used+room)*100/80))
 	p := startProxy(t, m, "--consensus-keys", "lock:*")
-	awaitStatus(t, p, "Held locks that match --consensus-keys will grow", "MiB more")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Held locks that match --consensus-keys will grow", "MiB more")
 
 	m[2].Kill()
 	expect(t, dial(t, m[0].Addr()), "+OK", "CONFIG", "SET", "maxmemory", "1")
-	awaitStatus(t, p, "Released locks of --consensus-keys")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Released locks of --consensus-keys")
 }

@@ -27,7 +27,7 @@ func withdrawLast(t *testing.T, m masters, proxies ...*harness.Proxy) {
 		})
 	}
 	for _, p := range proxies {
-		awaitStatus(t, p, m[2].Addr()+" "+withdrawnText)
+		awaitReplyParts(t, p, "REDLOCK STATUS", m[2].Addr()+" "+withdrawnText)
 	}
 	waitReply(t, m[:1], "+OK", "CONFIG", "SET", "maxmemory", "0")
 }
@@ -61,7 +61,7 @@ func keepWithdrawnVote(t *testing.T, writer, reader string) {
 	p.Kill()
 
 	p = startProgram(t, reader, m.addrs())
-	awaitStatus(t, p, "Locks work", m[2].Addr()+" "+withdrawnText)
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Locks work", m[2].Addr()+" "+withdrawnText)
 	m[0].Kill()
 	noError(t, m[2].Start())
 	waitStanding(t, p.Addr, m[2], "delayed restart")
@@ -106,7 +106,7 @@ func keepMarkedHorizons(t *testing.T, writer, reader string) {
 	}
 
 	p = startProgram(t, reader, m.addrs())
-	awaitStatus(t, p, "Locks work", withdrawnText)
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Locks work", withdrawnText)
 	c = dial(t, p.Addr)
 	expect(t, c, ":2", "INCR", "kept")
 	for _, key := range []string{"older", "bounded", "deleted"} {

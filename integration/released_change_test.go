@@ -28,7 +28,7 @@ func changeSite(t *testing.T, n int) masters {
 func startBeforeChange(t *testing.T, program string, addrs []string) *harness.Proxy {
 	t.Helper()
 	p := startProgram(t, program, addrs)
-	awaitStatus(t, p, fmt.Sprintf("%d of %[1]d masters vote", len(addrs)-1), "REDLOCK MASTERS ADD")
+	awaitReplyParts(t, p, "REDLOCK STATUS", fmt.Sprintf("%d of %[1]d masters vote", len(addrs)-1), "REDLOCK MASTERS ADD")
 	return p
 }
 
@@ -96,7 +96,7 @@ func TestRollbackKeepsSealedRecords(t *testing.T) {
 	old.Kill()
 
 	old = startProgram(t, released, m[:4].addrs())
-	awaitStatus(t, old, "3 of 3 masters vote", "no member")
+	awaitReplyParts(t, old, "REDLOCK STATUS", "3 of 3 masters vote", "no member")
 	m[0].Kill()
 	wantLockKept(t, old)
 }
@@ -163,6 +163,6 @@ func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
 	waitSize(t, old.Addr, 4)
 	wantLockKept(t, old)
 	p = startProgram(t, binary, addrs)
-	awaitStatus(t, old, "3 of 3 masters vote")
+	awaitReplyParts(t, old, "REDLOCK STATUS", "3 of 3 masters vote")
 	wantLockKept(t, old, p)
 }

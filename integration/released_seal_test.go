@@ -40,7 +40,7 @@ func keepSeals(t *testing.T, writer, reader string) {
 
 			p = startProgram(t, reader, m.addrs())
 			waitRecords(t, stayers, from+`,"decided":true`)
-			awaitStatus(t, p, "no member")
+			awaitReplyParts(t, p, "REDLOCK STATUS", "no member")
 			leaver.Kill()
 			wantLockKept(t, p)
 		})
@@ -70,7 +70,7 @@ func finishReplacement(t *testing.T, writer, reader string) {
 
 	relays[0].Retarget(joiner.Addr())
 	p = startProgram(t, reader, addrs)
-	awaitStatus(t, p, "3 of 3 masters vote", "no member")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "3 of 3 masters vote", "no member")
 	if record := do(t, joiner.Addr(), "GET", membershipRecordKey); strings.Contains(record, `\"`+leaver.Addr()+`\"`) {
 		t.Errorf("the record still lists the leaver %s: %s", leaver.Addr(), record)
 	}

@@ -40,7 +40,7 @@ func TestRollbackKeepsMarkedHorizons(t *testing.T) {
 	m, p, q := startAbsence(t, binary)
 	pressMemory(t, p, m[0])
 	for _, proxy := range []*harness.Proxy{p, q} {
-		awaitStatus(t, proxy, m[2].Addr()+" "+withdrawnText)
+		awaitReplyParts(t, proxy, "REDLOCK STATUS", m[2].Addr()+" "+withdrawnText)
 		eventually(t, soon, func() error {
 			if !strings.Contains(proxy.Log(), withdrawnText) {
 				return fmt.Errorf("the log of %s lacks the withdrawal", proxy.Addr)
@@ -88,7 +88,7 @@ func TestWithdrawalWaitsForAnOlderProxy(t *testing.T) {
 	expect(t, dial(t, m[0].Addr()), record, "GET", bookkeepingPrefix+"record")
 	expect(t, dial(t, old.Addr), ":2", "INCR", "older")
 	old.Kill()
-	awaitStatus(t, p, withdrawnText)
+	awaitReplyParts(t, p, "REDLOCK STATUS", withdrawnText)
 	waitReply(t, m[:1], "+OK", "CONFIG", "SET", "maxmemory", "0")
 
 	noError(t, m[2].Start())
@@ -106,7 +106,7 @@ func TestWithdrawnMasterCanBeReplaced(t *testing.T) {
 	waitVoting(t, p, m[2])
 	m[2].Kill()
 	pressMemory(t, p, m[0])
-	awaitStatus(t, p, withdrawnText)
+	awaitReplyParts(t, p, "REDLOCK STATUS", withdrawnText)
 	waitReply(t, m[:1], "+OK", "CONFIG", "SET", "maxmemory", "0")
 	change(t, p.Addr, "REPLACE", m[2].Addr(), m[3].Addr())
 	waitVoting(t, p, m[3])

@@ -89,7 +89,7 @@ func TestMastersWithTLS(t *testing.T) {
 	wrong := slices.Clone(urls)
 	wrong[0] = strings.Replace(wrong[0], "server-name=master-0", "server-name=master-1", 1)
 	refused := startProxyOn(t, wrong, flags...)
-	awaitStatus(t, refused, "certificate is valid for master-0, not master-1")
+	awaitReplyParts(t, refused, "REDLOCK STATUS", "certificate is valid for master-0, not master-1")
 }
 
 // TestClientLibrariesWithTLSAsUsers lets them take and release a lock.

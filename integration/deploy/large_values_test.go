@@ -45,9 +45,9 @@ func checkLargeValues(t *testing.T, release string) {
 	p := limited()
 	must(t, p.WaitReady(time.Minute))
 	proxies := []*harness.Proxy{p, nil}
-	var replies testing.TB = t
+	replies := &replyCheck{TB: t}
 	if release == harness.UnpinnedRelease {
-		replies = expectOldScan(t, masters)
+		replies.stall = expectOldScan(t, masters)
 	}
 	if release == "" {
 		proxies[1] = limited()
@@ -63,8 +63,9 @@ func checkLargeValues(t *testing.T, release string) {
 	defer holders.Wait()
 	defer stop()
 	for _, proxy := range proxies {
+		acquired := time.Now()
 		awaitReply(t, proxy.Addr, "+OK", "SET", proxy.Addr, "me", "NX", "PX", "3000")
-		holders.Go(func() { keepRenewing(ctx, replies, proxy.Addr) })
+		holders.Go(func() { keepRenewing(ctx, replies, proxy.Addr, acquired) })
 	}
 
 	useLargeValues(replies, p.Addr, release != harness.UnpinnedRelease, func() {
@@ -86,49 +87,14 @@ func checkLargeValues(t *testing.T, release string) {
 	}
 }
 
-// oldScanScript is how the slow log abbreviates the script with which 0.6.0 reads a page of keys.
-const oldScanScript = "... (4244 more bytes)"
-
-// heldErrors collects the errors of a test instead of reporting them.
-type heldErrors struct {
+// replyCheck is a test that may expect a stall of the masters.
+type replyCheck struct {
 	testing.TB
-	mu   sync.Mutex
-	errs []string
-}
-
-func (h *heldErrors) Errorf(format string, args ...any) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.errs = append(h.errs, fmt.Sprintf(format, args...))
-}
-
-// expectOldScan recognizes a failure that only an upgrade fixes: 0.6.0 reads many large values in one
-// script. Errors are expected if the first is NOQUORUM, and that script has run for a second on a majority.
-func expectOldScan(t *testing.T, masters []string) testing.TB {
-	for _, master := range masters {
-		awaitReply(t, master, "+OK", "CONFIG", "SET", "slowlog-log-slower-than", "1000000")
-	}
-	held := &heldErrors{TB: t}
-	t.Cleanup(func() {
-		stalled := 0
-		for _, master := range masters {
-			if slow, _ := harness.Do(master, "SLOWLOG", "GET", "128"); strings.Contains(slow, oldScanScript) {
-				stalled++
-			}
-		}
-		switch {
-		case len(held.errs) == 0:
-		case stalled > len(masters)/2 && strings.Contains(held.errs[0], "NOQUORUM"):
-			t.Logf("expected failure: the scan of 0.6.0 stalled the masters; %d errors, first %s", len(held.errs), held.errs[0])
-		default:
-			t.Error(strings.Join(held.errs, "\n"))
-		}
-	})
-	return held
+	stall *stall // nil if every command must succeed
 }
 
 // useLargeValues restarts a master only if all proxies bound their background work.
-func useLargeValues(t testing.TB, addr string, restarts bool, restart func()) {
+func useLargeValues(t *replyCheck, addr string, restarts bool, restart func()) {
 	named := func(prefix string, n int) (keys []string) {
 		for i := range n {
 			keys = append(keys, fmt.Sprint(prefix, i))
@@ -180,7 +146,7 @@ func useLargeValues(t testing.TB, addr string, restarts bool, restart func()) {
 }
 
 // expectEach sends commands in one pipeline, and wants the same reply to each.
-func expectEach(t testing.TB, addr, want string, commands ...[]string) {
+func expectEach(t *replyCheck, addr, want string, commands ...[]string) {
 	c, err := harness.Dial(addr)
 	if err != nil {
 		t.Error(err)
@@ -197,7 +163,7 @@ func expectEach(t testing.TB, addr, want string, commands ...[]string) {
 		for end := time.Now().Add(2 * time.Minute); got == "" && os.IsTimeout(err) && time.Now().Before(end); {
 			got, err = c.Read() // these commands may be slow
 		}
-		if got != want {
+		if explained := t.stall != nil && t.stall.observe(command, got); got != want && !explained {
 			t.Errorf("%q: got %.200s (%v), want %.20s", command[:2], got, err, want)
 			return
 		}
@@ -205,9 +171,18 @@ func expectEach(t testing.TB, addr, want string, commands ...[]string) {
 }
 
 // keepRenewing extends the lock that is named after a proxy.
-func keepRenewing(ctx context.Context, t testing.TB, addr string) {
+func keepRenewing(ctx context.Context, t *replyCheck, addr string, extended time.Time) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		if got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", "3000"); got != "+OK" {
+		sent := time.Now()
+		switch got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", "3000"); {
+		case got == "+OK":
+			extended = sent
+		case t.stall != nil && isNoQuorum(got):
+			t.stall.blame("renewal: " + got)
+		case t.stall != nil && got == "$-1" && time.Since(extended) >= 3*time.Second:
+			t.stall.blame("a lock expired")
+			return
+		default:
 			t.Errorf("renewal through %s: got %s (%v), want OK", addr, got, err)
 			return
 		}

@@ -71,7 +71,8 @@
 // changing delay. An error or a lost increment fails the run.
 //
 // In the other modes, every excused outcome needs evidence and has a ceiling (package excuse).
-// Their only expected failure is a split delete, which needs the masters' record of who deleted each copy.
+// Their only expected failure is a split delete, which needs the masters' record of who deleted each copy,
+// and has a ceiling too.
 // A history whose check times out is undecided, and at most 1% of a workload's histories may be.
 //
 // The first line of output is the seed, which -seed sets.

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"redlock-proxy/integration/torture/ledger"
-	"redlock-proxy/internal/testenv/expected"
 )
 
 // result is what came of a trial.
@@ -35,9 +34,6 @@ type result struct {
 func (t *trial) result(faults map[string]int) *result {
 	r := &result{options: t.options, grants: t.ledger.Grants(), faults: faults, replies: t.crew.Replies(), checked: t.crew.Checked(), violations: t.ledger.Violations()}
 	r.excused, r.exceeded = t.ledger.Excuses.Report()
-	if n := t.crew.SplitDeletes.Load(); n > 0 {
-		r.expected = append(r.expected, fmt.Sprintf("expected failure %q: keys %d", expected.SplitDelete, n))
-	}
 	if t.noNamespaces != "" {
 		r.notRun = "partitions: " + t.noNamespaces
 	}

@@ -44,8 +44,6 @@ type Crew struct {
 
 	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
 	SplitDelete func(key, token string) bool
-	// SplitDeletes counts the histories in which no DEL answered 1 for that reason.
-	SplitDeletes atomic.Int64
 
 	callers, mixedKeys atomic.Int64
 	lockHistories      sync.Map // []linear.Op by key

@@ -74,8 +74,26 @@ func TestDeletesWithoutAWinnerNeedEvidence(t *testing.T) {
 		c.Copied = func(string, string, time.Time) bool { return false }
 		c.SplitDelete = func(_, token string) bool { return token == tt.split }
 		c.judgeMixed("mixed:0", tt.history)
-		if got, violations := c.SplitDeletes.Load(), c.Ledger.Violations(); int(got) != tt.expected || len(violations) != 1-tt.expected {
+		excused, _ := c.Ledger.Excuses.Report()
+		if got, violations := len(excused), c.Ledger.Violations(); got != tt.expected || len(violations) != 1-tt.expected {
 			t.Errorf("%s: got %d expected failures and the violations %v, want %d and %d", name, got, violations, tt.expected, 1-tt.expected)
+		}
+	}
+}
+
+func TestSplitDeletesHaveACeiling(t *testing.T) {
+	c := &Crew{Ledger: ledger.New()}
+	c.Copied = func(string, string, time.Time) bool { return false }
+	c.SplitDelete = func(string, string) bool { return true }
+	set := linear.Command{Verb: linear.SetNX, Value: 200, Sent: 1, Arrived: 2, Known: true, Reply: 1}
+	del := linear.Command{Verb: linear.Del, Sent: 3, Arrived: 5, Known: true}
+	for range 200 {
+		c.judgeMixed("mixed:0", []linear.Command{set})
+	}
+	for i, want := range []int{0, 0, 0, 1} {
+		c.judgeMixed("mixed:1", []linear.Command{set, del, del})
+		if _, exceeded := c.Ledger.Excuses.Report(); len(exceeded) != want {
+			t.Errorf("%d split deletes: got %q over the ceiling, want %d", i+1, exceeded, want)
 		}
 	}
 }

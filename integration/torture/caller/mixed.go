@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/integration/torture/internal/excuse"
 	"redlock-proxy/integration/torture/linear"
 )
 
@@ -81,7 +82,8 @@ func (c *Crew) judgeMixed(key string, history []linear.Command) {
 		result, _ := linear.CheckMixed(corrected, c.copiesOf(key), checkTimeout)
 		return result == linear.Fine
 	}) {
-		c.SplitDeletes.Add(1)
+		c.Ledger.Excuses.Count(histories(Mixed))
+		c.Ledger.Excuses.Excuse(histories(Mixed), excuse.SplitDelete)
 		return
 	}
 	c.judge(Mixed, key, result, limit)

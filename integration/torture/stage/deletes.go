@@ -36,23 +36,60 @@ func isSplit(proxies []int, masters int) bool {
 // deleter returns the address of the client whose script first deleted the key while it held the
 // token. The address is empty if there was none.
 func (m *monitor) deleter(key, token string) (addr string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	quoted, value := strconv.Quote(key), ""
-	for _, e := range m.lines {
-		origin, command, _ := strings.Cut(e.line, "] ")
-		args, isSet := strings.CutPrefix(command, `"SET" `+quoted+" ")
-		switch client := origin[strings.LastIndexByte(origin, ' ')+1:]; {
-		case client != "lua":
-			addr = client
-		case isSet && (value == "" || !strings.Contains(args, ` "NX"`)):
-			value, _ = strconv.QuotedPrefix(args)
-		case strings.HasPrefix(command, `"DEL" `+quoted):
-			if value == strconv.Quote(token) {
-				return addr
-			}
+	const record = "\x00record" // stands for a hash of the register, and equals no token
+	calls, value := m.scriptWrites(key), ""
+	for i, c := range calls {
+		followedBy := func(args ...string) bool { return i+1 < len(calls) && calls[i+1].startsWith(args...) }
+		switch name := c.args[0]; {
+		case name == "DEL" && value == token && !followedBy("HSET", key, "copy"): // a freeze keeps the copy
+			return c.client
+		case name == "DEL":
 			value = ""
+		case c.startsWith("HSET", key):
+			value = record
+		case c.startsWith("SET", key) && (value == "" || !slices.Contains(c.args[3:], "NX")):
+			value = c.args[2]
+		case name == "MSETNX" && value == "" && followedBy("PEXPIREAT", key): // otherwise it was refused
+			value = valueOf(key, c.args[1:])
+		case name == "MSETEX" && value == "": // if it is refused, SET NX follows with the same value
+			value = valueOf(key, c.args[2:])
 		}
 	}
 	return ""
+}
+
+// valueOf looks up a key in a list of keys and values.
+func valueOf(key string, pairs []string) string {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i] == key {
+			return pairs[i+1]
+		}
+	}
+	return ""
+}
+
+// scriptCall is a command that a client's script has run.
+type scriptCall struct {
+	client string
+	args   []string
+}
+
+func (c scriptCall) startsWith(args ...string) bool {
+	return len(c.args) >= len(args) && slices.Equal(c.args[:len(args)], args)
+}
+
+// scriptWrites returns the writes of scripts that have the key as an argument.
+func (m *monitor) scriptWrites(key string) (calls []scriptCall) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	argument, caller := " "+strconv.Quote(key), ""
+	for _, e := range m.lines {
+		origin, command, _ := strings.Cut(e.line, "] ")
+		if client := origin[strings.LastIndexByte(origin, ' ')+1:]; client != "lua" {
+			caller = client
+		} else if isWrite(command) && strings.Contains(command, argument) {
+			calls = append(calls, scriptCall{caller, parseArgs(e.line)})
+		}
+	}
+	return calls
 }

@@ -39,12 +39,16 @@ func (m *Master) Writes(key string, start time.Time) (writes []ledger.Write) {
 func parseWrite(line string, start time.Time) ledger.Write {
 	stamp, _, _ := strings.Cut(line, " ")
 	sinceEpoch, _ := time.ParseDuration(stamp + "s")
-	w := ledger.Write{At: sinceEpoch - time.Duration(start.UnixNano())}
+	return ledger.Write{At: sinceEpoch - time.Duration(start.UnixNano()), Args: parseArgs(line)}
+}
+
+// parseArgs returns the command in a line of MONITOR.
+func parseArgs(line string) (args []string) {
 	_, rest, _ := strings.Cut(line, "] ")
 	for quoted, err := strconv.QuotedPrefix(rest); err == nil; quoted, err = strconv.QuotedPrefix(rest) {
 		arg, _ := strconv.Unquote(quoted)
-		w.Args = append(w.Args, arg)
+		args = append(args, arg)
 		rest = strings.TrimPrefix(rest[len(quoted):], " ")
 	}
-	return w
+	return args
 }

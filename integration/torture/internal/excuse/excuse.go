@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"redlock-proxy/internal/testenv/expected"
 )
 
 // Reason is a kind of outcome with its ceiling.
@@ -23,6 +25,7 @@ var (
 	RolledBack        = Reason{"attempt seen before its rollback", 5, 3}
 	DeletedLeftover   = Reason{"delete of a leftover", 5, 3}
 	Reappeared        = Reason{"released lock reappeared", 1, 2}
+	SplitDelete       = Reason{fmt.Sprintf("expected failure %q", expected.SplitDelete), 0.5, 2}
 	LeftBehind        = Reason{"lock left after its history", 1, 2}
 	LateRelease       = Reason{"freed by a release that outlasted its lock", 0.1, 3}
 	StalledGrant      = Reason{"reply delayed by a stall of the machine", 0.1, 3}

@@ -19,11 +19,11 @@ type threshold struct {
 }
 
 var thresholds = []threshold{
-	{4 << 10, 17, 16},   // a value is no longer packed with the other arguments
+	{4 << 10, 20, 16},   // a value is no longer packed with the other arguments
 	{32 << 10, 4, 16},   // masters withhold a string (redlock.LargeValue)
 	{64 << 10, 7, 16},   // masters withhold a group, and a reply needs room
-	{256 << 10, 18, 12}, // a command waits for the budget, and a read for its client
-	{1 << 20, 19, 10},   // a command waits outside the register (register.Huge); several groups share this size
+	{256 << 10, 20, 12}, // a command waits for the budget, and a read for its client
+	{1 << 20, 20, 10},   // a command waits outside the register (register.Huge); several groups share this size
 	{4 << 20, 20, 4},    // one value fills a budget
 }
 
@@ -37,8 +37,8 @@ func (th threshold) fitsEveryKey() bool { return keyCount*th.size <= maxOperands
 func TestLargeValuesReplyAsRedis(t *testing.T) {
 	t.Parallel()
 	s := newServers(t, startProxies(t))
-	// Redis keeps the order of a hash only in its compact encoding.
-	expect(t, dial(t, s.redisAddr).do("CONFIG", "SET", "hash-max-listpack-value", "1mb"), "+OK")
+	// Redis keeps the order of a hash or a sorted set only in its compact encoding.
+	expect(t, dial(t, s.redisAddr).do("CONFIG", "SET", "hash-max-listpack-value", "1mb", "zset-max-listpack-value", "1mb"), "+OK")
 	for _, th := range thresholds {
 		t.Run(fmt.Sprintf("%dKiB", th.size>>10), func(t *testing.T) {
 			t.Run("locks", func(t *testing.T) { s.checkLarge(t, th, lockLayouts[0], s.largeLocks) })
@@ -66,7 +66,8 @@ func (s *servers) checkLarge(t *testing.T, th threshold, l layout, draw func(*ra
 	started, passed := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		shrinking := started > passed
-		if started++; shrinking || started%th.every == 0 {
+		if started++; shrinking || passed%th.every == 0 { // the first always runs, so that a reported seed replays
+			uniform(t, th.size) // all subtests get the same seed; this draw shifts the later ones
 			steps := rapid.Custom(func(t *rapid.T) sequence { return draw(t, th) }).Draw(t, "steps")
 			r, cut := s.newRun(t, l, "3"), len(steps)/2
 			for i, via := range drawRoutes(t, cut) {

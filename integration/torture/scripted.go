@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/torture/caller"
 	"redlock-proxy/integration/torture/stage"
 )
 
 // runScripted injects the faults that random ones rarely time well enough to test anything.
 func (t *trial) runScripted() error {
-	scripts := []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority}
+	scripts := []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority,
+		t.readFromMinority, t.flushUnderBareMajority, t.restartUnderBareMajority}
 	if t.anyLoss {
 		scripts = []func() error{t.flushAll}
 	}
@@ -39,15 +41,55 @@ func (t *trial) releaseOnMinority() error {
 	lossy := t.stage.Proxies[0].Networks[1:]
 	t.crew.ReleaseAndRead("scripted:release", func() {
 		time.Sleep(t.slack()) // the acquire reaches the last master
-		for _, network := range lossy {
-			network.LoseRequests(true)
-		}
+		disconnect(lossy)
 	})
-	for _, network := range lossy {
+	reconnect(lossy)
+	return nil
+}
+
+func disconnect(networks []*harness.Relay) {
+	for _, network := range networks {
+		network.LoseRequests(true)
+	}
+}
+
+func reconnect(networks []*harness.Relay) {
+	for _, network := range networks {
 		network.LoseRequests(false)
 		network.Cut()
 	}
+}
+
+func (t *trial) readFromMinority() error {
+	t.event("a holder's read reaches only one master")
+	lossy := t.stage.Proxies[0].Networks[1:]
+	defer reconnect(lossy)
+	t.crew.HoldAndRead("scripted:read", func() { disconnect(lossy) })
 	return nil
+}
+
+func (t *trial) flushUnderBareMajority() error {
+	t.event("a master of a lock's bare majority is flushed")
+	return t.loseUnderBareMajority("scripted:emptied", flush)
+}
+
+func (t *trial) restartUnderBareMajority() error {
+	t.event("a master of a lock's bare majority restarts empty")
+	return t.loseUnderBareMajority("scripted:restarted", func(m *stage.Master) error {
+		m.Server().Kill()
+		return errors.Join(m.Server().Wipe(), m.Server().Start())
+	})
+}
+
+// loseUnderBareMajority keeps the holder's proxy from the other masters, so that it cannot repair the lock.
+func (t *trial) loseUnderBareMajority(key string, lose func(*stage.Master) error) (err error) {
+	victim, lossy := t.stage.Masters[0], t.stage.Proxies[0].Networks[t.masters/2+1:]
+	since, _ := victim.Admission()
+	disconnect(lossy)
+	t.crew.Contest(key, caller.LongestTTL, func() { err = lose(victim) })
+	reconnect(lossy)
+	t.check("votes", votesWithin, func() error { return victim.Readmitted(since) })
+	return err
 }
 
 func (t *trial) grantLate() error {
@@ -76,12 +118,17 @@ func (t *trial) flushAll() (err error) {
 	t.event("all masters lose a held lock")
 	t.crew.Contest("scripted:flush", 2*time.Second+4*t.timeout(), func() {
 		for _, m := range t.stage.Masters {
-			if reply, failure := harness.Do(m.Server().Addr(), "FLUSHALL"); reply != "+OK" {
-				err = errors.Join(err, fmt.Errorf("FLUSHALL on master %d answered %q", m.Place+1, reply), failure)
-			}
+			err = errors.Join(err, flush(m))
 		}
 	})
 	return err
+}
+
+func flush(m *stage.Master) error {
+	if reply, err := harness.Do(m.Server().Addr(), "FLUSHALL"); reply != "+OK" {
+		return errors.Join(fmt.Errorf("FLUSHALL on master %d answered %q", m.Place+1, reply), err)
+	}
+	return nil
 }
 
 func setMaxMemory(masters []*stage.Master, bytes string) error {

@@ -25,6 +25,17 @@ func (c *Crew) Contest(key string, ttl time.Duration, granted func()) {
 	c.tally("scripted faults")
 }
 
+// HoldAndRead takes a lock, calls granted and reads the lock, which must not appear free.
+func (c *Crew) HoldAndRead(key string, granted func()) {
+	client, ttl := c.newCallers(key, 1)[0], LongestTTL+2*c.OpTimeout
+	defer client.close()
+	if h := client.try(0, key, "holder", ttl, acquire(key, "holder", ttl)); h != nil {
+		granted()
+		client.look(0, h)
+		c.tally("scripted faults")
+	}
+}
+
 // ReleaseAndRead takes a lock, calls granted and releases it. If that succeeds, the lock must be gone.
 func (c *Crew) ReleaseAndRead(key string, granted func()) {
 	const token = "holder"

@@ -11,6 +11,7 @@
 //	go run ./torture -one-fault -restricted   # on masters that deny every optional command
 //	go run ./torture -one-fault -consensus -proxies 3
 //	go run ./torture -slow-only               # slowness must cause no errors
+//	go run ./torture -workload large          # values around each size threshold
 //	go run ./torture -application             # locks must protect values on the data backend
 //	go run ./torture -planted                 # are planted bugs noticed?
 //	go run ./torture -quick                   # a bit of everything
@@ -74,6 +75,8 @@
 // Their only expected failure is a split delete, which needs the masters' record of who deleted each copy,
 // and has a ceiling too.
 // A history whose check times out is undecided, and at most 1% of a workload's histories may be.
+//
+// README.md lists the workloads, and describes -planted and -outages.
 //
 // The first line of output is the seed, which -seed sets.
 // It decides the faults and their lengths. Processes run as they please, so a seed

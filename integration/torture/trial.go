@@ -134,7 +134,7 @@ func (t *trial) disturb() error {
 	var callers sync.WaitGroup
 	callers.Go(func() { t.crew.Run(working) })
 	go t.untilOver(ctx, cancel)
-	if t.runs(caller.Mixed) {
+	if t.runs(caller.Mixed) || t.workload == caller.Large {
 		t.spreadOverZones(ctx, t.length/5)
 	}
 	t.crew.Faults.Store(true)

@@ -56,7 +56,13 @@ func (c *Conn) Do(args ...string) (string, error) {
 }
 
 // Queue adds a command to what the next Flush sends.
-func (c *Conn) Queue(args ...string) { c.w.Write(Command(args...)) }
+func (c *Conn) Queue(args ...string) {
+	command := Command(args...)
+	if len(command) > c.w.Available() { // it is written now, and the deadline of the last Flush may have passed
+		_ = c.SetWriteDeadline(time.Now().Add(ioTimeout)) // Flush reports a closed connection
+	}
+	c.w.Write(command)
+}
 
 // Flush sends what was queued.
 func (c *Conn) Flush() error {

@@ -28,7 +28,7 @@ return 1`
 var names = map[string]string{
 	releaseScript: "release", extendScript: "extend", renewScript: "acquire-or-renew",
 	replaceScript: "compare-and-set", incrementScript: "increment", auditScript: "audit",
-	hashLockScript: "hash-lock", windowScript: "count",
+	hashLockScript: "hash-lock", windowScript: "count", lengthsScript: "lengths",
 	reentrantAcquireScript: "hash-acquire", reentrantExtendScript: "hash-extend", reentrantReleaseScript: "hash-release",
 	pairAcquireScript: "pair-acquire", pairExtendScript: "pair-extend", pairReleaseScript: "pair-release",
 	signalReleaseScript: "signal-release", listReleaseScript: "list-release", publishReleaseScript: "publish-release",

@@ -35,24 +35,39 @@ func (r *reply) known() bool { return r.text != "" && !strings.HasPrefix(r.text,
 
 // do sends a command about a key and waits for its reply.
 func (l *line) do(proxy int, key string, args ...string) reply {
+	return l.doAll(proxy, key, pipeline{args})[0]
+}
+
+// doAll is do for several commands, which it sends together.
+func (l *line) doAll(proxy int, key string, commands pipeline) (replies []reply) {
 	c, err := l.open(proxy)
 	if err != nil {
 		time.Sleep(30 * time.Millisecond)
 		now := l.crew.Ledger.Now()
-		return l.note(proxy, key, args, reply{sent: now, arrived: now}, "not sent: "+err.Error())
+		for _, args := range commands {
+			replies = append(replies, l.note(proxy, key, args, reply{sent: now, arrived: now}, "not sent: "+err.Error()))
+		}
+		return replies
 	}
-	c.Queue(args...)
-	r := reply{sent: l.crew.Ledger.Now()}
-	if err = c.Flush(); err == nil {
-		r.text, err = c.Read()
+	sent := l.crew.Ledger.Now()
+	for _, args := range commands {
+		c.Queue(padValues(key, args)...)
 	}
-	if err != nil {
-		l.hangUp(proxy)
-		r.text, r.arrived = "", l.crew.Ledger.Now()
-		return l.note(proxy, key, args, r, "lost: "+err.Error())
+	err = c.Flush()
+	for _, args := range commands {
+		var text string
+		if err == nil {
+			text, err = c.Read()
+		}
+		if err != nil {
+			l.hangUp(proxy)
+			replies = append(replies, l.note(proxy, key, args, reply{sent: sent, arrived: l.crew.Ledger.Now()}, "lost: "+err.Error()))
+			continue
+		}
+		r := reply{text: l.crew.unpadReply(key, text), sent: sent, arrived: l.crew.Ledger.At(c.arrivals.Arrived())}
+		replies = append(replies, l.note(proxy, key, args, r, r.text))
 	}
-	r.arrived = l.crew.Ledger.At(c.arrivals.Arrived())
-	return l.note(proxy, key, args, r, r.text)
+	return replies
 }
 
 // shout sends a command and closes the connection without waiting.
@@ -61,7 +76,7 @@ func (l *line) shout(proxy int, key string, args ...string) {
 	if err != nil {
 		return
 	}
-	c.Queue(args...)
+	c.Queue(padValues(key, args)...)
 	now := l.crew.Ledger.Now()
 	_ = c.Flush() // whether it was sent is not known either
 	l.hangUp(proxy)

@@ -102,11 +102,14 @@ func (c *Crew) Run(ctx context.Context) {
 	if c.SlowOnly {
 		start(owned, c.runOwned)
 	}
+	if c.Only == Large && !c.AnyLoss {
+		start(Large, c.runLarge)
+	}
 	if !c.AnyLoss {
 		start(Locks, c.runHistories)
 		start(Transactions, c.runTransactions)
 		for range mixedAtOnce {
-			start(Mixed, c.runMixed)
+			start(Mixed, func(ctx context.Context) { c.runMixed(ctx, Mixed) })
 		}
 	}
 	for _, g := range groups {

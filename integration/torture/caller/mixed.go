@@ -52,12 +52,12 @@ func newMixedKey(workload string, number int) *mixedKey {
 }
 
 // runMixed records and checks mixed histories until the context ends.
-func (c *Crew) runMixed(ctx context.Context) {
-	clients := c.newCallers(Mixed, mixedClients)
+func (c *Crew) runMixed(ctx context.Context, prefix string) {
+	clients := c.newCallers(prefix, mixedClients)
 	defer closeAll(clients)
 	for ctx.Err() == nil {
 		number := int(c.mixedKeys.Add(1))
-		key, parts := newMixedKey(Mixed, number), make([][]linear.Command, len(clients))
+		key, parts := newMixedKey(prefix, number), make([][]linear.Command, len(clients))
 		first, n := lockVerbs, number/2%(mixedCommands+1)
 		var issue []linear.Command
 		if n == mixedCommands { // begin with a race for a one-time token
@@ -107,6 +107,9 @@ func (c *caller) mix(key *mixedKey, first []linear.Verb, n int) (history []linea
 
 // send runs one command through any proxy.
 func (c *caller) send(key *mixedKey, verb linear.Verb) linear.Command {
+	if verb == linear.Incr && thresholdOf(key.name) > 0 { // a padded value is no number
+		verb = linear.Get
+	}
 	command := key.newCommand(verb)
 	r := c.do(c.proxy(), key.name, arguments(key.name, &command)...)
 	command.Sent, command.Arrived, command.Known = r.sent, r.arrived, r.known()

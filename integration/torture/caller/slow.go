@@ -22,7 +22,7 @@ return count`
 
 // requireAnswer reports a failed command as a violation, unless its workload has TTLs below 10 s.
 func (c *Crew) requireAnswer(key string, args []string, r reply, what string) {
-	if workload, _, _ := strings.Cut(key, ":"); !slices.Contains([]string{Locks, Mixed, Transactions, owned}, workload) {
+	if workload, _, _ := strings.Cut(key, ":"); !slices.Contains([]string{Locks, Mixed, Transactions, owned, Large}, workload) {
 		return
 	}
 	c.tally("commands that must not fail")

@@ -131,7 +131,7 @@ func (c *Crew) auditWith(n int) error {
 // Persistent returns the keys that may have a long TTL, or none.
 func (c *Crew) Persistent() []string {
 	keys := slices.DeleteFunc(c.Ledger.Keys(), func(key string) bool {
-		return !strings.HasPrefix(key, Locks) && !strings.HasPrefix(key, Mixed) && !strings.HasPrefix(key, Contention)
+		return !slices.ContainsFunc([]string{Locks, Mixed, Contention, Large}, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/torture/internal/padding"
 )
 
 // monitor is what a server was seen to execute lately, for the report of a
@@ -57,7 +58,7 @@ func (m *monitor) read(c *harness.Conn) {
 			m.note("--- lost")
 			return
 		}
-		m.note(line)
+		m.note(padding.Strip(line))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // runScripted injects the faults that random ones rarely time well enough to test anything.
 func (t *trial) runScripted() error {
 	scripts := []func() error{t.grantLate, t.releaseOnMinority, t.stepUnderBareMajority,
-		t.readFromMinority, t.flushUnderBareMajority, t.restartUnderBareMajority}
+		t.readFromMinority, t.extendOnSlowMajority, t.flushUnderBareMajority, t.restartUnderBareMajority}
 	if t.anyLoss {
 		scripts = []func() error{t.flushAll}
 	}
@@ -64,8 +64,17 @@ func (t *trial) readFromMinority() error {
 	t.event("a holder's read reaches only one master")
 	lossy := t.stage.Proxies[0].Networks[1:]
 	defer reconnect(lossy)
-	t.crew.HoldAndRead("scripted:read", func() { disconnect(lossy) })
+	t.crew.HoldAndUse("scripted:read", func() { disconnect(lossy) })
 	return nil
+}
+
+func (t *trial) extendOnSlowMajority() error {
+	t.event("a master without the lock answers its holder first")
+	slow, full := t.stage.Proxies[0].Networks[:t.masters/2+1], t.stage.Masters[t.masters/2+1:]
+	defer setDelay(slow, 0)
+	err := setMaxMemory(full, "1")
+	t.crew.HoldAndUse("scripted:extend", func() { setDelay(slow, t.timeout()/10) })
+	return errors.Join(err, setMaxMemory(full, "0"))
 }
 
 func (t *trial) flushUnderBareMajority() error {

@@ -25,13 +25,14 @@ func (c *Crew) Contest(key string, ttl time.Duration, granted func()) {
 	c.tally("scripted faults")
 }
 
-// HoldAndRead takes a lock, calls granted and reads the lock, which must not appear free.
-func (c *Crew) HoldAndRead(key string, granted func()) {
+// HoldAndUse takes a lock and calls granted. It then reads and extends the lock, which must not appear free.
+func (c *Crew) HoldAndUse(key string, granted func()) {
 	client, ttl := c.newCallers(key, 1)[0], LongestTTL+2*c.OpTimeout
 	defer client.close()
 	if h := client.try(0, key, "holder", ttl, acquire(key, "holder", ttl)); h != nil {
 		granted()
 		client.look(0, h)
+		client.extend(0, h, ttl)
 		c.tally("scripted faults")
 	}
 }

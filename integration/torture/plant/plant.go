@@ -55,10 +55,11 @@ var Bugs = []Bug{{
 	New:    "false",
 	Finder: caller.Scripted,
 }, {
-	Name: "not yours is said while masters have not answered",
-	File: "redlock/decide.go",
-	Old:  "t.applied+t.unknown+t.pending < t.need && !t.open",
-	New:  "t.applied+t.unknown < t.need && !t.open",
+	Name:   "not yours is said while masters have not answered",
+	File:   "redlock/decide.go",
+	Old:    "t.applied+t.unknown+t.pending < t.need && !t.open",
+	New:    "t.applied+t.unknown < t.need && !t.open",
+	Finder: caller.Scripted,
 }, {
 	Name:   "clocks may step",
 	File:   "redlock/masters/clocks.go",

@@ -44,8 +44,6 @@ type Crew struct {
 
 	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
 	SplitDelete func(key, token string) bool
-	// SplitDeletes counts the histories in which no DEL answered 1 for that reason.
-	SplitDeletes atomic.Int64
 
 	callers, mixedKeys atomic.Int64
 	lockHistories      sync.Map // []linear.Op by key
@@ -104,11 +102,14 @@ func (c *Crew) Run(ctx context.Context) {
 	if c.SlowOnly {
 		start(owned, c.runOwned)
 	}
+	if c.Only == Large && !c.AnyLoss {
+		start(Large, c.runLarge)
+	}
 	if !c.AnyLoss {
 		start(Locks, c.runHistories)
 		start(Transactions, c.runTransactions)
 		for range mixedAtOnce {
-			start(Mixed, c.runMixed)
+			start(Mixed, func(ctx context.Context) { c.runMixed(ctx, Mixed) })
 		}
 	}
 	for _, g := range groups {

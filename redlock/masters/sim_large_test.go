@@ -141,5 +141,6 @@ func TestSimulatedHandoffOfALargeLock(t *testing.T) {
 			})
 		})
 		c.unique, c.allLarge = false, true
+		c.off.Released = true // so that the release itself is not sent again
 	})
 }

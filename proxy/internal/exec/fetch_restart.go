@@ -109,13 +109,12 @@ func (j *job) maxSize() int {
 // do runs a task with a MaxSize, and then calls free. A task that exceeds its size starts again.
 func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error)) {
 	j.origin.do(j.cmd.DB, t, func(r keystore.Result, err error) {
+		free() // before the reply, or the client's next command would have to wait
 		size, oversize := errors.AsType[register.OversizeError](err)
 		if !oversize {
 			done(r, err)
-			free()
 			return
 		}
-		free()
 		paced := max(int(size), pipeline.PacedFetch) // the task may be one of many
 		j.slot.Fetch(paced, func(f *pipeline.Fetch) { j.restartTask(f, int(size), t, done) })
 	})

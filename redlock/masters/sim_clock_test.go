@@ -105,7 +105,6 @@ func (s *sim) forgoValues(step time.Duration) {
 // TestSimulationOfClocks: whatever clocks do, nobody gets a lock twice, and everybody
 // gets one again as soon as the locks that may be lost have ended.
 func TestSimulationOfClocks(t *testing.T) {
-	t.Parallel()
 	const ms = time.Millisecond
 	later := func(s *sim, after time.Duration, f func()) { s.AfterFunc(500*ms+after, f) }
 	for _, tt := range []struct {

@@ -76,7 +76,6 @@ func (s *sim) ask(at time.Duration, p int, swap redlock.Swap, check func(*redloc
 // TestAReleasedLockIsNotBack: a master misses the release of a lock, and what it holds is
 // a majority together with a copy that another one gets.
 func TestAReleasedLockIsNotBack(t *testing.T) {
-	t.Parallel()
 	inBothFormats(t, func(t *testing.T, format simFormat) {
 		for _, tt := range []struct {
 			name  string

@@ -21,7 +21,17 @@ func quorumOf(t *testing.T, n int, servers []*realredis.Server) (c, other *Clust
 	c, other = openCluster(t, servers...), openCluster(t, servers...)
 	awaitVoters(t, c, "123456789"[:n], "")
 	awaitVoters(t, other, "123456789"[:n], "")
+	awaitConnections(t, c)
+	awaitConnections(t, other)
 	return c, other
+}
+
+// awaitConnections waits until c is connected to all servers, including those that are not members.
+func awaitConnections(t *testing.T, c *Cluster) {
+	t.Helper()
+	for _, u := range c.databases[0].reconciler.ups {
+		realredis.Await(t, "a connection to "+u.Name(), u.Connected)
+	}
 }
 
 func mustChange(t *testing.T, c *Cluster, change SetChange) {
@@ -145,7 +155,7 @@ func TestProxyThatDoesNotKnowANewMemberGoesOnWithTheOthers(t *testing.T) {
 	mustCycle(t, stale)
 	servers[0].Kill()
 	awaitVoters(t, stale, "", "") // it sees two records of three needed
-	if out := decideOn(t, stale, lockSwap("k", "t")); out.Err == nil || !strings.Contains(out.Err.Error(), membership.ReasonUnknownMember) {
+	if out := tryOn(t, stale, lockSwap("k", "t")); out.Err == nil || !strings.Contains(out.Err.Error(), membership.ReasonUnknownMember) {
 		t.Errorf("acquire without a quorum: %+v", out)
 	}
 	awaitVoters(t, c, "234", "")
@@ -166,6 +176,7 @@ func TestEveryDatabaseChanges(t *testing.T) {
 	}
 	c := openCluster(t, servers...)
 	awaitVoters(t, c, "123", "")
+	awaitConnections(t, c)
 	lines, err := c.Change(context.Background(), SetChange{Add: servers[3].Addr})
 	if err != nil || len(lines) != 3 || !strings.HasPrefix(lines[2], "db 7: ") {
 		t.Errorf("%v %q", err, lines)

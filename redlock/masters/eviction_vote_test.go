@@ -48,7 +48,7 @@ func TestEvictedLockIsNotGrantedAgain(t *testing.T) {
 			if proxy == "stopped" {
 				c = openCluster(t, servers...)
 			}
-			if out := decideOn(t, c, lockSwap("lock-0", "rival")); out.Err == nil {
+			if out := tryOn(t, c, lockSwap("lock-0", "rival")); out.Err == nil {
 				t.Errorf("masters voted after an eviction: %+v", out)
 			}
 		})

@@ -14,6 +14,7 @@ const (
 var (
 	clientOf     = mastertest.ClientOf
 	do           = mastertest.Do
+	doAll        = mastertest.DoAll
 	dialectOf    = mastertest.DialectOf
 	encoderNow   = mastertest.EncoderNow
 	exchange     = mastertest.Exchange

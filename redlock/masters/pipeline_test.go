@@ -100,11 +100,11 @@ func TestBatchesAndControlCommandsDoNotWaitForReplies(t *testing.T) {
 func TestKeyOrderHoldsAcrossBatchesInFlight(t *testing.T) {
 	t.Parallel()
 	s := startDistant(t, 20*time.Millisecond)
-	c := openCluster(t, s.front)
+	c := openPatient(t, s.front)
 	awaitVoters(t, c, "1", "")
 	var swaps []redlock.Swap
 	for i := range batchLimit + 100 {
-		swaps = append(swaps, lockSwap("k", fmt.Sprint(i)), unlockSwap("k", fmt.Sprint(i)))
+		swaps = append(swaps, longLock("k", fmt.Sprint(i)), unlockSwap("k", fmt.Sprint(i)))
 	}
 	for i, out := range startMany(t, c, time.Minute, swaps...) {
 		if out.Err != nil || !out.Applied {

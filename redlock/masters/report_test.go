@@ -81,7 +81,7 @@ func TestOtherDatabasesAreReported(t *testing.T) {
 	realredis.Await(t, "votes in database 3", func() bool { return c.Quorums()[1].Ready() })
 	lock := lockSwap("k", "token")
 	lock.Absent.TTL = heldTTL // prolongs the delayed restart
-	if out := decideWithin(t, c, 3, ampleTime, lock); !out.Applied {
+	if out := decideIn(t, c, 3, lock); !out.Applied {
 		t.Fatalf("acquire: %+v", out)
 	}
 	for _, s := range servers[:2] { // and nobody else to ask

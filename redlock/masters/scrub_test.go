@@ -41,7 +41,7 @@ func TestWhatNobodyKnowsOfIsHealed(t *testing.T) {
 	}
 	for i, s := range servers {
 		if i > 0 {
-			s.Must("SET lock token PX 60000")
+			s.Must("SET lock token PX 600000")
 		}
 	}
 	plantLeftover(servers[1], "leftover", "token")

@@ -50,7 +50,7 @@ func (c *Conn) Do(commands ...[]string) []string {
 // Next waits for a reply, or a message, and returns its bytes.
 func (c *Conn) Next() string {
 	c.T.Helper()
-	c.SetReadDeadline(time.Now().Add(30 * time.Second))
+	c.SetReadDeadline(time.Now().Add(time.Minute))
 	reply, err := ReadReply(c.r)
 	if err != nil {
 		c.T.Fatal(err)

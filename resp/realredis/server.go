@@ -52,10 +52,13 @@ func (s *Server) Start() {
 // Await polls until a condition holds, for at most a minute.
 func Await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
+	for began := time.Now(); !holds(); {
+		waited := time.Since(began)
+		if waited > time.Minute {
 			t.Fatalf("waited a minute in vain: %s", what)
 		}
+		// Frequent polls would take the CPU from the work that they wait for.
+		time.Sleep(min(2*time.Millisecond+waited/10, 50*time.Millisecond))
 	}
 }
 

@@ -25,7 +25,7 @@ func ClientOf(t *testing.T, s *realredis.Server) Client {
 	t.Helper()
 	c, err := rueidis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{s.Addr}, ForceSingleClient: true, DisableCache: true, AlwaysRESP2: true, DisableRetry: true,
-		Dialer: net.Dialer{Timeout: testenv.HangTimeout},
+		Dialer: net.Dialer{Timeout: testenv.HangTimeout}, ConnWriteTimeout: testenv.HangTimeout,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -47,4 +47,20 @@ func Do(t *testing.T, c rueidis.Client, args ...string) rueidis.RedisResult {
 		t.Fatalf("%v: %v", args, err)
 	}
 	return r
+}
+
+// DoAll is [Do] for several commands in one round trip.
+func DoAll(t *testing.T, c rueidis.Client, commands ...[]string) []rueidis.RedisResult {
+	t.Helper()
+	batch := make(rueidis.Commands, len(commands))
+	for i, args := range commands {
+		batch[i] = c.B().Arbitrary(args...).Build()
+	}
+	replies := c.DoMulti(context.Background(), batch...)
+	for i, r := range replies {
+		if err := r.NonRedisError(); err != nil {
+			t.Fatalf("%v: %v", commands[i], err)
+		}
+	}
+	return replies
 }

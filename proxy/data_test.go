@@ -189,7 +189,7 @@ func TestALargeReplyIsNotHeld(t *testing.T) {
 	fmt.Fprintf(w, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$%d\r\n%s\r\n", size, value)
 	w.want("+OK")
 	c := dial(t, addr)
-	c.send(strings.Repeat("GET a\r\n", times) + "SET lock:a t NX PX 1000\r\nPING")
+	c.send(strings.Repeat("GET a\r\n", times) + "SET lock:a t NX PX 600000\r\nPING")
 	eventually(t, "replies wait in the data Redis", func() bool {
 		w.send("CLIENT LIST")
 		head, _ := w.r.ReadString('\n')
@@ -518,7 +518,7 @@ func TestWhoHasSomeRightsIsGreetedWithoutTheDataRedis(t *testing.T) {
 	t.Cleanup(down.Close)
 	_, addr := serveData(t, func(c *Config) { c.ACLFile, c.Data = file, down })
 	c := dial(t, addr)
-	c.send("ROLE", "SET lock:a t NX PX 1000")
+	c.send("ROLE", "SET lock:a t NX PX 600000")
 	c.want("*3", "$6", "master", ":0", "*0", "+OK")
 }
 
@@ -538,7 +538,7 @@ func TestATransactionThatMayNotBeRunIsOver(t *testing.T) {
 func TestALockThatIsNotProtectedIsToldOf(t *testing.T) {
 	_, addr := serveData(t)
 	c := dial(t, addr)
-	c.send("SET app:mutex t NX PX 1000", "SET lock:a t NX PX 1000", "SET a t EX 5", "SET job:1:run t NX EX 5", "SET job:2:run t EX 5 NX",
+	c.send("SET app:mutex t NX PX 1000", "SET lock:a t NX PX 600000", "SET a t EX 5", "SET job:1:run t NX EX 5", "SET job:2:run t EX 5 NX",
 		"EVAL \"if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end\" 1 mylock t",
 		"EVAL \"return redis.call('incr',KEYS[1])\" 1 counter")
 	c.want("+OK", "+OK", "+OK", "+OK", "+OK", ":0", ":1")

@@ -122,8 +122,8 @@ func TestFullGroupLeavesRoomForTheLockThatNamesIt(t *testing.T) {
 		}
 	}
 	c.exchange(
-		"HINCRBY pay holder 1", ":1", "PEXPIRE pay 30000", ":1", "HINCRBY pay reader 1", ":1",
-		"SET redisson_unlock_latch:{pay}:1 1 PX 5000", "+OK",
+		"HINCRBY pay holder 1", ":1", "PEXPIRE pay 600000", ":1", "HINCRBY pay reader 1", ":1",
+		"SET redisson_unlock_latch:{pay}:1 1 PX 600000", "+OK",
 		"HINCRBY billing:{pay}:more f 1", "-OOM")
 	if got := c.ask("HSET", "pay", "large", strings.Repeat("x", 64<<10)); !strings.HasPrefix(got, "-OOM") {
 		t.Errorf("got %q, want the reserve to be bounded", got)

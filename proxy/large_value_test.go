@@ -15,7 +15,7 @@ func TestNoQuorumNamesALargeValue(t *testing.T) {
 	server := realredis.Run(t)
 	addr, _ := twoProxies(t, []masters.Addr{{Address: server.Addr}})
 	large := strings.Repeat("x", 512<<10)
-	if got := talk(t, addr).say("SET works " + large + " NX PX 9000"); got != "+OK\r\n" {
+	if got := talk(t, addr).say("SET works " + large + " NX PX 600000"); got != "+OK\r\n" {
 		t.Fatalf("with a healthy master: got %q, want OK", got)
 	}
 

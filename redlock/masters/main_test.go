@@ -14,7 +14,8 @@ import (
 // TestMain wants no goroutine to be left when all tests are done.
 func TestMain(m *testing.M) {
 	// Parallel tests mostly wait for their own servers, so the default of one per core
-	// is too low. Tests that saturate a core stay serial. -parallel overrides this.
+	// is too low. Simulations and other tests that saturate a core must stay serial: on one core
+	// they would delay the replies of the real masters. -parallel overrides this.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		log.Fatal(err)
 	}

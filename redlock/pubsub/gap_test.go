@@ -72,7 +72,10 @@ func TestInterruptionsThatOverlapUnnoticedAreAGap(t *testing.T) {
 	t.Parallel()
 	servers := runServers(t, 3)
 	relay := realredis.RunRelay(t, servers[0].Addr, nil)
-	_, gaps := watchGaps(t, &realredis.Server{Addr: relay.Addr()}, servers[1], servers[2])
+	b, gaps := open(t, &realredis.Server{Addr: relay.Addr()}, servers[1], servers[2]), new(atomic.Int32)
+	b.links[0].timeout = dial.AnswerTimeout
+	b.OnGap(func() { gaps.Add(1) })
+	subscribeAll(t, b, Topic{Name: "jobs"})
 	relay.Block()
 	servers[1].Must("CLIENT KILL TYPE pubsub")
 	realredis.Await(t, "a gap", func() bool { return gaps.Load() > 0 })

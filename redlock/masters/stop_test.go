@@ -14,6 +14,11 @@ import (
 
 func awaitStop(t *testing.T, c *Cluster, what string, holds func(health.Stop) bool) (stop health.Stop) {
 	t.Helper()
+	defer func() {
+		if t.Failed() {
+			t.Logf("the last answer was %+v", stop)
+		}
+	}()
 	realredis.Await(t, what, func() bool {
 		stop = c.OKToStop()
 		return holds(stop)

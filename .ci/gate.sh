@@ -42,12 +42,17 @@ tests_in() { sed -nE 's/^func (Test\w+)\(.*/^\1$/p' "$@" | paste -s -d '|'; }
 # That applies to the simulations, which also assert the invariants without a race build.
 step_race() { # the unit tests that use several goroutines, with the race detector
 	without_pgo
-	local sequential
-	sequential=$(tests_in redlock/{masters,queue}/sim*_test.go redlock/membership/rivals_test.go resp/keyspace/size_test.go)
-	sequential+='|^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestTemplatesAreWhatRuns|^TestTablesAgreeWithRuns'
-	sequential+='|^TestTheLongestValue$|^TestLongCommandsHaveLimits$'
+	local sequential packages
+	sequential=$(tests_in redlock/{masters,queue}/sim*_test.go redlock/membership/rivals_test.go)
+	sequential+='|^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestCombiningKeepsTheOrder|^TestCombinedCallsAnswer'
+	# These test a size limit. Smaller tests run the same commands.
+	sequential+='|^TestTheLongestValue$|^TestLongCommandsHaveLimits$|^TestThousandLocksAreTaken'
+	sequential+='|^TestListThatIsTooLong|^TestScanAndCountExceed'
+	# These packages start no goroutine, except in the test of the shared script cache.
+	mapfile -t packages < <(go list ./... | grep -vE '/(conf|resp/commands|resp/keyspace)$')
+	CGO_ENABLED=1 go test -race -vet=off -run '^TestCacheIsSharedByConnections$' ./resp/commands
 	# The two slowest packages mostly wait for their servers, so they start first.
-	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./redlock/masters ./proxy ./...
+	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./redlock/masters ./proxy "${packages[@]}"
 }
 
 step_simulation() { # more fixed seeds, and the older modes; UPDATE_EXCUSES=1 regenerates their excuse counts

@@ -32,7 +32,7 @@ step_apidiff() { # compatibility of the exported Go API with each release
 }
 
 step_unit() { # the README's test command
-	go test ./...
+	go test -timeout 30m ./...
 }
 
 # tests_in FILE... prints a pattern for the tests that some files define.

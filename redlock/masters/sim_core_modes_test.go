@@ -1,0 +1,242 @@
+package masters
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"redlock-proxy/internal/timing"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/masters/internal/codec"
+)
+
+// This file selects a schedule's record format, grant IDs and timeouts.
+
+// This section divides the simulation among the engine's modes. The default mode is record format 4
+// with grant IDs. The older modes are format 3, --unique-tokens and proxies without grant IDs.
+//
+// Without -sim.older, everything runs in the default mode, except one random schedule in 21,
+// which upgrades to it, and scenes that name another mode. With -sim.older, random schedules are
+// divided among all modes, and scenes run in the older ones.
+
+// formatOf divides seeds among the formats. Other choices use the seed modulo 2 and 5.
+func formatOf(seed uint64) simFormat {
+	switch {
+	case *simOlder:
+		return [...]simFormat{format3, format4, format3, format4, format3, format4, upgrading}[seed%7]
+	case seed%21 == 6 && *simConsensus == "":
+		return upgrading
+	}
+	return format4
+}
+
+// consensusMode says which proxies have --consensus-keys '*'.
+type consensusMode string
+
+const (
+	consensusByFlag  consensusMode = ""    // those that -sim.consensus names
+	consensusOnAll   consensusMode = "all" // a schedule that selects this mode accepts no expected failure
+	consensusOnFirst consensusMode = "first"
+)
+
+// keysOf returns the setting of the proxy in a slot.
+func (mode consensusMode) keysOf(slot int) patterns {
+	if mode = cmp.Or(mode, consensusMode(*simConsensus)); mode == consensusOnAll || mode == consensusOnFirst && slot == 0 {
+		return patterns{"*"}
+	}
+	return nil
+}
+
+// omitsGrantIDs reports whether a general schedule runs with --unique-tokens.
+func omitsGrantIDs(seed uint64) bool { return *simOlder && seed%5 == 0 }
+
+// racesOmitGrantIDs is omitsGrantIDs for the schedules of keyspace workloads.
+func racesOmitGrantIDs(seed uint64) bool { return *simOlder && seed%3 == 0 }
+
+// hasLegacyProxy reports whether a general schedule may have a proxy without grant IDs.
+func hasLegacyProxy(seed uint64) bool { return *simOlder && seed%5 == 1 }
+
+// sceneFormat returns the record format of the scenes that exist in both.
+func sceneFormat() simFormat {
+	if *simOlder {
+		return format3
+	}
+	return format4
+}
+
+// inBothFormats runs a subtest in format 4, or in format 3 with -sim.older.
+func inBothFormats(t *testing.T, test func(*testing.T, simFormat)) {
+	t.Helper()
+	collectLess(t)
+	format := sceneFormat()
+	t.Run(format.String(), func(t *testing.T) { test(t, format) })
+}
+
+// alsoWithoutGrantIDs runs those of a scene's n seeds that omit grant IDs, in format 4.
+func alsoWithoutGrantIDs(t *testing.T, n int, run schedule) {
+	t.Helper()
+	if !*simOlder {
+		return
+	}
+	t.Run(format4.String(), func(t *testing.T) {
+		for _, seed := range selectedSeeds(n) {
+			if omitsGrantIDs(seed) {
+				report(t, seed, run.checked(seed))
+			}
+		}
+	})
+}
+
+// simFormat is the record format of a schedule.
+type simFormat int
+
+const (
+	format4 simFormat = iota
+	format3
+	upgrading // from 3 to 4, early in the schedule
+)
+
+func (f simFormat) String() string { return [...]string{"format 4", "format 3", "format 3 to 4"}[f] }
+
+// run is runSeed in this format.
+func (f simFormat) run(seed uint64, fix func(*simConfig)) *sim {
+	return runSeed(seed, func(c *simConfig) { c.format = f; fix(c) })
+}
+
+func (p *simProxy) keyRules() *keyRules {
+	r := &keyRules{ignored: patterns{"ignored"}, consensus: p.s.cfg.consensus.keysOf(p.slot)}
+	if cfg := &p.s.cfg; cfg.unique && (!cfg.differing || p.slot != 1) {
+		r.unique = patterns{"*"}
+	}
+	return r
+}
+
+// useUniqueTokens changes --unique-tokens, also on the running proxies.
+func (s *sim) useUniqueTokens(on bool) {
+	s.cfg.unique = on
+	for _, p := range s.proxies {
+		p.reconciler.keyRules.unique = p.keyRules().unique
+	}
+}
+
+// legacy reports whether the proxy stands for a release without grant IDs.
+func (p *simProxy) legacy() bool { return p.s.cfg.legacy && p.slot == 0 }
+
+// withoutTarget makes a rollback or repair match any grant, as a legacy proxy's does.
+func withoutTarget(c *redlock.Call) *redlock.Call {
+	call, table := *c, *c.Table
+	table.ID, call.Table = 0, &table
+	return &call
+}
+
+// ignoreIDs completes a legacy proxy's call: it sees no IDs, and its writes empty them.
+func (m *simMaster) ignoreIDs(table *redlock.Swap, v *verdict) {
+	v.before.ID = 0
+	for i := range v.and {
+		v.and[i].ID = 0
+	}
+	for k := 0; v.applied && k < table.Keys(); k++ {
+		m.setTag(string(table.Part(k).Key), codec.Tag{})
+	}
+}
+
+// readTag is the tag of a lock as this proxy's resync reads it.
+func (p *simProxy) readTag(m *simMaster, key string) codec.Tag {
+	if p.legacy() {
+		return codec.Tag{}
+	}
+	return m.tagOf(key)
+}
+
+// This section chooses the op timeouts of a schedule's proxies, and derives its durations from them.
+
+const (
+	// shortTimeout is below most delays and faults, so it reaches the failure paths most often.
+	shortTimeout = 50 * time.Millisecond
+	// quickSettle replaces horizonSettles in scenes that time an outage. Their proxies reconnect within it.
+	quickSettle = 500 * time.Millisecond
+	// legacyTimeout is the default up to 0.4.0.
+	legacyTimeout = 200 * time.Millisecond
+)
+
+// simTimeouts are the values of --op-timeout. Proxies take them in turn. Zero, or an empty list,
+// selects the default.
+type simTimeouts []time.Duration
+
+var (
+	defaultTimeouts = simTimeouts{0}
+	shortTimeouts   = simTimeouts{shortTimeout}
+)
+
+// timeoutsOf divides random schedules among the timeouts. Other choices use smaller moduli.
+func timeoutsOf(seed uint64) simTimeouts {
+	switch seed % 11 {
+	case 2, 6, 9:
+		return shortTimeouts
+	case 4:
+		return simTimeouts{legacyTimeout, 0}
+	case 8:
+		return simTimeouts{timing.DefaultTimeout, legacyTimeout, 0}
+	}
+	return defaultTimeouts
+}
+
+// timeoutOf returns a proxy's --op-timeout.
+func (c *simConfig) timeoutOf(slot int) (timeout time.Duration) {
+	if len(c.timeouts) > 0 {
+		timeout = c.timeouts[slot%len(c.timeouts)]
+	}
+	if timeout == 0 && c.legacy && slot == 0 {
+		return legacyTimeout
+	}
+	return timeout
+}
+
+// times returns the intervals of the proxy whose commands may take longest.
+func (c *simConfig) times() (longest timing.Intervals) {
+	for slot := range max(c.proxies, 1) {
+		if t := timing.For(c.timeoutOf(slot)); t.Command() > longest.Command() {
+			longest = t
+		}
+	}
+	return longest
+}
+
+func (s *sim) timeout() time.Duration { return s.cfg.times().Timeout() }
+
+func (s *sim) timeoutMs() int { return int(s.timeout().Milliseconds()) }
+
+// lateMs is a delay that misses a round's deadline, but neither the resend of a release nor
+// the timeout of the connection.
+func (s *sim) lateMs() int { return int((s.timeout() + s.cfg.times().Aftermath()).Milliseconds()) / 2 }
+
+// lasts extends a scene to at least so many milliseconds.
+func (s *sim) lasts(ms int) { s.cfg.length = max(s.cfg.length, millis(ms)) }
+
+// roundsMs is n timeouts in milliseconds, with the margin that proxies add when they wait for a round.
+func (s *sim) roundsMs(n int) int {
+	return n * int(s.proxies[0].reconciler.roundsEnd().Microseconds()) / 1000
+}
+
+// stretch is the factor for the durations of random schedules, which are written for shortTimeout.
+// It follows the pace, up to the default one. A schedule thus has about the same number of commands
+// and faults at every timeout, and the longer faults outlast the default timeout.
+func (c *simConfig) stretch() time.Duration {
+	return min(c.times().Stalled(), timing.For(0).Stalled()) / shortTimeout
+}
+
+// stretched is a random duration in stretched milliseconds.
+func (s *sim) stretched(low, high float64) time.Duration {
+	return s.between(low, high) * s.cfg.stretch()
+}
+
+// tokenRest is how long a client waits before it uses a token through another proxy.
+func (s *sim) tokenRest() time.Duration { return 2*s.timeout() + time.Millisecond }
+
+// calmDown is long enough to connect again and to finish all commands.
+func (s *sim) calmDown() time.Duration {
+	if s.cfg.calm && s.cfg.rolling == nil {
+		return 3 * time.Second
+	}
+	return 2750*time.Millisecond + s.cfg.times().RegisterOp()
+}

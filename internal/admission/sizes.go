@@ -8,7 +8,7 @@ const (
 	BudgetSize = 4 << 20
 )
 
-// Sizes are the thresholds for large values, in bytes. Only the simulation changes them.
+// Sizes are the thresholds for large values, in bytes.
 type Sizes struct {
 	Large  int // masters withhold a string above this size
 	Huge   int // above this size, a caller waits for a group's value outside the register
@@ -17,6 +17,21 @@ type Sizes struct {
 
 // DefaultSizes returns the product's thresholds.
 func DefaultSizes() Sizes { return Sizes{LargeValue, HugeValue, BudgetSize} }
+
+// resized is a clock that embeds its own Sizes, as the simulation's does.
+type resized interface{ own() Sizes }
+
+var _ resized = Sizes{}
+
+func (s Sizes) own() Sizes { return s }
+
+// SizesFor returns the thresholds of the code that runs on a clock.
+func SizesFor(clock Timer) Sizes {
+	if simulated, ok := clock.(resized); ok {
+		return simulated.own()
+	}
+	return DefaultSizes()
+}
 
 // LargeGroup is the size above which masters withhold the values of a group.
 func (s Sizes) LargeGroup() int { return 2 * s.Large }

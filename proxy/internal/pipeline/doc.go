@@ -21,7 +21,8 @@
 // One goroutine, the reader, appends slots and commits them in batches. Methods marked
 // "reader only" belong to it. There is no writer goroutine: whoever completes the oldest
 // slot takes the write lock and writes all ready replies without blocking. A goroutine is
-// started only to batch writes, or to wait for a full socket or for invalidations.
+// started only to batch writes, to wait for a full socket or for invalidations, or to pace the
+// fetches of large values (fetch.go).
 //
 // The write lock is a flag under the pipeline's mutex. The mutex itself is never held
 // while a job is started, claimed or abandoned, or while the socket is written.

@@ -31,6 +31,9 @@ var thresholds = []threshold{
 // and of a group's collections. Both limits are 1 MiB.
 const maxOperands = 900 << 10
 
+// maxReply is the documented limit for the reply of a script or a transaction.
+const maxReply = 4 << 20
+
 // fitsEveryKey reports whether all keys of a group may hold such a value, whichever command writes it.
 func (th threshold) fitsEveryKey() bool { return keyCount*th.size <= maxOperands }
 
@@ -156,7 +159,7 @@ const overhead = 512
 func (th threshold) enlargeStrings(t *rapid.T, steps sequence) sequence {
 	values := map[string]string{"a": padded("a", th.size+1), "b": padded("b", th.size+pick(t, -overhead, 0, 1))}
 	if rarely(t, 4) {
-		values["a"] = strings.Repeat("\x00", th.size+1) // zeros also stand in for a withheld value
+		values["a"] = strings.Repeat("\x00", th.size+1) // the stand-in for a withheld value begins with zeros
 	}
 	for i, s := range steps {
 		switch {
@@ -164,11 +167,23 @@ func (th threshold) enlargeStrings(t *rapid.T, steps sequence) sequence {
 			s.enlarge("text", values, 16<<20)
 		case th.fitsEveryKey():
 			s.enlarge("text", values, maxOperands)
+		case s.mode == transaction && s.countKeys()*(th.size+overhead) > maxReply:
+			steps[i].mode = pipeline
 		default:
-			steps[i].silent = true // a script's reply is limited to 4 MiB
+			steps[i].silent = true // see maxReply
 		}
 	}
 	return steps
+}
+
+// countKeys bounds how many values a step can return.
+func (s step) countKeys() (n int) {
+	for _, w := range slices.Concat(s.commands...) {
+		if w.kind == "key" {
+			n++
+		}
+	}
+	return n
 }
 
 // enlarge replaces the operands of a placeholder by their values while there is room, and returns the room that is left.

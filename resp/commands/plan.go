@@ -172,8 +172,10 @@ func (p *plan) run(m *machine, assume premise) (lua.Value, error) {
 	if bad := p.script.watchesNoList(m); bad != nil {
 		return v, bad
 	}
-	if bad := m.measure(&v); bad != nil {
-		return v, bad
+	if !p.script.returnsOneValue(&v) {
+		if bad := m.measure(&v); bad != nil {
+			return v, bad
+		}
 	}
 	return v, cmp.Or(m.noLastingList(), err)
 }

@@ -26,6 +26,13 @@ func (m *machine) measure(v *lua.Value) error {
 	return m.measureIn(v)
 }
 
+// returnsOneValue reports whether v is a known string from a single command, such as GETEX. Like the
+// reply to GET, it needs no bound.
+func (s *script) returnsOneValue(v *lua.Value) bool {
+	isCommand := s.tx != nil && s.tx.alone
+	return isCommand && v.Kind == lua.KindString && !v.Unknown()
+}
+
 func (m *machine) measureIn(v *lua.Value) error {
 	left := &m.size
 	left.elements--

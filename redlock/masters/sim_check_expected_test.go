@@ -329,6 +329,36 @@ func restartBesideBareMajority(s *sim, done func(redlock.Outcome)) {
 	})
 }
 
+// releaseOfHalfCompletedPair releases two keys, of which m2 has got only the second, while m1 is silent.
+func releaseOfHalfCompletedPair(s *sim, then func(redlock.Outcome)) {
+	s.cfg.several = true
+	s.bareGrant(s.acquire("a"), 100)
+	s.at(40, func() { s.block(0, 1, 1100) })
+	s.ask(millis(50), 0, s.release("a"), func(out *redlock.Outcome) { then(*out) })
+}
+
+// A client gives up the release of a hash lock in a paused proxy, and acquires the lock again through
+// another. Its field is the same, so the late release deletes the new grant. No check recognizes this limit.
+func TestSimulatedLateReleaseOfAHashLock(t *testing.T) {
+	checkSeeds(t, 1, keyspaceScene(func(e *episode) {
+		var ops keystoreOps
+		var replies []int
+		send := func(ms, proxy int, op userOp) {
+			e.at(ms, func() { op(e.proxies[proxy], func(n int, _ error) { replies = append(replies, n) }) })
+		}
+		send(0, 0, ops.acquire(1, 50))
+		send(10, 1, ops.release(1))
+		e.at(10, func() { e.proxies[1].stop(millis(300)) })
+		send(200, 0, ops.acquire(1, 30_000))
+		send(900, 2, ops.acquire(2, 30_000))
+		e.verify = func() {
+			if !slices.Equal(replies, []int{1, 1, 1, 1}) {
+				e.fault("got the replies %v, want a late release and a second holder; delete the scene if that is fixed", replies)
+			}
+		}
+	}))
+}
+
 // Delete a scene, and its rows in redlock/README.md and docs/limits.md, once its bug is fixed.
 func TestSimulatedOpenBugs(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -338,6 +368,7 @@ func TestSimulatedOpenBugs(t *testing.T) {
 	}{
 		"a late grant meets a freeze":               {lateGrantMeetsFreeze, defaultTimeouts, true},
 		"a readiness mark precedes a bare majority": {restartBesideBareMajority, simTimeouts{0, legacyTimeout}, false},
+		"a release meets half of a completion":      {releaseOfHalfCompletedPair, defaultTimeouts, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSchedules(t, 2, func(seed uint64) *sim {

@@ -18,10 +18,6 @@ import (
 const (
 	contentionLength = 1200 * time.Millisecond
 	probeInterval    = 10 * time.Millisecond
-
-	// focusedKills is how often a run of only transactions kills a proxy. Transactions share batches,
-	// so one kill can miss the step between their commit and its completion.
-	focusedKills = 5
 )
 
 // useHealthyMasters runs the workloads that come before any fault of a master or network.
@@ -37,22 +33,17 @@ func (t *trial) useHealthyMasters() error {
 	if !t.runs(caller.Transactions) {
 		return nil
 	}
-	kills := 1
-	if t.workload == caller.Transactions {
-		kills = focusedKills
-	}
-	for range kills {
-		if err := t.interrupt(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return t.interrupt()
 }
 
 func (t *trial) interrupt() error {
 	t.event("proxy 1 is killed during transactions")
 	proxy := t.stage.Proxies[0]
-	if err := t.crew.Interrupt(func() error { return proxy.Restart(func() {}) }); err != nil {
+	// On a fast network, transactions that wait for the CPU move in step, and the kill can miss their commits.
+	delay := t.timeout() / 25
+	setDelay(proxy.Networks, delay)
+	kill := func() error { return proxy.Restart(func() { setDelay(proxy.Networks, 0) }) }
+	if err := t.crew.Interrupt(delay, kill); err != nil {
 		return err
 	}
 	return proxy.Process().WaitReady(votesWithin)

@@ -79,8 +79,8 @@ func (c *Crew) runTransactions(ctx context.Context) {
 }
 
 // Interrupt calls kill, which must kill the first proxy, while transactions are at every step
-// there. [Crew.Audit] checks what became of them.
-func (c *Crew) Interrupt(kill func() error) (err error) {
+// there. They start less than that proxy's network delay apart. [Crew.Audit] checks what became of them.
+func (c *Crew) Interrupt(delay time.Duration, kill func() error) (err error) {
 	var started, killer sync.WaitGroup
 	var killed atomic.Bool
 	started.Add(interrupted)
@@ -89,9 +89,9 @@ func (c *Crew) Interrupt(kill func() error) (err error) {
 		err = kill()
 		killed.Store(true)
 	})
-	together(c.newCallers(Transactions, interrupted), func(_ int, client *caller) {
+	together(c.newCallers(Transactions, interrupted), func(i int, client *caller) {
 		set := c.newCounters(Transactions)
-		client.sleep(0, 100*time.Millisecond)
+		time.Sleep(time.Duration(i) * delay / 2)
 		client.increment(0, set)
 		started.Done()
 		for !killed.Load() {

@@ -42,11 +42,7 @@ func ClientOf(t *testing.T, s *realredis.Server) Client {
 // Do runs a command, which may answer an error but must answer.
 func Do(t *testing.T, c rueidis.Client, args ...string) rueidis.RedisResult {
 	t.Helper()
-	r := c.Do(context.Background(), c.B().Arbitrary(args...).Build())
-	if err := r.NonRedisError(); err != nil {
-		t.Fatalf("%v: %v", args, err)
-	}
-	return r
+	return DoAll(t, c, args)[0]
 }
 
 // DoAll is [Do] for several commands in one round trip.

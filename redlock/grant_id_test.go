@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"encoding/binary"
 	"sync"
 	"testing"
 	"time"
@@ -28,4 +29,14 @@ func TestGrantIDsNeverRepeatOnAKey(t *testing.T) {
 		}
 	}
 	callers.Wait()
+}
+
+// The simulation cannot replay a schedule if a group's size depends on chance.
+func TestGrantIDsHaveOneEncodedLength(t *testing.T) {
+	for range 2000 {
+		id := uint64(randomID())
+		if got := len(binary.AppendUvarint(nil, id)); got != 9 || id > 1<<62 {
+			t.Fatalf("ID %#x takes %d bytes, want 9 bytes and room to count on", id, got)
+		}
+	}
 }

@@ -31,10 +31,11 @@ type roundCounter struct {
 type heldClock struct {
 	redlock.Clock
 	until atomic.Int64
+	delay atomic.Int64 // the shortest wait before each of them starts
 }
 
 func (c *heldClock) AfterFunc(d time.Duration, f func()) {
-	c.Clock.AfterFunc(max(d, time.Duration(c.until.Load())-c.Now()), f)
+	c.Clock.AfterFunc(max(d, time.Duration(c.delay.Load()), time.Duration(c.until.Load())-c.Now()), f)
 }
 
 func countRounds(t *testing.T, f func(c roundCounter), consensusKeys ...string) {
@@ -62,12 +63,19 @@ func (c roundCounter) pipe(commands ...string) []string {
 }
 
 // want checks how many rounds f sends, and for how long it waits.
+//
+// The register proposes only when all goroutines are blocked. An Accept could otherwise overtake the
+// previous one on its way to the last master, which would fall behind and cost a further round.
 func (c roundCounter) want(what string, rounds uint64, wait time.Duration, f func()) {
 	c.t.Helper()
+	const allDelays = time.Microsecond
+	c.clock.delay.Store(int64(time.Nanosecond))
+	defer c.clock.delay.Store(0)
 	before, began := c.r.Stats.Rounds.Load(), time.Now()
 	f()
-	synctest.Wait()
-	if got, took := c.r.Stats.Rounds.Load()-before, time.Since(began); got != rounds || took != wait {
+	took := time.Since(began).Truncate(allDelays)
+	time.Sleep(allDelays) // rounds after the reply count too
+	if got := c.r.Stats.Rounds.Load() - before; got != rounds || took != wait {
 		c.t.Errorf("%s: %d rounds in %v, want %d in %v", what, got, took, rounds, wait)
 	}
 }

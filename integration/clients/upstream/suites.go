@@ -22,6 +22,7 @@ type suite struct {
 	dir           func() (string, error) // where its tests run
 	command       []string
 	startsRedis   bool // the tests start redis-server themselves
+	alone         bool // the tests need an idle machine
 	expected      []expectedFailure
 }
 
@@ -45,8 +46,7 @@ func suites() []suite {
 	return []suite{
 		python("redis-py", "redis", "8.1.0", nil,
 			"tests/test_lock.py", "tests/test_asyncio/test_lock.py"),
-		python("pottery", "pottery", "3.0.1", potteryFailures,
-			"tests/test_redlock.py", "tests/test_aioredlock.py"),
+		pottery(),
 		// Without Sentinel, and a server at a socket of its own.
 		python("django-redis", "django_redis", "7.0.0", nil, "tests/test_backend.py", "-k", "test_lock and not sentinel and not usock"),
 		pythonRedisLock(),
@@ -66,6 +66,14 @@ func python(name, source, version string, expected []expectedFailure, args ...st
 		dir:     func() (string, error) { return dir, nil },
 		command: append([]string{"../venv/bin/python", "-m", "pytest", "-rA", "-vv", "--tb=short", "-p", "no:cacheprovider", "-o", "addopts=", "-o", "asyncio_mode=auto"}, args...),
 	}
+}
+
+// pottery runs alone, because test_contention needs all its contenders to finish within a TTL of
+// 200 ms. On a busy machine a late contender acquires the expired lock, also on plain Redis.
+func pottery() suite {
+	s := python("pottery", "pottery", "3.0.1", potteryFailures, "tests/test_redlock.py", "tests/test_aioredlock.py")
+	s.alone = true
+	return s
 }
 
 // pythonRedisLock starts a server for each test. It leaves out the repetitions under gevent and eventlet.

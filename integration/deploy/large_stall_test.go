@@ -1,64 +1,25 @@
 package deploy
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"redlock-proxy/integration/internal/harness"
 )
-
-// oldScanScript is how the slow log abbreviates the script with which 0.6.0 reads a page of keys.
-const oldScanScript = "... (4244 more bytes)"
-
-// expectOldScan recognizes a failure that only an upgrade fixes: 0.6.0 reads many large values in one script.
-// That script must have run for a second on a majority, and must have begun before the first failure.
-func expectOldScan(t *testing.T, masters []string) *stall {
-	for _, master := range masters {
-		awaitReply(t, master, "+OK", "CONFIG", "SET", "slowlog-log-slower-than", "1000000")
-	}
-	s := newStall()
-	t.Cleanup(func() {
-		if len(s.failures) == 0 {
-			return
-		}
-		stalled := 0
-		for _, master := range masters {
-			if slowLog, _ := harness.Do(master, "SLOWLOG", "GET", "128"); oldScanBegan(slowLog, s.firstFailure) {
-				stalled++
-			}
-		}
-		if stalled <= len(masters)/2 {
-			t.Errorf("no scan of 0.6.0 explains these failures:\n%s", strings.Join(s.failures, "\n"))
-			return
-		}
-		t.Logf("expected failure: the scan of 0.6.0 stalled the masters; %d errors, first %s", len(s.failures), s.failures[0])
-	})
-	return s
-}
-
-// slowScript matches a slow log entry's end in Unix seconds, its duration in microseconds, and its script.
-var slowScript = regexp.MustCompile(`\[:\d+ :(\d+) :(\d+) \["\w+" "((?:[^"\\]|\\.)*)"`)
-
-func oldScanBegan(slowLog string, before time.Time) bool {
-	return slices.ContainsFunc(slowScript.FindAllStringSubmatch(slowLog, -1), func(entry []string) bool {
-		end, _ := strconv.ParseInt(entry[1], 10, 64)
-		micros, _ := strconv.ParseInt(entry[2], 10, 64)
-		return strings.HasSuffix(entry[3], oldScanScript) && time.UnixMicro(end*1e6-micros).Before(before)
-	})
-}
 
 // stall tracks what each key may hold if commands can fail with NOQUORUM. An absent key has the empty value.
 type stall struct {
 	mu           sync.Mutex
 	acknowledged map[string]string
 	unknown      map[string][]string // the values of failed writes, which may have taken effect
-	failures     []string
-	firstFailure time.Time
+	failures     []stallFailure
+}
+
+type stallFailure struct {
+	at   time.Time
+	what string
 }
 
 func newStall() *stall {
@@ -71,9 +32,7 @@ func isNoQuorum(reply string) bool { return strings.HasPrefix(reply, "-NOQUORUM 
 func (s *stall) blame(failure string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failures = append(s.failures, failure); len(s.failures) == 1 {
-		s.firstFailure = time.Now()
-	}
+	s.failures = append(s.failures, stallFailure{time.Now(), failure})
 }
 
 // observe records a command. It reports whether the reply is NOQUORUM, or fits what the keys may hold.
@@ -179,15 +138,6 @@ func TestStallExplainsNoWrongValue(t *testing.T) {
 			if got, want := s.observe(strings.Fields(command), reply), i < len(replies.possible); got != want {
 				t.Errorf("%s answered %s: got %v, want %v", command, reply, got, want)
 			}
-		}
-	}
-}
-
-func TestOldScanExplainsNoEarlierFailure(t *testing.T) {
-	const slowLog = `[[:1 :100 :3000000 ["EVAL" "local own = \"x\"` + oldScanScript + `" "0"] "" ""] [:0 :50 :2000000 ["EVAL" "other"] "" ""]]`
-	for second, want := range map[int64]bool{96: false, 98: true} {
-		if got := oldScanBegan(slowLog, time.Unix(second, 0)); got != want {
-			t.Errorf("failure at second %d: got %v, want %v", second, got, want)
 		}
 	}
 }

@@ -15,7 +15,10 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-const memoryLimit = 512 << 20
+const (
+	memoryLimit  = 512 << 20
+	renewedLease = 3 * time.Second
+)
 
 // TestLargeValuesUnderAMemoryLimit sends large values through one proxy, while a holder on each
 // of two proxies renews its lock.
@@ -47,7 +50,7 @@ func checkLargeValues(t *testing.T, release string) {
 	proxies := []*harness.Proxy{p, nil}
 	replies := &replyCheck{TB: t}
 	if release == harness.UnpinnedRelease {
-		replies.stall = expectOldScan(t, masters)
+		replies.stall = expectOldStalls(t, masters)
 	}
 	if release == "" {
 		proxies[1] = limited()
@@ -64,7 +67,7 @@ func checkLargeValues(t *testing.T, release string) {
 	defer stop()
 	for _, proxy := range proxies {
 		acquired := time.Now()
-		awaitReply(t, proxy.Addr, "+OK", "SET", proxy.Addr, "me", "NX", "PX", "3000")
+		awaitReply(t, proxy.Addr, "+OK", "SET", proxy.Addr, "me", "NX", "PX", fmt.Sprint(renewedLease.Milliseconds()))
 		holders.Go(func() { keepRenewing(ctx, replies, proxy.Addr, acquired) })
 	}
 
@@ -174,13 +177,13 @@ func expectEach(t *replyCheck, addr, want string, commands ...[]string) {
 func keepRenewing(ctx context.Context, t *replyCheck, addr string, extended time.Time) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		sent := time.Now()
-		switch got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", "3000"); {
+		switch got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", fmt.Sprint(renewedLease.Milliseconds())); {
 		case got == "+OK":
 			extended = sent
 		case t.stall != nil && isNoQuorum(got):
-			t.stall.blame("renewal: " + got)
-		case t.stall != nil && got == "$-1" && time.Since(extended) >= 3*time.Second:
-			t.stall.blame("a lock expired")
+			t.stall.blame("renewal through " + addr + ": " + got)
+		case t.stall != nil && got == "$-1" && time.Since(extended) >= renewedLease:
+			t.stall.blame("the lock of " + addr + " expired")
 			return
 		default:
 			t.Errorf("renewal through %s: got %s (%v), want OK", addr, got, err)

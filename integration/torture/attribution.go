@@ -38,9 +38,13 @@ func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) a
 	return a
 }
 
-// explain returns the expected failure that caused a finding. A strict run has none, except the lost
-// wake-ups: a proxy wakes waiters after its write, whichever protocol stores the lock.
+// explain returns the expected failure that caused a finding. A strict run has none, except duels and
+// lost wake-ups: a proxy wakes waiters after its write, whichever protocol stores the lock.
+// Only a run on consensus keys expects duels.
 func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expected.Failure, bool) {
+	if t.consensus && f.Kind == ledger.Slow {
+		return expected.DuelingProxies, cause.IsDuel(f, evidence())
+	}
 	if t.strict && f.Kind != ledger.Asleep {
 		return "", false
 	}
@@ -87,9 +91,7 @@ func (t *trial) reject(w io.Writer, findings []ledger.Finding) {
 			_, _ = fmt.Fprintf(w, "UNEXPLAINED %s: %v\n", key, f)
 		}
 		t.ledger.WriteHistory(w, key)
-		if slices.ContainsFunc(grouped[key], func(f ledger.Finding) bool { return f.Kind != ledger.Slow }) {
-			t.printWrites(w, key)
-		}
+		t.printWrites(w, key)
 	}
 }
 

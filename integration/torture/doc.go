@@ -58,7 +58,7 @@
 // Any other finding fails the run, and is printed with the history of its key.
 //
 // With -consensus, the proxies of these two modes have --consensus-keys '*', and the checks are strict.
-// The only expected failures are the lost wake-ups of a failing proxy.
+// The only expected failures are the lost wake-ups of a failing proxy, and slow replies while proxies duel.
 // Clients of all proxies also race on strings, whose histories must be
 // linearizable without any exemption. Each job ends with a read of its key through every proxy in service,
 // also after an unknown outcome. Two more cells cut the link between two zones, and isolate one zone.

@@ -24,14 +24,16 @@ type wakeUpScene struct {
 	first *stage.Proxy
 }
 
-func newWakeUpScene(t *testing.T) (s wakeUpScene) {
+// startStage starts three masters without persistence, and waits until all of them vote.
+func startStage(t *testing.T, cfg stage.Config) *stage.Stage {
 	binary, err := os.Getenv("TEST_PROXY_BINARY"), error(nil)
 	if binary == "" {
 		if binary, err = harness.Build("../../..", t.TempDir()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	servers, err := stage.Start(stage.Config{Binary: binary, Masters: 3, Proxies: 2, Durable: func(int) bool { return false }})
+	cfg.Binary, cfg.Masters, cfg.Durable = binary, 3, func(int) bool { return false }
+	servers, err := stage.Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,6 +41,11 @@ func newWakeUpScene(t *testing.T) (s wakeUpScene) {
 	if err := servers.AwaitVotes(3); err != nil {
 		t.Fatal(err)
 	}
+	return servers
+}
+
+func newWakeUpScene(t *testing.T) (s wakeUpScene) {
+	servers := startStage(t, stage.Config{Proxies: 2})
 	j := newTestJob(t, servers.Proxies[0].Addr, servers.Proxies[1].Addr)
 	s = wakeUpScene{j.newWaiting(styleNamed("signal"), true), t, servers.Proxies[0]}
 	if s.interval = 250 * time.Millisecond; !s.take(0, ledger.Wrong) {

@@ -148,6 +148,10 @@ const (
 	// It died before it had written the signal and notified that proxy.
 	UnannouncedWaiter Failure = "unannounced waiter"
 
+	// DuelingProxies: proxies kept outbidding each other for a key in the register while round trips
+	// were slow, so a correct reply took seconds.
+	DuelingProxies Failure = "dueling proxies"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key"

@@ -3,7 +3,6 @@ package deploy
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,12 +22,12 @@ const (
 	// slowLogThreshold is far more than a script needs for a small value.
 	slowLogThreshold = 50 * time.Millisecond
 
-	// leastRepairTime is half of the proxies' timeout. The slow log omits the time to transfer the values.
-	leastRepairTime = 500 * time.Millisecond
+	// leastStall is half of the proxies' timeout. The slow log omits the time to transfer the values.
+	leastStall = 500 * time.Millisecond
 )
 
-// expectOldStalls recognizes two failures that only an upgrade fixes: 0.6.0 reads many large values
-// in one script, and it repairs many at once. Every failure needs one of these causes on a majority.
+// expectOldStalls recognizes a failure that only an upgrade fixes: 0.6.0 reads many large values
+// in one script, and it repairs many at once. Each error needs its own evidence.
 func expectOldStalls(t *testing.T, masters []string) *stall {
 	for _, master := range masters {
 		awaitReply(t, master, "+OK", "CONFIG", "SET", "slowlog-max-len", "10000",
@@ -43,8 +42,8 @@ func expectOldStalls(t *testing.T, masters []string) *stall {
 			logs = append(logs, parseSlowLog(reply))
 		}
 		for _, f := range s.failures {
-			if cause := causeOfStall(logs, f.at); cause != "" {
-				t.Logf("expected failure: the %s of 0.6.0 stalled the masters; %s", cause, f.what)
+			if stalledByOldProxy(logs, f.at) {
+				t.Logf("expected failure: 0.6.0 stalled the masters; %s", f.what)
 			} else {
 				t.Errorf("0.6.0 does not explain the failure at %s: %s", f.at.Format(time.TimeOnly), f.what)
 			}
@@ -56,24 +55,15 @@ func expectOldStalls(t *testing.T, masters []string) *stall {
 	return s
 }
 
-// causeOfStall returns "scan", "repairs", or nothing.
-func causeOfStall(logs []slowLog, failed time.Time) string {
-	scanned, repaired := 0, 0
+// stalledByOldProxy reports whether 0.6.0 blocked a majority of the masters just before a failure.
+func stalledByOldProxy(logs []slowLog, failed time.Time) bool {
+	stalled := 0
 	for _, log := range logs {
-		if log.oldScanBegan(failed) {
-			scanned++
-		}
-		if log.oldRepairTime(failed) >= leastRepairTime {
-			repaired++
+		if log.oldScriptTime(failed) >= leastStall {
+			stalled++
 		}
 	}
-	switch {
-	case scanned > len(logs)/2:
-		return "scan"
-	case repaired > len(logs)/2:
-		return "repairs"
-	}
-	return ""
+	return stalled > len(logs)/2
 }
 
 // slowLog holds the slow scripts of one master.
@@ -101,20 +91,17 @@ func parseSlowLog(reply string) (log slowLog) {
 	return log
 }
 
-// oldScanBegan reports whether a scan of at least a second began before a failure.
-func (l slowLog) oldScanBegan(failed time.Time) bool {
-	return slices.ContainsFunc(l, func(s slowScript) bool {
-		return strings.HasSuffix(s.script, oldScanScript) && s.took >= time.Second && s.began.Before(failed)
-	})
+// isOld reports whether the script is a scan or a repair of 0.6.0. That proxy's only client renews
+// a small lock, so each slow run of its register script repairs a large value.
+func (s slowScript) isOld() bool {
+	return s.script == oldRegisterSHA || strings.HasSuffix(s.script, oldRegisterScript) || strings.HasSuffix(s.script, oldScanScript)
 }
 
-// oldRepairTime returns how long the register script of 0.6.0 ran in the lease before a failure.
-// That proxy's only client renews a small lock, so each slow run is a repair of a large value.
-func (l slowLog) oldRepairTime(failed time.Time) (total time.Duration) {
+// oldScriptTime adds up the scripts of 0.6.0 that ran during the lease before a failure.
+func (l slowLog) oldScriptTime(failed time.Time) (total time.Duration) {
 	from := failed.Add(-renewedLease - time.Second) // see slowScript.began
 	for _, s := range l {
-		repair := s.script == oldRegisterSHA || strings.HasSuffix(s.script, oldRegisterScript)
-		if repair && s.began.After(from) && s.began.Before(failed) {
+		if s.isOld() && s.began.Add(s.took).After(from) && s.began.Before(failed) {
 			total += s.took
 		}
 	}
@@ -131,25 +118,26 @@ func TestStallNeedsItsCauseOnAMajority(t *testing.T) {
 		log     string
 		masters int
 		failed  int64
-		want    string
+		want    bool
 	}{
-		"during a scan":         {scan, 2, 98, "scan"},
-		"before a scan":         {scan, 3, 96, ""},
-		"scan on a minority":    {scan, 1, 98, ""},
-		"short scan":            {entry(oldScanScript, 900), 3, 100, ""},
-		"during repairs":        {repairs, 2, 100, "repairs"},
-		"before repairs":        {repairs, 3, 99, ""},
-		"long after repairs":    {repairs, 3, 105, ""},
-		"repairs on a minority": {repairs, 1, 100, ""},
-		"short repair":          {entry(oldRegisterSHA, 300), 3, 100, ""},
-		"another script":        {entry("other", 2000), 3, 100, ""},
+		"during a scan":         {scan, 2, 98, true},
+		"before a scan":         {scan, 3, 96, false},
+		"scan on a minority":    {scan, 1, 98, false},
+		"short scan":            {entry(oldScanScript, 400), 3, 100, false},
+		"long after a scan":     {scan, 3, 105, false},
+		"during repairs":        {repairs, 2, 100, true},
+		"before repairs":        {repairs, 3, 99, false},
+		"long after repairs":    {repairs, 3, 105, false},
+		"repairs on a minority": {repairs, 1, 100, false},
+		"short repair":          {entry(oldRegisterSHA, 300), 3, 100, false},
+		"another script":        {entry("other", 2000), 3, 100, false},
 	} {
 		logs := make([]slowLog, 3)
 		for i := range tt.masters {
 			logs[i] = parseSlowLog(tt.log)
 		}
-		if got := causeOfStall(logs, time.Unix(tt.failed, 0)); got != tt.want {
-			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		if got := stalledByOldProxy(logs, time.Unix(tt.failed, 0)); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
 	}
 }

@@ -147,7 +147,8 @@ func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 	})
 }
 
-// The first command waits for a lock, so no reply can be written.
+// The client does not read the reply to its first command. One value may be fetched meanwhile,
+// and may be in memory twice: as a reply and as output.
 func TestHugeRepliesDoNotPileUpBehindAWaiter(t *testing.T) {
 	for engine, store := range map[string]func(k *keeper, key, value string){
 		"register": (*keeper).overwrite,
@@ -168,8 +169,8 @@ func TestHugeRepliesDoNotPileUpBehindAWaiter(t *testing.T) {
 			}
 			go func() { _, _ = waiter.Write(commands) }() // a failure shows in the memory
 			time.Sleep(time.Second)
-			if got := int(s.memory.held.Load()); got > 5*len(value) {
-				t.Errorf("%s: the replies take %d bytes, want at most five values", engine, got)
+			if got := int(s.memory.held.Load()); got >= 3*len(value) {
+				t.Errorf("%s: the replies take %d bytes, want less than three values", engine, got)
 			}
 			if _, err := io.CopyN(io.Discard, waiter, int64(len(keys)*len(value))); err != nil {
 				t.Errorf("%s: %v", engine, err)

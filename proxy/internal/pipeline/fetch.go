@@ -30,6 +30,7 @@ type Fetch struct {
 type fetchQueue struct {
 	waiting []*Fetch // by seq
 	running bool
+	end     uint64 // follows the last slot that has queued a fetch; that slot may be uncommitted
 }
 
 // Fetch queues start, which may block, and which is called even if the connection dies.
@@ -40,6 +41,7 @@ func (s *Slot) Fetch(size int, start func(*Fetch)) {
 	defer p.mu.Unlock()
 	at := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].seq > s.seq })
 	q.waiting = slices.Insert(q.waiting, at, &Fetch{slot: s, seq: s.seq, size: size, start: start})
+	q.end = max(q.end, s.seq+1)
 	if q.running {
 		p.progress.Broadcast()
 		return
@@ -60,7 +62,7 @@ func (p *Pipeline) nextFetch(waited bool) *Fetch {
 	defer p.mu.Unlock()
 	q := &p.fetches
 	if len(q.waiting) == 0 {
-		*q = fetchQueue{}
+		q.waiting, q.running = nil, false
 		return nil
 	}
 	for !p.dead && p.mustWait(q.waiting[0]) {
@@ -88,7 +90,7 @@ func (p *Pipeline) mustWait(f *Fetch) bool {
 		return false
 	}
 	ahead := 0
-	for seq := p.head; seq < p.committed; seq++ {
+	for seq := p.head; seq < max(p.committed, p.fetches.end); seq++ {
 		switch s := *p.at(seq); {
 		case s.heldBy != nil && !s.ready:
 			return false // an earlier job awaits its outcome, which may need a fetch

@@ -1,6 +1,9 @@
 package pipeline
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+)
 
 func TestFetchWaitsOnlyWhileEarlierJobsCanFinish(t *testing.T) {
 	const huge = fetchWindow
@@ -31,4 +34,47 @@ func TestFetchWaitsOnlyWhileEarlierJobsCanFinish(t *testing.T) {
 			t.Errorf("%s: got a wait: %v, want %v", name, got, tt.want)
 		}
 	}
+}
+
+// fetchStarts queues a fetch that fills the window, and reports whether it starts without a wait.
+func fetchStarts(t *testing.T, s *Slot) bool {
+	t.Cleanup(func() {
+		s.p.mu.Lock()
+		defer s.p.mu.Unlock()
+		s.p.dead = true
+		s.p.progress.Broadcast()
+	})
+	started := make(chan struct{}, 1)
+	s.Fetch(fetchWindow, func(*Fetch) { started <- struct{}{} })
+	synctest.Wait()
+	return len(started) > 0
+}
+
+func TestUncommittedFetchFillsTheWindow(t *testing.T) {
+	for name, order := range map[string][2]int{"in order": {1, 2}, "out of order": {2, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline()
+			slots := []*Slot{p.Append(0, 2), p.Append(0, 2), p.Append(0, 2)}
+			if !fetchStarts(t, slots[order[0]]) {
+				t.Errorf("%s: the first fetch waits, want it to start", name)
+			}
+			if fetchStarts(t, slots[order[1]]) {
+				t.Errorf("%s: the second fetch starts, want it to wait", name)
+			}
+		})
+	}
+}
+
+// The window cannot empty before the repetition ends.
+func TestUncommittedFetchStartsIfARepetitionAwaitsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline()
+		repeated, large := p.Append(0, 2), p.Append(0, 2)
+		large.fetched, p.committed = fetchWindow, p.tail
+		awaited := p.Append(0, 2)
+		awaited.heldBy = &repetition{slot: repeated}
+		if !fetchStarts(t, awaited) {
+			t.Error("the fetch waits, want it to start")
+		}
+	})
 }

@@ -54,11 +54,7 @@ func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expec
 }
 
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {
-	e := cause.Evidence{Key: key, Ops: t.ledger.History(key), Timeline: timeline}
-	for _, m := range t.stage.Masters {
-		e.Writes = append(e.Writes, m.Writes(key, t.ledger.Start()))
-	}
-	return e
+	return cause.Evidence{Key: key, Ops: t.ledger.History(key), Writes: t.stage.Writes(key, t.ledger.Start()), Timeline: timeline}
 }
 
 func byKey(findings []ledger.Finding) map[string][]ledger.Finding {

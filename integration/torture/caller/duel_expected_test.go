@@ -10,7 +10,6 @@ import (
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/internal/cause"
-	"redlock-proxy/integration/torture/ledger"
 	"redlock-proxy/integration/torture/stage"
 )
 
@@ -51,10 +50,7 @@ func TestDuelingProxiesStillDelayAReply(t *testing.T) {
 
 func countDuels(j *job, servers *stage.Stage) (duels int) {
 	record := j.crew.Ledger
-	evidence := cause.Evidence{Key: j.key, Writes: make([][]ledger.Write, len(servers.Masters))}
-	for i, master := range servers.Masters {
-		evidence.Writes[i] = master.Writes(j.key, record.Start())
-	}
+	evidence := cause.Evidence{Key: j.key, Writes: servers.Writes(j.key, record.Start())}
 	for _, f := range record.Findings() {
 		if cause.IsDuel(f, evidence) {
 			duels++

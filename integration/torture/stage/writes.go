@@ -20,6 +20,14 @@ func isWrite(command string) bool {
 	return slices.Contains(writeCommands, strings.ToUpper(strings.Trim(name, `"`)))
 }
 
+// Writes returns [Master.Writes] for each master, in the order of [Stage.Masters].
+func (s *Stage) Writes(key string, start time.Time) (writes [][]ledger.Write) {
+	for _, m := range s.Masters {
+		writes = append(writes, m.Writes(key, start))
+	}
+	return writes
+}
+
 // Writes returns the write commands that the master executed on a key or on the proxies' keys
 // about it. It needs [Config.KeepWrites]. Times are from the master's clock, since start.
 func (m *Master) Writes(key string, start time.Time) (writes []ledger.Write) {

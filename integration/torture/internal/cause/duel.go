@@ -6,12 +6,10 @@ import (
 	"time"
 
 	"redlock-proxy/integration/torture/ledger"
+	"redlock-proxy/redlock/register/acceptor"
 )
 
 const (
-	// ballotTimeDigits is the length of the time in a stored ballot. The ID of its proxy follows.
-	ballotTimeDigits = 16
-
 	// leastOutbids distinguishes a duel from a command that loses a round or two.
 	leastOutbids = 6
 
@@ -36,27 +34,29 @@ func IsDuel(f ledger.Finding, e Evidence) bool {
 
 // promisesDuring returns the distinct ballots that masters promised for the key during a command,
 // in ascending order, and the times of all these promises.
-func (e Evidence) promisesDuring(op ledger.Op) (ballots []string, times []time.Duration) {
-	promised := map[string]bool{}
+func (e Evidence) promisesDuring(op ledger.Op) (ballots []acceptor.Ballot, times []time.Duration) {
+	promised := map[acceptor.Ballot]bool{}
 	for _, w := range slices.Concat(e.Writes...) {
-		if op.Sent <= w.At && w.At <= op.Arrived && startsWith([]ledger.Write{w}, "HSET", e.Key, "promised") {
-			promised[w.Args[3]] = true
+		if w.At < op.Sent || w.At > op.Arrived || !startsWith([]ledger.Write{w}, "HSET", e.Key, "promised") {
+			continue
+		}
+		if ballot, ok := acceptor.ParseBallot(w.Args[3]); ok {
+			promised[ballot] = true
 			times = append(times, w.At)
 		}
 	}
-	return slices.Sorted(maps.Keys(promised)), times
+	return slices.SortedFunc(maps.Keys(promised), acceptor.Ballot.Compare), times
 }
 
 // countBallots returns how many ballots follow one of another proxy, and the most that one proxy has.
-func countBallots(ballots []string) (outbids, most int) {
-	byProxy, previous := map[string]int{}, ""
-	for _, ballot := range ballots {
-		proxy := ballot[min(ballotTimeDigits, len(ballot)):]
-		if previous != "" && proxy != previous {
+func countBallots(ballots []acceptor.Ballot) (outbids, most int) {
+	byProxy := map[uint64]int{}
+	for i, ballot := range ballots {
+		if i > 0 && ballot.Proxy != ballots[i-1].Proxy {
 			outbids++
 		}
-		byProxy[proxy]++
-		most, previous = max(most, byProxy[proxy]), proxy
+		byProxy[ballot.Proxy]++
+		most = max(most, byProxy[ballot.Proxy])
 	}
 	return outbids, most
 }

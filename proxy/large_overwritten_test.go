@@ -128,7 +128,10 @@ func TestScriptThatFindsAnotherHugeValueDoesNotWaitForItself(t *testing.T) {
 	})
 }
 
+// The first value may be in memory twice: as a reply and as output. One later command may have
+// fetched its value before the first did.
 func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
+	const queuedCommands = 64 << 10 // bytes, including the estimates of their replies
 	synctest.Test(t, func(t *testing.T) {
 		s := newOnOneMaster(t)
 		value, slow, other := strings.Repeat("x", 2<<20), newKeeper(t, s), newKeeper(t, s)
@@ -140,7 +143,7 @@ func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 		}
 		go func() { _, _ = slow.Write(gets) }() // a failure shows in the memory
 		time.Sleep(time.Second)
-		if got := int(s.memory.held.Load()); got < len(value) || got > 3*len(value) {
+		if got := int(s.memory.held.Load()); got < len(value) || got > 3*len(value)+queuedCommands {
 			t.Errorf("the replies take %d bytes, want one to three values", got)
 		}
 		other.say("STRLEN k7", ":2097152")

@@ -12,6 +12,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/caller"
 	"redlock-proxy/integration/torture/stage"
+	"redlock-proxy/internal/testenv/expected"
 )
 
 // When everything is repaired …
@@ -32,13 +33,18 @@ const keysAtOnce = 16
 // noteRounds is by how many timeouts an adoption note outlives its lock.
 const noteRounds = 50
 
-// checkRecovery looks whether faults have left anything behind.
-func (t *trial) checkRecovery() {
+// checkRecovery looks whether faults have left anything behind. It returns a report line
+// for an expected failure that prevents the checks.
+func (t *trial) checkRecovery() (expectedFailures []string) {
 	within := votesWithin
 	if t.anyLoss { // a delayed restart also waits for adoption notes
 		within += noteRounds * t.timeout()
 	}
-	t.check("votes", within, t.allVote)
+	err := t.await("votes", within, t.allVote)
+	if err != nil && t.stage.ForgottenRestart() {
+		return []string{fmt.Sprintf("expected failure %q: locking has stopped, so recovery was not checked", expected.ForgottenRestart)}
+	}
+	t.requireRecovered("votes", err)
 	t.check(caller.Transactions, votesWithin, t.crew.Audit)
 	t.checkKeys(t.crew.Persistent(), t.remove)
 	t.checkKeys(t.ledger.Keys(), t.lockOnce)
@@ -48,6 +54,7 @@ func (t *trial) checkRecovery() {
 	for _, p := range t.stage.Proxies {
 		t.check("proxies", 0, func() error { return bounded(p.Process()) })
 	}
+	return nil
 }
 
 // checkKeys checks some keys at a time, so that the proxies can batch their commands.
@@ -77,15 +84,24 @@ func (t *trial) remove(key string) error {
 }
 
 func (t *trial) check(what string, within time.Duration, check func() error) {
+	t.requireRecovered(what, t.await(what, within, check))
+}
+
+// await repeats a check until it passes, and returns its last error.
+func (t *trial) await(what string, within time.Duration, check func() error) error {
 	if len(t.ledger.Violations()) > 0 {
-		return // the monitors would forget the cause meanwhile
+		return nil // the monitors would forget the cause meanwhile
 	}
 	defer func(start time.Time) {
 		if took := time.Since(start); took > time.Second {
 			t.event("waited %v for %s", took.Round(time.Millisecond), what)
 		}
 	}(time.Now())
-	if err := harness.Eventually(within, check); err != nil {
+	return harness.Eventually(within, check)
+}
+
+func (t *trial) requireRecovered(what string, err error) {
+	if err != nil {
 		t.ledger.Violate(what, "after all faults were repaired: "+err.Error())
 	}
 }

@@ -75,8 +75,9 @@ func (t *trial) run() (_ *result, err error) {
 	if t.bug && len(t.ledger.Violations()) > 0 {
 		return t.result(t.director.Counts()), nil
 	}
-	t.checkRecovery()
+	expectedFailures := t.checkRecovery()
 	r := t.result(t.director.Counts())
+	r.expected = expectedFailures
 	if missing := t.director.Missing(); t.complete && len(missing) > 0 && len(r.violations) == 0 {
 		if err := t.writeReport(r); err != nil {
 			return nil, err

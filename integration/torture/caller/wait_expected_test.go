@@ -32,7 +32,10 @@ func startStage(t *testing.T, cfg stage.Config) *stage.Stage {
 			t.Fatal(err)
 		}
 	}
-	cfg.Binary, cfg.Masters, cfg.Durable = binary, 3, func(int) bool { return false }
+	cfg.Binary, cfg.Masters = binary, 3
+	if cfg.Durable == nil {
+		cfg.Durable = func(int) bool { return false }
+	}
 	servers, err := stage.Start(cfg)
 	if err != nil {
 		t.Fatal(err)

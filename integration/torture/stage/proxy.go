@@ -149,8 +149,11 @@ func (p *Proxy) Answers() bool {
 func (p *Proxy) Log() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return strings.Join(append(p.logs, p.process.Log()), "\n--- stopped and started again ---\n")
+	return strings.Join(append(p.logs, p.process.Log()), restartSeparator)
 }
+
+// restartSeparator divides the logs of a proxy's successive processes.
+const restartSeparator = "\n--- stopped and started again ---\n"
 
 // Partition loses all packets to one master; it takes a namespace.
 func (p *Proxy) Partition(place int) error {

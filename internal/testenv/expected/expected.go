@@ -89,6 +89,10 @@ const (
 	// so the delayed restart did not wait for that key's hour.
 	ForgottenCounter Failure = "forgotten counter"
 
+	// ForgottenRestart: a durable master restarted, and the proxy that knew it to be intact stopped before
+	// its resync. Another master then lost its data, so a delayed restart stopped locking.
+	ForgottenRestart Failure = "forgotten restart"
+
 	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
 	// message did not reach the waiters.
 	UnansweredRelease Failure = "unanswered release"

@@ -74,7 +74,7 @@ func (s *session) host() string {
 func (s *session) staysUntil(deadline time.Time) bool {
 	_ = s.conn.SetReadDeadline(deadline) // if it fails, so does the read
 	err := s.conn.AwaitEnd()
-	for errors.Is(err, resp.ErrWoken) && !s.parting.Load() { // [Server.park] took the connection for idle
+	for errors.Is(err, resp.ErrWoken) && !s.parting.begun() { // [Server.park] took the connection for idle
 		err = s.conn.AwaitEnd()
 	}
 	_ = s.conn.SetReadDeadline(time.Time{})

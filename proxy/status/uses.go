@@ -18,7 +18,9 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 		case locktrace.Acquired:
 			j.granted(c, u.Key, u.Owner, u.TTL, true, now)
 		case locktrace.Extended:
-			j.grants.Update(grants.LockOf(c.DB, u.Key, u.Owner), func(g *grants.Grant) { g.SetTTL(j.grants.Time(now), u.TTL) })
+			lock := grants.LockOf(c.DB, u.Key, u.Owner)
+			j.grants.Update(lock, func(g *grants.Grant) { g.SetTTL(j.grants.Time(now), u.TTL) })
+			j.noteHeld(c, lock)
 		case locktrace.Released, locktrace.Removed:
 			if j.returned(c, u.Key, u.Owner, redlock.Delete, &redlock.State{}, &redlock.Outcome{Case: redlock.CaseMine}) {
 				u.Action = locktrace.Released

@@ -34,6 +34,7 @@ type script struct {
 	sha         string
 	text        []byte // nil if it is unknown or too long to evaluate
 	size        int
+	effect      lockEffect
 	namesLock   bool // a literal looks like a part of a lock key
 	onlyMarked  bool // the text is unknown
 	trustedKeys bool // see [scriptkeys.Script.OnlyDeclared]
@@ -118,6 +119,7 @@ func (cfg *Config) analyze(text []byte) *script {
 	s.Script, s.text = scriptkeys.Analyze(text, data.KeysOf), bytes.Clone(text)
 	s.namesLock = slices.ContainsFunc(s.Literals, func(literal string) bool { return cfg.resemblesLock([]byte(literal)) })
 	s.trustedKeys, s.Literals = s.OnlyDeclared(), nil
+	s.effect = effectOfScript(&s.Script)
 	s.size += 2*len(text) + s.Size()
 	cfg.scripts.byText.put(string(text), s)
 	return s

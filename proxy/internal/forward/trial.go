@@ -35,6 +35,7 @@ func (c *Conn) tryRoute(counts *data.Trial, args [][]byte) {
 		c.trial.tx = txKeys{}
 	}
 	args = c.trial.shadow.routeByKeys(args, c.queueing())
+	c.trialLock = c.trial.shadow.side == data.Locks
 	if c.unseen = c.trial.shadow.unseen; !c.unseen || c.queueing() { // otherwise it is counted when its text arrives
 		c.trial.count(counts, c, args, c.queueing() || is(args, "watch"))
 	}

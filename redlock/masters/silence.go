@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	presence "redlock-proxy/internal/absence"
 	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/optional"
 )
 
 // Closing a silent connection only speeds up recovery. No safety bound can rest on it, because
@@ -19,6 +21,22 @@ const longestLag = 5 * dial.AnswerTimeout
 // latest reply.
 func isSilent(waited, quiet time.Duration) bool {
 	return min(waited, quiet) > dial.AnswerTimeout || waited > longestLag
+}
+
+// noteSilence is [isSilent] for the supervisor of a connection.
+func (u *upstream) noteSilence(waited, quiet time.Duration) (giveUp bool) {
+	u.silence.Store(int64(min(waited, quiet)))
+	return isSilent(waited, quiet)
+}
+
+var _ optional.Supervised = (*upstream)(nil)
+
+// Silence returns the silence that the supervisor has last measured, which excludes pauses of the proxy.
+func (u *upstream) Silence() time.Duration {
+	if conn, _ := u.connection(); conn == nil {
+		return presence.Disconnected
+	}
+	return time.Duration(u.silence.Load())
 }
 
 // expectProgress gives the connection up if a period passes in which no request is answered.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/absence"
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/proxy/admin"
@@ -34,7 +35,7 @@ func (e *Engine) Flush(ctx context.Context, locks admin.Masters, db int, may fun
 			return err
 		}
 		for some := range slices.Chunk(slices.DeleteFunc(keys, func(key string) bool { return !may(key) }), flushedAtOnce) {
-			if err := e.deleteKeys(q, db, some); err != nil {
+			if err := e.deleteKeys(q, db, originOf(ctx, db), some); err != nil {
 				return err
 			}
 		}
@@ -47,9 +48,9 @@ func (e *Engine) Flush(ctx context.Context, locks admin.Masters, db int, may fun
 // deleteKeys deletes keys wherever they are stored. It never deletes a group's record
 // directly: the masters would forget their promises, and one that missed the deletion
 // would bring the old value back.
-func (e *Engine) deleteKeys(q Quorum, db int, keys []string) error {
+func (e *Engine) deleteKeys(q Quorum, db int, from absence.Origin, keys []string) error {
 	remove, now := redlock.Leaf{Effect: redlock.Delete}, e.stage(db)
-	ops, err := swapEach(q, keys, redlock.Swap{Other: remove}, now != stage.Split)
+	ops, err := swapEach(q, from, keys, redlock.Swap{Other: remove}, now != stage.Split)
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ func (e *Engine) deleteKeys(q Quorum, db int, keys []string) error {
 		}
 		pending.Add(1)
 		// ReadOnly leaves no promise behind where there is no group.
-		e.do(db, &keystore.Task{Keys: [][]byte{key}, Handover: out.Handover, ReadOnly: true, Run: func(k *keyspace.Keys) any {
+		e.do(db, &keystore.Task{Keys: [][]byte{key}, Handover: out.Handover, ReadOnly: true, Origin: from, Run: func(k *keyspace.Keys) any {
 			return k.Do([][]byte{[]byte("del"), key}, time.Now())
 		}}, func(_ keystore.Result, err error) { errs[i] = err; pending.Done() })
 	}
@@ -75,19 +76,19 @@ func (e *Engine) deleteKeys(q Quorum, db int, keys []string) error {
 			return err
 		}
 	}
-	_, err = swapEach(q, foreign, redlock.Swap{Wrong: remove}, false)
+	_, err = swapEach(q, from, foreign, redlock.Swap{Wrong: remove}, false)
 	return err
 }
 
 // swapEach runs a swap that grants nothing on each key, and waits for the outcomes.
-func swapEach(q Quorum, keys []string, swap redlock.Swap, unified bool) (ops []redlock.Op, err error) {
+func swapEach(q Quorum, from absence.Origin, keys []string, swap redlock.Swap, unified bool) (ops []redlock.Op, err error) {
 	var undecided sync.WaitGroup
 	undecided.Add(len(keys))
 	ops = make([]redlock.Op, len(keys))
 	for i, key := range keys {
 		swap.Key = []byte(key)
 		ops[i].Swap, ops[i].Unified, ops[i].Done = swap, unified, func(*redlock.Op) { undecided.Done() }
-		ops[i].Bulk = true
+		ops[i].Bulk, ops[i].Origin = true, from
 		q.Start(&ops[i], 0)
 	}
 	undecided.Wait()

@@ -15,5 +15,6 @@
 //  5. A script that checks a key and leaves it alone was denied if it acquires that key in an empty
 //     database. Otherwise it has missed a lock that it expected to hold.
 //
-// The result is only reported. It never changes a reply or a key.
+// The result is only reported, with one exception: the key store drops the late release of a client
+// that has departed, and asks [Result.Releases] which writes are releases.
 package locktrace

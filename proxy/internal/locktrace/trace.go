@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
@@ -31,6 +32,8 @@ type Use struct {
 	Key    []byte
 	Owner  []byte // part of the command's arguments; nil for Deleted
 	TTL    int64  // milliseconds, for Acquired and Extended
+
+	releases bool // see [Result.Releases]
 }
 
 // Result is one run of a command.
@@ -39,6 +42,13 @@ type Result struct {
 	Uses []Use
 
 	first [2]Use // saves Uses an allocation
+}
+
+var _ keystore.Releaser = (*Result)(nil)
+
+// Releases reports whether the run has released the lock at a key, or one level of a reentrant lock.
+func (r *Result) Releases(key []byte) bool {
+	return slices.ContainsFunc(r.Uses, func(u Use) bool { return u.releases && bytes.Equal(u.Key, key) })
 }
 
 const (
@@ -64,7 +74,7 @@ func Run(cmd *commands.Command, keys *keyspace.Keys, proto int) *Result {
 	r.Ran, r.Uses = t.run(cmd, keys, proto), r.first[:0]
 	for i := range t.traces {
 		if use := t.useOf(&t.traces[i], r.Changed); use.Action != none {
-			use.Key = t.keep(use.Key)
+			use.Key, use.releases = t.keep(use.Key), t.releases(&t.traces[i])
 			r.Uses = append(r.Uses, use)
 		}
 	}

@@ -26,3 +26,10 @@ type Starter interface {
 type Connector interface {
 	Connected() bool
 }
+
+// Supervised is a master that notices when its answers stop.
+type Supervised interface {
+	// Silence returns for how long the running proxy has waited without any answer, or
+	// absence.Disconnected.
+	Silence() time.Duration
+}

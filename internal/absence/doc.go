@@ -1,0 +1,24 @@
+// Package absence keeps the commands that clients have abandoned at one proxy away from the locks
+// that those clients acquire through another.
+//
+// While a proxy is paused or cut off, its clients time out and continue through another proxy. What
+// they have sent can still arrive or run afterwards, and a release would then delete a newer lock
+// with the same token. A Redis primary that was replaced discards such writes and closes its
+// clients. This package gives a proxy the same behavior:
+//
+//  1. A proxy is absent once it has not been running and in contact with a quorum for [Limit]
+//     (monitor.go).
+//  2. When it is back, lock commands wait while it asks the other proxies (inquiry.go).
+//  3. It was replaced if one of them has served meanwhile, unless that proxy had only just
+//     recovered from the same stall (service.go). A proxy that does not answer has not served.
+//  4. A replaced proxy closes the connections that have used locks. It closes any other old
+//     connection at a lock command that can date from the absence (client.go).
+//  5. A command is checked before it starts, before each further round of Redlock, and before each
+//     run in the register. The last two follow a read, so no command acts on a lock that it first
+//     saw after the absence (origin.go).
+//
+// A lone proxy is therefore never replaced, nor is one beside an idle standby, nor any in a common
+// outage. The package stores nothing on the masters, and sends nothing without an absence.
+//
+// It does no I/O and has no clock of its own, so the simulation runs it in virtual time.
+package absence

@@ -1,0 +1,177 @@
+package absence
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// Limit is the shortest absence. It outlasts a pause of a second, and ends before any failover
+	// between proxies. It is a constant, because proxies must agree on it.
+	Limit = 1250 * time.Millisecond
+	// Disconnected is the silence of a quorum to which the proxy has no connections.
+	Disconnected = time.Duration(math.MaxInt64)
+
+	// tickPeriod is how often a monitor notes that the proxy is running.
+	tickPeriod = 100 * time.Millisecond
+	// shortestStall separates a stall from the latency of distant masters and slow disks.
+	shortestStall = 500 * time.Millisecond
+
+	never = time.Duration(math.MaxInt64)
+)
+
+// Clock is the proxy's monotonic clock.
+type Clock interface {
+	Now() time.Duration
+	AfterFunc(d time.Duration, f func())
+}
+
+// Config describes a proxy to its [Monitor]. The monitor holds no mutex while it calls Publish or Replaced.
+type Config struct {
+	Clock     Clock
+	ID        string        // distinguishes the proxy from all others
+	Databases int           // how many there can be
+	Redial    time.Duration // the longest pause between two attempts to connect to a master
+
+	// Publish sends a message to [Monitor.Hear] of every proxy, including this one. It must not block.
+	// It calls done with their number, or with an error if the message has reached no quorum.
+	Publish func(message string, done func(receivers int64, err error))
+	// Replaced must close each connection for which [Client.MustClose] is true. Lock commands wait
+	// until it returns.
+	Replaced func(absent time.Duration)
+}
+
+// Contact is what a proxy knows about its connections to the masters of one database.
+type Contact struct {
+	// Silence returns for how long a quorum has left the running proxy without an answer, or [Disconnected].
+	Silence func() time.Duration
+	// Paused returns the total time that the Clock has missed, because the proxy's machine was paused.
+	Paused func() time.Duration
+}
+
+// Monitor notices the absences of a proxy. It is safe for concurrent use. A nil Monitor notices none.
+//
+// Commands read its atomic fields in this order, and it writes them in the opposite order: a
+// database's lastPresent, heldFrom, replaced. A command therefore cannot miss an absence while it
+// passes from one to the next.
+type Monitor struct {
+	cfg       Config
+	databases []atomic.Pointer[database]
+	heldFrom  atomic.Int64 // Clock time at which the absence under inquiry reached Limit, or never
+	replaced  atomic.Pointer[replacement]
+	serving   atomic.Bool // see [Monitor.NoteService]
+	accepted  atomic.Int64
+	stopped   atomic.Bool
+
+	mu        sync.Mutex // guards the fields below, and the writes of lastPresent and heldFrom
+	service   service
+	inquiry   *inquiry // nil if there is none
+	inquiries int
+	waiters   []*waiter
+}
+
+// database is the contact with one database. Each has its own connections, which can fail alone.
+type database struct {
+	Contact
+	// lastPresent is when the proxy was last running and in contact, including paused time. It is
+	// never before the first contact, so a slow start is no absence.
+	lastPresent atomic.Int64
+}
+
+// gap returns for how long the proxy had not been present at a Clock time.
+func (d *database) gap(at time.Duration) time.Duration {
+	if d == nil {
+		return 0
+	}
+	return max(at+d.Paused()-time.Duration(d.lastPresent.Load()), 0)
+}
+
+func (d *database) isCutOff() bool { return d != nil && d.Silence() >= Limit }
+
+// New returns a monitor, which runs until [Monitor.Stop]. first is the contact with database 0.
+func New(cfg Config, first Contact) *Monitor {
+	m := &Monitor{cfg: cfg, databases: make([]atomic.Pointer[database], cfg.Databases), service: newService(cfg.Redial)}
+	m.heldFrom.Store(int64(never))
+	m.Watch(0, first)
+	m.tick()
+	return m
+}
+
+// Watch adds a database, unless the monitor has it already.
+func (m *Monitor) Watch(db int, contact Contact) {
+	if m == nil || m.database(db) != nil {
+		return
+	}
+	d := &database{Contact: contact}
+	d.lastPresent.Store(int64(never))
+	m.databases[db].CompareAndSwap(nil, d)
+}
+
+// database returns nil if db is not watched.
+func (m *Monitor) database(db int) *database {
+	if db >= len(m.databases) {
+		return nil
+	}
+	return m.databases[db].Load()
+}
+
+// Stop ends the monitor's timers. No command waits afterwards.
+func (m *Monitor) Stop() { m.stopped.Store(true) }
+
+// NoteService notes that the proxy runs a lock command, or that clients are being sent to it.
+func (m *Monitor) NoteService() {
+	if m != nil && !m.serving.Load() { // a write by every command would contend for the cache line
+		m.serving.Store(true)
+	}
+}
+
+// holds reports whether the proxy was absent at a Clock time, and does not know yet whether it was
+// replaced. It does not rely on the last tick, because after a pause commands can run before the next.
+// Every database depends on database 0, which has the membership and the migration phase.
+func (m *Monitor) holds(db int, at time.Duration) bool {
+	if m.stopped.Load() {
+		return false
+	}
+	unnoticed := m.database(0).gap(at) >= Limit || m.database(db).gap(at) >= Limit
+	return unnoticed || at >= time.Duration(m.heldFrom.Load())
+}
+
+func (m *Monitor) tick() {
+	if m.stopped.Load() {
+		return
+	}
+	if q := m.notePresence(); q != nil {
+		m.ask(q)
+	}
+	m.cfg.Clock.AfterFunc(tickPeriod, m.tick)
+}
+
+// notePresence ends the gap of each database that is in contact. It returns a new inquiry if one of
+// those gaps was an absence.
+func (m *Monitor) notePresence() (begun *inquiry) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.cfg.Clock.Now()
+	m.updateService(now)
+	m.forgetWoken()
+	for db := range m.databases {
+		d := m.database(db)
+		if d == nil {
+			continue
+		}
+		paused, silence := d.Paused(), d.Silence() // a pause that is found later must stay in the gap
+		if silence >= Limit {
+			continue
+		}
+		if gap := d.gap(now); gap >= Limit {
+			begun = m.beginInquiry(now - gap)
+		}
+		if silence < shortestStall {
+			silence = 0 // or latency would add to a short pause
+		}
+		d.lastPresent.Store(int64(now + paused - silence))
+	}
+	return begun
+}

@@ -1,0 +1,47 @@
+package redlock
+
+import (
+	"slices"
+	"time"
+
+	"redlock-proxy/internal/absence"
+	"redlock-proxy/redlock/internal/optional"
+)
+
+// This file connects a quorum to package absence. The first round of a release names no grant, or
+// one of this proxy's, so it cannot delete a lock that another proxy has granted since (target.go).
+// A further round acts on what the earlier ones have read, so it waits after an absence.
+
+// Contact describes the connections to the masters. It is for use within this module.
+func (q *Quorum) Contact() absence.Contact {
+	return absence.Contact{Silence: q.silence, Paused: q.paused}
+}
+
+// silence returns the time without an answer of the most silent master that a quorum needs.
+func (q *Quorum) silence() time.Duration {
+	v := q.voters.Load()
+	var silences []time.Duration
+	for place := range v.Masters {
+		switch m := q.at(v, place).(type) {
+		case nil: // a member that this proxy does not know
+		case optional.Supervised:
+			silences = append(silences, m.Silence())
+		default:
+			silences = append(silences, 0)
+		}
+	}
+	if len(silences) < v.Need() {
+		return absence.Disconnected
+	}
+	slices.Sort(silences)
+	return silences[v.Need()-1]
+}
+
+// isHeld reports whether the next round must wait until the proxy knows that it was not replaced.
+func (o *operation) isHeld(now time.Duration) bool {
+	if o.retry != nil {
+		// Every try names the grant that the first one knew, and a release has no time to spare (retry.go).
+		return o.op.Origin.Held(o.began)
+	}
+	return o.op.Origin.Held(now)
+}

@@ -14,8 +14,13 @@ import (
 	"redlock-proxy/integration/torture/stage"
 )
 
-// These scenes reproduce expected failures. If one fails because its waiter wakes up, delete the
-// entry in package expected, its recognizer and its row in docs/limits.md.
+// The scenes with otherLock reproduce expected failures. If one fails because its waiter wakes up,
+// delete the entry in package expected, its recognizer and its row in docs/limits.md.
+
+const (
+	libraryLock = "lock:k" // named as by python-redis-lock, so the waiter's proxy checks it
+	otherLock   = "k"
+)
 
 // wakeUpScene is a python-redis-lock that is held through the first of two proxies.
 type wakeUpScene struct {
@@ -47,9 +52,10 @@ func startStage(t *testing.T, cfg stage.Config) *stage.Stage {
 	return servers
 }
 
-func newWakeUpScene(t *testing.T) (s wakeUpScene) {
+func newWakeUpScene(t *testing.T, key string) (s wakeUpScene) {
 	servers := startStage(t, stage.Config{Proxies: 2})
 	j := newTestJob(t, servers.Proxies[0].Addr, servers.Proxies[1].Addr)
+	j.key = key
 	s = wakeUpScene{j.newWaiting(styleNamed("signal"), true), t, servers.Proxies[0]}
 	if s.interval = 250 * time.Millisecond; !s.take(0, ledger.Wrong) {
 		t.Fatal(j.crew.Ledger.Findings())
@@ -86,8 +92,8 @@ func (s wakeUpScene) expectSleep() {
 	s.judge()
 }
 
-func TestUnansweredReleaseStillLosesItsSignal(t *testing.T) {
-	s := newWakeUpScene(t)
+// killDuringRelease kills the first proxy before it learns that its release has freed the lock.
+func (s wakeUpScene) killDuringRelease() {
 	s.join()
 	for _, network := range s.first.Networks {
 		network.LoseReplies(true)
@@ -95,8 +101,27 @@ func TestUnansweredReleaseStillLosesItsSignal(t *testing.T) {
 	reply := s.beginRelease()
 	s.kill()
 	if op := <-reply; op.Answered() {
-		t.Fatalf("the release got %s, want no reply", op.Reply)
+		s.t.Fatalf("the release got %s, want no reply", op.Reply)
 	}
+}
+
+func TestWaiterOfPythonRedisLockOutlivesTheReleasingProxy(t *testing.T) {
+	s := newWakeUpScene(t, libraryLock)
+	s.killDuringRelease()
+	s.interval = hangTimeout / probes
+	a, ok := s.nextArrival()
+	if !ok || !slices.Equal(elementsOf(a.text), []string{signalList(libraryLock), "1"}) {
+		t.Fatalf("the waiter got %q, want its signal", a.text)
+	}
+	s.end(a)
+	if s.judge(); len(kindsFound(s.job)) > 0 {
+		t.Errorf("got %v, want no finding", s.crew.Ledger.Findings())
+	}
+}
+
+func TestUnansweredReleaseStillLosesItsSignal(t *testing.T) {
+	s := newWakeUpScene(t, otherLock)
+	s.killDuringRelease()
 	if s.expectSleep(); !slices.Contains(kindsFound(s.job), ledger.Asleep) {
 		t.Errorf("got %v, want a sleeping waiter", s.crew.Ledger.Findings())
 	}
@@ -104,7 +129,7 @@ func TestUnansweredReleaseStillLosesItsSignal(t *testing.T) {
 
 // The waiter blocks while the masters' replies are on their way, so its announcement follows them.
 func TestUnannouncedWaiterStillMissesItsSignal(t *testing.T) {
-	s := newWakeUpScene(t)
+	s := newWakeUpScene(t, otherLock)
 	for _, network := range s.first.Networks {
 		network.Delay(300 * time.Millisecond)
 	}

@@ -94,8 +94,13 @@ const (
 	ForgottenRestart Failure = "forgotten restart"
 
 	// UnansweredRelease: a release got an error or no reply. It freed the lock, but its signal or
-	// message did not reach the waiters.
+	// message did not reach the waiters. A waiter with python-redis-lock's key names is not affected.
 	UnansweredRelease Failure = "unanswered release"
+
+	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
+	// It died before it had written the signal and notified that proxy. A waiter with
+	// python-redis-lock's key names is not affected.
+	UnannouncedWaiter Failure = "unannounced waiter"
 
 	// ShortLease: a contended write in the register took longer than its TTL.
 	ShortLease Failure = "short lease"
@@ -147,10 +152,6 @@ const (
 	// WithdrawnVote: only an absent master's vote could decide a key. It lost no data, but the
 	// resync after its withdrawal replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote" // avoided by consensus: reasoned
-
-	// UnannouncedWaiter: a proxy answered a release before it had heard of another proxy's waiter.
-	// It died before it had written the signal and notified that proxy.
-	UnannouncedWaiter Failure = "unannounced waiter"
 
 	// DuelingProxies: proxies kept outbidding each other for a key in the register while round trips
 	// were slow, so a correct reply took seconds.

@@ -180,14 +180,14 @@ func (s *sim) cycle(key string, ttl int64, step int) {
 }
 
 // releaseOvertakesHandoff releases a lock through the second proxy at about the time that
-// the first copies it to m0. The release misses m1.
+// the first copies it to m0, after its wait for m1. The release misses m1.
 func releaseOvertakesHandoff(s *sim) {
 	s.ask(0, 0, lockSwap("k", "a"), func(*redlock.Outcome) {})
 	s.AfterFunc(10*time.Millisecond, func() { s.masters[0].stopped = s.now + s.longStall() })
 	s.ask(20*time.Millisecond, 0, unlockSwap("k", "a"), func(*redlock.Outcome) {})
 	s.ask(30*time.Millisecond, 0, lockSwap("k", "b"), func(*redlock.Outcome) {})
-	s.AfterFunc(s.longStall()+10*time.Millisecond, func() {
-		s.masters[1].stopped = s.now + s.longStall()
+	s.AfterFunc(s.longStall()+10*time.Millisecond, func() { s.masters[1].stopped = s.now + s.longStall() })
+	s.AfterFunc(s.longStall()+10*time.Millisecond+s.cfg.times().Stalled(), func() {
 		release := unlockSwap("k", "b")
 		release.ID = s.masters[2].tagOf("k").ID
 		s.at(5, func() { s.block(1, 0, never) }) // a resend would remove the copy
@@ -203,7 +203,7 @@ func releaseOvertakesHandoff(s *sim) {
 // handoffOvertakesRelease delays that release on its way to m2, until the handoff has checked its copy there.
 func handoffOvertakesRelease(s *sim) {
 	releaseOvertakesHandoff(s)
-	s.AfterFunc(s.longStall(), func() { s.block(1, 2, 30) })
+	s.AfterFunc(s.longStall()+s.cfg.times().Stalled(), func() { s.block(1, 2, 30) })
 }
 
 // releaseOnSlowWitness has a release reach only m2, before the handoff copies the lock from
@@ -226,6 +226,27 @@ func releaseOnSlowWitness(s *sim) {
 			s.fault("the handoff restored a released lock")
 		}
 	})
+}
+
+// releaseWhileHandoffWaits releases a lock on m0 and m2 while the handoff to m0 waits for m1, which has
+// stalled. The earlier answer of m2 must not justify a copy.
+func releaseWhileHandoffWaits(s *sim) {
+	s.try(0, 0, s.acquire("a"))
+	s.at(10, func() { s.masters[0].miss(); s.stallMasters(s.longStall(), 0) })
+	s.try(20, 0, s.onLock(extendSwap("", "a")))
+	s.AfterFunc(s.longStall()+millis(5), func() {
+		s.stallMasters(s.longStall(), 1)
+		s.try(20, 1, s.release("a"))
+		s.AfterFunc(2*s.cfg.times().Stalled(), func() {
+			if s.proxies[0].quorum.Stats.Repairs.Load() > 0 {
+				s.fault("the handoff copied a released lock")
+			}
+		})
+	})
+}
+
+func TestHandoffReadsAgainAfterItsWait(t *testing.T) {
+	play(t, 3, func(c *simConfig) { c.stage(releaseWhileHandoffWaits); c.unique = false })
 }
 
 func TestHandoff(t *testing.T) {

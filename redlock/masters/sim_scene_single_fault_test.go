@@ -93,23 +93,43 @@ func repairCrossesRelease(e *episode) {
 	e.at(2120, func() { e.on(1).checkFree(e.key) })
 }
 
+// These are delays of a witness's answer in milliseconds. A handoff waits for only the first.
+const (
+	distantWitness = 50
+	lateWitness    = 300
+)
+
 // handoffAfterDividedRelease extends a lock in one of two divided zones, and releases it in the other.
-// When proxy 0 reaches m1 again, it copies the lock there, because m0 answers first and still has it.
-// A read keeps the copy from being taken back.
-func handoffAfterDividedRelease(e *episode) {
-	e.on(0).mustApply(0, lockSwap(e.key, "a"))
-	e.at(10, func() {
-		e.one.divides = true
-		e.block(0, 1, 1100)
-		e.block(1, 0, 1500)
-	})
-	e.mustApply(20, extendSwap(e.key, "a"))
-	e.at(200, func() { e.on(1).mustApply(0, unlockSwap(e.key, "a")) })
-	e.at(1100, func() {
-		e.delayAnswers(0, 50, 2)
-		e.once(func() bool { return e.copiesOf([]byte(e.key), "a") == 2 }, func() { e.on(0).get(e.key, func(string) {}) })
-	})
-	e.verify = func() { e.checkFree(e.key) }
+// When proxy 0 reaches m1 again, m0 answers first and still has the lock. The answer of m2 is delayed.
+// If the handoff copies the lock to m1, a read keeps the copy from being taken back.
+func handoffAfterDividedRelease(delay int) func(*episode) {
+	return func(e *episode) {
+		e.on(0).mustApply(0, lockSwap(e.key, "a"))
+		e.at(10, func() {
+			e.one.divides = true
+			e.block(0, 1, 1100)
+			e.block(1, 0, 1500)
+		})
+		e.mustApply(20, extendSwap(e.key, "a"))
+		e.at(200, func() { e.on(1).mustApply(0, unlockSwap(e.key, "a")) })
+		e.at(1100, func() {
+			e.delayAnswers(0, delay, 2)
+			copied := func() bool { return e.copiesOf([]byte(e.key), "a") == 2 }
+			gone := func() bool { return e.copiesOf([]byte(e.key), "a") == 0 }
+			e.once(func() bool { return copied() || gone() }, func() { e.on(0).get(e.key, func(string) {}) })
+		})
+		e.verify = func() { e.checkFree(e.key) }
+	}
+}
+
+func TestSimulatedHandoffHearsEveryWitness(t *testing.T) {
+	scene := stagedFault(handoffAfterDividedRelease(distantWitness))
+	if c := runSchedules(t, 4, func(seed uint64) *sim { return scene(seed, rules.Off{}) }); len(c.failures) > 0 {
+		t.Errorf("got %v, want no failure", c.failures)
+	}
+	if s := scene(1, rules.Off{Unanimous: true}); s.count.failures[expected.StuckCopy] == 0 {
+		t.Errorf("got %v without the rule, want a stuck copy", s.count.failures)
+	}
 }
 
 // hostFailsInDiscard releases two keys of which one is frozen. The proxy and m2 fail when only one
@@ -173,7 +193,7 @@ func TestSimulationOfOneFaultCatches(t *testing.T) {
 		expected.ShortLease:       oneFaultSchedule(singleFaults["restart empty"], shortLeases),
 		expected.OrphanedDiscard:  stagedFault(hostFailsInDiscard),
 		expected.LateCopy:         stagedFault(repairCrossesRelease),
-		expected.StuckCopy:        stagedFault(handoffAfterDividedRelease),
+		expected.StuckCopy:        stagedFault(handoffAfterDividedRelease(lateWitness)),
 		expected.LateCompletion:   stagedFault(renewalAfterLateOffer),
 		expected.PinnedContender:  stagedFault(unheardWinner),
 		expected.TiedContender:    racesInHungReplacement(pipelinedRace, 3),

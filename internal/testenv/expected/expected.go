@@ -81,6 +81,11 @@ const (
 	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source" // avoided by consensus: reasoned
 
+	// StuckCopy: a lock was copied to a master that had executed its release, by a repair that crossed
+	// the release or by a handoff that did not hear a witness in time. The copy formed a quorum with masters
+	// that never got the release. It was not taken back, so the released lock stayed held until it expired.
+	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
+
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"
@@ -134,10 +139,6 @@ const (
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
 	// the masters that the release had not reached, a quorum showed the lock until it arrived.
 	LateCopy Failure = "late copy" // avoided by consensus: reasoned
-
-	// StuckCopy: such a copy formed a quorum with masters that never got the release. It was not
-	// taken back, so the released lock stayed held until it expired.
-	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
 	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-releases=(9b7504e e2ac49e 8f5a896 a00fa44 392c36d 33685571 86a39d82) # oldest first
+releases=(9b7504e e2ac49e 8f5a896 a00fa44 392c36d 33685571 86a39d82 f2613775) # oldest first
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

@@ -91,9 +91,14 @@ func TestMoveKnowsTheCommandsOfOtherProxies(t *testing.T) {
 }
 
 func TestCarryBesideTheLastRelease(t *testing.T) {
+	t.Run("last release", func(t *testing.T) { checkCarryBeside(t, harness.LastRelease) })
+	t.Run("release 0.7.0, whose scripts wait for a scan", func(t *testing.T) { checkCarryBeside(t, harness.NoConsensusRelease) })
+}
+
+func checkCarryBeside(t *testing.T, commit string) {
 	s := startCarrySite(t, startMasters(t, 3).addrs(), 3000)
 	s.b.Kill()
-	s.b = s.start(releasedBinary(t, harness.LastRelease))
+	s.b = s.start(releasedBinary(t, commit))
 	proxies := []*harness.Proxy{s.a, s.b}
 	for i, p := range proxies {
 		expect(t, dial(t, p.Addr), "+OK", "MSET", fmt.Sprintf("lock:{%d}", i), "1", fmt.Sprintf("lock:{%d}:1", i), "me")

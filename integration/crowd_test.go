@@ -51,7 +51,9 @@ func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
 }
 
 func TestHotKeyOnManyProxiesBesideAnOlderRelease(t *testing.T) {
-	checkHotKeyBeside(t, harness.UnpinnedRelease)
+	for _, commit := range []string{harness.UnpinnedRelease, harness.NoConsensusRelease} {
+		t.Run(commit, func(t *testing.T) { checkHotKeyBeside(t, commit) })
+	}
 }
 
 // crowd has one client on each of many proxies, half of which run a release.

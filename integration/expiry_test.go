@@ -89,7 +89,7 @@ func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyBesideOlderReleases(t *testing.T) {
-	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease} {
+	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
 		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
 	}
 }

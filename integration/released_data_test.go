@@ -61,11 +61,11 @@ func openStoredData(t *testing.T, commit string, kinds []storedState) {
 }
 
 // TestBookkeepingOfAnOlderReleaseOpens lets the current build act on the bookkeeping keys and the
-// unfinished work of release 0.6.0. The long tier also rolls them back, and covers earlier releases.
+// unfinished work of release 0.7.0. The long tier also rolls them back, and covers earlier releases.
 func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, harness.UnpinnedRelease)
-	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests()} {
+	old := releasedBinary(t, harness.NoConsensusRelease)
+	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests(), {"pins": keepPins}} {
 		for name, test := range tests {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -6,16 +6,20 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// Release 0.7.0 does not mark finite horizons, but must honor their marks.
-func TestRollbackKeepsLeasesOfAWithdrawal(t *testing.T) {
+func TestUpgradeAndRollbackKeepLeasesOfAWithdrawal(t *testing.T) {
 	t.Parallel()
+	forUpgradeAndRollback(t, harness.LastRelease, keepLeasesOfAWithdrawal)
+}
+
+// keepLeasesOfAWithdrawal lets the reader release and renew long locks whose finite horizons the writer has marked.
+func keepLeasesOfAWithdrawal(t *testing.T, writer, reader string) {
 	const hour = "3600000"
 	m := startMasters(t, 3, persistent...)
-	p, old := startReady(t, binary, m, "--consensus-keys", "*"), startReady(t, releasedBinary(t, harness.LastRelease), m)
-	c, beside := dial(t, p.Addr), dial(t, old.Addr)
+	p, other := startReady(t, writer, m, "--consensus-keys", "*"), startReady(t, reader, m)
+	c, beside := dial(t, p.Addr), dial(t, other.Addr)
 	expect(t, c, "+OK", acquire("older", "mine", "600000")...)
 	waitReply(t, m, ":1", "HEXISTS", "older", "accepted")
-	withdrawLast(t, m, p, old)
+	withdrawLast(t, m, p, other)
 
 	for _, key := range []string{"own", "handed", "renewed", "held"} {
 		expect(t, c, "+OK", acquire(key, "mine", hour)...)
@@ -34,7 +38,7 @@ func TestRollbackKeepsLeasesOfAWithdrawal(t *testing.T) {
 	awaitRecordTTL(t, m[:2], "renewed", 7000, 7300)
 
 	noError(t, m[2].Start())
-	waitVoting(t, old, m[2])
+	waitVoting(t, other, m[2])
 	m[0].Kill()
 	expect(t, beside, ":0", "EXISTS", "older", "own", "handed")
 	for _, key := range []string{"renewed", "held"} {

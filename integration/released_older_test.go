@@ -14,11 +14,12 @@ import (
 // state that it can store on masters that it has bootstrapped.
 func rollbackTargets() map[string][]storedState {
 	return map[string][]storedState{
-		harness.Format3Release:   format3State(),
-		harness.Format4Release:   format4State(),
-		harness.UnstampedRelease: format4State(),
-		harness.UnsealedRelease:  format4State(),
-		harness.UnpinnedRelease:  format4State(),
+		harness.Format3Release:     format3State(),
+		harness.Format4Release:     format4State(),
+		harness.UnstampedRelease:   format4State(),
+		harness.UnsealedRelease:    format4State(),
+		harness.UnpinnedRelease:    format4State(),
+		harness.NoConsensusRelease: format4State(),
 	}
 }
 
@@ -62,7 +63,7 @@ func unfinishedWorkTests() stateTests {
 
 func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
 	t.Parallel()
-	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
+	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
 
 func bookkeepingTests() stateTests {
@@ -75,7 +76,7 @@ func bookkeepingTests() stateTests {
 
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
 	t.Parallel()
-	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
+	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
 
 func markerTests() stateTests {
@@ -89,7 +90,7 @@ func markerTests() stateTests {
 
 func TestOlderReleasesShareMarkers(t *testing.T) {
 	t.Parallel()
-	markerTests().runBeside(t, harness.UnsealedRelease, harness.UnpinnedRelease)
+	markerTests().runBeside(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
 
 func membershipTests() stateTests {
@@ -105,12 +106,18 @@ func TestOlderReleasesShareMembership(t *testing.T) {
 	t.Parallel()
 	tests := membershipTests()
 	tests["consent to a withdrawal"] = agreeOnWithdrawal
-	tests.runBeside(t, harness.UnpinnedRelease)
+	tests.runBeside(t, harness.UnpinnedRelease, harness.NoConsensusRelease)
+	// Release 0.7.0 does not mark finite horizons, but must honor their marks.
+	t.Run(harness.NoConsensusRelease+"/leases of a withdrawal", func(t *testing.T) {
+		t.Parallel()
+		keepLeasesOfAWithdrawal(t, binary, releasedBinary(t, harness.NoConsensusRelease))
+	})
 }
 
-// Release 0.6.0 writes no pins, but finds them after a rollback.
 func TestOlderReleasesKeepPins(t *testing.T) {
 	t.Parallel()
+	stateTests{"pins": keepPins}.runBeside(t, harness.NoConsensusRelease)
+	// Release 0.6.0 writes no pins, but finds them after a rollback.
 	keepPins(t, binary, releasedBinary(t, harness.UnpinnedRelease))
 }
 
@@ -119,7 +126,7 @@ func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, string){
 		"add": loseMasterDuringAdd, "refill": loseMasterDuringRefill, "replace": loseMastersDuringReplace,
 	} {
-		for _, commit := range []string{harness.UnsealedRelease, harness.UnpinnedRelease} {
+		for _, commit := range []string{harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
 			t.Run(commit+"/"+name, func(t *testing.T) { t.Parallel(); test(t, releasedBinary(t, commit)) })
 		}
 	}
@@ -127,7 +134,7 @@ func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
 
 func TestOlderReleasesShareTokens(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease} {
+	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
 		t.Run(commit, func(t *testing.T) { checkTokensBeside(t, commit) })
 	}
 }

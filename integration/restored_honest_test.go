@@ -48,6 +48,7 @@ func TestHonestRestartsAreNoRestores(t *testing.T) {
 		"beside release 0.4.0":        rebootBesideRelease,
 		"beside release 0.5.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnsealedRelease, shareStamps) },
 		"beside release 0.6.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnpinnedRelease, shareStamps) },
+		"beside release 0.7.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.NoConsensusRelease, shareStamps) },
 		"beside the last release":     func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
 		"membership changes":          rebootAfterChanges,
 		"swapped addresses":           rebootWithSwappedAddresses,

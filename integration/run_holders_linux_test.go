@@ -256,7 +256,7 @@ func TestRunHoldersOnTheClusterPort(t *testing.T) {
 
 func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
 	t.Parallel()
-	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
+	stateTests{"slots": keepSlots}.runBeside(t, harness.NoConsensusRelease, harness.LastRelease)
 }
 
 // keepSlots lets one version's runner wait for a slot that another's holds. If they named the

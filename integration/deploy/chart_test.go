@@ -82,7 +82,10 @@ func TestChartIsThePlainManifests(t *testing.T) {
 // An upgrade changes only the default tag, the proxies' disruption budget, the probes, placement,
 // session affinity and one comment: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
-	for _, release := range []string{harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.LastRelease} {
+	for _, release := range []string{
+		harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease,
+		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.LastRelease,
+	} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
 	}
 }

@@ -43,7 +43,7 @@ func TestScheduler(t *testing.T) {
 }
 
 // stickyRelease is 0.7.0, whose chart defaults to ClientIP.
-const stickyRelease = "86a39d82"
+const stickyRelease = harness.NoConsensusRelease
 
 func TestAPIServerChangesClientAffinity(t *testing.T) {
 	requireArtifacts(t)

@@ -12,18 +12,19 @@ import (
 
 // Commits of the releases that the current build must stay compatible with.
 const (
-	Prerelease       = "741b497" // the version before the first release
-	FirstRelease     = "9b7504e"
-	Format3Release   = "e2ac49e"  // the last without record format 4
-	Format4Release   = "8f5a896"  // the first with it; has no fence queue, repair marks or stop notes
-	UnstampedRelease = "a00fa44"  // 0.4.0, the last without stamps, carry markers and the foreign note
-	UnsealedRelease  = "392c36d"  // 0.5.0, the last without seals, withdrawals, marked horizons and seats
-	UnpinnedRelease  = "33685571" // 0.6.0, the last without pins, slots of run and reports for other proxies
-	LastRelease      = "86a39d82"
+	Prerelease         = "741b497" // the version before the first release
+	FirstRelease       = "9b7504e"
+	Format3Release     = "e2ac49e"  // the last without record format 4
+	Format4Release     = "8f5a896"  // the first with it; has no fence queue, repair marks or stop notes
+	UnstampedRelease   = "a00fa44"  // 0.4.0, the last without stamps, carry markers and the foreign note
+	UnsealedRelease    = "392c36d"  // 0.5.0, the last without seals, withdrawals, marked horizons and seats
+	UnpinnedRelease    = "33685571" // 0.6.0, the last without pins, slots of run and reports for other proxies
+	NoConsensusRelease = "86a39d82" // 0.7.0, the last without --consensus-keys and marks on finite horizons
+	LastRelease        = "f2613775"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.7.0"
+const LastVersion = "0.8.0"
 
 // shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
 // on a busy machine.

@@ -115,8 +115,13 @@ func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Out
 
 // run starts a swap, and repeats it or continues it in the register as a connection does.
 func (p *simProxy) run(swap redlock.Swap, done func(redlock.Outcome)) *redlock.Op {
+	return p.runFor(simCaller{}, swap, done)
+}
+
+func (p *simProxy) runFor(caller simCaller, swap redlock.Swap, done func(redlock.Outcome)) *redlock.Op {
 	done = p.s.one.recordCall(&swap, done)
 	op := p.newOp(swap)
+	op.Origin = caller.ofRounds
 	op.Ordered, op.Done = p.pipelines, func(op *redlock.Op) {
 		if p.dead || !p.quorum.Claim(op) {
 			return
@@ -126,9 +131,9 @@ func (p *simProxy) run(swap redlock.Swap, done func(redlock.Outcome)) *redlock.O
 		case out.Withheld > 0:
 			p.fetch(op)
 		case out.Interrupted:
-			p.run(swap, done)
+			p.runFor(caller, swap, done)
 		case out.Handover != nil:
-			p.handOver(swap, out.Handover, done)
+			p.handOverFor(caller, swap, out.Handover, done)
 		default:
 			done(out)
 		}

@@ -32,12 +32,16 @@ func (p *simProxy) unified() bool { return p.register.Stage() != stage.Split }
 
 // handOver continues a swap in the register, and delivers the result as a client connection does.
 func (p *simProxy) handOver(swap redlock.Swap, h *redlock.Handover, done func(redlock.Outcome)) {
+	p.handOverFor(simCaller{}, swap, h, done)
+}
+
+func (p *simProxy) handOverFor(caller simCaller, swap redlock.Swap, h *redlock.Handover, done func(redlock.Outcome)) {
 	p.s.count.handovers++
 	p.s.note("p%d hands over %s: %+v", p.slot, swap.Key, h)
 	for _, g := range h.Revoked {
 		p.s.end.revoked[g.ID] = g.ID != 0
 	}
-	p.deliver(keystore.HandoverTask(&swap, h), func(r keystore.Result, err error) {
+	p.deliver(caller.owns(keystore.HandoverTask(&swap, h)), func(r keystore.Result, err error) {
 		if err != nil {
 			done(redlock.Outcome{Err: err})
 		} else {

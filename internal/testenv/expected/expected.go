@@ -48,6 +48,10 @@ const (
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release" // avoided by consensus: simulated
+
+	// LateRelease: the network delivered a release after its client had given up and locked again with the
+	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
+	LateRelease Failure = "late release"
 )
 
 // Accepted costs follow from this project's own choices, and a fix would cost more than it gains.

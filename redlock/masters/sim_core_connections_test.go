@@ -1,0 +1,184 @@
+package masters
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	presence "redlock-proxy/internal/absence"
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/internal/optional"
+)
+
+// This file gives a proxy client connections, and runs the real package absence over them.
+
+var _ optional.Supervised = (*simLink)(nil)
+
+// Silence is the real upstream's.
+func (l *simLink) Silence() time.Duration { return l.u.Silence() }
+
+// simFront is the side of a proxy that faces its clients.
+type simFront struct {
+	proxy   *simProxy
+	monitor *presence.Monitor
+	conns   []*simConn
+	heard   map[string]bool // as the bus does, it passes on only the first copy of a message
+	blocked time.Duration   // nothing passes between the proxy and its clients before this time
+
+	firstCommand time.Duration // when it arrived
+}
+
+func (p *simProxy) openFront() {
+	f := &simFront{proxy: p, heard: map[string]bool{}, firstCommand: millis(never)}
+	p.front = f
+	f.monitor = presence.New(presence.Config{
+		Clock: p, ID: fmt.Sprint("p", p.slot), Databases: 1, Redial: dial.LongestPause, Publish: f.publish, Replaced: f.replaced,
+	}, p.quorum.Contact())
+}
+
+// publish sends a message through every master, and reports its receivers once a quorum has answered.
+func (f *simFront) publish(message string, done func(receivers int64, err error)) {
+	members := f.proxy.quorum.Voters().Masters
+	need, took, failed, most := len(members)/2+1, 0, 0, int64(0)
+	for _, member := range members {
+		l, receivers := f.proxy.links[member], int64(0)
+		l.ask(func() { receivers = l.master.broadcast(message) }, func() {
+			most = max(most, receivers)
+			if took++; took == need {
+				done(most, nil)
+			}
+		}, func() {
+			if failed++; failed == len(members)-need+1 {
+				done(0, errors.New("no quorum"))
+			}
+		})
+	}
+}
+
+// broadcast passes a message to the connected proxies, and returns their number.
+func (m *simMaster) broadcast(message string) (receivers int64) {
+	for _, l := range m.links {
+		f := l.proxy.front
+		if f == nil || !l.up() {
+			continue
+		}
+		receivers++
+		generation := l.generation
+		l.proxy.AfterFunc(max(l.distance()+time.Millisecond, l.blocked-m.s.now), func() {
+			if l.generation == generation && !f.heard[message] {
+				f.heard[message] = true
+				f.monitor.Hear(message)
+			}
+		})
+	}
+	return receivers
+}
+
+func (f *simFront) replaced(absent time.Duration) {
+	f.proxy.s.note("p%d was replaced during an absence of %v", f.proxy.slot, absent)
+	f.proxy.s.count.replaced++
+	for _, c := range f.conns {
+		if c.client.MustClose() {
+			c.cutOff()
+		}
+	}
+}
+
+// reach calls then once something that a client sends now has reached the running proxy.
+func (f *simFront) reach(then func()) {
+	f.proxy.AfterFunc(max(f.blocked-f.proxy.s.now, 0), then)
+}
+
+// simCaller is what the engines learn about the connection of a command. The zero value has none.
+type simCaller struct {
+	ofRounds, ofRuns presence.Origin
+	arrived          time.Duration
+}
+
+func (c simCaller) owns(t *keystore.Task) *keystore.Task {
+	t.Origin, t.Arrived = c.ofRuns, c.arrived
+	return t
+}
+
+// simCommand runs on a proxy. ok says that it has acquired or released its lock.
+type simCommand func(p *simProxy, caller simCaller, done func(ok bool, err error))
+
+// simConn is a client's connection. It has one command at a time.
+type simConn struct {
+	front  *simFront
+	client *presence.Client // nil until the proxy has accepted it
+	gone   bool             // the proxy has seen the client close it
+	dead   bool             // the proxy has closed it
+
+	reply func(ok bool, err error) // nil unless the client waits
+}
+
+var errClosedByProxy = errors.New("the proxy has closed the connection")
+
+func (f *simFront) dial() *simConn {
+	c := &simConn{front: f}
+	f.reach(func() { c.client, f.conns = f.monitor.Accept(c), append(f.conns, c) })
+	return c
+}
+
+// Departed implements absence.Connection.
+func (c *simConn) Departed() bool { return (c.gone || c.dead) && !c.front.proxy.s.cfg.skip.departures }
+
+// close is the client's. What it has sent still arrives.
+func (c *simConn) close() {
+	c.reply = nil
+	c.front.reach(func() { c.gone = true })
+}
+
+func (c *simConn) cutOff() {
+	c.dead = true
+	c.answer(false, errClosedByProxy)
+}
+
+func (c *simConn) answer(ok bool, err error) {
+	s := c.front.proxy.s
+	s.AfterFunc(c.front.blocked-s.now, func() {
+		if reply := c.reply; reply != nil {
+			c.reply = nil
+			reply(ok, err)
+		}
+	})
+}
+
+func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
+	c.reply = reply
+	c.front.reach(func() {
+		c.front.firstCommand = min(c.front.firstCommand, c.front.proxy.s.now)
+		c.client.Received()
+		c.admit(command, c.front.proxy.Now())
+	})
+}
+
+// admit starts a command as a session does.
+func (c *simConn) admit(command simCommand, arrived time.Duration) {
+	p, skip := c.front.proxy, &c.front.proxy.s.cfg.skip
+	caller := simCaller{ofRounds: c.client.In(0), ofRuns: c.client.In(0), arrived: arrived}
+	if skip.heldRounds {
+		caller.ofRounds = presence.Origin{}
+	}
+	if skip.heldRuns {
+		caller.ofRuns = presence.Origin{}
+	}
+	switch verdict := c.client.Admit(0); {
+	case skip.heldStarts:
+		caller = simCaller{}
+	case verdict == presence.Wait:
+		c.client.In(0).Await(watchPeriod, func() { c.admit(command, arrived) })
+		return
+	case verdict == presence.Drop:
+		c.cutOff()
+		return
+	}
+	c.client.Served(false)
+	command(p, caller, func(ok bool, err error) {
+		if !c.dead {
+			c.answer(ok, err)
+		}
+	})
+}

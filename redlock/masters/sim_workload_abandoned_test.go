@@ -1,0 +1,417 @@
+package masters
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
+)
+
+// The clients in this file behave like real ones. After a timeout or an error they close their
+// connection, move to another proxy, repeat their release, and lock again with the same token.
+// The fault always hits proxy 0.
+
+const movingTTL = 90_000
+
+// lockForm is a way to lock whose release does not identify its grant.
+type lockForm struct {
+	acquire, release func(key, token string) simCommand
+}
+
+var (
+	constantTokenForm = lockForm{acquireString, func(key, token string) simCommand { return swapCommand(unlockSwap(key, token)) }}
+	plainDeleteForm   = lockForm{acquireString, func(key, _ string) simCommand {
+		return swapCommand(redlock.Swap{Key: []byte(key), Other: redlock.Leaf{Effect: redlock.Delete}})
+	}}
+	hashForm = lockForm{acquireHash, releaseHash}
+
+	lockForms = []lockForm{constantTokenForm, plainDeleteForm, hashForm}
+)
+
+func swapCommand(swap redlock.Swap) simCommand {
+	return func(p *simProxy, caller simCaller, done func(bool, error)) {
+		p.runFor(caller, swap, func(out redlock.Outcome) { done(out.Applied, out.Err) })
+	}
+}
+
+func acquireString(key, token string) simCommand {
+	swap := lockSwap(key, token)
+	swap.Absent.TTL = movingTTL
+	return swapCommand(swap)
+}
+
+// scriptReply says whether a script has changed its key, and whether that was a release.
+type scriptReply struct{ ok, releases bool }
+
+var _ keystore.Releaser = scriptReply{}
+
+func (r scriptReply) Releases([]byte) bool { return r.releases }
+
+func scriptCommand(key string, script func(*keyspace.Keys) scriptReply) simCommand {
+	return func(p *simProxy, caller simCaller, done func(bool, error)) {
+		t := &keystore.Task{Keys: [][]byte{[]byte(key)}, Renews: true, Run: func(keys *keyspace.Keys) any { return script(keys) }}
+		p.deliver(caller.owns(t), func(r keystore.Result, err error) {
+			reply, _ := r.Reply.(scriptReply)
+			done(reply.ok, err)
+		})
+	}
+}
+
+func acquireHash(key, owner string) simCommand {
+	return scriptCommand(key, func(keys *keyspace.Keys) scriptReply {
+		if callOn(keys, "EXISTS", key).Int != 0 {
+			return scriptReply{}
+		}
+		callOn(keys, "HSET", key, owner, 1)
+		callOn(keys, "PEXPIRE", key, movingTTL)
+		return scriptReply{ok: true}
+	})
+}
+
+func releaseHash(key, owner string) simCommand {
+	return scriptCommand(key, func(keys *keyspace.Keys) scriptReply {
+		released := callOn(keys, "HDEL", key, owner).Int == 1
+		return scriptReply{ok: released, releases: released}
+	})
+}
+
+// movingClient locks one key.
+type movingClient struct {
+	*episode
+	site    *proxyFault
+	form    lockForm
+	timeout time.Duration
+	conn    *simConn
+	holds   bool
+	gaveUp  time.Duration // when a release last timed out
+}
+
+var errTimeout = errors.New("the client has timed out")
+
+// call sends a command. After an error the client has moved to another proxy.
+func (c *movingClient) call(command simCommand, then func(ok bool, err error)) {
+	conn, over := c.conn, false
+	finish := func(ok bool, err error) {
+		if over {
+			return
+		}
+		over = true
+		c.note("the client of %s got %v, %v from p%d", c.key, ok, err, conn.front.proxy.slot)
+		if err != nil {
+			conn.close()
+			c.conn = c.proxies[(conn.front.proxy.slot+1)%len(c.proxies)].front.dial()
+		}
+		then(ok, err)
+	}
+	c.AfterFunc(c.timeout, func() { finish(false, errTimeout) })
+	conn.send(command, finish)
+}
+
+// lock acquires the lock. A failed attempt may have left it held, so a release precedes the next.
+func (c *movingClient) lock(then func()) {
+	c.call(c.form.acquire(c.key, "me"), func(granted bool, _ error) {
+		if c.holds = granted; granted {
+			c.count.grants++
+			then()
+		} else {
+			c.at(50, func() { c.unlock(func() { c.lock(then) }) })
+		}
+	})
+}
+
+// unlock repeats the release until a proxy has answered it.
+func (c *movingClient) unlock(then func()) {
+	c.holds = false
+	c.call(c.form.release(c.key, "me"), func(_ bool, err error) {
+		if err == nil {
+			then()
+			return
+		}
+		if errors.Is(err, errTimeout) {
+			c.count.abandoned++
+			c.gaveUp = c.now
+		}
+		c.at(1, func() { c.unlock(then) })
+	})
+}
+
+// relockAt takes the lock, releases it at a given time, and then takes it for the rest of the schedule.
+func (c *movingClient) relockAt(at time.Duration) {
+	c.lock(func() { c.AfterFunc(at-c.now, func() { c.unlock(func() { c.lock(func() {}) }) }) })
+	c.verify = func() {
+		if !c.holds {
+			c.fault("%s: the client has not got its lock again", c.key)
+			return
+		}
+		c.form.acquire(c.key, "rival")(c.proxies[1], simCaller{}, func(granted bool, err error) {
+			if granted && c.metLateRelease() {
+				c.site.countLateRelease(c.key)
+			} else if granted || err != nil {
+				c.fault("%s: a rival for a held lock got %v, %v", c.key, granted, err)
+			}
+		})
+	}
+}
+
+// metLateRelease reports whether the network delivered a release after its client had given up, to a
+// proxy that had returned before any other received a command.
+func (c *movingClient) metLateRelease() bool {
+	f := c.site
+	othersWereIdle := !slices.ContainsFunc(f.proxies[1:], func(p *simProxy) bool { return p.front.firstCommand <= f.begins+f.length })
+	return c.gaveUp != 0 && c.gaveUp < f.proxies[0].front.blocked && othersWereIdle
+}
+
+// proxyFault is a schedule with a fault of proxy 0.
+type proxyFault struct {
+	*keyspaceSim
+	begins, length time.Duration
+}
+
+// countLateRelease counts a schedule once, because one cut affects all of its clients.
+func (f *proxyFault) countLateRelease(key string) {
+	if f.count.failures[expected.LateRelease] == 0 {
+		f.expectFailure(expected.LateRelease, key)
+	}
+}
+
+// newProxyFault draws the number of masters and proxies, the op timeout and --consensus-keys. A long
+// op timeout lets a Redlock operation outlast an absence.
+func newProxyFault(seed uint64, proxies int, skip skips) *proxyFault {
+	skip.scrub = true
+	cfg := simConfig{masters: []int{3, 3, 5}[seed%3], proxies: proxies, calm: true, skip: skip}
+	if seed%4 == 1 {
+		cfg.timeouts = simTimeouts{5 * time.Second}
+	}
+	if seed%5 == 2 {
+		cfg.consensus = consensusOnAll
+	}
+	f := &proxyFault{keyspaceSim: newKeyspaceSim(seed, cfg)}
+	f.begins = f.now + f.between(1000, 2000)
+	for _, p := range f.proxies {
+		p.openFront()
+	}
+	return f
+}
+
+// clientsOf starts n clients of proxy 0, which take turns in the forms.
+func (f *proxyFault) clientsOf(n int, forms []lockForm, start func(*movingClient)) {
+	for i := range n {
+		f.begin(func(e *episode) {
+			start(&movingClient{episode: e, site: f, form: forms[i%len(forms)], timeout: f.between(2000, 3000), conn: f.proxies[0].front.dial()})
+		})
+	}
+}
+
+// keepBusy makes a proxy serve a command every 50 ms.
+func (f *proxyFault) keepBusy(p *simProxy) {
+	conn := p.front.dial()
+	var read func()
+	read = func() {
+		conn.send(swapCommand(redlock.Swap{Key: []byte("busy")}), func(bool, error) { f.at(50, read) })
+	}
+	read()
+}
+
+func (f *proxyFault) run(fault func(*proxyFault)) *sim {
+	const recovery = 8 * time.Second
+	f.cfg.length = f.begins + 2*f.length + recovery
+	f.AfterFunc(f.begins-f.now, func() { fault(f) })
+	return f.finish(f.cfg.length)
+}
+
+func (f *proxyFault) pause() { f.proxies[0].pause(f.length) }
+
+// pauseMachine also stops the proxy's clock.
+func (f *proxyFault) pauseMachine() { f.proxies[0].suspend(f.length, f.length) }
+
+func (f *proxyFault) cutMasters() { f.isolate(0, int(f.length.Milliseconds())) }
+
+// pauseHost also holds up the last requests to the masters, which then run after the pause.
+func (f *proxyFault) pauseHost() {
+	f.cutMasters()
+	f.at(2, f.pause)
+}
+
+// cutHost also cuts the clients off. After a cut of two seconds or more, in which TCP has backed off,
+// their commands arrive up to as long again later.
+func (f *proxyFault) cutHost() {
+	f.cutMasters()
+	f.proxies[0].front.blocked = f.now + f.length
+	if f.length >= 2*time.Second {
+		f.proxies[0].front.blocked += time.Duration(f.rand.Int64N(int64(f.length)))
+	}
+}
+
+// slowMasters delays the proxy without making it absent.
+func (f *proxyFault) slowMasters() {
+	detour := f.between(300, 480)
+	for _, l := range f.proxies[0].links {
+		l.detour = detour
+		f.AfterFunc(f.length, func() { l.detour = 0 })
+	}
+}
+
+var proxyFaults = map[string]func(*proxyFault){
+	"pause":         (*proxyFault).pause,
+	"machine pause": (*proxyFault).pauseMachine,
+	"host pause":    (*proxyFault).pauseHost,
+	"masters cut":   (*proxyFault).cutMasters,
+	"host cut":      (*proxyFault).cutHost,
+	"slow masters":  (*proxyFault).slowMasters,
+}
+
+// abandonedReleases returns a schedule whose clients release their locks just before or during a fault.
+func abandonedReleases(fault func(*proxyFault), skip skips) schedule {
+	return func(seed uint64) *sim {
+		f := newProxyFault(seed, 2+int(seed%7)/5, skip)
+		f.length = f.between(100, 7000)
+		f.clientsOf(12, lockForms, func(c *movingClient) {
+			if f.chance(0.5) {
+				c.relockAt(f.begins + f.between(-1.5, 1.5)) // it is in flight
+			} else {
+				c.relockAt(f.begins + time.Duration(f.rand.Int64N(int64(f.length))))
+			}
+		})
+		if f.chance(0.5) {
+			f.keepBusy(f.proxies[1])
+		}
+		return f.run(fault)
+	}
+}
+
+func TestSimulationOfAbandonedReleases(t *testing.T) {
+	n := max(*simSchedules/10, 5)
+	var total simCount
+	for _, name := range slices.Sorted(maps.Keys(proxyFaults)) {
+		t.Run(name, func(t *testing.T) {
+			c := runSchedules(t, n, abandonedReleases(proxyFaults[name], skips{}))
+			total.add(&c)
+		})
+	}
+	if *simSeed == 0 && !t.Failed() && total.grants > 0 && (total.replaced == 0 || total.abandoned < n) {
+		t.Errorf("too little happened in %d schedules: %+v", n, total)
+	}
+}
+
+// The host of the only active proxy is cut off. It returns before its client times out, but TCP
+// delivers the release only afterwards.
+func TestSimulatedLateRelease(t *testing.T) {
+	f := newProxyFault(6, 2, skips{})
+	f.length = 2 * time.Second
+	f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
+		c.timeout = 2500 * time.Millisecond
+		c.relockAt(f.begins + time.Millisecond)
+	})
+	wantOnlyFailure(t, f.run(func(f *proxyFault) {
+		f.cutMasters()
+		f.proxies[0].front.blocked = f.now + 3*time.Second
+	}), expected.LateRelease)
+}
+
+// outbidRelease has a release meet slow masters and a watchdog that renews the lock through the other proxy.
+func outbidRelease(skip skips) schedule {
+	return func(seed uint64) *sim {
+		f := newProxyFault(seed, 2, skip)
+		f.length = 8 * time.Second
+		f.clientsOf(4, []lockForm{hashForm}, func(c *movingClient) {
+			c.relockAt(f.begins + time.Millisecond)
+			for ms := 100; ms < 2000; ms += 300 {
+				f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask("PEXPIRE " + c.key + " 90000")) })
+			}
+		})
+		return f.run((*proxyFault).slowMasters)
+	}
+}
+
+func TestSimulationOfOutbidReleases(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), outbidRelease(skips{}))
+}
+
+func TestSimulationCatchesAbandonedReleases(t *testing.T) {
+	for name, run := range map[string]schedule{
+		"without any check":              abandonedReleases((*proxyFault).pause, skips{heldStarts: true}),
+		"without the check of rounds":    abandonedReleases((*proxyFault).pauseHost, skips{heldRounds: true}),
+		"without the check of runs":      abandonedReleases((*proxyFault).pause, skips{heldRuns: true}),
+		"without the check of departure": outbidRelease(skips{departures: true}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, seed := range selectedSeeds(catchSeeds) {
+				if s := run(seed); len(s.faults) > 0 {
+					wantViolation(t, s, "a rival for a held lock got true")
+					return
+				}
+			}
+			t.Fatalf("%d schedules found nothing", catchSeeds)
+		})
+	}
+}
+
+// An absence without a replacement must cost no connection and no release.
+func TestSimulationOfPatientClients(t *testing.T) {
+	commonPause := func(f *proxyFault) {
+		f.pause()
+		f.proxies[1].pause(f.length + f.between(-1000, 1000))
+	}
+	for name, tt := range map[string]struct {
+		proxies           int
+		busy              bool
+		shortest, longest float64
+		fault             func(*proxyFault)
+		stopsLocking      bool // so the clients release their locks afterwards
+	}{
+		"lone proxy":    {1, false, 100, 7000, (*proxyFault).pause, false},
+		"idle standby":  {2, false, 100, 7000, (*proxyFault).pause, false},
+		"short pause":   {2, true, 100, 1000, (*proxyFault).pause, false},
+		"common pause":  {2, true, 1500, 7000, commonPause, false},
+		"common outage": {2, true, 1250, 7000, func(f *proxyFault) { f.stallMasters(f.length, 0, 1, 2) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+				f := newProxyFault(seed, tt.proxies, skips{})
+				f.length = f.between(tt.shortest, tt.longest)
+				releases := f.begins
+				if tt.stopsLocking {
+					releases += f.length + 500*time.Millisecond
+				}
+				f.clientsOf(6, lockForms, func(c *movingClient) { c.releasesPatientlyAt(releases + f.between(1, 90)) })
+				if tt.busy {
+					f.keepBusy(f.proxies[1])
+				}
+				s := f.run(tt.fault)
+				if s.count.replaced > 0 {
+					s.fault("a proxy was replaced after a fault of %v", f.length)
+				}
+				return s
+			})
+		})
+	}
+}
+
+// releasesPatientlyAt sends one release, and then either waits for its reply or closes the connection.
+func (c *movingClient) releasesPatientlyAt(at time.Duration) {
+	c.lock(func() {
+		c.AfterFunc(at-c.now, func() {
+			c.conn.send(c.form.release(c.key, "me"), func(released bool, err error) {
+				if !released {
+					c.fault("%s: the release failed: %v", c.key, err)
+				}
+			})
+			if c.chance(0.5) {
+				c.conn.close()
+			}
+		})
+	})
+	c.verify = func() {
+		c.form.acquire(c.key, "next")(c.proxies[0], simCaller{}, func(granted bool, err error) {
+			if !granted {
+				c.fault("%s: the released lock is not free: %v", c.key, err)
+			}
+		})
+	}
+}

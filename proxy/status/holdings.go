@@ -12,6 +12,6 @@ func (j *Journal) noteHeld(c *Command, lock grants.Lock) {
 // noteReleased tells a client that tracks its locks about a release.
 func noteReleased(c *Command, lock grants.Lock) {
 	if holder, ok := c.Client.(grants.Holder); ok {
-		holder.Holdings().Released(lock)
+		holder.Holdings().Released(lock, c.Read)
 	}
 }

@@ -181,6 +181,19 @@ func TestDrainKeepsASilentHolderConnected(t *testing.T) {
 	})
 }
 
+// A leader never holds nothing, but it must not lose the release of a job's lock.
+func TestDrainClosesALongTermHolderBetweenItsOtherLocks(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run(acquireOf("leader"))
+		d.pass(2)
+		c.run(acquireOf("job"), releaseOf("job"))
+		d.pass(3)
+		c.run(acquireOf("job"), "INCR done", releaseOf("job"))
+		c.wantClosed()
+	})
+}
+
 // The client has reconnected since its acquire.
 func TestDrainKeepsAnExtendingClientConnected(t *testing.T) {
 	whileDraining(t, func(_ *testing.T, d drainLab) {

@@ -15,6 +15,7 @@ type partRule uint32
 const (
 	partNever      partRule = iota
 	partSettled             // after a reply, if no release is expected on the connection
+	partAfterCycle          // also after a reply between two lock cycles, although another lock is held
 	partAfterReply          // after the next reply
 	partNow
 )
@@ -58,13 +59,15 @@ func (s *Server) part(rule partRule) {
 }
 
 // partRemaining closes the parting connections that are idle and hold no lock. The others close
-// after their next reply.
+// after their next reply, or after their next lock cycle.
 func (s *Server) partRemaining() {
 	now := time.Now()
 	for _, sess := range s.list() {
-		switch {
+		switch holdings := sess.locks.Holdings(); {
 		case !sess.parting.begun():
-		case sess.isIdle(now) && !sess.locks.Holdings().HoldsLock():
+		case holdings.HoldsLock() && !holdings.MidCycle(): // its next command is likely an acquire
+			sess.parting.escalate(partAfterCycle)
+		case sess.isIdle(now) && !holdings.HoldsLock():
 			sess.parting.escalate(partNow)
 			sess.park()
 		default:
@@ -121,6 +124,8 @@ func (s *session) nextStep() readerStep {
 	case s.pipeline.WakeWhenEmpty(): // a pending reply may be a grant
 		return awaitReply
 	case s.locks.Holdings().Settled():
+		return stopReading
+	case p.batchRule == partAfterCycle && !s.locks.Holdings().MidCycle():
 		return stopReading
 	}
 	return readOn

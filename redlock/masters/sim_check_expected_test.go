@@ -337,8 +337,8 @@ func releaseOfHalfCompletedPair(s *sim, then func(redlock.Outcome)) {
 	s.ask(millis(50), 0, s.release("a"), func(out *redlock.Outcome) { then(*out) })
 }
 
-// A client gives up the release of a hash lock in a paused proxy, and acquires the lock again through
-// another. Its field is the same, so the late release deletes the new grant. No check recognizes this limit.
+// A client gives up the release of a hash lock in a pause that is too short for an absence, and acquires the
+// lock again through another proxy. Its field is the same, so the late release deletes the new grant. No check recognizes this limit.
 func TestSimulatedLateReleaseOfAHashLock(t *testing.T) {
 	checkSeeds(t, 1, keyspaceScene(func(e *episode) {
 		var ops keystoreOps

@@ -34,7 +34,7 @@ func (p *simProxy) openFront() {
 	p.front = f
 	f.monitor = presence.New(presence.Config{
 		Clock: p, ID: fmt.Sprint("p", p.slot), Databases: 1, Redial: dial.LongestPause, Publish: f.publish, Replaced: f.replaced,
-	}, p.quorum.Contact())
+	}, presence.Contact{Silence: p.quorum.Silence, Paused: p.reconciler.paused})
 }
 
 // publish sends a message through every master, and reports its receivers once a quorum has answered.

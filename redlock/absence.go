@@ -12,13 +12,9 @@ import (
 // one of this proxy's, so it cannot delete a lock that another proxy has granted since (target.go).
 // A further round acts on what the earlier ones have read, so it waits after an absence.
 
-// Contact describes the connections to the masters. It is for use within this module.
-func (q *Quorum) Contact() absence.Contact {
-	return absence.Contact{Silence: q.silence, Paused: q.paused}
-}
-
-// silence returns the time without an answer of the most silent master that a quorum needs.
-func (q *Quorum) silence() time.Duration {
+// Silence returns for how long the most silent master that a quorum needs has left the running proxy
+// without an answer. It is for use within this module.
+func (q *Quorum) Silence() time.Duration {
 	v := q.voters.Load()
 	var silences []time.Duration
 	for place := range v.Masters {

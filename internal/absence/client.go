@@ -100,6 +100,14 @@ func (c *Client) Received() {
 	}
 }
 
+// ReadAt returns the Clock time at which the reader read the present batch. Reader only.
+func (c *Client) ReadAt() time.Duration {
+	if c == nil {
+		return 0
+	}
+	return c.read
+}
+
 // Served notes that the reader is ready for the next batch. more says that it has read a part of
 // that batch together with the present one.
 func (c *Client) Served(more bool) {

@@ -151,7 +151,7 @@ func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
 	c.front.reach(func() {
 		c.front.firstCommand = min(c.front.firstCommand, c.front.proxy.s.now)
 		c.client.Received()
-		c.admit(command, c.front.proxy.Now())
+		c.admit(command, c.client.ReadAt())
 	})
 }
 

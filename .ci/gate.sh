@@ -64,7 +64,7 @@ step_simulation() { # more fixed seeds, and the older modes; UPDATE_EXCUSES=1 re
 
 	# With -sim.older these tests would only repeat themselves.
 	local same='OneFault|SlowKeyspace|OfTokens|RacesAtARemoval|MarkedHorizons|DifferingUniqueTokens|SlownessCatches|ManySimultaneous'
-	same+='|AbandonedReleases|OutbidReleases|PatientClients'
+	same+='|AbandonedReleases|OutbidReleases|PatientClients|BesideRenewals'
 	same+='|Simulated(TieAfterAJoin|DelayedRestart|TokenRules|WithdrawalRules|Idle|ScrubFollows|RareInterleavings)'
 	# Random schedules, and regressionSeeds. The first three seeds select the three older modes.
 	simulate -sim.older -run '^TestSimulation' -skip "$scenes|$same" -sim.first=5679 -sim.keyspace=1 \

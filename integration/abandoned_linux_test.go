@@ -333,6 +333,19 @@ func TestAbsenceSparesClientsBesideABusyProxy(t *testing.T) {
 	wantPatientReleases(t, p, outlastsStalls, stopping(t, 1500*time.Millisecond, m[0].Process, m[1].Process))
 }
 
+// The releases begin while the proxy has no connection to a majority, and cannot hear the standby afterwards.
+func TestReleasesAtTheEndOfAnOutageDoNotWaitForAHungStandby(t *testing.T) {
+	m := startMasters(t, 3)
+	p, standby := startProxy(t, m), startProxy(t, m)
+	suspendProxy(t, standby)
+	wantPatientReleases(t, p, reusedLocks, func(send func()) {
+		stopping(t, 2100*time.Millisecond, m[0].Process, m[1].Process)(func() {
+			time.Sleep(1800 * time.Millisecond)
+			send()
+		})
+	})
+}
+
 // The proxy is never absent. Its commands are late because they are outbid on slow links.
 func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
 	const slidingCount = `local n = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], 600000) return n`
@@ -365,9 +378,6 @@ func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
 		counted++
 	}
 	lock.lockAgain(t, elsewhere, "lock")
-	for _, relay := range relays {
-		relay.Delay(0)
-	}
 
 	eventually(t, soon, func() error {
 		if got, want := on(t, elsewhere, "GET", "count"), fmt.Sprintf(`"%d"`, counted); got != want {

@@ -10,7 +10,7 @@ import (
 
 // This file connects a quorum to package absence. The first round of a release names no grant, or
 // one of this proxy's, so it cannot delete a lock that another proxy has granted since (target.go).
-// A further round acts on what the earlier ones have read, so it waits after an absence.
+// A further round that acts on what the earlier ones have read waits after an absence.
 
 // Silence returns for how long the most silent master that a quorum needs has left the running proxy
 // without an answer. It is for use within this module.
@@ -37,7 +37,14 @@ func (q *Quorum) Silence() time.Duration {
 func (o *operation) isHeld(now time.Duration) bool {
 	if o.retry != nil {
 		// Every try names the grant that the first one knew, and a release has no time to spare (retry.go).
-		return o.op.Origin.Held(o.began)
+		return o.retry.namedByVotes && o.op.Origin.Held(o.began)
 	}
-	return o.op.Origin.Held(now)
+	return o.actsOnRead() && o.op.Origin.Held(now)
+}
+
+// actsOnRead reports whether the next round changes a grant that an earlier one has shown. Any other
+// round only repeats the first.
+func (o *operation) actsOnRead() bool {
+	hasLooked := o.look != nil && !o.look.looking
+	return o.targets != nil || hasLooked || o.rivalExpiry != nil
 }

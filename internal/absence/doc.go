@@ -13,9 +13,9 @@
 //     recovered from the same stall (service.go). A proxy that does not answer has not served.
 //  4. A replaced proxy closes the connections that have used locks. It closes any other old
 //     connection at a lock command that can date from the absence (client.go).
-//  5. A command is checked before it starts, before each further round of Redlock, and before each
-//     run in the register. The last two follow a read, so no command acts on a lock that it first
-//     saw after the absence (origin.go).
+//  5. A command is checked before it starts, and again whenever it has read a lock and is about to
+//     change it, in Redlock or in the register. It thus never acts on a lock that it first saw after
+//     the absence (origin.go).
 //
 // A lone proxy is therefore never replaced, nor is one beside an idle standby, nor any in a common
 // outage. The package stores nothing on the masters, and sends nothing without an absence.

@@ -10,7 +10,7 @@ const (
 	// askPeriod is how often a question is repeated. The connections for messages may still be
 	// down, and a proxy may begin to serve while another's answer is missing.
 	askPeriod = 250 * time.Millisecond
-	// maxQuestions ends the wait for a proxy that hangs, or for masters that deny messages.
+	// maxQuestions ends the wait for a proxy that hangs, or for messages that keep failing.
 	maxQuestions = 8
 
 	// acceptQuiet without a new connection shows that the kernel's accept queue is empty.
@@ -110,6 +110,7 @@ func (m *Monitor) noteReceivers(q *inquiry, receivers int64) {
 // endIfAllDenied ends an inquiry if every proxy has answered that it has not served. m.mu is held.
 func (m *Monitor) endIfAllDenied(q *inquiry) {
 	if m.isOpen(q) && int64(len(q.answered)) >= q.proxies {
+		m.denied = m.cfg.Clock.Now()
 		m.endInquiry()
 	}
 }

@@ -69,6 +69,7 @@ type Monitor struct {
 	service   service
 	inquiry   *inquiry // nil if there is none
 	inquiries int
+	denied    time.Duration // Clock time at which all other proxies last denied that they had served
 	waiters   []*waiter
 }
 

@@ -21,5 +21,15 @@ func (o Origin) Held(at time.Duration) bool {
 // Dropped reports whether the command must never act again, because the proxy was replaced.
 func (o Origin) Dropped() bool { return o.client != nil && o.client.isOutdated() }
 
-// Departed reports whether the command's client has closed the connection, or was disconnected.
-func (o Origin) Departed() bool { return o.client != nil && o.client.conn.Departed() }
+// Departed reports whether the client of a command has closed the connection, or was disconnected. It
+// also returns the Clock time since which the client may have used another proxy: the command's
+// arrival, or the end of a later absence in which no other proxy has served.
+func (o Origin) Departed(arrived time.Duration) (since time.Duration, departed bool) {
+	if o.client == nil || !o.client.conn.Departed() {
+		return 0, false
+	}
+	m := o.client.monitor
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return max(arrived, m.denied), true
+}

@@ -2,9 +2,11 @@ package keystore
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"time"
 
+	"redlock-proxy/internal/absence"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/keyspace"
 )
@@ -17,9 +19,14 @@ import (
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 
-// shortestPatience is how long a client is assumed to wait for a reply. Within that time, a stall
-// only delays the release of a client that does not read replies.
-const shortestPatience = 900 * time.Millisecond
+const (
+	// shortestPatience is how long a client is assumed to wait for a reply. A shorter pause of the
+	// proxy must not cost a release.
+	shortestPatience = time.Second
+	// stallEndSpread is by how much the proxies' first writes after a common stall may differ in
+	// time. It covers the register's longest pause after a lost ballot.
+	stallEndSpread = 350 * time.Millisecond
+)
 
 var (
 	errHeld     = errors.New("the proxy was paused or cut off, and has not heard from the other proxies since; the outcome is unknown")
@@ -28,8 +35,9 @@ var (
 
 // Releaser is a reply of [Task.Run] that can tell the release of a lock from other writes.
 type Releaser interface {
-	// Releases reports whether the run has released the lock at a key, or one level of a reentrant lock.
-	Releases(key []byte) bool
+	// Releases reports whether the run has released the lock at a key, or one level of a reentrant
+	// lock, and has stored no other data. isString is the type that the key had.
+	Releases(key []byte, isString bool) bool
 }
 
 // checkOrigin voids a run that may act on a lock which the proxy first saw after an absence.
@@ -55,28 +63,44 @@ func (s *Store) awaitPresence(t *Task) {
 
 // checkDeparted voids a run that has released a lock which its client may have acquired after it departed.
 func (w *workspace) checkDeparted(r *run, t *Task) error {
-	gaveUp := t.Arrived + shortestPatience
-	if w.s.now() <= gaveUp || !t.Origin.Departed() {
+	now := w.s.now()
+	if now <= t.Arrived+shortestPatience {
+		return nil
+	}
+	t.firstLateRun = cmp.Or(t.firstLateRun, now)
+	waitingSince, departed := t.Origin.Departed(t.Arrived)
+	if !departed {
 		return nil
 	}
 	for i := range r.Accessed {
-		if a := &r.Accessed[i]; a.Written && w.renewedByPeerAfter(a, gaveUp) && w.releases(r, a) {
+		a := &r.Accessed[i]
+		if !a.Written || !w.releases(r, a) {
+			continue
+		}
+		if at, ok := w.renewedByPeer(a); ok && at > waitingSince+shortestPatience && !t.sharedStallUntil(at) {
 			return errStale
 		}
 	}
 	return nil
 }
 
-// renewedByPeerAfter reports whether another proxy may have set a key's TTL after a Clock time.
-func (w *workspace) renewedByPeerAfter(a *Access, at time.Duration) bool {
+// sharedStallUntil reports whether another proxy's write at a Clock time ended the same short stall
+// that has made the task late. Such a stall must not cost a release.
+func (t *Task) sharedStallUntil(write time.Duration) bool {
+	tooShortForAbsence := t.firstLateRun-t.Arrived <= absence.Limit+stallEndSpread
+	return tooShortForAbsence && (write-t.firstLateRun).Abs() <= stallEndSpread
+}
+
+// renewedByPeer returns the Clock time at which a key's TTL was set, if another proxy may have set it.
+func (w *workspace) renewedByPeer(a *Access) (at time.Duration, ok bool) {
 	age := time.Duration(a.ttl-a.left) * time.Millisecond
 	if age <= 0 { // it has no TTL, or an earlier task of this attempt has set it
-		return false
+		return 0, false
 	}
 	if findNote(w.notes, redlock.Grant{Key: a.Key, Token: a.Lock.Token, ID: a.Lock.ID}) != nil { // an adoption hides the age
-		return false
+		return 0, false
 	}
-	return w.byPeer(a.Key) && w.s.now()-age > at
+	return w.s.now() - age, w.byPeer(a.Key)
 }
 
 // releases reports whether a run has ended the lock at a written key, or made it end earlier. Other
@@ -87,11 +111,11 @@ func (w *workspace) releases(r *run, a *Access) bool {
 	}
 	switch reply := r.Reply.(type) {
 	case Releaser:
-		return reply.Releases(a.Key)
+		return reply.Releases(a.Key, a.IsString)
 	case redlock.Outcome:
 		after, isString := w.keys.Lock(a.Key)
 		overwritten := isString && !bytes.Equal(after.Token, a.Lock.Token)
-		return !overwritten && w.keys.LifeOf(a.Key) < a.life
+		return a.IsString && !overwritten && w.keys.LifeOf(a.Key) < a.life
 	}
 	return false
 }

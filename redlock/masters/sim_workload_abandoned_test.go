@@ -51,7 +51,7 @@ type scriptReply struct{ ok, releases bool }
 
 var _ keystore.Releaser = scriptReply{}
 
-func (r scriptReply) Releases([]byte) bool { return r.releases }
+func (r scriptReply) Releases([]byte, bool) bool { return r.releases }
 
 func scriptCommand(key string, script func(*keyspace.Keys) scriptReply) simCommand {
 	return func(p *simProxy, caller simCaller, done func(bool, error)) {
@@ -388,6 +388,34 @@ func TestSimulationOfPatientClients(t *testing.T) {
 					s.fault("a proxy was replaced after a fault of %v", f.length)
 				}
 				return s
+			})
+		})
+	}
+}
+
+// The other proxy gets a renewal of the lock late in a fault, as from another holder of a shared lock.
+func TestSimulationOfReleasesBesideRenewals(t *testing.T) {
+	for name, tt := range map[string]struct {
+		shortest, longest float64
+		fault             func(*proxyFault)
+	}{
+		"short stall": {1000, 1150, func(f *proxyFault) { f.stallMasters(f.length, 0, 1, 2) }},
+		"short pause": {900, 995, func(f *proxyFault) { f.at(2, f.pause) }},
+		"common pause": {2500, 4000, func(f *proxyFault) {
+			f.at(2, f.pause)
+			f.proxies[1].pause(f.length - f.between(0, 1000))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+				f := newProxyFault(seed, 2, skips{})
+				f.length = f.between(tt.shortest, tt.longest)
+				f.clientsOf(6, []lockForm{hashForm}, func(c *movingClient) {
+					c.releasesPatientlyAt(f.begins + f.between(1, 2))
+					other, renewal := f.proxies[1], f.begins+f.length-f.between(0, 100)
+					other.AfterFunc(renewal-f.now, func() { other.keys.Do(scriptTask("PEXPIRE " + c.key + " 90000")) })
+				})
+				return f.run(tt.fault)
 			})
 		})
 	}

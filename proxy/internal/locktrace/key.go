@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
 	"redlock-proxy/internal/descriptor"
@@ -30,6 +29,7 @@ type trace struct {
 	probed  bool // the owner was found without reading its value, which a counter's script would need
 	lowered bool // that owner's count was lowered by one
 	counter bool // another number in it was incremented or decremented
+	grown   bool // a value or an element may have been stored in it
 }
 
 // failed reports whether the key was checked and left alone.
@@ -105,9 +105,7 @@ func (t *tracer) read(k *trace, d *descriptor.Descriptor, args [][]byte, r *keys
 
 func (t *tracer) wrote(k *trace, d *descriptor.Descriptor, args [][]byte, r *keyspace.Reply) {
 	done := isPositive(r)
-	if isArithmetic(d) {
-		k.noteArithmetic(d, args)
-	}
+	k.noteAddition(d, args)
 	switch {
 	case d.Does(descriptor.Stores):
 		done = done || d.Does(descriptor.Reads) // the reply is the old value
@@ -132,32 +130,6 @@ func (t *tracer) wrote(k *trace, d *descriptor.Descriptor, args [][]byte, r *key
 		done = false
 	}
 	k.written = k.written || done
-}
-
-// isArithmetic reports whether a command is INCR, DECR or one of their variants.
-func isArithmetic(d *descriptor.Descriptor) bool {
-	return strings.Contains(d.Name, "incr") || strings.Contains(d.Name, "decr")
-}
-
-// noteArithmetic tells the release of a reentrant lock from the change of a counter.
-func (k *trace) noteArithmetic(d *descriptor.Descriptor, args [][]byte) {
-	onOwner := d.Name == "hincrby" && k.probed && bytes.Equal(args[2], k.owner)
-	if onOwner && string(args[3]) == "-1" {
-		k.lowered = true
-	} else {
-		k.counter = true
-	}
-}
-
-// releases reports whether a run has taken a lock away from its owner, completely or by one level.
-func (t *tracer) releases(k *trace) bool {
-	switch {
-	case k.counter:
-		return false
-	case k.lowered, k.owner != nil && k.removed != nil:
-		return true
-	}
-	return (k.existed || k.removed != nil) && t.keys.LifeOf(k.key) == 0
 }
 
 func (t *tracer) comparedAndDeleted(k *trace, args [][]byte, done bool) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
@@ -33,7 +32,7 @@ type Use struct {
 	Owner  []byte // part of the command's arguments; nil for Deleted
 	TTL    int64  // milliseconds, for Acquired and Extended
 
-	releases bool // see [Result.Releases]
+	release release // see [Result.Releases]
 }
 
 // Result is one run of a command.
@@ -41,14 +40,8 @@ type Result struct {
 	commands.Ran
 	Uses []Use
 
-	first [2]Use // saves Uses an allocation
-}
-
-var _ keystore.Releaser = (*Result)(nil)
-
-// Releases reports whether the run has released the lock at a key, or one level of a reentrant lock.
-func (r *Result) Releases(key []byte) bool {
-	return slices.ContainsFunc(r.Uses, func(u Use) bool { return u.releases && bytes.Equal(u.Key, key) })
+	first      [2]Use // saves Uses an allocation
+	storesData bool   // see [Result.Releases]
 }
 
 const (
@@ -74,10 +67,11 @@ func Run(cmd *commands.Command, keys *keyspace.Keys, proto int) *Result {
 	r.Ran, r.Uses = t.run(cmd, keys, proto), r.first[:0]
 	for i := range t.traces {
 		if use := t.useOf(&t.traces[i], r.Changed); use.Action != none {
-			use.Key, use.releases = t.keep(use.Key), t.releases(&t.traces[i])
+			use.Key, use.release = t.keep(use.Key), t.releaseOf(&t.traces[i])
 			r.Uses = append(r.Uses, use)
 		}
 	}
+	r.storesData = t.storesData()
 	t.addFailures(r, cmd)
 	return r
 }

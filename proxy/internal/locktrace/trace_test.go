@@ -2,6 +2,7 @@ package locktrace_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +16,8 @@ func TestReleasesAreToldFromCounters(t *testing.T) {
 		stringLock = `call('set', k, owner, 'PX', 30000) `
 		count      = `call('set', k, 1, 'PX', 30000) `
 		permits    = `call('zadd', k, 1, owner) call('zadd', k, 2, 'other') call('pexpire', k, 30000) `
+		list       = `call('rpush', k, owner) call('pexpire', k, 30000) `
+		marker     = `call('set', 'redisson_unlock_latch:{key}:1', 0, 'PX', 1000) `
 		unlock     = `if call('hexists', k, owner) == 0 then return end
 			if call('hincrby', k, owner, -1) > 0 then call('pexpire', k, 30000) else call('del', k) end`
 	)
@@ -23,9 +26,15 @@ func TestReleasesAreToldFromCounters(t *testing.T) {
 		want           bool
 	}{
 		"Redisson's unlock":             {hashLock, unlock, true},
-		"one level of it":               {hashLock + hashLock, unlock, true},
-		"DEL of a hash":                 {hashLock, `call('del', k)`, true},
-		"HDEL of the only owner":        {hashLock, `call('hdel', k, owner)`, true},
+		"one level of it":               {hashLock + hashLock, marker + unlock, true},
+		"the downgrade of a write lock": {hashLock, `call('hexists', k, owner) call('hdel', k, owner) call('hset', k, 'mode', 'read')`, true},
+		"a stock counter":               {hashLock + hashLock, unlock, false},
+		"DEL of a hash":                 {hashLock, `call('del', k)`, false},
+		"HDEL without a check":          {hashLock, `call('hdel', k, owner)`, false},
+		"DEL of a list":                 {list, `call('lrange', k, 0, -1) call('del', k)`, false},
+		"an increment beside an unlock": {hashLock, `call('incr', '{key}n') ` + unlock, false},
+		"a push beside an unlock":       {stringLock, `call('rpush', '{key}q', 'job') call('del', k)`, false},
+		"a result beside an unlock":     {stringLock, `call('set', '{key}result', 1) call('del', k)`, false},
 		"compare and delete":            {stringLock, `if call('get', k) == owner then call('del', k) end`, true},
 		"a numeric token":               {count, `if call('get', k) == '1' then call('del', k) end`, true},
 		"a permit that is looked up":    {permits, `if call('zscore', k, owner) then call('zrem', k, owner) end`, true},
@@ -40,6 +49,7 @@ func TestReleasesAreToldFromCounters(t *testing.T) {
 			keys := locktrace.EmptyDatabase(nil)
 			env := &commands.Env{Wall: time.Now, Scripts: commands.NewScripts(), Groups: true}
 			var result *locktrace.Result
+			isString := strings.HasPrefix(tt.before, "call('set'")
 			for _, script := range []string{tt.before, tt.script} {
 				args := bytes.Fields([]byte("EVAL script 1 key me"))
 				args[1] = []byte("local call, k, owner = redis.call, KEYS[1], ARGV[1] " + script)
@@ -51,7 +61,7 @@ func TestReleasesAreToldFromCounters(t *testing.T) {
 					t.Fatalf("%s changed nothing: %s", script, result.Reply)
 				}
 			}
-			if got := result.Releases([]byte("key")); got != tt.want {
+			if got := result.Releases([]byte("key"), isString); got != tt.want {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/torture/caller"
 	"redlock-proxy/integration/torture/fault"
 	"redlock-proxy/integration/torture/ledger"
@@ -93,7 +94,15 @@ func (o options) runCell(cell fault.Cell) error {
 	if err := t.stage.AwaitVotes(cell.Masters - cell.Joining); err != nil {
 		return err
 	}
-	r := t.inject(cell)
+	site := &fault.Site{Stage: t.stage, Ledger: t.ledger, Victim: t.victim - 1, Events: t.event}
+	if cell.Relayed {
+		if site.Entrance, err = harness.StartRelay(t.crew.Proxies[0]); err != nil {
+			return err
+		}
+		defer site.Entrance.Close()
+		t.crew.Proxies[0] = site.Entrance.Addr()
+	}
+	r := t.inject(cell, site)
 	r.print(os.Stdout)
 	if !r.passed() {
 		return t.reportCell(r)
@@ -107,7 +116,7 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 		o.proxies = 0
 	}
 	t = &trial{options: o, ledger: ledger.NewStrict()}
-	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining, Restricted: o.restricted && !cell.Direct,
+	err = t.start(stage.Config{RoundTrips: zoneRoundTrips, Joining: cell.Joining, Flags: cell.Flags, Restricted: o.restricted && !cell.Direct,
 		Monitor: true, KeepWrites: true, Durable: func(int) bool { return cell.Durable }})
 	if err == nil && cell.Direct {
 		t.crew.Direct = true
@@ -116,13 +125,27 @@ func (o options) startCell(cell fault.Cell) (t *trial, err error) {
 	return t, err
 }
 
-// inject runs the cell's fault under load.
-func (t *trial) inject(cell fault.Cell) cellResult {
-	load := caller.NewPaced(t.crew)
-	if cell.Waiters {
-		load = caller.NewWaiters(t.crew, waitersAlone)
+// cellLoad is the clients of a cell.
+type cellLoad interface {
+	fault.Clients
+	// During runs the clients while a function runs. It returns an error if they checked too little.
+	During(run func()) (caller.Totals, error)
+}
+
+func (t *trial) newLoad(cell fault.Cell) cellLoad {
+	switch {
+	case cell.Failover:
+		return caller.NewFailover(t.crew)
+	case cell.Waiters:
+		return caller.NewWaiters(t.crew, waitersAlone)
 	}
-	site := &fault.Site{Stage: t.stage, Clients: load, Ledger: t.ledger, Victim: t.victim - 1, Events: t.event}
+	return caller.NewPaced(t.crew)
+}
+
+// inject runs the cell's fault under load.
+func (t *trial) inject(cell fault.Cell, site *fault.Site) cellResult {
+	load := t.newLoad(cell)
+	site.Clients = load
 	var faultErr error
 	totals, loadErr := load.During(func() {
 		time.Sleep(beforeFault)

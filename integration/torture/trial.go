@@ -92,7 +92,7 @@ func (t *trial) run() (_ *result, err error) {
 
 // start completes the configuration from the options, and starts the servers.
 func (t *trial) start(cfg stage.Config) (err error) {
-	cfg.Binary, cfg.Masters, cfg.Proxies, cfg.Flags = t.binary, t.masters, t.proxies, t.flags()
+	cfg.Binary, cfg.Masters, cfg.Proxies, cfg.Flags = t.binary, t.masters, t.proxies, append(t.flags(), cfg.Flags...)
 	if t.stage, err = stage.Start(cfg); err != nil {
 		return err
 	}

@@ -30,6 +30,11 @@ type Cell struct {
 	Direct  bool // a control: clients use the servers without a proxy
 	Waiters bool // only the workloads with waiters run
 
+	// Failover replaces the load with clients that are not told about the fault, and time out.
+	Failover bool
+	Relayed  bool     // clients reach the first proxy through [Site.Entrance]
+	Flags    []string // of the proxies
+
 	Consensus bool // only locks that match --consensus-keys survive it
 
 	leaving int
@@ -59,8 +64,13 @@ func Cells() []Cell {
 		{Name: "host", Masters: 3, run: powerOffHost},
 		{Name: "zones-cut", Masters: 3, Consensus: true, run: cutZones},
 		{Name: "zone-isolated", Masters: 3, Consensus: true, run: isolateZone},
-		{Name: "proxy-killed", Masters: 3, run: killProxy},
-		{Name: "proxy-paused", Masters: 3, run: pauseProxy},
+		{Name: "proxy-killed", Masters: 3, run: killProxyFor(outageLength)},
+		{Name: "proxy-paused", Masters: 3, run: pauseProxyFor(outageLength)},
+		{Name: "failover-kill", Masters: 3, Failover: true, run: killProxyFor(absence)},
+		{Name: "failover-pause", Masters: 3, Failover: true, run: pauseProxyFor(absence)},
+		{Name: "failover-cut", Masters: 3, Failover: true, run: cutProxyFromMasters},
+		{Name: "failover-host", Masters: 3, Failover: true, Relayed: true, run: cutProxyFromAll},
+		{Name: "failover-drain", Masters: 3, Failover: true, Flags: []string{"--drain-time", drainTime.String()}, run: drainProxy},
 		{Name: "rolling-restart", Masters: 3, run: restartInTurn},
 		{Name: "add", Masters: 4, Joining: 1, run: addMaster},
 		{Name: "replace-live", Masters: 4, Joining: 1, leaving: 1, run: replaceLiveMaster},
@@ -190,20 +200,24 @@ func isolateZone(s *Site) error {
 	return s.Stage.AwaitVotes(len(s.Stage.Masters))
 }
 
-func killProxy(s *Site) error {
-	s.aimAtProxy()
-	s.failProxy(syscall.SIGKILL)
-	time.Sleep(outageLength)
-	return s.restartProxy()
+func killProxyFor(downtime time.Duration) func(*Site) error {
+	return func(s *Site) error {
+		s.aimAtProxy()
+		s.failProxy(syscall.SIGKILL)
+		time.Sleep(downtime)
+		return s.restartProxy()
+	}
 }
 
-func pauseProxy(s *Site) error {
-	s.aimAtProxy()
-	s.failProxy(syscall.SIGSTOP)
-	time.Sleep(outageLength)
-	s.Stage.Proxies[0].Thaw()
-	s.Clients.Restore(0)
-	return nil
+func pauseProxyFor(length time.Duration) func(*Site) error {
+	return func(s *Site) error {
+		s.aimAtProxy()
+		s.failProxy(syscall.SIGSTOP)
+		time.Sleep(length)
+		s.Stage.Proxies[0].Thaw()
+		s.Clients.Restore(0)
+		return nil
+	}
 }
 
 func restartInTurn(s *Site) error {

@@ -24,6 +24,8 @@ type Clients interface {
 	FailOver(proxy int, fail func())
 	// Pause is FailOver for a proxy that will continue. Its waiters stay connected.
 	Pause(proxy int, pause func())
+	// Drain is called before the proxy gets SIGTERM.
+	Drain(proxy int)
 	// Restore lets clients use the proxy again.
 	Restore(proxy int)
 }
@@ -35,6 +37,8 @@ type Site struct {
 	Ledger  *ledger.Ledger
 	Victim  int // the master that fails
 	Events  func(format string, args ...any)
+
+	Entrance *harness.Relay // the clients' link to the first proxy, if the cell is Relayed
 
 	// Timeline is set by Run. An outage lasts until all members vote again.
 	ledger.Timeline

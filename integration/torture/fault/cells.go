@@ -194,10 +194,9 @@ func isolateZone(s *Site) error {
 	s.FailedProxies = append(s.FailedProxies, 0)
 	var rejoin func()
 	s.Clients.Pause(0, func() { rejoin = s.divide(0, 1, 2) })
-	defer s.Clients.Restore(0)
 	time.Sleep(outageLength)
 	rejoin()
-	return s.Stage.AwaitVotes(len(s.Stage.Masters))
+	return errors.Join(s.Stage.AwaitVotes(len(s.Stage.Masters)), s.resumeProxy())
 }
 
 func killProxyFor(downtime time.Duration) func(*Site) error {
@@ -215,8 +214,7 @@ func pauseProxyFor(length time.Duration) func(*Site) error {
 		s.failProxy(syscall.SIGSTOP)
 		time.Sleep(length)
 		s.Stage.Proxies[0].Thaw()
-		s.Clients.Restore(0)
-		return nil
+		return s.resumeProxy()
 	}
 }
 

@@ -28,6 +28,9 @@ type Clients interface {
 	Drain(proxy int)
 	// Restore lets clients use the proxy again.
 	Restore(proxy int)
+	// Resume is Restore after Pause. wasReplaced waits until the proxy serves again, and reports
+	// whether it has closed its connections because another one served in its place.
+	Resume(proxy int, wasReplaced func() bool)
 }
 
 // Site is the deployment in which a [Cell] runs.
@@ -115,6 +118,18 @@ func (s *Site) restartProxy() error {
 	}
 	defer s.Clients.Restore(0)
 	return s.Stage.AwaitVotes(len(s.Stage.Masters))
+}
+
+// resumeProxy lets clients use the first proxy again after a pause or a cut.
+func (s *Site) resumeProxy() (err error) {
+	s.Events("proxy 1 resumes")
+	s.Clients.Resume(0, func() (replaced bool) {
+		if replaced, err = s.Stage.Proxies[0].WasReplaced(); replaced {
+			s.Events("proxy 1 was replaced")
+		}
+		return replaced
+	})
+	return err
 }
 
 // cut interrupts the links between some proxies and the victim.

@@ -45,15 +45,15 @@
 // "redis", one plain Redis, must be clean, and "two-redises", which share nothing, must be caught.
 // A fault meets a race in flight only by chance, so repeat a cell before you trust it.
 //
-// The cells named failover-… have other clients, which time out on a failing proxy and move to another.
-// Some repeat their release and lock again with the same token, and some repeat nothing (caller.Failover).
-//
-// -maintenance and -one-fault also have waiters that neither time out nor poll: on a list that a release signals, on a
+// Both modes also have waiters that neither time out nor poll: on a list that a release signals, on a
 // list semaphore, on a channel, and in REDLOCK LOCK … WAIT. Some disconnect just after a release.
 // They stay connected to a proxy that is paused or stops. A waiter that sleeps while its lock is free
 // fails the run, unless one Redis could do the same (package wakeup). So does an element that is
 // invented, repeated or written to a client that has long left, and a permit that vanishes. The
 // cell "distant" has only waiters, and masters so far away that a client can leave during its pop.
+//
+// The cells named failover-… have other clients, which time out on a failing proxy and move to another.
+// Some repeat their release and lock again with the same token, and some repeat nothing (caller.Failover).
 //
 // -maintenance and -one-fault have no excuses or ceilings. They attribute a finding to an expected failure
 // (package expected) only with evidence of its cause on that key (package cause), and print the

@@ -12,8 +12,8 @@ import (
 // one of this proxy's, so it cannot delete a lock that another proxy has granted since (target.go).
 // A further round that acts on what the earlier ones have read waits after an absence.
 
-// Silence returns for how long the most silent master that a quorum needs has left the running proxy
-// without an answer. It is for use within this module.
+// Silence returns for how long a majority of the masters has left the running proxy without an
+// answer. It is for use within this module.
 func (q *Quorum) Silence() time.Duration {
 	v := q.voters.Load()
 	var silences []time.Duration
@@ -26,11 +26,14 @@ func (q *Quorum) Silence() time.Duration {
 			silences = append(silences, 0)
 		}
 	}
-	if len(silences) < v.Need() {
+	// Half of an even set is enough. In a membership change, it can be the quorum of the next set,
+	// which another proxy may already use.
+	half := max((len(v.Masters)+1)/2, 1)
+	if len(silences) < half {
 		return absence.Disconnected
 	}
 	slices.Sort(silences)
-	return silences[v.Need()-1]
+	return silences[half-1]
 }
 
 // isHeld reports whether the next round must wait until the proxy knows that it was not replaced.

@@ -93,6 +93,25 @@ func serveInPlace(t *testing.T, p *harness.Proxy) {
 	})
 }
 
+// startDelayedProxy starts a proxy whose links to the masters can be given a delay in each direction.
+func startDelayedProxy(t *testing.T, m masters, flags ...string) (p *harness.Proxy, delay func(time.Duration)) {
+	t.Helper()
+	relays, addrs := make([]*harness.Relay, len(m)), make([]string, len(m))
+	for i, r := range m {
+		relay, err := harness.StartRelay(r.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(relay.Close)
+		relays[i], addrs[i] = relay, relay.Addr()
+	}
+	return startProxyOn(t, addrs, flags...), func(d time.Duration) {
+		for _, relay := range relays {
+			relay.Delay(d)
+		}
+	}
+}
+
 func selectOn(t *testing.T, p *harness.Proxy, db string) *harness.Conn {
 	t.Helper()
 	c := dial(t, p.Addr)
@@ -184,6 +203,39 @@ func TestReplacedProxyDropsPopsFlushesAndTransactions(t *testing.T) {
 	expect(t, first, `["a" "b"]`, "LRANGE", "permits", "0", "-1")
 	expect(t, first, ":1", "EXISTS", "lock")
 	expect(t, second, ":1", "EXISTS", "lock")
+}
+
+// FLUSHDB lists the keys, and deletes them afterwards.
+func TestReplacedProxyDropsAFlushInFlight(t *testing.T) {
+	m := startMasters(t, 3)
+	paused, delay := startDelayedProxy(t, m, "--allow-flush")
+	other := startProxy(t, m)
+	flushing, elsewhere := dial(t, paused.Addr), dial(t, other.Addr)
+	expect(t, flushing, "+OK", "FLUSHDB") // opens the connections for listing
+	for name, lock := range reusedLocks {
+		expect(t, elsewhere, lock.granted, lock.acquire(name, "me")...)
+	}
+	delay(200 * time.Millisecond)
+	sendOnly(t, flushing, []string{"FLUSHDB"})
+	time.Sleep(100 * time.Millisecond) // half the way to the masters
+	suspendProxy(t, paused)
+	for name, lock := range reusedLocks {
+		lock.lockAgain(t, elsewhere, name)
+	}
+	serveInPlace(t, other)
+	delay(0)
+	paused.Thaw()
+
+	wantClosed(t, "FLUSHDB", flushing)
+	eventually(t, soon, func() error {
+		if clients := do(t, paused.Addr, "CLIENT", "LIST"); strings.Contains(clients, "cmd=flushdb") {
+			return errors.New("FLUSHDB is still running")
+		}
+		return nil
+	})
+	for name, lock := range reusedLocks {
+		lock.wantHeld(t, elsewhere, name)
+	}
 }
 
 // A pool sends a release over any of its connections, also over one that has only carried data so far.
@@ -350,25 +402,14 @@ func TestReleasesAtTheEndOfAnOutageDoNotWaitForAHungStandby(t *testing.T) {
 func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
 	const slidingCount = `local n = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], 600000) return n`
 	m := startMasters(t, 3)
-	var relays []*harness.Relay
-	var addrs []string
-	for _, r := range m {
-		relay, err := harness.StartRelay(r.Addr())
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(relay.Close)
-		relays, addrs = append(relays, relay), append(addrs, relay.Addr())
-	}
-	slow, other := startProxyOn(t, addrs), startProxy(t, m)
+	slow, delay := startDelayedProxy(t, m)
+	other := startProxy(t, m)
 	lock, count := reusedLocks["hash"], []string{"EVAL", slidingCount, "1", "count"}
 	departing, elsewhere := dial(t, slow.Addr), dial(t, other.Addr)
 	expect(t, departing, ":1", lock.acquire("lock", "me")...)
 	expect(t, departing, ":1", count...)
 
-	for _, relay := range relays {
-		relay.Delay(400 * time.Millisecond)
-	}
+	delay(400 * time.Millisecond)
 	sendOnly(t, departing, lock.release("lock"), count)
 	_ = departing.Close()
 	counted := 2

@@ -370,3 +370,24 @@ func TestStoppedMonitorHoldsNothing(t *testing.T) {
 		t.Errorf("a command waits, or %d timers are left", len(s.events))
 	}
 }
+
+// Requests that were in flight can time out in a pause, and take their connections with them.
+func TestCommandsWaitForTheReconnectAfterAPause(t *testing.T) {
+	s, p := newSite(1)
+	c := p[0].connect()
+	p[0].pause(3 * time.Second)
+	p[0].cut(0, time.Hour)
+	s.run(3*time.Second - 1)
+	s.now++ // the command runs before the monitor's timer
+	for _, step := range []struct {
+		after time.Duration
+		want  absence.Verdict
+	}{{0, absence.Wait}, {time.Second, absence.Wait}, {time.Second, absence.Start}} {
+		if step.after > 0 {
+			s.run(step.after)
+		}
+		if got := lockCommand(c); got != step.want {
+			t.Errorf("at %v: got the verdict %d, want %d", s.now, got, step.want)
+		}
+	}
+}

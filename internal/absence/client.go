@@ -141,9 +141,8 @@ func (c *Client) Admit(db int) Verdict {
 	if !c.usesLocks.Load() {
 		c.usesLocks.Store(true)
 	}
-	// Without contact there is no answer to wait for. The command fails as in any outage, or its
-	// [Origin] holds it after its first read.
-	if m.holds(db, m.cfg.Clock.Now()) && !m.database(0).isCutOff() && !m.database(db).isCutOff() {
+	// In an outage the command fails as usual, or its [Origin] holds it after its first read.
+	if now := m.cfg.Clock.Now(); m.holds(db, now) && !m.isInOutage(db, now) {
 		return Wait
 	}
 	if c.isOutdated() {

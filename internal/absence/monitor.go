@@ -65,7 +65,9 @@ type Monitor struct {
 	accepted  atomic.Int64
 	stopped   atomic.Bool
 
-	mu        sync.Mutex // guards the fields below, and the writes of lastPresent and heldFrom
+	mu        sync.Mutex    // guards the fields below, and the writes of lastPresent and heldFrom
+	ticked    time.Duration // Clock time of the last tick
+	resumed   time.Duration // Clock time at which the last pause ended
 	service   service
 	inquiry   *inquiry // nil if there is none
 	inquiries int
@@ -94,6 +96,7 @@ func (d *database) isCutOff() bool { return d != nil && d.Silence() >= Limit }
 // New returns a monitor, which runs until [Monitor.Stop]. first is the contact with database 0.
 func New(cfg Config, first Contact) *Monitor {
 	m := &Monitor{cfg: cfg, databases: make([]atomic.Pointer[database], cfg.Databases), service: newService(cfg.Redial)}
+	m.ticked, m.resumed = cfg.Clock.Now(), longAgo
 	m.heldFrom.Store(int64(never))
 	m.Watch(0, first)
 	m.tick()
@@ -139,6 +142,18 @@ func (m *Monitor) holds(db int, at time.Duration) bool {
 	return unnoticed || at >= time.Duration(m.heldFrom.Load())
 }
 
+// isInOutage reports whether the masters are unreachable, so that no inquiry can end soon. A pause
+// can cost the proxy its connections too, but it opens them again at once.
+func (m *Monitor) isInOutage(db int, now time.Duration) bool {
+	if !m.database(0).isCutOff() && !m.database(db).isCutOff() {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	justResumed := now-m.ticked >= shortestStall || now-m.resumed < Limit
+	return !justResumed
+}
+
 func (m *Monitor) tick() {
 	if m.stopped.Load() {
 		return
@@ -155,6 +170,10 @@ func (m *Monitor) notePresence() (begun *inquiry) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.cfg.Clock.Now()
+	if now-m.ticked >= shortestStall {
+		m.resumed = now
+	}
+	m.ticked = now
 	m.updateService(now)
 	m.forgetWoken()
 	for db := range m.databases {

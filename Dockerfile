@@ -8,7 +8,7 @@ RUN go mod download
 COPY . .
 ARG VERSION=
 ARG REVISION=
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
+RUN CGO_ENABLED=0 go build -pgo=release.pgo -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
 # Commands and health checks written for the Redis and Valkey images use these names.
 RUN mkdir /links && for name in redis-server redis-cli valkey-server valkey-cli; do ln -s /redlock-proxy /links/$name; done
 

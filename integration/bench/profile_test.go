@@ -20,11 +20,11 @@ func TestAProfileDoesNotSayWhereItWasMade(t *testing.T) {
 		Sample:   []*profile.Sample{{Location: []*profile.Location{location}, Value: []int64{3}}},
 		Comments: []string{"made by me"},
 	}
-	file := filepath.Join(t.TempDir(), "default.pgo")
+	file := filepath.Join(t.TempDir(), "release.pgo")
 	if err := writeProfile(file, []*profile.Profile{one, one.Copy()}); err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{file, "../../default.pgo"} {
+	for _, file := range []string{file, "../../release.pgo"} {
 		p := readProfile(t, file)
 		if text := p.String(); strings.Contains(text, "/home/") || strings.Contains(text, ".go:") || len(p.Comments) > 0 {
 			t.Errorf("%s says too much:\n%.2000s", file, text)

@@ -64,6 +64,7 @@ func (c *container) testContents(t *testing.T) {
 	if program.Size() > 30<<20 {
 		t.Errorf("the program has %d bytes, want at most 30 MiB", program.Size())
 	}
+	checkBuiltWithProfile(t, filepath.Join(c.root, "redlock-proxy"))
 }
 
 func (c *container) testMinimal(t *testing.T) {

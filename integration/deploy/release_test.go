@@ -49,6 +49,7 @@ func TestRelease(t *testing.T) {
 		if got := do(filepath.Join(dist, program), "--version"); got != want {
 			t.Errorf("%s is %q, want %q", program, got, want)
 		}
+		checkBuiltWithProfile(t, filepath.Join(dist, program))
 	}
 	if _, err := os.Stat(filepath.Join(dist, "package/usr/lib/systemd/system/redlock-proxy.service")); err != nil {
 		t.Error(err)

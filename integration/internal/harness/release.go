@@ -26,6 +26,11 @@ const (
 // LastVersion is the number of [LastRelease].
 const LastVersion = "0.8.0"
 
+// Profile is the file at the repository's root that releases use for profile-guided optimization.
+// Under the name default.pgo, Go would apply it to every build, and tests would compile
+// each package twice.
+const Profile = "release.pgo"
+
 // shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
 // on a busy machine.
 var shortTimeoutReleases = []string{Prerelease, FirstRelease, Format3Release, Format4Release, UnstampedRelease}
@@ -45,13 +50,21 @@ func releaseEnv(program string) []string {
 // processes, so the caller must not change or remove it. [Start] runs releases before 0.5.0
 // with the current default timeout instead of their own.
 func BuildRelease(root, commit string) (string, error) {
-	return buildRelease(root, commit, "", "-pgo=off")
+	return buildRelease(root, commit, "", func(string) string { return "-pgo=off" })
 }
 
 // BuildReleaseWithPGO is [BuildRelease] with that commit's profile, as the release was shipped.
 // It keeps its own default timeout.
 func BuildReleaseWithPGO(root, commit string) (string, error) {
-	return buildRelease(root, commit, "-pgo", "-pgo=auto")
+	return buildRelease(root, commit, "-pgo", profileFlag)
+}
+
+// profileFlag returns the build flag that selects the profile of a source tree.
+func profileFlag(source string) string {
+	if exists(filepath.Join(source, Profile)) {
+		return "-pgo=" + Profile
+	}
+	return "-pgo=auto" // releases up to 0.8.0 call it default.pgo
 }
 
 // buildName names the cache directory of a binary.
@@ -59,13 +72,13 @@ func buildName(variant string) string {
 	return fmt.Sprintf("%s-%s-%s", variant, runtime.Version(), runtime.GOARCH)
 }
 
-func buildRelease(root, commit, suffix, pgo string) (string, error) {
+func buildRelease(root, commit, suffix string, pgoFlag func(source string) string) (string, error) {
 	dir, err := cached(buildName(commit+suffix), func(dir string) error {
 		source, err := ReleaseSource(root, commit)
 		if err != nil {
 			return err
 		}
-		return compile(source, filepath.Join(dir, "redlock-proxy"), pgo, "-buildvcs=false")
+		return compile(source, filepath.Join(dir, "redlock-proxy"), pgoFlag(source), "-buildvcs=false")
 	})
 	return filepath.Join(dir, "redlock-proxy"), err
 }

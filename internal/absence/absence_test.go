@@ -19,6 +19,8 @@ type site struct {
 	proxies  []*proxy
 	messages int
 	denied   bool // the masters refuse messages
+
+	unsubscribed bool // the masters refuse subscriptions, so a message has no receivers
 }
 
 type event struct {
@@ -96,7 +98,7 @@ func (p *proxy) publish(message string, done func(int64, error)) {
 	}
 	var receivers int64
 	for _, to := range s.proxies {
-		if !to.isCut(0) {
+		if !to.isCut(0) && !s.unsubscribed {
 			receivers++
 			to.AfterFunc(ms, func() { to.Hear(message) })
 		}
@@ -124,6 +126,10 @@ func (p *proxy) keepBusy() {
 type staying struct{}
 
 func (staying) Departed() bool { return false }
+
+type departed struct{}
+
+func (departed) Departed() bool { return true }
 
 func (p *proxy) connect() *absence.Client { return p.Accept(staying{}) }
 
@@ -235,6 +241,32 @@ func TestHowLongCommandsWait(t *testing.T) {
 			s.run(2 * time.Hour)
 			if waited != tt.want || !slices.Equal(order, []int{0, 1, 2}) || lockCommand(c) != absence.Start {
 				t.Errorf("the commands %v continued after %v, want all in order after %v", order, waited, tt.want)
+			}
+		})
+	}
+}
+
+// Only the answer of another proxy shows that a client cannot have locked again during an absence.
+func TestSinceWhenADepartedClientMayHaveMoved(t *testing.T) {
+	for name, tt := range map[string]struct {
+		proxies    int
+		fault      func(*site)
+		afterPause bool
+	}{
+		"an idle standby":          {2, func(*site) {}, true},
+		"no other subscriber":      {1, func(*site) {}, false},
+		"a proxy that hangs":       {2, func(s *site) { s.proxies[1].pause(time.Hour) }, false},
+		"a subscription is denied": {2, func(s *site) { s.unsubscribed = true }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, p := newSite(tt.proxies)
+			c, arrived := p[0].Accept(departed{}), s.now
+			tt.fault(s)
+			p[0].pause(3 * time.Second)
+			s.run(10 * time.Second)
+			since, ok := c.In(0).Departed(arrived)
+			if !ok || since < arrived || since > arrived != tt.afterPause {
+				t.Errorf("got %v, %v for a command from %v and a pause until %v", since, ok, arrived, p[0].pausedUntil)
 			}
 		})
 	}

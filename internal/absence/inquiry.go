@@ -109,10 +109,15 @@ func (m *Monitor) noteReceivers(q *inquiry, receivers int64) {
 
 // endIfAllDenied ends an inquiry if every proxy has answered that it has not served. m.mu is held.
 func (m *Monitor) endIfAllDenied(q *inquiry) {
-	if m.isOpen(q) && int64(len(q.answered)) >= q.proxies {
-		m.denied = m.cfg.Clock.Now()
-		m.endInquiry()
+	if !m.isOpen(q) || int64(len(q.answered)) < q.proxies {
+		return
 	}
+	// Without another receiver, nothing is known: the masters may deny subscriptions, and another
+	// proxy may have stopped since it served, or may be of a release that does not subscribe.
+	if q.proxies > 1 {
+		m.denied = m.cfg.Clock.Now()
+	}
+	m.endInquiry()
 }
 
 // Hear takes a message of [Config.Publish].

@@ -23,7 +23,7 @@ func (o Origin) Dropped() bool { return o.client != nil && o.client.isOutdated()
 
 // Departed reports whether the client of a command has closed the connection, or was disconnected. It
 // also returns the Clock time since which the client may have used another proxy: the command's
-// arrival, or the end of a later absence in which no other proxy has served.
+// arrival, or the end of a later absence in which the other proxies have denied serving.
 func (o Origin) Departed(arrived time.Duration) (since time.Duration, departed bool) {
 	if o.client == nil || !o.client.conn.Departed() {
 		return 0, false

@@ -105,13 +105,16 @@ func New(cfg Config, first Contact) *Monitor {
 
 // Watch adds a database, unless the monitor has it already.
 func (m *Monitor) Watch(db int, contact Contact) {
-	if m == nil || m.database(db) != nil {
+	if m.Watches(db) {
 		return
 	}
 	d := &database{Contact: contact}
 	d.lastPresent.Store(int64(never))
 	m.databases[db].CompareAndSwap(nil, d)
 }
+
+// Watches reports whether [Monitor.Watch] has nothing left to do for a database.
+func (m *Monitor) Watches(db int) bool { return m == nil || m.database(db) != nil }
 
 // database returns nil if db is not watched.
 func (m *Monitor) database(db int) *database {
@@ -138,7 +141,7 @@ func (m *Monitor) holds(db int, at time.Duration) bool {
 	if m.stopped.Load() {
 		return false
 	}
-	unnoticed := m.database(0).gap(at) >= Limit || m.database(db).gap(at) >= Limit
+	unnoticed := m.database(0).gap(at) >= Limit || db != 0 && m.database(db).gap(at) >= Limit
 	return unnoticed || at >= time.Duration(m.heldFrom.Load())
 }
 

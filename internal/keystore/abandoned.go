@@ -77,7 +77,11 @@ func (w *workspace) checkDeparted(r *run, t *Task) error {
 		if !a.Written || !w.releases(r, a) {
 			continue
 		}
-		if at, ok := w.renewedByPeer(a); ok && at > waitingSince+shortestPatience && !t.sharedStallUntil(at) {
+		// A key does not record who has set its TTL, but its group records who has written it.
+		if w.peerChanged(a.Key) <= waitingSince {
+			continue
+		}
+		if at, ok := w.renewed(a); ok && at > waitingSince+shortestPatience && !t.sharedStallUntil(at) {
 			return errStale
 		}
 	}
@@ -91,8 +95,8 @@ func (t *Task) sharedStallUntil(write time.Duration) bool {
 	return tooShortForAbsence && (write-t.firstLateRun).Abs() <= stallEndSpread
 }
 
-// renewedByPeer returns the Clock time at which a key's TTL was set, if another proxy may have set it.
-func (w *workspace) renewedByPeer(a *Access) (at time.Duration, ok bool) {
+// renewed returns the Clock time at which a key's TTL was set, if that is known.
+func (w *workspace) renewed(a *Access) (at time.Duration, ok bool) {
 	age := time.Duration(a.ttl-a.left) * time.Millisecond
 	if age <= 0 { // it has no TTL, or an earlier task of this attempt has set it
 		return 0, false
@@ -100,7 +104,7 @@ func (w *workspace) renewedByPeer(a *Access) (at time.Duration, ok bool) {
 	if findNote(w.notes, redlock.Grant{Key: a.Key, Token: a.Lock.Token, ID: a.Lock.ID}) != nil { // an adoption hides the age
 		return 0, false
 	}
-	return w.s.now() - age, w.byPeer(a.Key)
+	return w.s.now() - age, true
 }
 
 // releases reports whether a run has ended the lock at a written key, or made it end earlier. Other
@@ -120,9 +124,11 @@ func (w *workspace) releases(r *run, a *Access) bool {
 	return false
 }
 
-func (g *group) changedByPeer([]byte) bool { return g.view.ChangedByPeer }
+func (g *group) peerChanged([]byte) time.Duration { return g.view.PeerChanged }
 
-func (all snapshots) changedByPeer(key []byte) bool {
-	snap := all[string(keyspace.Group(key))]
-	return snap != nil && snap.byPeer
+func (all snapshots) peerChanged(key []byte) time.Duration {
+	if snap := all[string(keyspace.Group(key))]; snap != nil {
+		return snap.peerChanged
+	}
+	return 0
 }

@@ -191,6 +191,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfSlowness/pairs/disks":        {100100030},
 	"TestSimulationOfSlowness/pairs/jitter":       {97100025},
 
+	"TestSimulationOfAbandonedReleases/slow_masters":  {96828707, 1000000000096828567},
 	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},
 	"TestSimulationOfOKToStopAfterFaults":             {152977379},
 }

@@ -333,6 +333,25 @@ func TestSimulationOfOutbidReleases(t *testing.T) {
 	runSchedules(t, max(*simSchedules/10, 5), outbidRelease(skips{}))
 }
 
+// A release waits behind an outbid write to another key of its group. The slow proxy completes that
+// write after the client has locked again, so it is the group's last writer when the release runs.
+func TestSimulationOfReleasesBehindOtherWrites(t *testing.T) {
+	const sibling = "INCR {tag}counter"
+	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+		f := newProxyFault(seed, 2, skips{})
+		f.length = 4 * time.Second
+		f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
+			c.key, c.timeout = "{tag}lock", 2*time.Second
+			c.relockAt(f.begins + 100*time.Millisecond)
+		})
+		f.AfterFunc(f.begins+time.Millisecond-f.now, func() { f.proxies[0].keys.Do(scriptTask(sibling)) })
+		for ms := 50; ms < 2000; ms += 200 {
+			f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask(sibling)) })
+		}
+		return f.run((*proxyFault).slowMasters)
+	})
+}
+
 func TestSimulationCatchesAbandonedReleases(t *testing.T) {
 	for name, run := range map[string]schedule{
 		"without any check":              abandonedReleases((*proxyFault).pause, skips{heldStarts: true}),

@@ -89,7 +89,7 @@ func (t table) without(heading string) table {
 	if i < 0 {
 		return t
 	}
-	narrow := table{title: t.title, head: slices.Concat(t.head[:i], t.head[i+1:])}
+	narrow := table{title: t.title, head: slices.Concat(t.head[:i], t.head[i+1:]), printed: t.printed}
 	for _, row := range t.rows {
 		narrow.rows = append(narrow.rows, slices.Concat(row[:i], row[i+1:]))
 	}

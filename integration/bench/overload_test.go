@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"encoding/xml"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -65,5 +67,62 @@ func TestManualShowsOverloadWithItsErrors(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v\n%s", file, want, err, text)
 		}
+	}
+}
+
+// TestOverloadAlternatesTheBuilds measures two equal builds on a machine that slows down
+// with every sample. One after the other, they would differ by a third.
+func TestOverloadAlternatesTheBuilds(t *testing.T) {
+	var order []string
+	speed := 1000.0
+	build := func(name string, rounds float64) overloadEntry {
+		closed := func(time.Duration) (sample, error) {
+			order = append(order, name)
+			speed -= 50
+			return sample{Cycles: speed, Rounds: rounds}, nil
+		}
+		return overloadEntry{entry{name, closed}, func(rate float64, _ time.Duration) (sample, error) {
+			order = append(order, name)
+			return sample{Cycles: rate, Rounds: rounds + 1}, nil
+		}}
+	}
+	curves, err := (&bench{rounds: 2}).measureCurves([]overloadEntry{build("a", 2), build("b", 4)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := strings.Join(order, ""), "abbaabbaabba"+"abababab"+"babababa"; got != want {
+		t.Errorf("got the order %s, want %s", got, want)
+	}
+	got := chart{"Locks", curves}.table()
+	rates := []string{"675 (0.0)", "338 (0.0)", "675 (0.0)", "1350 (0.0)", "2700 (0.0)"}
+	want := [][]string{
+		slices.Concat([]string{"a"}, rates, []string{"1.00× (0.89–1.10)", "2.00, 3.00, 3.00, 3.00, 3.00", "0, 0, 0, 0, 0"}),
+		slices.Concat([]string{"b"}, rates, []string{"–", "4.00, 5.00, 5.00, 5.00, 5.00", "0, 0, 0, 0, 0"}),
+	}
+	if !slices.EqualFunc(got.rows, want, slices.Equal) || len(got.head) != len(want[0]) {
+		t.Errorf("got %q\n%q, want\n%q", got.head, got.rows, want)
+	}
+}
+
+func TestRangeOfARatioPairsTheRounds(t *testing.T) {
+	for want, rounds := range map[string][2][]float64{
+		"0.50× (0.50–0.50)": {{10, 40, 20}, {20, 80, 40}},
+		"1.00× (0.50–2.00)": {{10, 40, 20}, {20, 20, 20}},
+		"1.00× (1.00–2.00)": {{10, 40, 20}, {0, 20, 20}},
+		"2.00×":             {{10}, {5}},
+	} {
+		a, b := roundsOf("a", rounds[0]...), roundsOf("b", rounds[1]...)
+		if got := timesWithRange(&a, &b, cyclesOf); got != want {
+			t.Errorf("%v: got %s, want %s", rounds, got, want)
+		}
+	}
+}
+
+func TestRoundsPerCycleCountBothEngines(t *testing.T) {
+	used := func(info string) usage { return usage{rounds: roundsIn(fmt.Sprintf("%q", info))} }
+	before := used("# Redlock\r\nrounds:10\r\n")
+	after := used("# Redlock\r\nrounds:14\r\nregister_retries:9\r\nregister_rounds:6\r\n")
+	if got := newSample(outcome{latencies: make([]time.Duration, 4)}, time.Second, before, after).Rounds; got != 2.5 {
+		t.Errorf("got %v rounds per cycle, want 2.5", got)
 	}
 }

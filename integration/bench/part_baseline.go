@@ -153,7 +153,7 @@ func (b *bench) compareVariants(s *section, variants []*variant, workloads []wor
 		if s.Results = append(s.Results, results...); b.quick {
 			s.summarize(w, results)
 		} else {
-			s.tables = append(s.tables, relativeTable(title, results))
+			s.tables = append(s.tables, b.print(relativeTable(title, results)))
 		}
 	}
 	return nil

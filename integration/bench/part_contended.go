@@ -72,7 +72,7 @@ func (b *bench) contended(what load, callers int, columns []column) (s section, 
 			return s, err
 		}
 		s.Results = append(s.Results, results...)
-		s.tables = append(s.tables, tableOf(fmt.Sprintf("%d masters", n), results, columns...))
+		s.tables = append(s.tables, b.print(tableOf(fmt.Sprintf("%d masters", n), results, columns...)))
 		f.close()
 	}
 	return s, nil

@@ -31,26 +31,20 @@ func (b *bench) runCycles() (s section, err error) {
 		all = [][]contestant{viaProxy[:1], viaMaster[:1], viaOne[:1]}
 	}
 	for _, n := range b.masters {
-		byCallers, err := b.measureCycles(n, slices.Concat(all...))
+		byCallers, err := b.measureCycles(&s, n, slices.Concat(all...))
 		if err != nil {
 			return s, err
 		}
-		for i, results := range byCallers {
-			s.Results = append(s.Results, results...)
-			s.tables = append(s.tables, cyclesTable(results, n, b.callers[i]))
-		}
-		overview = append(overview, comparisonTable(fmt.Sprintf("Throughput, %d masters", n), overviewRows(byCallers)))
-	}
-	if b.quick {
-		s.tables = nil
+		overview = append(overview, b.print(comparisonTable(fmt.Sprintf("Throughput, %d masters", n), overviewRows(byCallers))))
 	}
 	s.tables = append(overview, s.tables...)
 	return s, nil
 }
 
-// measureCycles returns the results for each number of callers. It adds a proxy without grant
-// IDs, which has masters of its own because all proxies of a quorum must agree on that.
-func (b *bench) measureCycles(masters int, contestants []contestant) (byCallers [][]result, err error) {
+// measureCycles returns the results for each number of callers, and adds them to s. It includes
+// a proxy without grant IDs, which has masters of its own because all proxies of a quorum must
+// agree on that.
+func (b *bench) measureCycles(s *section, masters int, contestants []contestant) (byCallers [][]result, err error) {
 	f, err := b.startField(masters)
 	if err != nil {
 		return nil, err
@@ -71,6 +65,10 @@ func (b *bench) measureCycles(masters int, contestants []contestant) (byCallers 
 			return nil, err
 		}
 		byCallers = append(byCallers, results)
+		s.Results = append(s.Results, results...)
+		if !b.quick {
+			s.tables = append(s.tables, b.print(cyclesTable(results, masters, callers)))
+		}
 	}
 	return byCallers, nil
 }

@@ -99,7 +99,8 @@ func (b *bench) runHotKey() (s section, err error) {
 	return s, nil
 }
 
-// sideBySide joins tables that have the same first column.
+// sideBySide joins tables that have the same first column. The result counts as printed if the
+// first table does.
 func sideBySide(tables []table) table {
 	joined := tables[0]
 	for _, t := range tables[1:] {
@@ -154,7 +155,7 @@ func (b *bench) measureHotKey(s *section, f *field, roundTrip time.Duration, one
 		}
 		s.Results = append(s.Results, results...)
 	}
-	s.tables = append(s.tables, t)
+	s.tables = append(s.tables, b.print(t))
 	return nil
 }
 

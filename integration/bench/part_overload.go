@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -10,6 +12,8 @@ const (
 	// overloadClients can have mostInFlight commands under way, as rueidis allows each 1,024.
 	overloadClients = 10
 	capacityCallers = 512
+	// capacityRoundsFactor multiplies -rounds for the capacities, by which the builds are compared.
+	capacityRoundsFactor = 3
 )
 
 // overloadFactors are the offered loads, as multiples of a contestant's own capacity.
@@ -21,10 +25,17 @@ type curve struct {
 	points   []result
 }
 
-// chart has the curves of one workload. The first is that of the current build.
+// chart has the curves of one workload. The first is that of the current build, and the
+// second, if there is one, that of the baseline.
 type chart struct {
 	workload string
 	curves   []curve
+}
+
+// overloadEntry is a contestant that can be measured in a closed and in an open loop.
+type overloadEntry struct {
+	closed entry
+	offer  func(rate float64, length time.Duration) (sample, error)
 }
 
 // runOverload offers cycles at fixed rates, below and above what each contestant can complete.
@@ -35,60 +46,119 @@ func (b *bench) runOverload() (s section, err error) {
 	}
 	var charts []chart
 	for _, w := range []workload{{name: stringWorkload, open: openRueidis, redsync: viaMaster[:1]}, {name: "Redisson's lock", open: openAwaitedHash}} {
-		contestants, c := []contestant{{name: currentBuild, open: w.open}}, chart{workload: w.name}
-		if !b.targets {
-			contestants = slices.Concat(contestants, []contestant{{name: variants[0].name, open: w.open}}, w.direct())
+		curves, err := b.overload(w, variants[0], variants[1])
+		if err != nil {
+			return s, fmt.Errorf("%s: %w", w.name, err)
 		}
-		for _, who := range contestants {
-			v := variants[1]
-			if who.name == variants[0].name {
-				v = variants[0]
-			}
-			measured, err := b.overload(v, who)
-			if err != nil {
-				return s, fmt.Errorf("%s, %s: %w", w.name, who.name, err)
-			}
-			c.curves = append(c.curves, measured)
-			s.notes = append(s.notes, measured.failure(w.name)...)
+		c := chart{w.name, curves}
+		charts = append(charts, c)
+		s.tables = append(s.tables, b.print(c.table()))
+		s.targets = append(s.targets, c.target())
+		for _, each := range curves {
+			s.notes = append(s.notes, each.failure(w.name)...)
 		}
-		charts, s.tables, s.targets = append(charts, c), append(s.tables, c.table()), append(s.targets, c.target())
 	}
 	s.plot = overloadPlot(charts)
 	return s, nil
 }
 
-// overload measures a contestant on servers of its own, so that none inherits another's backlog.
-func (b *bench) overload(v *variant, who contestant) (c curve, err error) {
-	if err := b.start(v); err != nil {
-		return c, err
+// overload measures a workload. Each contestant has servers of its own, so that none inherits
+// another's backlog.
+func (b *bench) overload(w workload, baseline, current *variant) ([]curve, error) {
+	contestants := []contestant{{name: current.name, open: w.open}}
+	if !b.targets {
+		contestants = slices.Concat(contestants, []contestant{{name: baseline.name, open: w.open}}, w.direct())
 	}
-	f, open, each := v.field, who.open, *b
-	defer f.close()
-	each.only, each.once = "", true
+	var entries []overloadEntry
+	for _, who := range contestants {
+		v := *current
+		if who.name == baseline.name {
+			v = *baseline
+		}
+		if err := b.start(&v); err != nil {
+			return nil, fmt.Errorf("%s: %w", who.name, err)
+		}
+		defer v.field.close()
+		e, closeClient, err := v.field.overloadEntry(who)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", who.name, err)
+		}
+		defer closeClient()
+		entries = append(entries, e)
+	}
+	return b.measureCurves(entries)
+}
+
+// overloadEntry opens the clients of a contestant's open loop. The caller must close them.
+func (f *field) overloadEntry(who contestant) (e overloadEntry, closeClient func(), err error) {
+	f.countRounds = true
+	open := who.open
 	who.open = func(addrs []string, callers int) (locker, error) {
 		return newProxies(make([]string, overloadClients), func(string) (locker, error) { return open(addrs, callers) })
 	}
-	closed, err := each.contest("capacity", baselineMasters, capacityCallers, f.entries(distinctKeys, capacityCallers, []contestant{who}))
-	if err != nil {
-		return c, err
-	}
-	c.capacity = closed[0]
 	l, err := who.open(f.addrs(who.where), capacityCallers)
 	if err != nil {
-		return c, err
+		return e, nil, err
 	}
-	defer l.Close()
-	var entries []entry
+	e.closed = f.entries(distinctKeys, capacityCallers, []contestant{who})[0]
+	e.offer = func(rate float64, length time.Duration) (sample, error) {
+		f.serial++
+		return measure(func() (usage, error) { return f.usage(who.where) }, func() (outcome, error) {
+			return offer(l, fmt.Sprint(f.serial, ":"), rate, length), nil
+		})
+	}
+	return e, l.Close, nil
+}
+
+// measureCurves measures the capacities, and then each of overloadFactors. Every round includes
+// all contestants, so that a change in the machine's speed affects them alike.
+func (b *bench) measureCurves(entries []overloadEntry) ([]curve, error) {
+	all := *b
+	all.only, all.once = "", true
+	longer := all
+	if !b.smoke {
+		longer.rounds *= capacityRoundsFactor
+	}
+	var closed, open []entry
+	for _, e := range entries {
+		closed = append(closed, e.closed)
+	}
+	capacities, err := longer.contest("capacity", baselineMasters, capacityCallers, closed)
+	if err != nil {
+		return nil, err
+	}
 	for _, factor := range overloadFactors {
-		entries = append(entries, entry{fmt.Sprintf("%s, %g×", who.name, factor), func(length time.Duration) (sample, error) {
-			f.serial++
-			return measure(func() (usage, error) { return f.usage(who.where) }, func() (outcome, error) {
-				return offer(l, fmt.Sprint(f.serial, ":"), factor*c.capacity.median(cyclesOf), length), nil
-			})
-		}})
+		for i, e := range entries {
+			rate := factor * capacities[i].median(cyclesOf)
+			open = append(open, entry{fmt.Sprintf("%s, %g×", e.closed.name, factor), func(length time.Duration) (sample, error) {
+				return e.offer(rate, length)
+			}})
+		}
 	}
-	c.points, err = each.contest("overload", baselineMasters, mostInFlight, entries)
-	return c, err
+	points, err := all.contest("overload", baselineMasters, mostInFlight, open)
+	if err != nil {
+		return nil, err
+	}
+	curves := make([]curve, len(entries))
+	for i := range curves {
+		curves[i].capacity = capacities[i]
+		for factor := range overloadFactors {
+			curves[i].points = append(curves[i].points, points[factor*len(entries)+i])
+		}
+	}
+	return curves, nil
+}
+
+// roundsIn adds up the rounds for string locks and for the register in a reply to INFO, as
+// harness.Do quotes it. A field that the build does not report counts as 0.
+func roundsIn(info string) (sum float64) {
+	for line := range strings.SplitSeq(info, `\r\n`) {
+		if name, value, _ := strings.Cut(line, ":"); name == "rounds" || name == "register_rounds" {
+			n, _ := strconv.ParseFloat(value, 64)
+			sum += n
+		}
+	}
+	return sum
 }
 
 // failed counts the failed cycles of all measurements.
@@ -128,8 +198,13 @@ func (c chart) table() table {
 	for _, factor := range overloadFactors {
 		t.head = append(t.head, fmt.Sprintf("offered %g×", factor))
 	}
-	t.head = append(t.head, "errors, by column")
-	for _, each := range c.curves {
+	compared := len(c.curves) > 1
+	if compared {
+		baseline := c.curves[1].capacity
+		t.head = append(t.head, fmt.Sprintf("capacity ÷ %s (range of %d)", baseline.Contestant, len(baseline.Samples)))
+	}
+	t.head = append(t.head, "rounds per cycle, by column", "errors, by column")
+	for i, each := range c.curves {
 		row, results := []string{each.capacity.Contestant}, []*result{&each.capacity}
 		for i := range each.points {
 			results = append(results, &each.points[i])
@@ -137,7 +212,25 @@ func (c chart) table() table {
 		for _, r := range results {
 			row = append(row, perSecond(r)+" ("+slowest(r)+")")
 		}
-		t.rows = append(t.rows, append(row, errorCounts(results...)))
+		switch {
+		case compared && i == 1:
+			row = append(row, "–")
+		case compared:
+			row = append(row, timesWithRange(&each.capacity, &c.curves[1].capacity, cyclesOf))
+		}
+		t.rows = append(t.rows, append(row, roundCounts(results), errorCounts(results...)))
 	}
 	return t
+}
+
+// roundCounts lists the rounds per cycle of some results, or is a dash if they were not counted.
+func roundCounts(results []*result) string {
+	if results[0].median(roundsPerCycle) == 0 {
+		return "–"
+	}
+	counts := make([]string, len(results))
+	for i, r := range results {
+		counts[i] = fmt.Sprintf("%.2f", r.median(roundsPerCycle))
+	}
+	return strings.Join(counts, ", ")
 }

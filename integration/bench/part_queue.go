@@ -75,10 +75,10 @@ func (b *bench) runQueue() (s section, err error) {
 			return s, err
 		}
 		s.Results = append(s.Results, results...)
-		s.tables = append(s.tables, tableOf(fmt.Sprintf("3 masters, callers: %d", callers), results,
+		s.tables = append(s.tables, b.print(tableOf(fmt.Sprintf("3 masters, callers: %d", callers), results,
 			column{"hand-overs/s", func(r *result) string { return fmt.Sprintf("%.0f", r.median(cyclesOf)) }},
 			column{"median wait, ms", func(r *result) string { return fmt.Sprintf("%.0f", r.median(p50Of)/1000) }},
-			column{"longest wait, ms", func(r *result) string { return fmt.Sprintf("%.0f", r.median(longestOf)/1000) }}))
+			column{"longest wait, ms", func(r *result) string { return fmt.Sprintf("%.0f", r.median(longestOf)/1000) }})))
 	}
 	s.notes = append(s.notes, fmt.Sprintf("Each caller holds the lock for %v and then requests it again. Pollers retry after %v. A wait that is unfinished when the run ends, after %v, counts up to that point.",
 		turnHold, pollPause, longer.seconds))

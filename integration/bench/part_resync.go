@@ -57,7 +57,7 @@ func (b *bench) runResync() (s section, err error) {
 		if err != nil {
 			return s, err
 		}
-		s.tables = append(s.tables, t)
+		s.tables = append(s.tables, b.print(t))
 	}
 	return s, nil
 }

@@ -32,7 +32,7 @@ func (b *bench) runStopped() (s section, err error) {
 		}
 		f.close()
 		s.Results = append(s.Results, results...)
-		s.tables = append(s.tables, stoppedTable(n, results))
+		s.tables = append(s.tables, b.print(stoppedTable(n, results)))
 	}
 	return s, nil
 }

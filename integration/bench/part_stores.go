@@ -30,14 +30,8 @@ func (b *bench) runStores() (s section, err error) {
 		if b.smoke && medium.dir == b.memory {
 			continue // the same servers, and they take seconds to start
 		}
-		results, err := b.stores(medium.name, medium.dir)
-		if err != nil {
+		if err := b.stores(&s, medium.name, medium.dir); err != nil {
 			return s, err
-		}
-		s.Results = append(s.Results, results...)
-		for _, callers := range b.callers {
-			now := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.Callers != callers })
-			s.tables = append(s.tables, relativeTable(fmt.Sprintf("3 nodes, data on %s, callers: %d", medium.name, callers), now))
 		}
 	}
 	return s, nil
@@ -55,9 +49,9 @@ func requireStores() (notes []string, err error) {
 	return []string{"Skipped; not installed: " + lacks + "."}, nil
 }
 
-// stores measures everybody with data in dir.
-func (b *bench) stores(medium, dir string) (all []result, err error) {
-	err = b.withStores(dir, func(on storeServers) error {
+// stores measures everybody with data in dir, and adds the tables to s.
+func (b *bench) stores(s *section, medium, dir string) error {
+	return b.withStores(dir, func(on storeServers) error {
 		for _, callers := range b.callers {
 			row := func(f *field, suffix string) []entry {
 				return f.entries(distinctKeys, callers, []contestant{{name: rueidisProxy + suffix, open: openRueidis}})
@@ -69,11 +63,11 @@ func (b *bench) stores(medium, dir string) (all []result, err error) {
 			if err != nil {
 				return err
 			}
-			all = append(all, results...)
+			s.Results = append(s.Results, results...)
+			s.tables = append(s.tables, b.print(relativeTable(fmt.Sprintf("3 nodes, data on %s, callers: %d", medium, callers), results)))
 		}
 		return nil
 	})
-	return all, err
 }
 
 // storeServers are masters with and without persistence, beside etcd and ZooKeeper.

@@ -29,3 +29,20 @@ func quotient(dividend, divisor string) float64 {
 func ratio(a, b *result, number func(sample) float64) float64 {
 	return quotient(figure(a.median(number)), figure(b.median(number)))
 }
+
+// timesWithRange is [times], followed by the least and the greatest ratio within one round.
+// Both results must come from the same contest. It omits the range if fewer than two rounds
+// have a ratio.
+func timesWithRange(a, b *result, number func(sample) float64) string {
+	var ratios []float64
+	for round, s := range a.Samples {
+		if divisor := number(b.Samples[round]); divisor > 0 {
+			ratios = append(ratios, number(s)/divisor)
+		}
+	}
+	if len(ratios) < 2 {
+		return times(a, b, number)
+	}
+	s := spreadOf(ratios)
+	return fmt.Sprintf("%s (%.2f–%.2f)", times(a, b, number), s.least, s.most)
+}

@@ -32,17 +32,37 @@ type table struct {
 	title string
 	head  []string
 	rows  [][]string
+
+	printed bool // by [bench.print], before its part ended
+}
+
+// print writes a finished table at once, and returns it marked as printed. A part calls it
+// for each table after which it measures more; [bench.runParts] prints the others.
+func (b *bench) print(t table) table {
+	t.write(b.out)
+	t.printed = true
+	return t
+}
+
+// unprinted returns the section without the tables that its part has printed.
+func (s section) unprinted() section {
+	s.tables = slices.DeleteFunc(slices.Clone(s.tables), func(t table) bool { return t.printed })
+	return s
 }
 
 func (r *report) writeMarkdown(w io.Writer) {
 	r.writeConditions(w)
-	if t := targetTable(r.Sections); len(t.rows) > 0 {
-		fmt.Fprint(w, "### Targets\n\n")
-		t.write(w)
-	}
+	r.writeTargets(w)
 	for _, s := range r.Sections {
 		fmt.Fprintf(w, "### %s\n\n", s.title)
 		s.write(w)
+	}
+}
+
+func (r *report) writeTargets(w io.Writer) {
+	if t := targetTable(r.Sections); len(t.rows) > 0 {
+		fmt.Fprint(w, "### Targets\n\n")
+		t.write(w)
 	}
 }
 

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"errors"
@@ -100,10 +100,10 @@ func installApp(t *testing.T, name, tool string, args ...string) (folder string)
 	if err := exec.Command(tool, args...).Run(); err != nil {
 		missing(t, fmt.Sprintf("what %s needs: %s %q: %v", name, tool, args, err))
 	}
-	if out, err := exec.Command("apps/install.sh", name).CombinedOutput(); err != nil {
+	if out, err := exec.Command("../apps/install.sh", name).CombinedOutput(); err != nil {
 		t.Fatalf("installing it: %v\n%s", err, out)
 	}
-	folder, err := filepath.Abs(filepath.Join("apps", name))
+	folder, err := filepath.Abs(filepath.Join("../apps", name))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-const releasedNamesFile = "testdata/released.txt"
+const releasedNamesFile = "../testdata/released.txt"
 
 var addRelease = flag.String("add-release", "", "add the names that this `commit` offers to "+releasedNamesFile)
 

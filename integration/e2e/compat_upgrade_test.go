@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 func releasedBinary(t *testing.T, commit string) string {
 	t.Helper()
-	program, err := harness.BuildRelease("..", commit)
+	program, err := harness.BuildRelease("../..", commit)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"regexp"
@@ -114,7 +114,7 @@ func TestRecipesThroughTwoProxies(t *testing.T) {
 	m := startMasters(t, 3)
 	flags := []string{"--data", startRedis(t).Addr(), "--lock-keys", "leader,idempotency:*"}
 	scenes := []*scene{{proxy: startProxy(t, m, flags...)}, {proxy: startProxy(t, m, flags...)}}
-	for path, section := range map[string]string{"../docs/fencing.md": "Leader election", "../docs/clients.md": "Idempotency keys"} {
+	for path, section := range map[string]string{"../../docs/fencing.md": "Leader election", "../../docs/clients.md": "Idempotency keys"} {
 		blocks := blocksOf(t, path)
 		i := slices.IndexFunc(blocks, func(b block) bool { return b.section == section })
 		if i < 0 {

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"os/exec"
@@ -64,7 +64,7 @@ func TestAdviseRecognizesRealQueueingClients(t *testing.T) {
 new (require('redlock4'))([client]).lock('lock:2', 600000).then(() => client.quit());`
 		r := startRedis(t)
 		node := exec.Command("node", "-e", program, r.Addr())
-		node.Dir = "clients/node"
+		node.Dir = "../clients/node"
 		if out, err := node.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -105,7 +105,7 @@ func TestDeniedConfigMattersOnlyWithAnAOF(t *testing.T) {
 
 func TestDocumentedBroadRuleWeakensNothing(t *testing.T) {
 	t.Parallel()
-	rule := submatch("The broader rule `([^`]+)`", read(t, "../docs/deployment.md"))
+	rule := submatch("The broader rule `([^`]+)`", read(t, "../../docs/deployment.md"))
 	m := startClosedMasters(t, " reset on >secret "+rule, persistent...)
 	p := startProxy(t, m, masterLogin...)
 	if status := driveUntilStatus(t, p, func() {}, "3 of 3 masters vote", "Nothing to do.", "OK to stop one master."); strings.Contains(status, "locking would stop") {

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"os"
@@ -97,7 +97,7 @@ func TestMastersThatSkippedPartOfTheirAOFAreNotDurable(t *testing.T) {
 // startClosedMasters starts masters with the guide's whole ACL file, and further rules for the proxies' user.
 func startClosedMasters(t *testing.T, moreRules string, extra ...string) (m masters) {
 	t.Helper()
-	users := regexp.MustCompile(`(?m)\buser \w+ (on|off)\b.*$`).FindAllString(read(t, "../docs/deployment.md"), -1)
+	users := regexp.MustCompile(`(?m)\buser \w+ (on|off)\b.*$`).FindAllString(read(t, "../../docs/deployment.md"), -1)
 	rules := documentedMasterACL(t)
 	acl := strings.Replace(strings.Join(users, "\n"), rules, rules+moreRules, 1)
 	for range 3 {
@@ -120,7 +120,7 @@ func dialOperator(t *testing.T, r *harness.Redis) *harness.Conn {
 // documentedMasterACL returns the rules of the proxies' user.
 func documentedMasterACL(t *testing.T) string {
 	t.Helper()
-	_, rules, found := strings.Cut(read(t, "../docs/deployment.md"), "\n    user redlock ")
+	_, rules, found := strings.Cut(read(t, "../../docs/deployment.md"), "\n    user redlock ")
 	if !found {
 		t.Fatal("the deployment guide has no ACL line")
 	}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -50,8 +50,8 @@ func TestClientsOnUnixSockets(t *testing.T) {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o770 {
 			t.Errorf("got %+v, %v; want mode 770", info, err)
 		}
-		expectProgram(t, 0, "", python, "clients/python/lock_cycle.py", "unix://"+path)
-		expectProgram(t, 0, "[true,false,0,1,true,1000000]", "php", "clients/php/socket.php", path, paths[1])
+		expectProgram(t, 0, "", python, "../clients/python/lock_cycle.py", "unix://"+path)
+		expectProgram(t, 0, "[true,false,0,1,true,1000000]", "php", "../clients/php/socket.php", path, paths[1])
 		expectProgram(t, 0, "1000000", "redis-cli", "-s", backend, "strlen", "cache")
 		expectProgram(t, 0, " addr="+path+":0 laddr="+path+":0 ", "redis-cli", "-s", path, "client", "info")
 	}

@@ -1,7 +1,7 @@
-// Package integration tests redlock-proxy as its users meet it: the built
+// Package e2e tests redlock-proxy as its users meet it: the built
 // program, real redis-servers as masters, and real client libraries.
 //
-//	cd integration && go test ./...
+//	cd integration/e2e && go test
 //
 // It needs redis-server and redis-cli in the PATH and is a module of its own,
 // so that the clients it tests with are no dependencies of the product. A few
@@ -12,5 +12,5 @@
 //
 // Set TEST_PROXY_BINARY to test a program that is already built.
 //
-// The benchmark is the command in bench.
-package integration
+// The benchmark is the command in ../bench.
+package e2e

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	if binary = os.Getenv("TEST_PROXY_BINARY"); binary == "" {
-		if binary, err = harness.Build("..", dir); err != nil {
+		if binary, err = harness.Build("../..", dir); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}

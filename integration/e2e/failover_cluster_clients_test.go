@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"flag"
@@ -25,12 +25,12 @@ var clusterClients = flag.Bool("cluster-clients", false, "run ten Cluster client
 const clusterClientPassword = "secret"
 
 var clusterPrograms = []struct{ clients, command string }{
-	{"redis-py", "clients/python/.venv-redis8/bin/python clients/python/cluster.py redis-py"},
-	{"valkey-glide", "clients/python/.venv-glide/bin/python clients/python/cluster.py valkey-glide"},
-	{"ioredis node-redis", "node clients/node/cluster.js"},
-	{"phpredis", "php clients/php/cluster.php"},
+	{"redis-py", "../clients/python/.venv-redis8/bin/python ../clients/python/cluster.py redis-py"},
+	{"valkey-glide", "../clients/python/.venv-glide/bin/python ../clients/python/cluster.py valkey-glide"},
+	{"ioredis node-redis", "node ../clients/node/cluster.js"},
+	{"phpredis", "php ../clients/php/cluster.php"},
 	{"jedis lettuce redisson",
-		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp clients/java/plain/target/classes:clients/java/plain/target/lib/* locks.plain.Cluster"},
+		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp ../clients/java/plain/target/classes:../clients/java/plain/target/lib/* locks.plain.Cluster"},
 }
 
 func TestClusterClientsFailOver(t *testing.T) {

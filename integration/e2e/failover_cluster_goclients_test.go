@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// goClusterClient is a Cluster client in this process; see cluster_clients_test.go.
+// goClusterClient is a Cluster client in this process; see failover_cluster_clients_test.go.
 type goClusterClient struct {
 	goSentinelClient
 	batch func(atomic bool, commands ...[]string) ([]any, error)

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"context"
@@ -41,7 +41,7 @@ func startBalancedSite(t *testing.T, flags ...string) *balancedSite {
 	s.haproxy, s.addr = startHAProxy(t, s.proxies, "mode tcp", "mode tcp\n    option log-health-checks")
 	t.Cleanup(func() { t.Log(s.haproxy.Log()) })
 	// Until a server has passed a check, one failure marks it down.
-	for _, backend := range regexp.MustCompile(`(?m)^backend (\w+)`).FindAllStringSubmatch(read(t, "deploy/haproxy.cfg"), -1) {
+	for _, backend := range regexp.MustCompile(`(?m)^backend (\w+)`).FindAllStringSubmatch(read(t, "../deploy/haproxy.cfg"), -1) {
 		s.awaitLog(t, " "+backend[1]+"/proxy-1 succeeded")
 	}
 	return s

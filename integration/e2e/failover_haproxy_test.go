@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*ha
 	if _, err := exec.LookPath("haproxy"); err != nil {
 		missing(t, "haproxy")
 	}
-	addr, config := freeAddr(t), read(t, "deploy/haproxy.cfg")
+	addr, config := freeAddr(t), read(t, "../deploy/haproxy.cfg")
 	substitute := func(from, to string) {
 		if !strings.Contains(config, from) {
 			t.Fatalf("haproxy.cfg lacks %q", from)

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -65,12 +65,12 @@ type workers struct {
 func startWorkers(t *testing.T, sentinels []string) *workers {
 	w := &workers{sentinelClients: sentinelClients{}, signals: t.TempDir()}
 	for version, module := range redissonModules {
-		target := "clients/java/" + module + "/target/"
+		target := "../clients/java/" + module + "/target/"
 		w.startProgram(t, strings.ReplaceAll(version, " ", ""), target+"classes/locks/redisson/Worker.class", sentinels,
 			"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "+target+"classes:"+target+"lib/* locks.redisson.Worker")
 	}
-	const venv = "clients/python/.venv-redis8"
-	w.startProgram(t, "redis-py", venv, sentinels, venv+"/bin/python clients/python/workers.py")
+	const venv = "../clients/python/.venv-redis8"
+	w.startProgram(t, "redis-py", venv, sentinels, venv+"/bin/python ../clients/python/workers.py")
 	for _, name := range w.addClient(plainClient) {
 		w.sentinelClients[name] = startPlainWorker(t, name, sentinels, w.signals)
 	}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"context"
@@ -28,10 +28,10 @@ var sentinelPause = flag.Duration("sentinel-pause", 50*time.Millisecond, "pause 
 const sentinelClientPassword = "secret"
 
 var sentinelPrograms = []struct{ clients, installed, command string }{
-	{"redis-py", "clients/python/.venv-redis8", "clients/python/.venv-redis8/bin/python clients/python/failover.py"},
-	{"ioredis", "clients/node/node_modules", "node clients/node/failover.js"},
-	{"jedis lettuce redisson", "clients/java/plain/target/classes/locks/plain/Failover.class",
-		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp clients/java/plain/target/classes:clients/java/plain/target/lib/* locks.plain.Failover"},
+	{"redis-py", "../clients/python/.venv-redis8", "../clients/python/.venv-redis8/bin/python ../clients/python/failover.py"},
+	{"ioredis", "../clients/node/node_modules", "node ../clients/node/failover.js"},
+	{"jedis lettuce redisson", "../clients/java/plain/target/classes/locks/plain/Failover.class",
+		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp ../clients/java/plain/target/classes:../clients/java/plain/target/lib/* locks.plain.Failover"},
 }
 
 // sentinelClients returns each client's output so far, by name.

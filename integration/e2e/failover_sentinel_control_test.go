@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"flag"
@@ -14,9 +14,9 @@ import (
 var sentinelControl = flag.Bool("sentinel-control", false, "compare failovers with Redis Sentinel (integration/run.sh sentinel)")
 
 var controlledPrograms = map[string]string{
-	"node-redis-5": "node clients/node/failover-node-redis.js node-redis-5 redis",
-	"node-redis-6": "node clients/node/failover-node-redis.js node-redis-6 redis6",
-	"redis-client": "ruby -I clients/ruby/vendor/lib clients/ruby/failover.rb",
+	"node-redis-5": "node ../clients/node/failover-node-redis.js node-redis-5 redis",
+	"node-redis-6": "node ../clients/node/failover-node-redis.js node-redis-6 redis6",
+	"redis-client": "ruby -I ../clients/ruby/vendor/lib ../clients/ruby/failover.rb",
 }
 
 // sentinelSite is three hosts with a Sentinel each. The first also has the master.

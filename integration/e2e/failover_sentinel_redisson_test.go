@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"os"
@@ -26,7 +26,7 @@ var redissonModules = map[string]string{"Redisson 3": "redisson3", "Redisson 4":
 
 func startBusyRedisson(t *testing.T, module, threads string, sentinels ...string) sentinelClients {
 	t.Helper()
-	target := "clients/java/" + module + "/target/"
+	target := "../clients/java/" + module + "/target/"
 	if _, err := os.Stat(target + "classes/locks/redisson/Busy.class"); err != nil {
 		missing(t, target+", which go run ./clients/run -install makes")
 	}
@@ -121,7 +121,7 @@ func TestManualShowsTheTestedRedissonConfiguration(t *testing.T) {
 		text := regexp.MustCompile(`(?s)new Config\(\).*?addSentinelAddress`).FindString(read(t, path))
 		return strings.Join(strings.Fields(text), "")
 	}
-	got, want := settings("../docs/clients.md"), settings("clients/java/redisson/src/main/java/locks/redisson/Busy.java")
+	got, want := settings("../../docs/clients.md"), settings("../clients/java/redisson/src/main/java/locks/redisson/Busy.java")
 	if got != want || got == "" {
 		t.Errorf("got %q, want %q", got, want)
 	}

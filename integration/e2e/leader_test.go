@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"cmp"
@@ -16,10 +16,10 @@ import (
 
 // leaders are the examples of a leader election, by language. Their lease is 9 s.
 var leaders = map[string][]string{
-	"python": {"clients/python/.venv-redis8/bin/python", "clients/python/leader.py"},
-	"node":   {"node", "clients/node/leader.js"},
-	"go":     {"clients/go/.build/leader"},
-	"java":   {"java", "-cp", "clients/java/plain/target/classes:clients/java/plain/target/lib/*", "locks.plain.Leader"},
+	"python": {"../clients/python/.venv-redis8/bin/python", "../clients/python/leader.py"},
+	"node":   {"node", "../clients/node/leader.js"},
+	"go":     {"../clients/go/.build/leader"},
+	"java":   {"java", "-cp", "../clients/java/plain/target/classes:../clients/java/plain/target/lib/*", "locks.plain.Leader"},
 }
 
 // election is one among processes of a language.

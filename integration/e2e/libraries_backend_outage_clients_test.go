@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"bufio"
@@ -26,13 +26,13 @@ type writerLibrary struct {
 }
 
 var writerLibraries = []writerLibrary{
-	{"ioredis 5", true, "clients/node/node_modules", "node clients/node/backend-outage.js ioredis"},
-	{"ioredis 6", true, "clients/node/node_modules", "node clients/node/backend-outage.js ioredis6"},
-	{"node-redis 5", true, "clients/node/node_modules", "node clients/node/backend-outage.js redis"},
-	{"node-redis 6", true, "clients/node/node_modules", "node clients/node/backend-outage.js redis6"},
-	{"Lettuce", true, "clients/java/plain/target/classes/locks/plain/BackendOutage.class",
-		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp clients/java/plain/target/classes:clients/java/plain/target/lib/* locks.plain.BackendOutage"},
-	{"redis-py", false, "clients/python/.venv-redis8", "clients/python/.venv-redis8/bin/python clients/python/backend_outage.py"},
+	{"ioredis 5", true, "../clients/node/node_modules", "node ../clients/node/backend-outage.js ioredis"},
+	{"ioredis 6", true, "../clients/node/node_modules", "node ../clients/node/backend-outage.js ioredis6"},
+	{"node-redis 5", true, "../clients/node/node_modules", "node ../clients/node/backend-outage.js redis"},
+	{"node-redis 6", true, "../clients/node/node_modules", "node ../clients/node/backend-outage.js redis6"},
+	{"Lettuce", true, "../clients/java/plain/target/classes/locks/plain/BackendOutage.class",
+		"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp ../clients/java/plain/target/classes:../clients/java/plain/target/lib/* locks.plain.BackendOutage"},
+	{"redis-py", false, "../clients/python/.venv-redis8", "../clients/python/.venv-redis8/bin/python ../clients/python/backend_outage.py"},
 	{name: "go-redis"},
 }
 

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -17,9 +17,9 @@ import (
 // gone. Programs read ADDRESS and its kind of PORT from the environment.
 
 var cachingPrograms = []struct{ name, installed, command string }{
-	{"redis-py", "clients/python/.venv-redis8", "clients/python/.venv-redis8/bin/python clients/python/caching.py redis-py"},
-	{"valkey-glide", "clients/python/.venv-glide", "clients/python/.venv-glide/bin/python clients/python/caching.py valkey-glide"},
-	{"node-redis", "clients/node/node_modules", "node clients/node/caching.js"},
+	{"redis-py", "../clients/python/.venv-redis8", "../clients/python/.venv-redis8/bin/python ../clients/python/caching.py redis-py"},
+	{"valkey-glide", "../clients/python/.venv-glide", "../clients/python/.venv-glide/bin/python ../clients/python/caching.py valkey-glide"},
+	{"node-redis", "../clients/node/node_modules", "node ../clients/node/caching.js"},
 }
 
 // cachingSite is two proxies with a data backend.

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"flag"
@@ -146,12 +146,12 @@ func celeryApp(t *testing.T) application {
 
 // redissonApp uses the libraries of the Java client suite.
 func redissonApp(t *testing.T) application {
-	install := exec.Command("clients/java/run.sh")
+	install := exec.Command("../clients/java/run.sh")
 	install.Env = append(os.Environ(), "INSTALL_ONLY=1")
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("installing Redisson: %v\n%s", err, out)
 	}
 	return func(t *testing.T, env ...string) {
-		runApp(t, env, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "clients/java/redisson3/target/lib/*", "apps/redisson/App.java")
+		runApp(t, env, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "../clients/java/redisson3/target/lib/*", "../apps/redisson/App.java")
 	}
 }

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"os"
@@ -35,7 +35,7 @@ func runRedissonThrough(t *testing.T, o portOutage, backendFlags ...string) {
 		sides = append(sides, "data")
 	}
 	java, err := harness.Start("java",
-		strings.Fields("-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp clients/java/plain/target/classes:clients/java/plain/target/lib/* locks.plain.Outages"),
+		strings.Fields("-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp ../clients/java/plain/target/classes:../clients/java/plain/target/lib/* locks.plain.Outages"),
 		"CLIENT="+s.proxies[0].Addr, "SENTINEL="+s.proxies[0].sentinel+","+s.proxies[1].sentinel, "CLUSTER="+strings.Join(s.clusters, ","),
 		"SIDES="+strings.Join(sides, ","), "OUTAGE="+signal)
 	if err != nil {

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"os/exec"
@@ -12,8 +12,8 @@ import (
 // renames "Unreleased", and its headings change the numbers that tell repeated headings apart.
 func TestChangelogLinksSurviveTheNextRelease(t *testing.T) {
 	const name = "CHANGELOG.md"
-	changelog := read(t, "../"+name)
-	out, err := exec.Command("git", "-C", "..", "grep", "--untracked", "-I", "-n", "-o", "-E", regexp.QuoteMeta(name)+`#[[:alnum:]_-]+`).Output()
+	changelog := read(t, "../../"+name)
+	out, err := exec.Command("git", "-C", "../..", "grep", "--untracked", "-I", "-n", "-o", "-E", regexp.QuoteMeta(name)+`#[[:alnum:]_-]+`).Output()
 	if err != nil {
 		t.Fatalf("cannot find links to the changelog: %v", err)
 	}

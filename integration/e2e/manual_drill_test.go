@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"net"
@@ -70,7 +70,7 @@ func TestTheReadmesThreeMasters(t *testing.T) {
 		}
 		ports = append(ports, port, strconv.Itoa(free))
 	}
-	code := strings.NewReplacer(ports...).Replace(strings.Join(sectionCode(t, "../README.md", "Use real masters"), "\n"))
+	code := strings.NewReplacer(ports...).Replace(strings.Join(sectionCode(t, "../../README.md", "Use real masters"), "\n"))
 	loop, rest, _ := strings.Cut(code, "\ndone\n")
 	startMastersByLoop(t, loop+"\ndone")
 
@@ -128,7 +128,7 @@ func TestFailureDrill(t *testing.T) {
 			return err
 		},
 	}
-	forEachCommand(sectionCode(t, "../docs/production.md", "Failure drill"), func(command string, want []string) {
+	forEachCommand(sectionCode(t, "../../docs/production.md", "Failure drill"), func(command string, want []string) {
 		if step := remote[command]; step == nil {
 			runDocumented(t, addresses.Replace(command), want, "REDISCLI_AUTH="+password, "REDLOCK_REQUIREPASS="+password)
 		} else if err := step(); err != nil {

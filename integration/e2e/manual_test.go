@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"io/fs"
@@ -9,16 +9,16 @@ import (
 )
 
 func manualPages() []string {
-	pages, _ := filepath.Glob("../docs/*.md") // fails only on a malformed pattern
+	pages, _ := filepath.Glob("../../docs/*.md") // fails only on a malformed pattern
 	return pages
 }
 
 // packageReadmes returns the pages beside the code. It does not descend into the
 // client suites, which install their dependencies there.
 func packageReadmes() []string {
-	pages, _ := filepath.Glob("../integration/*/README.md")
-	pages = append(pages, "../integration/README.md")
-	for _, root := range []string{"../conf", "../internal", "../proxy", "../redlock", "../resp"} {
+	pages, _ := filepath.Glob("../../integration/*/README.md")
+	pages = append(pages, "../../integration/README.md")
+	for _, root := range []string{"../../conf", "../../internal", "../../proxy", "../../redlock", "../../resp"} {
 		for depth := range 5 {
 			found, _ := filepath.Glob(root + strings.Repeat("/*", depth) + "/*.md")
 			pages = append(pages, found...)
@@ -28,7 +28,7 @@ func packageReadmes() []string {
 }
 
 func TestEveryManualPageIsListed(t *testing.T) {
-	index := read(t, "../README.md") + read(t, "../CONTRIBUTING.md")
+	index := read(t, "../../README.md") + read(t, "../../CONTRIBUTING.md")
 	pages := manualPages()
 	if len(pages) == 0 {
 		t.Fatal("docs/ has no pages")
@@ -43,7 +43,7 @@ func TestEveryManualPageIsListed(t *testing.T) {
 func TestManualCitesExistingTests(t *testing.T) {
 	declaration := regexp.MustCompile(`func (Test\w+)\(`)
 	known := map[string]bool{"TestOnBorrow": true} // an option of redigo
-	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && strings.HasSuffix(path, "_test.go") {
 			for _, m := range declaration.FindAllStringSubmatch(read(t, path), -1) {
 				known[m[1]] = true

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"cmp"
@@ -259,5 +259,5 @@ func (s *carrySite) stop(app *harness.Process) {
 // redisson4 returns the arguments of java for a program with Redisson 4. Release 3.52.0 can lose
 // a read lock that it renews together with another one, even on a single Redis.
 func redisson4(program string) []string {
-	return []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "clients/java/plain/target/lib/*", "apps/redisson/" + program}
+	return []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "../clients/java/plain/target/lib/*", "../apps/redisson/" + program}
 }

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"encoding/json"
@@ -21,9 +21,9 @@ import (
 // What operators may take over is in observe: alerts with their tests, and a
 // dashboard.
 const (
-	alertsFile     = "observe/alerts.yml"
-	alertTestsFile = "observe/alerts_test.yml"
-	dashboardFile  = "observe/dashboard.json"
+	alertsFile     = "../observe/alerts.yml"
+	alertTestsFile = "../observe/alerts_test.yml"
+	dashboardFile  = "../observe/dashboard.json"
 )
 
 // tool is the path of a program of Debian's package prometheus, which only CI
@@ -76,7 +76,7 @@ func alertNames(t *testing.T) (names []string) {
 // TestEveryAlertHasATestAndARunbook: a line in the runbook that its annotation
 // names.
 func TestEveryAlertHasATestAndARunbook(t *testing.T) {
-	_, section, _ := strings.Cut(read(t, "../docs/monitoring.md"), "\n## Alerts\n")
+	_, section, _ := strings.Cut(read(t, "../../docs/monitoring.md"), "\n## Alerts\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var told []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [^|]+ \\| [^|]{20,} \\|$").FindAllStringSubmatch(section, -1) {

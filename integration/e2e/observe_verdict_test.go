@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"errors"
@@ -277,7 +277,7 @@ func TestLostMajorityIsExplainedOnce(t *testing.T) {
 
 func TestEveryFindingIsDocumentedAndProvoked(t *testing.T) {
 	files, err := filepath.Glob("*_test.go")
-	names := regexp.MustCompile(`= "(\w+)"\n`).FindAllStringSubmatch(read(t, "../internal/finding/finding.go"), -1)
+	names := regexp.MustCompile(`= "(\w+)"\n`).FindAllStringSubmatch(read(t, "../../internal/finding/finding.go"), -1)
 	if err != nil || len(names) == 0 {
 		t.Fatalf("got %d names, %v", len(names), err)
 	}
@@ -285,7 +285,7 @@ func TestEveryFindingIsDocumentedAndProvoked(t *testing.T) {
 	for _, file := range files {
 		tests.WriteString(read(t, file))
 	}
-	_, manual, _ := strings.Cut(read(t, "../docs/monitoring.md"), "\n## Findings\n")
+	_, manual, _ := strings.Cut(read(t, "../../docs/monitoring.md"), "\n## Findings\n")
 	manual, _, _ = strings.Cut(manual, "\n## ")
 	for _, name := range names {
 		if !strings.Contains(manual, "`"+name[1]+"`") {

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"crypto/rand"
@@ -329,7 +329,7 @@ func buildWithClock(t *testing.T) (program, clock string) {
 		t.Fatalf("package time of this Go reads the clock in %d places as this test knows it, want 1", n)
 	}
 	dir := t.TempDir()
-	program, err = harness.BuildWith("..", dir, map[string]string{
+	program, err = harness.BuildWith("../..", dir, map[string]string{
 		filepath.Join(lib, "time.go"):     strings.Replace(string(text), reading, moving, 1),
 		filepath.Join(lib, "wallstep.go"): stepVariable,
 		"wallstep.go":                     stepReader,

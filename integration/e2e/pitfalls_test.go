@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"go/ast"
@@ -192,7 +192,7 @@ var pitfalls = []pitfall{
 
 // TestEveryPitfallHasItsTests: the list is complete and its tests exist.
 func TestEveryPitfallHasItsTests(t *testing.T) {
-	known := testsOf(t, "..")
+	known := testsOf(t, "../..")
 	for i, p := range pitfalls {
 		if p.number != i+1 || p.what == "" || p.origin == "" {
 			t.Errorf("entry %d has the number %d, it says %q of %q", i+1, p.number, p.what, p.origin)
@@ -265,7 +265,7 @@ func testsOf(t *testing.T, root string) map[string]map[string]bool {
 // language: the strings of its variable of that name.
 func scenarios(t *testing.T) map[string]bool {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "clients/run/result.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../clients/run/result.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"go/ast"
@@ -23,7 +23,7 @@ var notErrors = regexp.MustCompile(`^(CLIENT|CLUSTER|COMMAND|CONFIG|LATENCY|MEMO
 func literals(t *testing.T) (all []string) {
 	t.Helper()
 	for _, dir := range []string{"proxy", "resp", "redlock", "internal/fault", "internal/keystore"} {
-		err := filepath.WalkDir(filepath.Join("..", dir), func(file string, _ fs.DirEntry, err error) error {
+		err := filepath.WalkDir(filepath.Join("../..", dir), func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 				return err
 			}
@@ -52,7 +52,7 @@ func literals(t *testing.T) (all []string) {
 // this heading.
 func tableUnder(t *testing.T, heading string) (texts []string) {
 	t.Helper()
-	readme, err := os.ReadFile("../docs/troubleshooting.md")
+	readme, err := os.ReadFile("../../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 // sources, piece by piece.
 func TestTheReadmesReasonsAreTold(t *testing.T) {
 	everything := regexp.MustCompile(`%[dsv]|%\.\d+f`).ReplaceAllString(strings.Join(literals(t), "\n"), "…")
-	readme, err := os.ReadFile("../docs/troubleshooting.md")
+	readme, err := os.ReadFile("../../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

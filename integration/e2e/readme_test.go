@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -33,12 +33,12 @@ var notRun = map[string]string{
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
 	"systemctl":                         "needs the unit installed; TestSystemdUnit in integration/deploy",
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
-	"redlock-proxy --sentinel-listen":   "needs fixed ports; sentinel_test.go chooses its own",
+	"redlock-proxy --sentinel-listen":   "needs fixed ports; failover_sentinel_test.go chooses its own",
 	"redlock-proxy run":                 "needs remote hosts; run_linux_test.go starts its own proxies",
 	"command: [/redlock-proxy, run":     "needs a cluster; integration/deploy runs it as the image's entry point",
 	"sentinel = Sentinel":               "Python: clients/python/failover.py",
 	"String[] sentinels":                "Java: TestManualShowsTheTestedRedissonConfiguration",
-	"redlock-proxy --cluster-listen":    "needs fixed ports; cluster_test.go chooses its own",
+	"redlock-proxy --cluster-listen":    "needs fixed ports; failover_cluster_test.go chooses its own",
 	"nodes = [ClusterNode":              "Python: clients/python/cluster.py",
 	"user ops on":                       "no command: a file that TestUsersOfTheReadme reads",
 	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
@@ -55,7 +55,7 @@ var notRun = map[string]string{
 }
 
 // documents are the manual and the pages for contributors.
-var documents = slices.Concat([]string{"../README.md", "../CONTRIBUTING.md"}, manualPages(), packageReadmes())
+var documents = slices.Concat([]string{"../../README.md", "../../CONTRIBUTING.md"}, manualPages(), packageReadmes())
 
 // block is a piece of code in a document.
 type block struct {
@@ -100,7 +100,7 @@ func blocksOf(t *testing.T, path string) (all []block) {
 // TestLinksLeadSomewhere: to a file that there is, and to a heading in it.
 func TestLinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):\s]*?)(#[^)\s]*)?\)`)
-	for _, path := range append(documents, "../CHANGELOG.md") {
+	for _, path := range append(documents, "../../CHANGELOG.md") {
 		for _, m := range link.FindAllStringSubmatch(read(t, path), -1) {
 			to := path
 			if m[1] != "" {
@@ -168,7 +168,7 @@ func skipped(b block) string {
 
 // TestTheReadmesPersistence: a redis-server takes the configuration.
 func TestTheReadmesPersistence(t *testing.T) {
-	for _, b := range blocksOf(t, "../docs/deployment.md") {
+	for _, b := range blocksOf(t, "../../docs/deployment.md") {
 		if b.lines[0] != "appendonly yes" {
 			continue
 		}

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 //lint:file-ignore SA1019 Valid, which asks the server where Until does not, is what its users call
 

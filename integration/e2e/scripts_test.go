@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 // The scripts that the raw connections of these tests send: the usual
 // compare-and-delete and compare-and-expire, in words of our own.

@@ -1,4 +1,4 @@
-package integration
+package e2e
 
 import (
 	"fmt"
@@ -146,7 +146,7 @@ func TestAFileOfUsersWithFaults(t *testing.T) {
 
 // TestUsersOfTheReadme tries what it says of its example.
 func TestUsersOfTheReadme(t *testing.T) {
-	text, err := os.ReadFile("../docs/security.md")
+	text, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}

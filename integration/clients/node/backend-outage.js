@@ -1,4 +1,4 @@
-// ioredis or node-redis with default settings. ../../backend_outage_clients_test.go describes
+// ioredis or node-redis with default settings. ../../e2e/libraries_backend_outage_clients_test.go describes
 // the protocol. The argument is the package.
 import { createInterface } from 'node:readline';
 

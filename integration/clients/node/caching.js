@@ -1,4 +1,4 @@
-// Client-side caching in node-redis. ../../tracking_clients_test.go describes the protocol.
+// Client-side caching in node-redis. ../../e2e/libraries_caching_test.go describes the protocol.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, createCluster, createSentinel } from 'redis6';

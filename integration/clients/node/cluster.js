@@ -1,4 +1,4 @@
-// ioredis and node-redis in Cluster mode. ../../cluster_clients_test.go describes the protocol.
+// ioredis and node-redis in Cluster mode. ../../e2e/failover_cluster_clients_test.go describes the protocol.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Redis from 'ioredis';

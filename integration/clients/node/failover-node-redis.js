@@ -1,4 +1,4 @@
-// node-redis in Sentinel mode. ../../sentinel_clients_test.go describes the protocol.
+// node-redis in Sentinel mode. ../../e2e/failover_sentinel_clients_test.go describes the protocol.
 // The arguments are the name to report and the package. WATCH_SENTINEL sets the options
 // with which the client leaves a Sentinel that hangs.
 import assert from 'node:assert/strict';

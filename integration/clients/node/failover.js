@@ -1,4 +1,4 @@
-// ioredis in Sentinel mode. ../../sentinel_clients_test.go describes the protocol.
+// ioredis in Sentinel mode. ../../e2e/failover_sentinel_clients_test.go describes the protocol.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Redis from 'ioredis';

@@ -1,6 +1,6 @@
 <?php
 
-// phpredis in Cluster mode, which has no pipelines. ../../cluster_clients_test.go describes the protocol.
+// phpredis in Cluster mode, which has no pipelines. ../../e2e/failover_cluster_clients_test.go describes the protocol.
 
 declare(strict_types=1);
 

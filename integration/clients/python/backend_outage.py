@@ -1,4 +1,4 @@
-"""redis-py with default settings. ../../backend_outage_clients_test.go describes the protocol."""
+"""redis-py with default settings. ../../e2e/libraries_backend_outage_clients_test.go describes the protocol."""
 
 import os
 import sys

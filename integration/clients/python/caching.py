@@ -1,4 +1,4 @@
-"""Client-side caching in redis-py or valkey-glide. ../../tracking_clients_test.go describes the protocol."""
+"""Client-side caching in redis-py or valkey-glide. ../../e2e/libraries_caching_test.go describes the protocol."""
 
 import os
 import sys

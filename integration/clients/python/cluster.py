@@ -1,4 +1,4 @@
-"""redis-py or valkey-glide in Cluster mode. ../../cluster_clients_test.go describes the protocol."""
+"""redis-py or valkey-glide in Cluster mode. ../../e2e/failover_cluster_clients_test.go describes the protocol."""
 
 import itertools
 import os

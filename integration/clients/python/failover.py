@@ -1,4 +1,4 @@
-"""redis-py in Sentinel mode. ../../sentinel_clients_test.go describes the protocol."""
+"""redis-py in Sentinel mode. ../../e2e/failover_sentinel_clients_test.go describes the protocol."""
 
 import itertools
 import os

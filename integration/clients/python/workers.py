@@ -1,4 +1,4 @@
-"""Workers with redis-py's Lock. ../../proxy_failure_workers_test.go describes the protocol."""
+"""Workers with redis-py's Lock. ../../e2e/failover_proxy_failure_workers_test.go describes the protocol."""
 
 import os
 import sys

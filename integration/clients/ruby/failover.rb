@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# redis-client in Sentinel mode. ../../sentinel_clients_test.go describes the protocol.
+# redis-client in Sentinel mode. ../../e2e/failover_sentinel_clients_test.go describes the protocol.
 
 require 'redis-client'
 

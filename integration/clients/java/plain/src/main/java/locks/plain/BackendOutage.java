@@ -5,7 +5,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 
-/** Lettuce with default settings. backend_outage_clients_test.go describes the protocol. */
+/** Lettuce with default settings. libraries_backend_outage_clients_test.go describes the protocol. */
 public final class BackendOutage {
     private BackendOutage() {
     }

@@ -24,7 +24,7 @@ import redis.clients.jedis.params.SetParams;
 
 /**
  * Jedis, Lettuce and Redisson in Cluster mode, in which only Redisson has transactions.
- * cluster_clients_test.go describes the protocol.
+ * failover_cluster_clients_test.go describes the protocol.
  */
 public final class Cluster {
     private static final List<String> NODES = List.of(System.getenv("NODES").split(","));

@@ -16,7 +16,7 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.params.SetParams;
 
-/** Jedis, Lettuce and Redisson in Sentinel mode. sentinel_clients_test.go describes the protocol. */
+/** Jedis, Lettuce and Redisson in Sentinel mode. failover_sentinel_clients_test.go describes the protocol. */
 public final class Failover {
     private static final List<String> SENTINELS = List.of(System.getenv("SENTINELS").split(","));
     private static final String PASSWORD = System.getenv("PASSWORD");

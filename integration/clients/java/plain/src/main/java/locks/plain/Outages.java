@@ -16,7 +16,7 @@ import org.redisson.api.BatchOptions.ExecutionMode;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
-/** Redisson on every port, before and during an outage. ports_redisson_test.go describes the protocol. */
+/** Redisson on every port, before and during an outage. libraries_ports_redisson_test.go describes the protocol. */
 public final class Outages {
     private static final Duration TTL = Duration.ofMinutes(10);
 

@@ -8,7 +8,7 @@ import org.redisson.api.RSemaphore;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
-/** Busy threads on the manual's Sentinel configuration. sentinel_redisson_test.go describes the protocol. */
+/** Busy threads on the manual's Sentinel configuration. failover_sentinel_redisson_test.go describes the protocol. */
 public final class Busy {
     private Busy() {}
 

@@ -8,7 +8,7 @@ import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
-/** A worker on the manual's Sentinel configuration. proxy_failure_workers_test.go describes the protocol. */
+/** A worker on the manual's Sentinel configuration. failover_proxy_failure_workers_test.go describes the protocol. */
 public final class Worker implements Runnable {
     private static final Path SIGNALS = Path.of(System.getenv("SIGNALS"));
     private static final long HOLD_MS = Long.parseLong(System.getenv("HOLD_MS"));

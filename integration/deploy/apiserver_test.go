@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // newValues turns on the sections that the charts before 0.4.0 lack.
@@ -21,7 +22,7 @@ const newValues = `{sentinel: {enabled: true}, cluster: {enabled: true},
 // TestAPIServer installs the chart under Pod Security "restricted". The controllers create
 // its pods, but nothing runs them.
 func TestAPIServer(t *testing.T) {
-	requireArtifacts(t)
+	tier.Set(t, tier.Artifacts)
 	c := startControlPlane(t)
 	for name, run := range map[string]func(namespace){
 		"admission":    namespace.admitsPods,

@@ -3,7 +3,6 @@ package deploy
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -13,18 +12,15 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
-
-var withControllers = flag.Bool("controllers", false, "run the chart under the Kubernetes controllers; takes about seven minutes")
 
 // releaseWithoutSignal is the last release whose proxies do not mark the masters.
 const releaseWithoutSignal = harness.Format4Release
 
 // TestControllers runs each scenario in a namespace of its own, all at once.
 func TestControllers(t *testing.T) {
-	if !*withControllers {
-		t.Skip("needs -controllers; integration/run.sh controllers runs it")
-	}
+	tier.Set(t, tier.Controllers)
 	old, err := harness.BuildRelease("../..", releaseWithoutSignal)
 	must(t, err)
 	source, err := harness.ReleaseSource("../..", releaseWithoutSignal)

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,16 +13,8 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
-
-var withArtifacts = flag.Bool("real-artifacts", false, "build and run the Dockerfile, and install the chart on a real API server; needs root")
-
-func requireArtifacts(t *testing.T) {
-	t.Helper()
-	if !*withArtifacts {
-		t.Skip("needs -real-artifacts; integration/run.sh artifacts runs it")
-	}
-}
 
 // imageInfo is the part of an image's configuration that the tests read.
 type imageInfo struct {
@@ -41,7 +32,7 @@ type imageInfo struct {
 
 // TestImage builds the Dockerfile as the README does, and runs the result.
 func TestImage(t *testing.T) {
-	requireArtifacts(t)
+	tier.Set(t, tier.Artifacts)
 	b := newBuildah(t)
 	b.build(t, "redlock-proxy")
 	c := b.from(t, "redlock-proxy")

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // A clone has only committed files, so this also finds a source file that is ignored.
 func TestInstallFromClone(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	requireTools(t, "git")
 	root, err := filepath.Abs("../..")
 	must(t, err)

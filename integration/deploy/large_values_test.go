@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 // TestLargeValuesUnderAMemoryLimit sends large values through one proxy, while a holder on each
 // of two proxies renews its lock.
 func TestLargeValuesUnderAMemoryLimit(t *testing.T) {
+	tier.Set(t, tier.Timing) // must renew locks of 3 s
 	t.Run("two proxies", func(t *testing.T) { checkLargeValues(t, "") })
 	t.Run("beside the last release", func(t *testing.T) { checkLargeValues(t, harness.LastRelease) })
 	t.Run("beside release 0.6.0", func(t *testing.T) { checkLargeValues(t, harness.UnpinnedRelease) })

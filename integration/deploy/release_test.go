@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"runtime"
 	"testing"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // platform is this machine's, as the names of archives have it.
@@ -35,6 +37,7 @@ func release(t *testing.T) string {
 
 // TestRelease: what a user takes from it runs and knows its version.
 func TestRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	dist := release(t)
 	do := func(name string, args ...string) string {
 		t.Helper()

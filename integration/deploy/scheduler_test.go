@@ -9,12 +9,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestScheduler places the chart's pods with the real scheduler, at installation and in rollouts.
 // The nodes are only objects, and each scenario has a pool of its own.
 func TestScheduler(t *testing.T) {
-	requireArtifacts(t)
+	tier.Set(t, tier.Artifacts)
 	requireTools(t, "kube-scheduler")
 	c := startControlPlane(t)
 	startDaemon(t, "kube-scheduler", "--kubeconfig", c.kubeconfig, "--secure-port=0", "--leader-elect=false")
@@ -46,7 +47,7 @@ func TestScheduler(t *testing.T) {
 const stickyRelease = harness.NoConsensusRelease
 
 func TestAPIServerChangesClientAffinity(t *testing.T) {
-	requireArtifacts(t)
+	tier.Set(t, tier.Artifacts)
 	c := startControlPlane(t)
 	n := namespace{c, t, "shop", c.createNamespace(t, "shop")}
 	n.deploy("shop", releasedChart(t, harness.Format4Release), "")

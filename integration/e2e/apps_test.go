@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestDjangoAndCeleryWithOneURL: cache, sessions, locks, queue, results and schedule are all
 // at the proxy's address, and a master dies meanwhile.
 func TestDjangoAndCeleryWithOneURL(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	app := installApp(t, "django", "python3", "-c", "import venv, ensurepip")
 	m, data := startMasters(t, 3), startRedis(t)
 	p := startProxy(t, m, "--data", "redis://"+data.Addr(), "--lock-keys", "*:lock:*,redbeat::lock,*unacked_mutex")
@@ -59,12 +61,14 @@ func TestDjangoAndCeleryWithOneURL(t *testing.T) {
 
 // TestBullMQWithOneURL: a queue, what its workers count, and the lock that they need for it.
 func TestBullMQWithOneURL(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	app := installApp(t, "bullmq", "npm", "--version")
 	runWithOneURL(t, "lock:*", "node", filepath.Join(app, "app.cjs"))
 }
 
 // TestLaravelWithOneURL: the same, with Laravel's cache, sessions and rate limits.
 func TestLaravelWithOneURL(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	app := installApp(t, "laravel", "dpkg-query", "--version")
 	runWithOneURL(t, "*:lock:*", "php", filepath.Join(app, "app.php"))
 }

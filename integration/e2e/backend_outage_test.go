@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // waitingSite is a proxy whose data commands wait for longer than any test, so that a reply
@@ -226,6 +227,7 @@ func TestClusterClientLeavesAProxyWithoutTheBackend(t *testing.T) {
 
 // Each proxy polls Sentinel at its own times, so several of them sample the delay.
 func TestFailoverOfAFrozenPrimaryIsFollowedPromptly(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to a switch
 	primary, replica := startReplicated(t)
 	addr := freeAddr(t)
 	runRedisSentinel(t, fmt.Sprintf("bind %s\nsentinel monitor cache 127.0.0.1 %d 1\nsentinel down-after-milliseconds cache 5000\n",

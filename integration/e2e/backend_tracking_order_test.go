@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // startDistantTrackingSite delays the link between the caching clients' proxy and the backend.
@@ -141,6 +142,7 @@ func TestInvalidationKeepsItsPositionInAPipeline(t *testing.T) {
 
 // The round trip exceeds both the shortest wait for the backend and a grant's validity.
 func TestDistantBackendKeepsTheCacheAndTheTTL(t *testing.T) {
+	tier.Set(t, tier.Timing) // needs a steady round trip
 	t.Parallel()
 	s := startDistantTrackingSite(t, 125*time.Millisecond)
 	c := s.client("CLIENT TRACKING ON; GET user")
@@ -259,6 +261,7 @@ func TestClientThatCachesNoDataSendsNoPing(t *testing.T) {
 }
 
 func TestBackendTimeoutSparesCachingClientsThatAreNotIdle(t *testing.T) {
+	tier.Set(t, tier.Timing) // must send commands within a timeout of 3 s
 	t.Parallel()
 	s := startTrackingSite(t)
 	target, subscriber := s.client("PING"), s.client("CLIENT TRACKING ON; SUBSCRIBE news; GET user")

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // change is REDLOCK MASTERS.
@@ -21,6 +23,7 @@ func change(t *testing.T, addr string, words ...string) {
 // replaced, and back to three others, while two proxies are at work and a lock
 // is held all the time.
 func TestTheSetOfMastersChangesUnderLoad(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the share of errors
 	m := startMasters(t, 6)
 	first := startProxy(t, m[:3]) // of three
 	expect(t, dial(t, first.Addr), "+OK", acquire("held", "mine", lockTTL)...)

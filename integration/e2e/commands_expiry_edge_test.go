@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The masters' copies end up to a millisecond apart, and before the TTL as counted from the reply.
 func TestLockThatReadsAsExpiredStaysExpired(t *testing.T) {
+	tier.Set(t, tier.Timing)
 	m := startMasters(t, 5)
 	granting, other := startProxy(t, m), startProxy(t, m)
 	reader := dial(t, granting.Addr)

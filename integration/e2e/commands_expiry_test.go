@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // These tests only check that nothing happens too early, which no load on the machine can cause.
@@ -89,6 +90,7 @@ func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyBesideOlderReleases(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
 		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
 	}

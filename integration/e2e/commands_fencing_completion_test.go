@@ -3,11 +3,14 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // A granting master stops between the two rounds of REDLOCK LOCK. The fencing token then needs the
 // master that refused the acquire, so the completion must not wait for the reply.
 func TestFencedLockIsCompletedBeforeItsReply(t *testing.T) {
+	tier.Set(t, tier.Timing) // a master must stop before the command ends
 	t.Parallel()
 	m := startMasters(t, 3)
 	granting, other := startReady(t, binary, m), startReady(t, binary, m)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // useServerFrom makes the program that an environment variable names the test's redis-server.
@@ -122,6 +123,7 @@ func (l *fencedLock) awaitMasters(want string) {
 // One master still has the last holder's copy, as when a waiter overtakes a release. Another
 // stalls between the first round and the fencing token, for longer than a round.
 func TestFencingTokenOutlastsAStall(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the command does
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)
 	c, other := dial(t, startProxyOn(t, addrs).Addr), dial(t, startProxy(t, m).Addr)

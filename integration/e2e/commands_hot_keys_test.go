@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestRegisterMetricsShowContention(t *testing.T) {
@@ -47,10 +48,12 @@ func TestRegisterMetricsShowContention(t *testing.T) {
 }
 
 func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	checkHotKeyBeside(t, harness.LastRelease)
 }
 
 func TestHotKeyOnManyProxiesBesideAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	for _, commit := range []string{harness.UnpinnedRelease, harness.NoConsensusRelease} {
 		t.Run(commit, func(t *testing.T) { checkHotKeyBeside(t, commit) })
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // relayEach puts a relay in front of each master.
@@ -133,6 +134,7 @@ func (l *contendedLock) holdAndRelease(send sendFunc) {
 
 // Applications that deduplicate with SET NX drop a job on nil.
 func TestFreshKeyIsNeverDenied(t *testing.T) {
+	tier.Set(t, tier.Timing) // random jitter
 	relays, addrs := relayEach(t, startMasters(t, 3))
 	p := startProxyOn(t, addrs, "--op-timeout", "200ms") // short enough for the jitter to fail attempts
 	var stop atomic.Bool

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // In these pipelines "@" is the token's key, and "$name" one of tokenScripts.
@@ -97,6 +98,7 @@ func TestTokenHasOneWinner(t *testing.T) {
 }
 
 func TestTokenHasOneWinnerOnSlowMasters(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	raceForTokens(t, dialZones(t, startMasters(t, 3), 50*time.Millisecond), "slow:", len(tokenClaims))
 }
@@ -154,6 +156,7 @@ func checkTokensBeside(t *testing.T, commit string) {
 }
 
 func TestBurstOfClaimsThroughAnotherProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // rounds must finish within the op timeout
 	const n = 10000
 	for _, prefix := range []string{"", "{tag}"} {
 		for _, connections := range []int{1, 2500} {
@@ -168,6 +171,7 @@ func TestBurstOfClaimsThroughAnotherProxy(t *testing.T) {
 
 // The outage lasts longer than a note that was shortened after the claim.
 func TestClaimedTokenStaysClaimedAfterALongOutage(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m, keys := startMasters(t, 3), []string{"token", "{tag}token"}
 	issuer, p := startReady(t, binary, m), startReady(t, binary, m)

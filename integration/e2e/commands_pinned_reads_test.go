@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // With a master down, a grant is never unanimous, so each first read through another proxy pins it.
@@ -97,6 +98,7 @@ func TestPinsNeitherAbortAWatchNorNeedMemory(t *testing.T) {
 // The contender gets m0 and m2, but does not hear m2, and gives way to a rival's copy on m1. Its
 // client has given up by then, and has read its token through the other proxy.
 func TestLockThatAClientHasReadIsNotRolledBack(t *testing.T) {
+	tier.Set(t, tier.Timing) // must read before the contender gives way
 	for name, program := range map[string]func(*testing.T) string{
 		"this release":     func(*testing.T) string { return binary },
 		"the last release": func(t *testing.T) string { return releasedBinary(t, harness.LastRelease) },

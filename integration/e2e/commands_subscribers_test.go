@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // addSubscribers connects one subscriber to each proxy in the list.
@@ -175,6 +176,7 @@ func TestSubscribersAreCountedBesideTheLastRelease(t *testing.T) {
 }
 
 func TestProxyWithoutSeatsCountsAsOneSubscriber(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3)
 	old, p := startReady(t, releasedBinary(t, harness.UnsealedRelease), m), startProxy(t, m)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Scripts that release a lock and wake a waiter through a list that expires in a second. The proxy
@@ -91,6 +92,7 @@ func suspendProxy(t *testing.T, p *harness.Proxy) {
 }
 
 func TestReleaseWakesAWaiterAfterItsProxyHasEnded(t *testing.T) {
+	tier.Set(t, tier.Timing) // must block before the signal expires
 	for name, tt := range map[string]struct {
 		signal syscall.Signal
 		known  bool
@@ -113,6 +115,7 @@ func TestReleaseWakesAWaiterAfterItsProxyHasEnded(t *testing.T) {
 
 // Other messages keep the connections to the masters busy.
 func TestMessageOfAReleaseSurvivesItsProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // must kill between two answers
 	for name, script := range map[string]string{
 		"string lock": `if redis.call('get', KEYS[1]) == '1' then redis.call('del', KEYS[1]) redis.call('publish', 'released', 'm') end return 0`,
 		"no key":      `redis.call('publish', 'released', 'm') return 0`,
@@ -141,6 +144,7 @@ func TestMessageOfAReleaseSurvivesItsProxy(t *testing.T) {
 }
 
 func TestElementOutlivesItsTTLForAStalledWaiter(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the element expires
 	pipeline := func(push ...string) func(*wakeupSite) {
 		return func(s *wakeupSite) {
 			c := dial(s.t, s.holder.Addr)
@@ -172,6 +176,7 @@ func TestElementOutlivesItsTTLForAStalledWaiter(t *testing.T) {
 
 // The stalled proxy's client loses its place in the queue, but it still waits.
 func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the element expires
 	s := startWakeupSite(t)
 	waiter, c := s.block("BLPOP", "list", "0"), dial(t, s.holder.Addr)
 	suspendProxy(t, s.waiters)
@@ -187,6 +192,7 @@ func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
 }
 
 func TestWaitersGetAnErrorAfterALongStall(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	s := startWakeupSite(t)
 	waiters := []*harness.Conn{s.block("BLPOP", "list", "0"), s.send("BLPOP", "list", "0")}
 	awaitTextInReply(t, s.waiters.Addr, "blocked_clients:2", "INFO", "clients")
@@ -212,6 +218,7 @@ func awaitReplyWithin(t *testing.T, timeout time.Duration, want, addr string, ar
 }
 
 func TestWaiterThatLeavesPassesTheSignalOn(t *testing.T) {
+	tier.Set(t, tier.Timing) // must close during a pop
 	s := startWakeupSite(t)
 	first, second := s.block("BLPOP", "list", "0"), s.send("BLPOP", "list", "0")
 	awaitTextInReply(t, s.waiters.Addr, "blocked_clients:2", "INFO", "clients")
@@ -226,6 +233,7 @@ func TestWaiterThatLeavesPassesTheSignalOn(t *testing.T) {
 }
 
 func TestReleaseWithoutAWaiterKeepsItsTTLAndRounds(t *testing.T) {
+	tier.Set(t, tier.Timing) // counts round trips by their time
 	s := startWakeupSite(t)
 	const roundTrip = 200 * time.Millisecond
 	s.release(releaseWithSignal) // loads the scripts

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // changeSite returns n members in the order of their records, and a spare master. They hold a lock of a day.
@@ -84,6 +85,7 @@ func loseMasterDuringRefill(t *testing.T, release string) {
 
 // Release 0.5.0 reads a seal as the record of a removed master.
 func TestRollbackKeepsSealedRecords(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m, released := changeSite(t, 4), releasedBinary(t, harness.UnsealedRelease)
 	addrs, network := m.addrs(), &breaker{trigger: `"epoch":1`}
@@ -102,6 +104,7 @@ func TestRollbackKeepsSealedRecords(t *testing.T) {
 }
 
 func TestReplaceTakesOneStepBesideAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := changeSite(t, 3)
 	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, releasedBinary(t, harness.UnsealedRelease), m.addrs())
@@ -139,6 +142,7 @@ func loseMastersDuringReplace(t *testing.T, release string) {
 
 // Release 0.5.0 cannot finish a replacement of two steps.
 func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := changeSite(t, 3)
 	addrs, network := m.addrs(), &breaker{trigger: ":restoring:"}

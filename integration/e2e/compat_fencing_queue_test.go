@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Release 0.3.0 knows nothing of the queue that removes a name's last fencing token.
 func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	const own = "redlock-proxy:{redlock}:"
 	m := startMastersWithACL(t, documentedMasterACL(t))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // pinFormat3 makes the masters look as if an older proxy were connected, so that they are
@@ -99,6 +100,7 @@ func setStages(t *testing.T, m masters, stages ...int) {
 }
 
 func TestFormatUpgradeResumes(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for release, kinds := range format3StateByRelease() {
 		for step, interruptions := range map[string][][]int{

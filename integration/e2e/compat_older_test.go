@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file cover the releases before [harness.LastRelease].
@@ -33,11 +34,13 @@ func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kin
 }
 
 func TestOlderReleasesRollBack(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	forEachRollbackTarget(t, upgradeAndRollBack)
 }
 
 func TestOlderReleasesRollBackDuringMigration(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	forEachRollbackTarget(t, func(t *testing.T, old string, _ []storedState) { upgradeAndRollBackDuringMigration(t, old) })
 }
@@ -62,6 +65,7 @@ func unfinishedWorkTests() stateTests {
 }
 
 func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
@@ -75,6 +79,7 @@ func bookkeepingTests() stateTests {
 }
 
 func TestOlderReleasesShareBookkeeping(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
@@ -89,6 +94,7 @@ func markerTests() stateTests {
 }
 
 func TestOlderReleasesShareMarkers(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	markerTests().runBeside(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
@@ -103,6 +109,7 @@ func membershipTests() stateTests {
 }
 
 func TestOlderReleasesShareMembership(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	tests := membershipTests()
 	tests["consent to a withdrawal"] = agreeOnWithdrawal
@@ -115,6 +122,7 @@ func TestOlderReleasesShareMembership(t *testing.T) {
 }
 
 func TestOlderReleasesKeepPins(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	stateTests{"pins": keepPins}.runBeside(t, harness.NoConsensusRelease)
 	// Release 0.6.0 writes no pins, but finds them after a rollback.
@@ -122,6 +130,7 @@ func TestOlderReleasesKeepPins(t *testing.T) {
 }
 
 func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T, string){
 		"add": loseMasterDuringAdd, "refill": loseMasterDuringRefill, "replace": loseMastersDuringReplace,
@@ -133,6 +142,7 @@ func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
 }
 
 func TestOlderReleasesShareTokens(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
 		t.Run(commit, func(t *testing.T) { checkTokensBeside(t, commit) })
@@ -140,6 +150,7 @@ func TestOlderReleasesShareTokens(t *testing.T) {
 }
 
 func TestUpgradeFromFirstRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	f := startFleet(t, releasedBinary(t, harness.FirstRelease),
 		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
@@ -159,6 +170,7 @@ func TestUpgradeFromFirstRelease(t *testing.T) {
 }
 
 func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3)
 	pinFormat3(t, m)
@@ -179,6 +191,7 @@ func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
 }
 
 func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	first := releasedBinary(t, harness.FirstRelease) // a build can outlast the lock
 	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))

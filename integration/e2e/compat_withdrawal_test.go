@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const withdrawnText = "is withdrawn, so that the other masters can free memory"
@@ -35,6 +36,7 @@ func awaitRecordLife(t *testing.T, m masters, key string, endless bool) {
 }
 
 func TestRollbackKeepsMarkedHorizons(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	release := releasedBinary(t, harness.UnsealedRelease)
 	m, p, q := startAbsence(t, binary)
@@ -78,6 +80,7 @@ func TestRollbackKeepsMarkedHorizons(t *testing.T) {
 
 // Release 0.5.0 does not report whether it reaches a master.
 func TestWithdrawalWaitsForAnOlderProxy(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m, p, old := startAbsence(t, releasedBinary(t, harness.UnsealedRelease))
 	record := do(t, m[0].Addr(), "GET", bookkeepingPrefix+"record")
@@ -99,6 +102,7 @@ func TestWithdrawalWaitsForAnOlderProxy(t *testing.T) {
 }
 
 func TestWithdrawnMasterCanBeReplaced(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 4)
 	startProxy(t, m[:3]).Kill() // bootstraps three of them

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 var advisedWait = regexp.MustCompile(`(?m)^ +redlock-proxy .* (--data-wait \S+)`)
@@ -51,6 +52,7 @@ func TestAdviseAddsDataWaitForQueueingClients(t *testing.T) {
 }
 
 func TestAdviseRecognizesRealQueueingClients(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	for _, library := range writerLibraries {
 		t.Run(library.name, func(t *testing.T) {
 			useServerFrom(t, "TEST_REDIS8_SERVER")

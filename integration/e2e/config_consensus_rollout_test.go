@@ -6,13 +6,16 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestRollingRestartTurnsConsensusKeysOnAndOff(t *testing.T) {
+	tier.Set(t, tier.Load)
 	rollConsensusKeys(t, binary)
 }
 
 func TestConsensusKeysRollBackToTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	old := releasedBinary(t, harness.LastRelease)
 	t.Run("default server", func(t *testing.T) { rollConsensusKeys(t, old) })
 	t.Run("release 0.7.0, which lacks the flag", func(t *testing.T) {
@@ -62,6 +65,7 @@ func rollConsensusKeys(t *testing.T, program string) {
 }
 
 func TestConsensusKeysMoveUnderLoad(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	moveLocksUnderLoad(t, harness.ConsensusFlags()...)
 }
 

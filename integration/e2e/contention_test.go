@@ -13,6 +13,8 @@ import (
 
 	"github.com/bsm/redislock"
 	"github.com/go-redsync/redsync/v4"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // locker takes a lock, waiting for it, and returns what releases it.
@@ -123,6 +125,7 @@ func repeat(n int, lock locker) []locker {
 }
 
 func TestCallersNeverHoldOneLockAtOnceWhileAMasterDies(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for name, open := range lockers {
 		for _, n := range []int{3, 5} {
 			t.Run(fmt.Sprintf("%s, %d masters", name, n), func(t *testing.T) {
@@ -137,6 +140,7 @@ func TestCallersNeverHoldOneLockAtOnceWhileAMasterDies(t *testing.T) {
 }
 
 func TestTwoProxiesNeverHaveTwoWinners(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, n := range []int{3, 5} {
 		t.Run(fmt.Sprintf("%d masters", n), func(t *testing.T) {
 			m := startMasters(t, n)
@@ -187,6 +191,7 @@ func TestALockThatAMasterMissedIsNotGrantedAgain(t *testing.T) {
 // TestManyConnectionsWriteOneKey, as redis-benchmark does, which ends at the first
 // error (pitfall 53).
 func TestManyConnectionsWriteOneKey(t *testing.T) {
+	tier.Set(t, tier.Load)
 	p := startProxy(t, startMasters(t, 3))
 	_, port, _ := net.SplitHostPort(p.Addr)
 	out, err := exec.Command("redis-benchmark", "-p", port, "-t", "set,get,incr", "-n", "5000", "-q").CombinedOutput()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -207,6 +208,7 @@ func TestReplacedProxyDropsPopsFlushesAndTransactions(t *testing.T) {
 
 // FLUSHDB lists the keys, and deletes them afterwards.
 func TestReplacedProxyDropsAFlushInFlight(t *testing.T) {
+	tier.Set(t, tier.Timing) // must pause a command in flight
 	m := startMasters(t, 3)
 	paused, delay := startDelayedProxy(t, m, "--allow-flush")
 	other := startProxy(t, m)
@@ -357,6 +359,7 @@ func TestAbsenceSparesClientsWithoutAReplacement(t *testing.T) {
 }
 
 func TestAbsenceSparesClientsBesideABusyProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // pauses must end within a second
 	m := startMasters(t, 3)
 	p, other := startProxy(t, m), startProxy(t, m)
 	busy, done := dial(t, other.Addr), make(chan struct{})
@@ -389,6 +392,7 @@ func TestAbsenceSparesClientsBesideABusyProxy(t *testing.T) {
 
 // The releases begin while the proxy has no connection to a majority, and cannot hear the standby afterwards.
 func TestReleasesAtTheEndOfAnOutageDoNotWaitForAHungStandby(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the masters count as down
 	m := startMasters(t, 3)
 	p, standby := startProxy(t, m), startProxy(t, m)
 	suspendProxy(t, standby)
@@ -402,6 +406,7 @@ func TestReleasesAtTheEndOfAnOutageDoNotWaitForAHungStandby(t *testing.T) {
 
 // The proxy is never absent. Its commands are late because they are outbid on slow links.
 func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
+	tier.Set(t, tier.Timing) // must outbid a command between its rounds
 	const slidingCount = `local n = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], 600000) return n`
 	m := startMasters(t, 3)
 	slow, delay := startDelayedProxy(t, m)

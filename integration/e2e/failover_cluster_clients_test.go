@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Each Cluster client acquires NAME:held. It then repeats a cycle with new keys, and prints
@@ -19,8 +19,6 @@ import (
 // Redisson for a release, and otherwise for an expiry, by the proxy's --wait. Once the key
 // "finish" exists, the client extends and releases the held lock and prints "NAME done".
 // Programs read NODES and PASSWORD from the environment.
-
-var clusterClients = flag.Bool("cluster-clients", false, "run ten Cluster clients (integration/run.sh cluster)")
 
 const clusterClientPassword = "secret"
 
@@ -34,9 +32,7 @@ var clusterPrograms = []struct{ clients, command string }{
 }
 
 func TestClusterClientsFailOver(t *testing.T) {
-	if !*clusterClients {
-		t.Skip("takes minutes; run integration/run.sh cluster")
-	}
+	tier.Set(t, tier.Cluster)
 	for _, name := range []string{"locks", "data"} {
 		t.Run(name, func(t *testing.T) {
 			flags := []string{"--requirepass", clusterClientPassword, "--wait", "*:wait=5s"}

@@ -14,6 +14,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // These are Redisson's defaults.
@@ -103,6 +104,7 @@ func extendPastLease(ctx context.Context, client *goredis.Client, key string) er
 }
 
 func TestHAProxyKeepsLocksWhenTheActiveProxyFails(t *testing.T) {
+	tier.Set(t, tier.Timing) // must renew a lease of 30 s
 	var faults sync.WaitGroup
 	for name, inject := range map[string]func(*harness.Proxy) error{
 		"kill": func(p *harness.Proxy) error { p.Kill(); return nil },
@@ -132,6 +134,7 @@ func checkHolderOutlives(t *testing.T, inject func(*harness.Proxy) error) {
 }
 
 func TestHAProxyWaitsForAStalledProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before connections close
 	s := startBalancedSite(t)
 	c := dial(t, s.addr)
 	expect(t, c, "+OK", acquire("held", "mine", lockTTL)...)
@@ -144,6 +147,7 @@ func TestHAProxyWaitsForAStalledProxy(t *testing.T) {
 }
 
 func TestHAProxyDeliversTheRepliesOfADrainingProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // health checks must precede the end of a drain
 	s := startBalancedSite(t, "--drain-time", "5s")
 	waiter := dial(t, s.addr)
 	expect(t, waiter, "+OK", acquire("held", "mine", lockTTL)...)

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // noticeSkew is how much earlier one proxy may notice a change that affects all of them.
 const noticeSkew = 2 * time.Second
 
 func TestHAProxyFollowsTheQuorum(t *testing.T) {
+	tier.Set(t, tier.Timing) // proxies must notice a common outage within 3 s of each other
 	for name, check := range map[string]func(*testing.T, *balancedSite){
 		"one proxy is cut off":     checkClientsLeaveCutOffProxy,
 		"one proxy recovers":       checkClientsJoinRecoveredProxy,

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // startHAProxy runs the shipped configuration with the addresses of the proxies.
@@ -57,6 +58,7 @@ func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
 }
 
 func TestHAProxyConfiguration(t *testing.T) {
+	tier.Set(t, tier.Timing) // health checks must precede the end of a drain
 	t.Run("one active proxy", func(t *testing.T) { checkHAProxy(t) })
 	t.Run("spread clients", func(t *testing.T) { checkHAProxy(t, "balance first", "balance leastconn") })
 }

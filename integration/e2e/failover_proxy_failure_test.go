@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -29,6 +30,7 @@ type harm struct {
 // Each client has holders, who hold their lock when the server fails, and idlers, who do not.
 // No command is in flight at that moment, so chance does not decide how many locks are left.
 func TestProxyFailureDoesNoMoreHarmThanRedisFailure(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	var proxyKill harm // a later fault may do as much; the kill itself has only its control
 	for _, fault := range []struct {
 		name   string

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Each Sentinel client acquires NAME:held. It then acquires and releases new locks, and
@@ -38,6 +39,7 @@ var sentinelPrograms = []struct{ clients, installed, command string }{
 type sentinelClients map[string]func() string
 
 func TestSentinelClientsFollowDrainAndKill(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	all := startSentinelProxies(t, 3, startMasters(t, 3).addrs(), "--requirepass", sentinelClientPassword, "--drain-time", "8s")
 	for _, p := range all {
 		if err := p.WaitReady(soon); err != nil {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -9,9 +8,8 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
-
-var sentinelControl = flag.Bool("sentinel-control", false, "compare failovers with Redis Sentinel (integration/run.sh sentinel)")
 
 var controlledPrograms = map[string]string{
 	"node-redis-5": "node ../clients/node/failover-node-redis.js node-redis-5 redis",
@@ -29,9 +27,7 @@ type sentinelSite struct {
 }
 
 func TestClientsFollowAsWithRedisSentinel(t *testing.T) {
-	if !*sentinelControl {
-		t.Skip("takes minutes; run integration/run.sh sentinel")
-	}
+	tier.Set(t, tier.Sentinel)
 	signal := func(sig syscall.Signal) func(sentinelSite) { return func(s sentinelSite) { s.signal(sig) } }
 	for _, fault := range []struct {
 		name   string

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Busy.java holds lock:watched, which its watchdog renews. Each argument names a thread as KIND or
@@ -46,6 +47,7 @@ func startBusyRedisson(t *testing.T, module, threads string, sentinels ...string
 }
 
 func TestDrainRepeatsNoScriptOfRedisson(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	for version, module := range redissonModules {
 		t.Run(version+"/plain locks", func(t *testing.T) { drainUnderRedisson(t, module, busyPlainLocks) })
 		t.Run(version+"/every kind with a data backend", func(t *testing.T) {
@@ -72,6 +74,7 @@ func drainUnderRedisson(t *testing.T, module, threads string, flags ...string) {
 
 // The client has one address, as with a Kubernetes Service, or a list that starts with the missing proxy.
 func TestRedissonStartsWithOneOfTwoProxies(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	for version, module := range redissonModules {
 		t.Run(version+"/one address", func(t *testing.T) { checkRedissonFindsSecondProxy(t, module, false) })
 		t.Run(version+"/both addresses", func(t *testing.T) { checkRedissonFindsSecondProxy(t, module, true) })

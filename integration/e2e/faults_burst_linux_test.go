@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // burstKinds are pipelines in the notation of commandKind.
@@ -132,6 +133,7 @@ func forEachBurst(t *testing.T, n int, test func(t *testing.T, kind string, conn
 }
 
 func TestBurstOfFirstCommandsGivesNoError(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, kind := range []string{"hash", "publish"} {
 		t.Run(kind, func(t *testing.T) { burst(t, startProxy(t, startMasters(t, 3)), kind, 7500, 2500, nil) })
 	}
@@ -139,6 +141,7 @@ func TestBurstOfFirstCommandsGivesNoError(t *testing.T) {
 
 // Each burst meets a stall of the masters, a pause of the proxy and the loss of a master.
 func TestLargeBurstsOnlyDelayCommands(t *testing.T) {
+	tier.Set(t, tier.Timing) // stalls must end before the timeout
 	const n, pause = 10000, 500 * time.Millisecond
 	forEachBurst(t, n, func(t *testing.T, kind string, connections int) {
 		m := startMasters(t, 3)
@@ -157,6 +160,7 @@ func TestLargeBurstsOnlyDelayCommands(t *testing.T) {
 }
 
 func TestBurstsOnSlowDisksOnlyDelayCommands(t *testing.T) {
+	tier.Set(t, tier.Timing) // rounds must finish within the op timeout
 	const n = 600
 	for _, kind := range []string{"cycle", "hash", "one-counter", "two-locks", "counted-lock", "fenced", "multi"} {
 		t.Run(kind, func(t *testing.T) {
@@ -168,6 +172,7 @@ func TestBurstsOnSlowDisksOnlyDelayCommands(t *testing.T) {
 }
 
 func TestHoldersOvertakeABurst(t *testing.T) {
+	tier.Set(t, tier.Timing) // compares the arrival times of replies
 	const n = 5000
 	s := startSlowSite(t, "--data", startRedis(t).Addr(), "--lock-keys", "lock:*")
 	holders := s.prepare(t, "holder", time.Minute, "extend", "pexpire", "release", "del", "keep",

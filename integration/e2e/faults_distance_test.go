@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestDistantProxyGrantsTheFullTTL uses a round trip of twice the fixed slack.
 func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
+	tier.Set(t, tier.Timing) // needs a steady round trip
 	const ttl, roundTrip = 600 * time.Millisecond, 120 * time.Millisecond
 	m := startMasters(t, 3)
 	near := dial(t, startProxy(t, m).Addr)
@@ -49,6 +51,7 @@ func TestDistantProxyGrantsTheFullTTL(t *testing.T) {
 
 // TestBurstIsGrantedInFull sends more acquires at once than the masters serve within the slack.
 func TestBurstIsGrantedInFull(t *testing.T) {
+	tier.Set(t, tier.Timing) // must finish within the op timeout
 	const clients, each = 30, 1000
 	p := startProxy(t, startMasters(t, 3))
 	conns := make([]*harness.Conn, clients)

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The connections survive the first stall, only the publisher's are certain to end in the second,
 // and all end in the third.
 func TestStalledMastersDuplicateNoMessage(t *testing.T) {
+	tier.Set(t, tier.Timing) // a late copy must arrive within 3.6 s
 	m := startMasters(t, 5)
 	a, b := startProxy(t, m), startProxy(t, m)
 	publisher, subscribers, n := dial(t, a.Addr), addSubscribers(t, "subscribe", "news", a, b), 0

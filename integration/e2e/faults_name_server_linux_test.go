@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // inPrivateNetwork reports whether the test runs in its own mount and network namespaces.
@@ -81,6 +82,7 @@ func nameReply(query []byte, last byte) []byte {
 }
 
 func TestOneSilentNameServerIsNotNoticed(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	if !inPrivateNetwork(t, "nameserver 127.0.0.2\nnameserver 127.0.0.3\nsearch a.invalid b.invalid c.invalid\noptions ndots:5\n") {
 		return
@@ -131,6 +133,7 @@ func TestOneLostNameQueryIsNotNoticed(t *testing.T) {
 }
 
 func TestSlowNameServerOnlyDelaysConnections(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	if !inPrivateNetwork(t, "nameserver 127.0.0.2\n") {
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // portOutage is a deployment and the part of it that fails.
@@ -135,8 +136,11 @@ func expectReplies(t *testing.T, c *harness.Conn, commands, pattern string) {
 	}
 }
 
-func TestPortMatrix(t *testing.T)              { runPortMatrix(t, false) }
-func TestPortMatrixInSlowOutages(t *testing.T) { runPortMatrix(t, true) }
+func TestPortMatrix(t *testing.T) { runPortMatrix(t, false) }
+func TestPortMatrixInSlowOutages(t *testing.T) {
+	tier.Set(t, tier.Slow)
+	runPortMatrix(t, true)
+}
 
 func runPortMatrix(t *testing.T, slow bool) {
 	t.Parallel()
@@ -201,6 +205,7 @@ func checkSide(t *testing.T, addr, side string, fails bool, code string) {
 }
 
 func TestReplyWithheldWithoutAQuorumBlamesTheQuorum(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	s := &portSite{masters: startMasters(t, 3), backend: startRedis(t)}
 	p := startProxy(t, s.masters, dataBackendFlags(s.backend)...)

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // These tests check that the long timeout delays nothing whose outcome is already known.
 
 func TestExpiryIsExactAfterAStall(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to an expiry
 	const ttl, tolerance = time.Second, 20 * time.Millisecond
 	for _, slow := range stallsOf(longestStall) {
 		t.Run(slow.name, func(t *testing.T) {
@@ -52,6 +54,7 @@ func killMasters(t *testing.T, p *harness.Proxy, m masters) {
 }
 
 func TestDenialIsQuickWithOneMasterDown(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to a denial
 	m := startMasters(t, 3)
 	p := startReady(t, binary, m)
 	killMasters(t, p, m[2:])
@@ -65,6 +68,7 @@ func TestDenialIsQuickWithOneMasterDown(t *testing.T) {
 }
 
 func TestErrorIsQuickWithAMajorityDown(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to an error
 	m := startMasters(t, 3)
 	p := startReady(t, binary, m)
 	c := dial(t, p.Addr)

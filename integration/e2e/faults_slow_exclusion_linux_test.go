@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // besideEachPeer runs a test with each kind of second proxy.
@@ -40,6 +41,7 @@ func besideOlderRelease(t *testing.T, test func(t *testing.T, s *slowSite, peer 
 }
 
 func TestDelayedGrantExcludesAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	besideOlderRelease(t, checkDelayedGrant)
 }
 
@@ -107,6 +109,7 @@ func (l *lapsingLock) check(t *testing.T) {
 }
 
 func TestOneHolderWhileSlow(t *testing.T) {
+	tier.Set(t, tier.Timing) // compares the arrival times of replies
 	besideEachPeer(t, checkGrantsWhileSlow)
 	t.Run("older release", func(t *testing.T) { besideOlderRelease(t, checkGrantsWhileSlow) })
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -60,6 +62,7 @@ func TestSlownessOnlyDelaysCommandsWithADataBackend(t *testing.T) {
 }
 
 func TestSlownessAtTheLimitOnlyDelaysCommands(t *testing.T) {
+	tier.Set(t, tier.Timing) // stalls end 100 ms before the timeout
 	const ttl = 10 * time.Second
 	t.Run("default", func(t *testing.T) { checkEveryKind(t, severeSlowdowns(), ttl, defaultFlags) })
 	t.Run("unique tokens", func(t *testing.T) { checkEveryKind(t, severeSlowdowns(), ttl, withUniqueTokens) })
@@ -67,6 +70,7 @@ func TestSlownessAtTheLimitOnlyDelaysCommands(t *testing.T) {
 }
 
 func TestSlownessOnlyDelaysCommandsWithShortTTLs(t *testing.T) {
+	tier.Set(t, tier.Timing) // must finish within a TTL of 1 s
 	checkEveryKind(t, mildSlowdowns(), time.Second, defaultFlags)
 	checkEveryKind(t, stallsOf(longestStall), 3*time.Second, defaultFlags)
 }
@@ -87,6 +91,7 @@ func TestSlowDiskOnlyDelaysALoneClient(t *testing.T) {
 // Register writes cannot be rolled back. After an error, a hash lock would stay held without an
 // owner, and a fair lock's waiter would block its queue.
 func TestHashLocksOutlastAStallBeyondTheTimeout(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the register gives up
 	for _, slow := range []slowdown{mastersStall(2, 1100*time.Millisecond), mastersStall(2, 1500*time.Millisecond)} {
 		t.Run(slow.name, func(t *testing.T) {
 			s := startSlowSite(t)
@@ -98,6 +103,7 @@ func TestHashLocksOutlastAStallBeyondTheTimeout(t *testing.T) {
 }
 
 func TestAcquiresOutlastAStallOfOverOneRound(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before the register gives up
 	s := startSlowSite(t)
 	for _, r := range s.relays {
 		r.Delay(time.Millisecond) // so that the stall meets acquires in each of their rounds
@@ -128,6 +134,7 @@ func takeAs(hash bool, key, token string, ttl time.Duration) step {
 }
 
 func TestJitterLeavesBusyLocksOutOfTheRegister(t *testing.T) {
+	tier.Set(t, tier.Timing) // load for a fixed period
 	const locks, clients = 8, 24
 	s := startSlowSite(t)
 	conns := append(dialAccepted(t, s.proxy.Addr, clients/2), dialAccepted(t, s.addProxy(t, binary).Addr, clients/2)...)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 var soakTime = flag.Duration("soak.time", 2*time.Second, "how long the soak test creates keys")
@@ -20,6 +21,7 @@ if #left < 10 and key:sub(1, 14) ~= 'redlock-proxy:' then left[#left + 1] = key 
 // TestSoakLeavesTheMastersEmpty creates short-lived keys of every type through two proxies,
 // while one master restarts.
 func TestSoakLeavesTheMastersEmpty(t *testing.T) {
+	tier.Set(t, tier.Timing) // load for a fixed period
 	m := startMasters(t, 3)
 	proxies := []string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	end := time.Now().Add(*soakTime)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -28,6 +29,7 @@ func waitForKeys(t *testing.T, m masters, keys ...string) {
 }
 
 func TestReleasesSurviveAStallOfAMajority(t *testing.T) {
+	tier.Set(t, tier.Timing) // a stall must end before connections close
 	m := startMasters(t, 3)
 	granting, other := startProxy(t, m), startProxy(t, m)
 	c := dial(t, granting.Addr)
@@ -58,6 +60,7 @@ func TestReleasesSurviveAStallOfAMajority(t *testing.T) {
 
 // A batch is in flight during the pause. Its reply waits in the socket, so the masters are not silent.
 func TestReleasesSurviveAPauseOfTheProxy(t *testing.T) {
+	tier.Set(t, tier.Timing) // must pause a batch in flight
 	m := startMasters(t, 3)
 	var addrs []string
 	for _, r := range m {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // fault is something that happens to masters, and its end.
@@ -24,6 +25,7 @@ var faults = []fault{
 // TestOneMasterGoneIsNotNoticed: from the first moment until it is known to be down, and
 // then, clients are answered as ever, and nothing piles up.
 func TestOneMasterGoneIsNotNoticed(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, n := range []int{3, 5} {
 		for _, f := range faults {
 			t.Run(fmt.Sprintf("1 of %d %s", n, f.name), func(t *testing.T) {
@@ -119,6 +121,7 @@ func TestServiceReturnsWithTheMajority(t *testing.T) {
 // their locks for a while, a stopped master misses an extend and a release of a
 // copy that it has made long before.
 func TestNoOrphansAfterStops(t *testing.T) {
+	tier.Set(t, tier.Timing) // stalls must end before connections close
 	for _, test := range []struct {
 		stopped int // of 3
 		work    time.Duration

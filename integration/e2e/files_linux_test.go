@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // allowFiles sets the limit of open files of a process that runs.
@@ -39,6 +40,7 @@ func filesOf(t *testing.T, pid int) int {
 // processor is left alone, the log says it once, and others are accepted as
 // soon as they can be.
 func TestTooManyOpenFiles(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds CPU time in a period
 	p := startProxy(t, startMasters(t, 3))
 	inside := dial(t, p.Addr)
 	expect(t, inside, "+PONG", "PING")

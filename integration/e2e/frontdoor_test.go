@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // maxGrowth is what a hostile connection may add to the proxy's memory for a
@@ -209,6 +210,7 @@ func TestSmallLimitsBeforeAuth(t *testing.T) {
 // TestAClientThatNeverReads does not fill the proxy's memory, before or after
 // it has logged in (CVE-2025-21605), and holds nobody up.
 func TestAClientThatNeverReads(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds another client's latency
 	for _, test := range []struct {
 		name  string
 		flags []string

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // holdHash takes a lock as Redisson does: a hash that counts how often its holder has it.
@@ -21,6 +23,7 @@ if redis.call('hincrby', KEYS[1], ARGV[1], -1) > 0 then return 0 end return redi
 // other, and are stopped, no number is drawn twice through two proxies, and no two hold a
 // lock that is a hash.
 func TestCountersAndHashesOutliveTheirMasters(t *testing.T) {
+	tier.Set(t, tier.Load)
 	m := startMasters(t, 3)
 	proxies := []string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	var (

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // absences are ways in which a master misses what others are told.
@@ -23,6 +24,7 @@ var absences = []fault{
 // away. Soon after its return it has them all, so that another may fail: their holders
 // can extend every one. It makes no difference whether the proxy lives that took them.
 func TestWhatAMasterMissedItGetsBack(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, absence := range absences {
 		for _, killed := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, proxy killed: %v", absence.name, killed), func(t *testing.T) {
@@ -55,6 +57,7 @@ func missAndGetBack(t *testing.T, absence fault, killed bool) {
 // A shortening that a stalled master misses can move the lock into the register. The lock must then
 // keep its holder and its new TTL when another master fails.
 func TestLocksShortenedDuringAStallSurviveAnotherFailure(t *testing.T) {
+	tier.Set(t, tier.Load)
 	const locks = 1000
 	m := startMasters(t, 3)
 	p, other := startProxy(t, m), startProxy(t, m)
@@ -130,6 +133,7 @@ func extendMany(t *testing.T, addr string, n int, ttl string) {
 // the one before has got back what it missed. Nobody is answered an error, and no lock is
 // lost or has two holders.
 func TestEachMasterIsAwayOnceUnderLoad(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	for name, away := range map[string]func(*harness.Redis, *harness.Relay, bool){
 		"stopped": func(r *harness.Redis, _ *harness.Relay, away bool) {
 			if away {

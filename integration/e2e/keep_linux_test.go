@@ -5,11 +5,14 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestAMachineThatVanishesKeepsNoLock, though it closes nothing, and --tcp-keepalive asks
 // nobody.
 func TestAMachineThatVanishesKeepsNoLock(t *testing.T) {
+	tier.Set(t, tier.Timing) // must renew a lease of 3 s
 	if !inOwnNetwork(t) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // leaders are the examples of a leader election, by language. Their lease is 9 s.
@@ -98,6 +99,7 @@ func (e *election) check(t *testing.T) {
 // TestLeadersInEveryLanguage: there is at most one at any time, whoever is killed, stopped
 // or replaced, and always a new one.
 func TestLeadersInEveryLanguage(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	for _, command := range leaders {
 		if _, err := exec.LookPath(command[0]); err != nil {
 			missing(t, command[0]+", which go run ./clients/run -install makes")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -19,6 +20,7 @@ const (
 // All clients share one backend, so they meet the same outage. No command is in flight when it
 // begins, because chance would decide which client gets that command's error.
 func TestLibrariesSurviveBackendOutagesAsOnRedis(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	t.Run("restart", func(t *testing.T) {
 		backend := startRedis(t, "--appendonly", "yes")
 		c := startOutageComparison(t, backend.Addr(), writerRoute{address: backend.Addr()})

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Each caching client reads the keys "user" and "lock:a" 200 times through its cache, and prints
@@ -47,6 +48,7 @@ func (s cachingSite) check(t *testing.T, start func() (done func())) {
 }
 
 func TestLibrariesCacheOnEveryPort(t *testing.T) {
+	tier.Set(t, tier.Apps)
 	useServerFrom(t, "TEST_REDIS8_SERVER") // redis-py caches only with Redis 7.4 or later
 	s := startCachingSite(t)
 	for _, program := range cachingPrograms {

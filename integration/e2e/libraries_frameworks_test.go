@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,9 +10,8 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
-
-var frameworks = flag.Bool("frameworks", false, "follow the advice for real frameworks (integration/run.sh frameworks)")
 
 // application runs once with the given environment, and fails the test unless it works.
 // With BACKEND_URL, it flushes that server while it holds its separable locks.
@@ -22,9 +20,7 @@ type application func(t *testing.T, env ...string)
 // TestFollowingTheAdvice runs each application on its own Redis while advise watches,
 // and then takes the steps that advise prints.
 func TestFollowingTheAdvice(t *testing.T) {
-	if !*frameworks {
-		t.Skip("takes minutes; run integration/run.sh frameworks")
-	}
+	tier.Set(t, tier.Frameworks)
 	for _, tt := range []struct {
 		name           string
 		install        func(*testing.T) application

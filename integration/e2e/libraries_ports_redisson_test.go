@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Outages.java prints "PHASE SIDE PORT USE RESULT" for five uses on three ports, and then
@@ -15,9 +16,7 @@ import (
 // "restarted", with new clients.
 
 func TestRedissonThroughThePortMatrix(t *testing.T) {
-	if !*clusterClients {
-		t.Skip("takes minutes; run integration/run.sh cluster")
-	}
+	tier.Set(t, tier.Cluster)
 	for _, o := range portOutages {
 		t.Run(o.name+"/WAIT", func(t *testing.T) { runRedissonThrough(t, o) })
 		if !o.locksFail {

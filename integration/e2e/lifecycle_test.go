@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestShutdownFinishesWhatIsInFlight: SIGTERM while 100 acquires wait for their
 // masters. Who is answered +OK has the lock, of everything else nothing stays
 // (pitfall 46).
 func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
+	tier.Set(t, tier.Timing)               // a stall must end before connections close
 	const timeout = 400 * time.Millisecond // a longer stall must not yet close the masters' connections
 	for _, stalled := range []time.Duration{0, 20 * time.Millisecond, timeout + 150*time.Millisecond} {
 		t.Run(fmt.Sprintf("masters stalled for %v", stalled), func(t *testing.T) {

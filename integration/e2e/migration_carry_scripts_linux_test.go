@@ -10,6 +10,7 @@ import (
 
 	"redlock-proxy/integration/internal/delayline"
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // renewHold is like the renewal of Redisson's read lock: a stored value completes a key's name.
@@ -40,9 +41,7 @@ func startCacheSite(t *testing.T, cacheKeys int, delay time.Duration) *carrySite
 
 // A scan takes over 12 s here. The two scans of a move would outlast a lock's remaining 20 s.
 func TestRedissonKeepsReadLocksBesideAMillionKeys(t *testing.T) {
-	if !*frameworks {
-		t.Skip("installs libraries; run integration/run.sh carry")
-	}
+	tier.Set(t, tier.Carry)
 	redissonApp(t) // installs it
 	s := startCacheSite(t, 1_000_000, 6*time.Millisecond)
 	app := startApp(t, nil, "java", append(redisson4("Readers.java"), s.a.Addr, s.b.Addr)...)
@@ -55,6 +54,7 @@ func TestRedissonKeepsReadLocksBesideAMillionKeys(t *testing.T) {
 }
 
 func TestOnlyAShortTTLStopsAMoveThatNeedsAScan(t *testing.T) {
+	tier.Set(t, tier.Carry)
 	s := startCacheSite(t, 100_000, 20*time.Millisecond) // a scan takes over 4 s
 	c := dial(t, s.b.Addr)
 	expect(t, c, "+OK", "MSET", "lock:{doc}", "1", "lock:{doc}:1", "me")
@@ -91,6 +91,7 @@ func TestMoveKnowsTheCommandsOfOtherProxies(t *testing.T) {
 }
 
 func TestCarryBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Carry)
 	t.Run("last release", func(t *testing.T) { checkCarryBeside(t, harness.LastRelease) })
 	t.Run("release 0.7.0, whose scripts wait for a scan", func(t *testing.T) { checkCarryBeside(t, harness.NoConsensusRelease) })
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // carrySite has two proxies, and counters that start on the data backend.
@@ -154,14 +155,17 @@ func (o *keyOwner) round(renewals int) (err error) {
 }
 
 func TestCarryUnderLoad(t *testing.T) {
+	tier.Set(t, tier.Load)
 	startCarrySite(t, startMasters(t, 3).addrs(), 300).roundTrip(4, 1)
 }
 
 func TestCarryUnderOverload(t *testing.T) {
+	tier.Set(t, tier.Carry)
 	startCarrySite(t, startMasters(t, 3).addrs(), 300).roundTrip(1000, 16)
 }
 
 func TestCarryOnSlowDisks(t *testing.T) {
+	tier.Set(t, tier.Carry)
 	slow := startSlowSite(t)
 	slow.proxy.Kill()
 	s := startCarrySite(t, slow.addrs, 300)
@@ -172,6 +176,7 @@ func TestCarryOnSlowDisks(t *testing.T) {
 }
 
 func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
+	tier.Set(t, tier.Carry)
 	s, program := startCarrySite(t, startMasters(t, 3).addrs(), 5000), releasedBinary(t, harness.UnstampedRelease)
 	refused := func(reason string, command ...string) {
 		t.Helper()
@@ -205,9 +210,7 @@ func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
 
 // The applications exit on any error.
 func TestCarryWithRealLibraries(t *testing.T) {
-	if !*frameworks {
-		t.Skip("installs libraries; run integration/run.sh carry")
-	}
+	tier.Set(t, tier.Carry)
 	t.Run("dramatiq", func(t *testing.T) {
 		app := installApp(t, "dramatiq", "python3", "-c", "import venv, ensurepip")
 		carryBeneath(t, filepath.Join(app, ".venv/bin/python"), filepath.Join(app, "mutex.py"))

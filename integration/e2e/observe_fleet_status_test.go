@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // wantText waits until a text has all parts.
@@ -49,6 +50,7 @@ func awaitExpiry(t *testing.T, p *harness.Proxy, keys []string) {
 }
 
 func TestEachOverrunCountsOnceInTheFleet(t *testing.T) {
+	tier.Set(t, tier.Timing) // must extend locks of 1.5 s
 	t.Parallel()
 	t.Run("same build", func(t *testing.T) { checkOverrunsBeside(t, binary) })
 	t.Run("last release", func(t *testing.T) { checkOverrunsBeside(t, releasedBinary(t, harness.LastRelease)) })

@@ -11,12 +11,14 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 var screenshot = flag.String("screenshot", "", "save a PNG of the status page here, after two minutes of traffic")
 
 // TestStatusPageScreenshot checks the page's layout in the scene that the README shows.
 func TestStatusPageScreenshot(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	m := startMasters(t, 3)
 	p := startProxy(t, m, "--quorum-name", "production")
 	c := dial(t, p.Addr)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // What operators may take over is in observe: alerts with their tests, and a
@@ -57,6 +58,7 @@ func read(t *testing.T, path string) string {
 }
 
 func TestAlertRules(t *testing.T) {
+	tier.Set(t, tier.Load)
 	promtool(t, "", "check", "rules", alertsFile)
 	promtool(t, "", "test", "rules", alertTestsFile)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // wantedFinding is the worst finding of a proxy. problem and action are parts of its texts.
@@ -242,6 +243,7 @@ func TestDisputedKeysAreAFinding(t *testing.T) {
 }
 
 func TestLatencyIsAFinding(t *testing.T) {
+	tier.Set(t, tier.Timing) // replies must precede the close of a connection
 	t.Parallel()
 	m := startMasters(t, 3)
 	link, err := harness.StartRelay(m[2].Addr())

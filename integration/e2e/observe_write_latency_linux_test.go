@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // whileLocking keeps the masters' disks busy. Replies are not its subject.
@@ -44,6 +45,7 @@ func TestWriteLatencyIsShownEverywhere(t *testing.T) {
 }
 
 func TestATooSlowMasterIsNamedAsSafeToStop(t *testing.T) {
+	tier.Set(t, tier.Timing) // the other masters must stay fast
 	t.Parallel()
 	s := startSlowSite(t)
 	for _, fast := range s.masters[1:] {
@@ -67,6 +69,7 @@ func TestATooSlowMasterIsNamedAsSafeToStop(t *testing.T) {
 }
 
 func TestAMasterRecoversOnSlowDisks(t *testing.T) {
+	tier.Set(t, tier.Timing) // replies must precede the close of a connection
 	t.Parallel()
 	s := startSlowSite(t)
 	c := dial(t, s.proxy.Addr)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // pipeline is n commands on lock keys whose replies depend on each other's
@@ -102,6 +103,7 @@ func runPipeline(t *testing.T, addr string, commands [][]string) []string {
 // TestPipelineOrder: replies and effects of a thousand commands on one
 // connection come in order, as on one Redis.
 func TestPipelineOrder(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, keys := range []int{1, 3, 100} {
 		t.Run(fmt.Sprintf("%d keys", keys), func(t *testing.T) {
 			plain := startRedis(t)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // missing ends a test that this machine cannot run: CI must have everything.
@@ -90,6 +91,7 @@ func TestAMasterWhoseClockStepsKeepsNobodysLock(t *testing.T) {
 // TestLocksGoOnWhateverClocksDo: the machine that all masters run on is set, or the
 // proxy stood still, which looks the same; or one master after the other is set.
 func TestLocksGoOnWhateverClocksDo(t *testing.T) {
+	tier.Set(t, tier.Timing) // clock steps of 3 ms
 	// (At first, until it has seen some answers, the proxy knows clocks less well.)
 	steps := []time.Duration{0, 3 * time.Millisecond, -3 * time.Millisecond, time.Hour, -time.Hour}
 	t.Run("all at once", func(t *testing.T) {
@@ -149,6 +151,7 @@ func waitLog(t *testing.T, p *harness.Proxy, want string) {
 // is built with a package time whose Now can be told to show another time of
 // day, on the same monotonic clock.
 func TestTheProxysClockMayStep(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to an error
 	m := startMasters(t, 3)
 	p, clock := startProxyWithClock(t, m)
 	quiet, c := dial(t, p.Addr), dial(t, p.Addr)

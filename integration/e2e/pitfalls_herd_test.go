@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Clients that multiplex one connection queue their pollers behind a release.
@@ -45,6 +46,7 @@ func TestPollersBehindAReleaseShareRounds(t *testing.T) {
 // being answered share its round, so a master gets a tenth of what the clients
 // send at most; and who wants another lock does not starve (pitfall 49).
 func TestAThousandPollersOfOneLock(t *testing.T) {
+	tier.Set(t, tier.Timing) // counts handovers in a period
 	const pollers, handovers = 1000, 20
 	m := startMasters(t, 3)
 	p := startProxy(t, m)

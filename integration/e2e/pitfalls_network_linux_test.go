@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestPacketsThatVanish to and from one master, by a firewall: that is noticed, nobody
@@ -45,6 +46,7 @@ func TestPacketsThatVanish(t *testing.T) {
 // TestWhatVanishedPacketsKeptFromAMaster it gets back, though the proxy is dead that
 // sent them.
 func TestWhatVanishedPacketsKeptFromAMaster(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	if !inOwnNetwork(t) {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // stateOf is one of a master's gauges or counters in a proxy's metrics; 0 if
@@ -84,6 +85,7 @@ func (before footprint) checkBounded(t *testing.T, p *harness.Proxy, conns int) 
 // granted as long as a majority is there and with an error if not, and none costs
 // a goroutine (pitfall 36).
 func TestThousandsInFlightWhenMastersHang(t *testing.T) {
+	tier.Set(t, tier.Timing) // bounds the time to an error
 	const conns, each = 50, 100
 	for _, hung := range []int{1, 2} {
 		t.Run(fmt.Sprintf("%d of 3", hung), func(t *testing.T) {

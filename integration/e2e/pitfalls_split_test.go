@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestSimultaneousContenders: 2 to 16 clients that try once, at the same
@@ -17,6 +18,7 @@ import (
 // soon; the others are told that the lock is held, and none gets an error, also
 // when a master is down (pitfall 6).
 func TestSimultaneousContenders(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, n := range []int{2, 3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d masters", n), func(t *testing.T) {
 			m := startMasters(t, n)
@@ -133,6 +135,7 @@ func playRound(conns []*harness.Conn, key string) (o outcome) {
 // locks at the same time. No lock is given to both, and none has two tokens
 // with a majority, whichever masters' answers crossed (pitfall 11).
 func TestTenThousandContendedLocks(t *testing.T) {
+	tier.Set(t, tier.Timing) // both clients must win a share
 	const locks = 10_000
 	m := startMasters(t, 3)
 	wins := raceForLocks(t, m, locks, "one", "two")
@@ -143,6 +146,7 @@ func TestTenThousandContendedLocks(t *testing.T) {
 // holds a lock; and who asks again for a lock it has is told that it is held,
 // as by Redis (pitfall 12).
 func TestTwoClientsWithTheSameValue(t *testing.T) {
+	tier.Set(t, tier.Timing) // both clients must win a share
 	const locks = 3_000
 	m := startMasters(t, 3)
 	raceForLocks(t, m, locks, "1", "1")

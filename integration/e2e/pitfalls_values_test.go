@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // setOptions are SET's options, of which Redis takes some together and some
@@ -70,6 +71,7 @@ var setStates = map[string][]string{
 // reply, or the text of the error, is the one of a real server, and so is what
 // is stored, but for TTLs that it has not (pitfalls 28, 29 and 32).
 func TestOptionsOfSetAreLikeRedis(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	plain := dial(t, startRedis(t).Addr())
 	proxy := dial(t, startProxy(t, startMasters(t, 3)).Addr)
 	rnd := rand.New(rand.NewPCG(1, 2))

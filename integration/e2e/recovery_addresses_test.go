@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestWrongAddressesHeal(t *testing.T) {
@@ -38,6 +39,7 @@ func TestWrongAddressesHeal(t *testing.T) {
 }
 
 func TestMessagesLeaveTheWrongServer(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)
@@ -54,6 +56,7 @@ func TestMessagesLeaveTheWrongServer(t *testing.T) {
 }
 
 func TestBootstrapIsExaminedAgain(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	denying := startMasters(t, 3)
 	do(t, denying[0].Addr(), "ACL", "SETUSER", "default", "-dbsize")

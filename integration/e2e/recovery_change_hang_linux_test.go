@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // Many libraries give up a lock at the first failed renewal.
 func TestRenewalsOutlastAHangDuringReplace(t *testing.T) {
+	tier.Set(t, tier.Timing) // the change must end within a command's time
 	for name, victims := range map[string][]int{"leaver": {0}, "joiner": {3}, "both": {0, 3}} {
 		t.Run(name, func(t *testing.T) {
 			m := changeSite(t, 3)

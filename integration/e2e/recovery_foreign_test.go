@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // plantLeftover stores a copy with a grant ID, as a proxy does.
@@ -143,6 +144,7 @@ func TestBackendThatIsAMasterOrTheProxyIsDown(t *testing.T) {
 }
 
 func TestBackendThatIsAMasterTakesNoWriteAtTheStart(t *testing.T) {
+	tier.Set(t, tier.Timing)
 	m := startMasters(t, 1)
 	p := startUnreadyProxy(t, m.addrs(), "--data", strings.Replace(m[0].Addr(), "127.0.0.1", "localhost", 1), "--lock-keys", "lock:*")
 	if got := do(t, p.Addr, "SET", "session", "v"); !strings.HasPrefix(got, "-LOADING") {

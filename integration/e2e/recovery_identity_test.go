@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const hourTTL = "3600000"
@@ -81,6 +82,7 @@ func TestOldFailoverHidesNoLaterLoss(t *testing.T) {
 
 // Without a record, a new connection finds "original". The old ones must agree with it.
 func TestOldFailoverIsForgottenWithTheRecord(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m, p := afterOldFailover(t, binary)
 	do(t, m[0].Addr(), "FLUSHALL")
@@ -90,6 +92,7 @@ func TestOldFailoverIsForgottenWithTheRecord(t *testing.T) {
 }
 
 func TestOldFailoverBesideAnOlderRelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	released := releasedBinary(t, harness.UnsealedRelease)
 	m, old := afterOldFailover(t, released)

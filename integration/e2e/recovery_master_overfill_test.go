@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func usedMemory(t *testing.T, r *harness.Redis) int {
@@ -18,6 +19,7 @@ func usedMemory(t *testing.T, r *harness.Redis) int {
 }
 
 func TestAbsentMasterRejoinsFullMasters(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m[2:])

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // healthcheckOKToStop runs the command of the manual's restart procedure.
@@ -42,6 +43,7 @@ func wantNotOKToStop(t *testing.T, p *harness.Proxy, d time.Duration) {
 
 // The locks are in a database that only an ended proxy has used.
 func TestOKToStopCarriesIdleDatabasesThroughARollingRestart(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see the wait after a restart
 	t.Parallel()
 	m := startMasters(t, 3)
 	first := startProxy(t, m)
@@ -68,6 +70,7 @@ func TestOKToStopCarriesIdleDatabasesThroughARollingRestart(t *testing.T) {
 }
 
 func TestOKToStopIsShownEverywhere(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see the wait after a restart
 	t.Parallel()
 	m := startMasters(t, 3)
 	p := startProxy(t, m)

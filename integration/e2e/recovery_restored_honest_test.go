@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // reboot restarts masters together with all their data. They must vote again without a warning.
@@ -42,6 +43,7 @@ func startHonest(t *testing.T, m masters, addrs []string, flags ...string) *harn
 }
 
 func TestHonestRestartsAreNoRestores(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T){
 		"rollback and second upgrade": rebootAroundRollback,

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -154,6 +155,7 @@ func TestRestoredMastersDoNotVote(t *testing.T) {
 }
 
 func TestRestoresAreNoticedByAnySurvivor(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		masters, db int
@@ -185,6 +187,7 @@ func TestRestoresAreNoticedByAnySurvivor(t *testing.T) {
 }
 
 func TestASurvivorRevokesWhatANewProxyAdmitted(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3, persistent...)
 	p := startReady(t, binary, m)
@@ -205,6 +208,7 @@ func TestASurvivorRevokesWhatANewProxyAdmitted(t *testing.T) {
 
 // The images predate a membership change and two admissions.
 func TestOneAdmitForceEndsARestore(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	all := startMasters(t, 4, persistent...)
 	m, p, other := all[1:], startReady(t, binary, all), startReady(t, binary, all)

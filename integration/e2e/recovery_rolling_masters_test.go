@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // These tests restart the next master as soon as the last one votes. That is sooner than the
@@ -75,6 +76,7 @@ func numberedKeys(prefix string, n int) []string {
 }
 
 func TestRollingRestartKeepsALockThatChangedHands(t *testing.T) {
+	tier.Set(t, tier.Load)
 	t.Parallel()
 	withAndWithoutOtherKeys(t, func(t *testing.T, others int) {
 		m, locks := startDurableMasters(t), numberedKeys("lock", 20)
@@ -118,6 +120,7 @@ func expireRecords(t *testing.T, m masters, keys []string) {
 }
 
 func TestRollingRestartDoesNotReviveATokenFromASnapshot(t *testing.T) {
+	tier.Set(t, tier.Load)
 	t.Parallel()
 	withAndWithoutOtherKeys(t, func(t *testing.T, others int) {
 		m, tokens := startMasters(t, 3, "--save", "3600 1"), numberedKeys("token", 50)
@@ -181,6 +184,7 @@ func startJobs(t *testing.T, proxies []*harness.Proxy) (finish func() []string) 
 }
 
 func TestRollingRestartUnderLoadRevivesNoLock(t *testing.T) {
+	tier.Set(t, tier.Timing) // random hold times
 	t.Parallel()
 	withAndWithoutOtherKeys(t, func(t *testing.T, others int) {
 		m, restarts := startMasters(t, 3), 12

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // awaitRecoveryWait waits until a proxy expects a delayed restart within some bounds.
@@ -58,6 +59,7 @@ func TestStatusNamesAKeyThatGetsItsTTLLater(t *testing.T) {
 }
 
 func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	m := startMasters(t, 3)
 	p, old := startProxy(t, m), startReady(t, releasedBinary(t, harness.UnsealedRelease), m)
 	c := dial(t, old.Addr)
@@ -79,6 +81,7 @@ func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
 // The granting proxy and all masters die just after a grant. Release 0.5.0 announces nothing, so
 // its lock is covered only if one of the same TTL was taken before.
 func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	const ttl = 20 * time.Second
 	for name, release := range map[string]string{"current": "", "0.5.0": harness.UnsealedRelease} {
 		t.Run(name, func(t *testing.T) {

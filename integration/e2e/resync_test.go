@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestManyLocksAreResynchronisedWithoutAStall: a master comes back empty while
 // 30,000 locks are held. It has them all again soon, with all of their time,
 // and meanwhile others take and release locks as ever.
 func TestManyLocksAreResynchronisedWithoutAStall(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see a resync in progress
 	const held = 30_000
 	m := startMasters(t, 3)
 	m.flushAtEnd(t)
@@ -48,6 +50,7 @@ func (m masters) flushAtEnd(t *testing.T) {
 
 // TestASecondProxyTakesOverAResync, but only once the first has stopped working on it.
 func TestASecondProxyTakesOverAResync(t *testing.T) {
+	tier.Set(t, tier.Timing) // must interrupt a resync
 	for name, signal := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "paused": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

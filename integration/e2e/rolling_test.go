@@ -18,6 +18,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // rollingDrain is long enough for the balancer, that asks every tenth of a
@@ -201,6 +202,7 @@ func startBalanced(t *testing.T, m masters) (*harness.Balancer, []*harness.Proxy
 // one after the other, and twice, while real clients take and give back locks:
 // none is answered anything but success. A lock taken before is held to the end.
 func TestNoClientNoticesARollingRestartOfTheProxies(t *testing.T) {
+	tier.Set(t, tier.Timing) // health checks must precede the end of a drain
 	m := startMasters(t, 3)
 	b, proxies := startBalanced(t, m)
 	expect(t, dial(t, b.Addr()), "+OK", acquire("held", "mine", lockTTL)...)

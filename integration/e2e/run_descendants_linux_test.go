@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // sprawlingJob starts a daemon, an orphan and a child, each in a group of its own. All but the
@@ -71,6 +73,7 @@ func TestRunStopsEveryDescendantAndNothingElse(t *testing.T) {
 }
 
 func TestRunSparesTheOrphansOfItsCaller(t *testing.T) {
+	tier.Set(t, tier.Timing) // the runner must see them within 2 s
 	inEachShell(t, startProxy(t, startMasters(t, 3)).Addr, func(s site) {
 		s.write("helper", `until [ -s watchdog ]; do sleep 0.02; done; timeout 600 sh -c 'echo $$ >orphan; exec sleep 600' &`)
 		s.write("job", `(timeout 600 sh -c 'echo $$ >child; exec sleep 600' &); echo $PPID >watchdog; sleep 600`)
@@ -85,6 +88,7 @@ func TestRunSparesTheOrphansOfItsCaller(t *testing.T) {
 }
 
 func TestLostLockOverridesTheRunnersFlags(t *testing.T) {
+	tier.Set(t, tier.Timing) // must kill within a tenth of the lease
 	m := startMasters(t, 3)
 	other := startProxy(t, m)
 	for name, fault := range map[string]func(site) (undo func()){

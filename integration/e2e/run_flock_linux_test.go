@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestRunStartsCommandsLikeFlock(t *testing.T) {
@@ -136,6 +138,7 @@ $LOCK timeout -s KILL 0.05 sleep 600; echo code $?; read a; echo got $a; read a`
 const worker = `trap 'echo TERM >>signals' TERM; ` + untilDone + ` 2>/dev/null; echo finished >result`
 
 func TestRunAllowsAGracefulStop(t *testing.T) {
+	tier.Set(t, tier.Timing) // must signal every process within 250 ms
 	t.Parallel()
 	p := startProxy(t, startMasters(t, 3))
 	for name, c := range map[string]struct {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // inSlot records its slot in a file, and runs until the file "done" exists.
@@ -107,6 +108,7 @@ func TestRunNamesAllHolders(t *testing.T) {
 }
 
 func TestRunHoldersWaitInOrder(t *testing.T) {
+	tier.Set(t, tier.Timing) // the turn must be renewed within 3 s
 	m := startMasters(t, 3)
 	addrs := []string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	holdSlot(t, 1, holdersFlags(addrs[0], 2)...)
@@ -127,6 +129,7 @@ func TestRunHoldersWaitInOrder(t *testing.T) {
 }
 
 func TestRunOutlastsADeadHolderAndADeadWaiter(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := startMasters(t, 3)
 	a, b := startProxy(t, m).Addr, startProxy(t, m).Addr

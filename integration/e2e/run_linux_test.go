@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The exit codes of "redlock-proxy run".
@@ -208,6 +209,7 @@ echo $REDLOCK_FENCING_TOKEN >>tokens; n=$(wc -l <tokens)
 case $n in 3|6|9) cut -d' ' -f4 /proc/$PPID/stat >runner$n; until [ -e done$n ]; do sleep 0.02; done; esac`
 
 func TestTwentyRunnersRace(t *testing.T) {
+	tier.Set(t, tier.Timing) // must fail over within a lease
 	m, dir := startMasters(t, 3), t.TempDir()
 	proxies := []*harness.Proxy{startProxy(t, m), startProxy(t, m)}
 	jobs, first := map[int]job{}, map[int]int{}

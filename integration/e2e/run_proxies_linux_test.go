@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // awaitRunners waits until a proxy has n connections of runners. One that has queued for a second has two.
@@ -51,6 +52,7 @@ func TestRunLeavesAHungProxy(t *testing.T) {
 }
 
 func TestRunLeavesAHungProxyBehindABalancer(t *testing.T) {
+	tier.Set(t, tier.Timing) // must retarget before the first probe
 	m := startMasters(t, 3)
 	hung, healthy := startProxy(t, m), startProxy(t, m)
 	balancer, err := harness.StartRelay(hung.Addr)
@@ -70,6 +72,7 @@ func TestRunLeavesAHungProxyBehindABalancer(t *testing.T) {
 }
 
 func TestRunKeepsItsPlaceInTheQueue(t *testing.T) {
+	tier.Set(t, tier.Timing) // probes must be answered within 3 s
 	p, dir := startProxy(t, startMasters(t, 3)), t.TempDir()
 	do(t, p.Addr, "SET", "job", "other", "NX", "PX", "600000")
 	j := startJob(t, dir, "true", "--url", p.Addr, "--wait")
@@ -103,6 +106,7 @@ func TestRunReportsEachCauseOnce(t *testing.T) {
 }
 
 func TestRunFollowsMoved(t *testing.T) {
+	tier.Set(t, tier.Timing) // the slot map must change within 3 s
 	all, dir := startClusterProxies(t, 2, startMasters(t, 3).addrs()), t.TempDir()
 	var seed, owner clusterProxy
 	eventually(t, 3*soon, func() error {

@@ -11,6 +11,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestStatusPageShowsAKilledMaster without being loaded again.
@@ -53,6 +55,7 @@ func TestStatusPageShowsAKilledMaster(t *testing.T) {
 
 // TestStatusPageShowsLocksAndFailures, and no token.
 func TestStatusPageShowsLocksAndFailures(t *testing.T) {
+	tier.Set(t, tier.Load)
 	const token = "a-token-that-nobody-should-see"
 	m := startMasters(t, 3)
 	p, other := startProxy(t, m), startProxy(t, m)
@@ -106,6 +109,7 @@ func TestStatusPageShowsLocksAndFailures(t *testing.T) {
 // TestStatusPageForEverybody: in each state, on a phone and a desk, light and dark, by
 // keyboard and by what assistive technology sees.
 func TestStatusPageForEverybody(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	m := startMasters(t, 3, "--key-load-delay", "100000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
 	p := startProxy(t, m)
 	c := dial(t, p.Addr)

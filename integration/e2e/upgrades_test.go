@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file are docs/operations.md#restarts.
@@ -102,6 +103,7 @@ func (k *keeper) finish(t *testing.T, c *harness.Conn) {
 // when the one before votes again. Nobody is answered an error, and every lock is
 // held until the end: those that are extended, and one that is not.
 func TestARollingRestartOfTheMastersUnderLoad(t *testing.T) {
+	tier.Set(t, tier.Load)
 	for _, masters := range []int{3, 5} {
 		t.Run(fmt.Sprint(masters, " that come back empty"), func(t *testing.T) {
 			m := startMasters(t, masters)
@@ -142,6 +144,7 @@ func TestARollingRestartOfTheMastersUnderLoad(t *testing.T) {
 // once, so that nobody knows what they held. The error, REDLOCK STATUS, INFO, the
 // log and /metrics say until when that lasts, and it lasts no longer.
 func TestHowLongThereIsNoQuorumIsSaid(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see a delayed restart of 4 s
 	m := startMasters(t, 3)
 	p := startProxy(t, m)
 	c := dial(t, p.Addr)
@@ -394,6 +397,7 @@ func TestARollingRestartOfTheProxies(t *testing.T) { rollProxies(t, binary, bina
 // TestMovingOverFromTheVersionBefore is the same with proxies of both versions side by
 // side: there, back, and there again.
 func TestMovingOverFromTheVersionBefore(t *testing.T) {
+	tier.Set(t, tier.Slow)
 	before := releasedBinary(t, harness.Prerelease)
 	rollProxies(t, before, binary, before, binary)
 }
@@ -499,6 +503,7 @@ func TestTotalPowerLossWithoutPersistence(t *testing.T) {
 // live, also those that have only seen it on the masters, or have restarted
 // since. Nothing is granted until then.
 func TestAllMastersComeBackEmptyWhileProxiesLive(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see a delayed restart of 5 s
 	m := startMasters(t, 3)
 	a, b := startProxy(t, m), startProxy(t, m)
 	expect(t, dial(t, b.Addr), "+OK", acquire("short", "mine", "500")...)
@@ -556,6 +561,7 @@ func TestAllProxiesRestartWhileMastersLive(t *testing.T) {
 // creates its copy of a lock after the lock was released. Meanwhile nobody finds the
 // lock, and the copy is removed when the master answers in time again.
 func TestAReleasedLockIsNotResurrectedByALateCopy(t *testing.T) {
+	tier.Set(t, tier.Timing) // must see a copy before its removal
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)
 	p := startProxyOn(t, addrs, "--unique-tokens", "*") // masters refuse a late acquire with a grant ID

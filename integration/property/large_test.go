@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // threshold is a size in bytes at which the proxy changes how it handles a value.
@@ -38,6 +40,7 @@ const maxReply = 4 << 20
 func (th threshold) fitsEveryKey() bool { return keyCount*th.size <= maxOperands }
 
 func TestLargeValuesReplyAsRedis(t *testing.T) {
+	tier.Set(t, tier.Load)
 	t.Parallel()
 	s := newServers(t, startProxies(t))
 	// Redis keeps the order of a hash or a sorted set only in its compact encoding.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 	"redlock-proxy/integration/torture/ledger"
 	"redlock-proxy/integration/torture/stage"
 )
@@ -129,6 +130,7 @@ func TestUnansweredReleaseStillLosesItsSignal(t *testing.T) {
 
 // The waiter blocks while the masters' replies are on their way, so its announcement follows them.
 func TestUnannouncedWaiterStillMissesItsSignal(t *testing.T) {
+	tier.Set(t, tier.Timing) // must kill the proxy within a round trip
 	s := newWakeUpScene(t, otherLock)
 	for _, network := range s.first.Networks {
 		network.Delay(300 * time.Millisecond)

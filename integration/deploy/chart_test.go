@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func proxyPod(t *testing.T, all []any) corev1.PodSpec {
@@ -82,6 +83,7 @@ func TestChartIsThePlainManifests(t *testing.T) {
 // An upgrade changes only the default tag, the proxies' disruption budget, the probes, placement,
 // session affinity and one comment: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	for _, release := range []string{
 		harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease,
 		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.LastRelease,

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"sigs.k8s.io/yaml"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // composeFile is what this test looks at.
@@ -27,6 +29,7 @@ type composeFile struct {
 // TestCompose: docker-compose takes the file, and what it makes of it fits the
 // proxy and Redis.
 func TestCompose(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	tool, err := exec.LookPath("docker-compose")
 	switch {
 	case err == nil:

@@ -7,6 +7,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // adoptPlacement gives a released chart's objects the current placement of proxies and clients,
@@ -21,6 +23,7 @@ func adoptPlacement(t *testing.T, released []any, values string) {
 }
 
 func TestChartClientAffinity(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	for values, want := range map[string]corev1.ServiceAffinity{
 		"":                                 "None",
 		"service: {sessionAffinity: null}": "None",
@@ -71,6 +74,7 @@ func TestManifestsKillAHungProxyInTime(t *testing.T) {
 }
 
 func TestChartProxyAntiAffinity(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	term := func(weight, app, more string) string {
 		return "{weight: " + weight + ", podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: " + app + "}}, " + more + "}},"
 	}

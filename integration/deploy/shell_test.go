@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // installBusyBox is a script that makes its directory a stand-in for the BusyBox image.
@@ -21,6 +22,7 @@ const installBusyBox = `
 
 // TestShellCommands assembles the default image's files by hand. TestImage repeats it with the built image.
 func TestShellCommands(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	requireChroot(t)
 	requireTools(t, "busybox")
 	image := shellImage{root: t.TempDir()}

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestVersionsAgree(t *testing.T) {
@@ -22,6 +23,7 @@ func TestVersionsAgree(t *testing.T) {
 }
 
 func TestChartRejectsBadValues(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	for values, want := range map[string]string{
 		"consensusKeys: true":                 "consensusKeys",
 		"replicas: two":                       "replicas",
@@ -57,6 +59,7 @@ func TestChartRejectsBadValues(t *testing.T) {
 
 // Each of these gave a working proxy with the chart and the binary of release 0.3.0.
 func TestChartAcceptsReleasedValues(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	released := releasedChart(t, harness.Format4Release)
 	for name, values := range map[string]string{
 		"protocols":         "env: {REDLOCK_TLS_PROTOCOLS: [TLSv1.3]}",

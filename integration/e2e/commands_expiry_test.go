@@ -86,6 +86,7 @@ func TestMixedOpTimeoutsHideNoLockEarly(t *testing.T) {
 }
 
 func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	checkNoEarlyGrantBeside(t, harness.LastRelease)
 }
 

@@ -134,6 +134,7 @@ func TestOnlyClaimsThroughAnotherProxyUseTheRegister(t *testing.T) {
 }
 
 func TestTokensBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	checkTokensBeside(t, harness.LastRelease)
 }

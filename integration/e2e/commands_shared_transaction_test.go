@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const countAll = `local n for _, k in ipairs(KEYS) do n = redis.call('hincrby', k, 'n', 1) end return n`
@@ -34,6 +35,7 @@ func pipelined(t *testing.T, addr string, commands [][]string) (replies []string
 }
 
 func TestPipelinedScriptsBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	const perProxy = 30
 	m := startMasters(t, 3)

@@ -168,6 +168,7 @@ func TestSubscribersWithoutPermissionToCount(t *testing.T) {
 }
 
 func TestSubscribersAreCountedBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3)
 	old, p := startReady(t, releasedBinary(t, harness.LastRelease), m), startProxy(t, m)

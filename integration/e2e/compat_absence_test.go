@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file cover what release 0.6.0 and later store while a master is absent.
@@ -33,6 +34,7 @@ func withdrawLast(t *testing.T, m masters, proxies ...*harness.Proxy) {
 }
 
 func TestWithdrawalBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, agreeOnWithdrawal)
 }
@@ -44,6 +46,7 @@ func agreeOnWithdrawal(t *testing.T, proposer, other string) {
 }
 
 func TestUpgradeAndRollbackKeepWithdrawnVotes(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepWithdrawnVote)
 }
@@ -77,6 +80,7 @@ func keepWithdrawnVote(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepMarkedHorizons(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepMarkedHorizons)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file let one version act on the bookkeeping keys that another has stored.
@@ -16,6 +17,7 @@ import (
 const bookkeepingPrefix = "redlock-proxy:{redlock}:"
 
 func TestUpgradeAndRollbackKeepFenceQueue(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepFenceQueue)
 }
@@ -50,6 +52,7 @@ func keepFenceQueue(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepRepairMarks(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepRepairMarks)
 }
@@ -91,6 +94,7 @@ func keepRepairMarks(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepStopNotes(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepStopNotes)
 }

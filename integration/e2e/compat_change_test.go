@@ -56,6 +56,7 @@ func beginChange(t *testing.T, p *harness.Proxy, words ...string) {
 }
 
 func TestLossDuringAddBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	loseMasterDuringAdd(t, releasedBinary(t, harness.LastRelease))
 }
@@ -70,6 +71,7 @@ func loseMasterDuringAdd(t *testing.T, release string) {
 }
 
 func TestLossDuringRefillBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	loseMasterDuringRefill(t, releasedBinary(t, harness.LastRelease))
 }
@@ -118,6 +120,7 @@ func TestReplaceTakesOneStepBesideAnOlderRelease(t *testing.T) {
 
 // The released proxy starts after the replacement has begun.
 func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	loseMastersDuringReplace(t, releasedBinary(t, harness.LastRelease))
 }

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file cover the state that release 0.5.0 introduced.
 
 func TestUpgradeAndRollbackKeepStamps(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepStamps)
 }
@@ -47,6 +49,7 @@ func shareStamps(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepForeignNote(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepForeignNote)
 }
@@ -67,6 +70,7 @@ func keepForeignNote(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepShownCopies(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepShownCopies)
 }
@@ -100,6 +104,7 @@ func keepShownCopies(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackKeepCarryMarkers(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepCarryMarkers)
 }

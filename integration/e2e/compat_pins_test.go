@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestUpgradeAndRollbackKeepPins(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepPins)
 }

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file interrupt a membership change in a state that release 0.6.0 introduced,
 // and let another version finish it.
 
 func TestUpgradeAndRollbackKeepSeals(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepSeals)
 }
@@ -48,6 +50,7 @@ func keepSeals(t *testing.T, writer, reader string) {
 }
 
 func TestUpgradeAndRollbackFinishReplacements(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, finishReplacement)
 }

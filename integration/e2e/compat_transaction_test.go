@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func TestUpgradeAndRollbackFinishInterruptedTransactions(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, finishInterruptedTransactions)
 }

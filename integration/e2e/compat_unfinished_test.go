@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file leave unfinished work in record format 4, and let another version finish it.
@@ -21,6 +22,7 @@ func forUpgradeAndRollback(t *testing.T, commit string, test func(t *testing.T, 
 }
 
 func TestUpgradeAndRollbackKeepGrantIDsAndFreezes(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepGrantIDsAndFreezes)
 }
@@ -68,6 +70,7 @@ func waitReply(t *testing.T, m masters, want string, command ...string) {
 }
 
 func TestUpgradeAndRollbackKeepPlaceholders(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepPlaceholders)
 }

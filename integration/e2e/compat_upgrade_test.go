@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // The tests in this file back the statements of docs/upgrading.md with released binaries.
@@ -193,6 +194,7 @@ func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
 }
 
 func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	upgradeAndRollBackDuringMigration(t, releasedBinary(t, harness.LastRelease))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRollingRestartTurnsConsensusKeysOnAndOff(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	rollConsensusKeys(t, binary)
 }
 

@@ -191,7 +191,7 @@ func TestALockThatAMasterMissedIsNotGrantedAgain(t *testing.T) {
 // TestManyConnectionsWriteOneKey, as redis-benchmark does, which ends at the first
 // error (pitfall 53).
 func TestManyConnectionsWriteOneKey(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	p := startProxy(t, startMasters(t, 3))
 	_, port, _ := net.SplitHostPort(p.Addr)
 	out, err := exec.Command("redis-benchmark", "-p", port, "-t", "set,get,incr", "-n", "5000", "-q").CombinedOutput()

@@ -133,7 +133,7 @@ func forEachBurst(t *testing.T, n int, test func(t *testing.T, kind string, conn
 }
 
 func TestBurstOfFirstCommandsGivesNoError(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	for _, kind := range []string{"hash", "publish"} {
 		t.Run(kind, func(t *testing.T) { burst(t, startProxy(t, startMasters(t, 3)), kind, 7500, 2500, nil) })
 	}

@@ -25,7 +25,7 @@ var faults = []fault{
 // TestOneMasterGoneIsNotNoticed: from the first moment until it is known to be down, and
 // then, clients are answered as ever, and nothing piles up.
 func TestOneMasterGoneIsNotNoticed(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	for _, n := range []int{3, 5} {
 		for _, f := range faults {
 			t.Run(fmt.Sprintf("1 of %d %s", n, f.name), func(t *testing.T) {

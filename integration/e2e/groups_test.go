@@ -23,7 +23,7 @@ if redis.call('hincrby', KEYS[1], ARGV[1], -1) > 0 then return 0 end return redi
 // other, and are stopped, no number is drawn twice through two proxies, and no two hold a
 // lock that is a hash.
 func TestCountersAndHashesOutliveTheirMasters(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	m := startMasters(t, 3)
 	proxies := []string{startProxy(t, m).Addr, startProxy(t, m).Addr}
 	var (

@@ -24,7 +24,7 @@ var absences = []fault{
 // away. Soon after its return it has them all, so that another may fail: their holders
 // can extend every one. It makes no difference whether the proxy lives that took them.
 func TestWhatAMasterMissedItGetsBack(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	for _, absence := range absences {
 		for _, killed := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, proxy killed: %v", absence.name, killed), func(t *testing.T) {
@@ -57,7 +57,7 @@ func missAndGetBack(t *testing.T, absence fault, killed bool) {
 // A shortening that a stalled master misses can move the lock into the register. The lock must then
 // keep its holder and its new TTL when another master fails.
 func TestLocksShortenedDuringAStallSurviveAnotherFailure(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	const locks = 1000
 	m := startMasters(t, 3)
 	p, other := startProxy(t, m), startProxy(t, m)

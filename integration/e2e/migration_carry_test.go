@@ -155,7 +155,7 @@ func (o *keyOwner) round(renewals int) (err error) {
 }
 
 func TestCarryUnderLoad(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	startCarrySite(t, startMasters(t, 3).addrs(), 300).roundTrip(4, 1)
 }
 

@@ -133,6 +133,7 @@ func TestListsCoverAllProxiesAndShowGaps(t *testing.T) {
 }
 
 func TestListsBesideTheLastRelease(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	t.Run("last release", func(t *testing.T) { checkListsBeside(t, harness.LastRelease) })
 	t.Run("release 0.7.0, which sends no digests", func(t *testing.T) { checkListsBeside(t, harness.NoConsensusRelease) })
@@ -155,6 +156,7 @@ func checkListsBeside(t *testing.T, commit string) {
 }
 
 func TestListsBesideAReleaseThatDoesNotShareThem(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3)
 	old, current := startReady(t, releasedBinary(t, harness.UnpinnedRelease), m), startProxy(t, m)

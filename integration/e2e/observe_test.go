@@ -58,7 +58,7 @@ func read(t *testing.T, path string) string {
 }
 
 func TestAlertRules(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	promtool(t, "", "check", "rules", alertsFile)
 	promtool(t, "", "test", "rules", alertTestsFile)
 }

@@ -103,7 +103,7 @@ func runPipeline(t *testing.T, addr string, commands [][]string) []string {
 // TestPipelineOrder: replies and effects of a thousand commands on one
 // connection come in order, as on one Redis.
 func TestPipelineOrder(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	for _, keys := range []int{1, 3, 100} {
 		t.Run(fmt.Sprintf("%d keys", keys), func(t *testing.T) {
 			plain := startRedis(t)

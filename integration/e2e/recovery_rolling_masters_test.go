@@ -76,7 +76,7 @@ func numberedKeys(prefix string, n int) []string {
 }
 
 func TestRollingRestartKeepsALockThatChangedHands(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	t.Parallel()
 	withAndWithoutOtherKeys(t, func(t *testing.T, others int) {
 		m, locks := startDurableMasters(t), numberedKeys("lock", 20)
@@ -120,7 +120,7 @@ func expireRecords(t *testing.T, m masters, keys []string) {
 }
 
 func TestRollingRestartDoesNotReviveATokenFromASnapshot(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	t.Parallel()
 	withAndWithoutOtherKeys(t, func(t *testing.T, others int) {
 		m, tokens := startMasters(t, 3, "--save", "3600 1"), numberedKeys("token", 50)

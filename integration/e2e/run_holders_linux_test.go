@@ -258,6 +258,7 @@ func TestRunHoldersOnTheClusterPort(t *testing.T) {
 }
 
 func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	stateTests{"slots": keepSlots}.runBeside(t, harness.NoConsensusRelease, harness.LastRelease)
 }

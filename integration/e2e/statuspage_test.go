@@ -17,6 +17,7 @@ import (
 
 // TestStatusPageShowsAKilledMaster without being loaded again.
 func TestStatusPageShowsAKilledMaster(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	m := startMasters(t, 3)
 	p := startProxy(t, m)
 	b := openBrowser(t, "http://"+p.Metrics+"/")
@@ -55,7 +56,7 @@ func TestStatusPageShowsAKilledMaster(t *testing.T) {
 
 // TestStatusPageShowsLocksAndFailures, and no token.
 func TestStatusPageShowsLocksAndFailures(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	const token = "a-token-that-nobody-should-see"
 	m := startMasters(t, 3)
 	p, other := startProxy(t, m), startProxy(t, m)
@@ -209,6 +210,7 @@ func checkKeyboard(t *testing.T, b *browser) {
 
 // TestStatusPageWithoutScript is whole, and is loaded again by itself.
 func TestStatusPageWithoutScript(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	m := startMasters(t, 3)
 	p := startProxy(t, m)
 	b := openBrowser(t, "http://"+p.Metrics+"/", call(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}))
@@ -220,6 +222,7 @@ func TestStatusPageWithoutScript(t *testing.T) {
 
 // TestStatusPageAsksForThePassword of a browser, and of Prometheus.
 func TestStatusPageAsksForThePassword(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	p := startProxy(t, startMasters(t, 3), "--metrics-password", "open sesame")
 	for _, path := range []string{"/", "/live", "/metrics"} {
 		if code, body, err := p.Get(path); err != nil || code != http.StatusUnauthorized || strings.Contains(body, "127.0.0.1:") {

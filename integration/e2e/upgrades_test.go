@@ -103,7 +103,7 @@ func (k *keeper) finish(t *testing.T, c *harness.Conn) {
 // when the one before votes again. Nobody is answered an error, and every lock is
 // held until the end: those that are extended, and one that is not.
 func TestARollingRestartOfTheMastersUnderLoad(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	for _, masters := range []int{3, 5} {
 		t.Run(fmt.Sprint(masters, " that come back empty"), func(t *testing.T) {
 			m := startMasters(t, masters)

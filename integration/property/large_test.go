@@ -40,7 +40,7 @@ const maxReply = 4 << 20
 func (th threshold) fitsEveryKey() bool { return keyCount*th.size <= maxOperands }
 
 func TestLargeValuesReplyAsRedis(t *testing.T) {
-	tier.Set(t, tier.Load)
+	tier.Set(t, tier.Stress)
 	t.Parallel()
 	s := newServers(t, startProxies(t))
 	// Redis keeps the order of a hash or a sorted set only in its compact encoding.

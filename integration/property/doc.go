@@ -6,7 +6,7 @@
 //
 // The default seed is fixed. To search further:
 //
-//	go test ./property -rapid.seed=0 -rapid.checks=1000
+//	go test ./property -run . -rapid.seed=0 -rapid.checks=1000
 //
 // The reference is the redis-server on PATH, 7.0 or newer. Commands and options
 // that it does not have are left out.

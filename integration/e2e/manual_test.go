@@ -55,7 +55,7 @@ func TestManualCitesExistingTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	citation := regexp.MustCompile(`\bTest[A-Z]\w+`)
-	for _, page := range documents {
+	for _, page := range documents() {
 		for _, name := range citation.FindAllString(read(t, page), -1) {
 			if !known[name] {
 				t.Errorf("%s cites %s, which does not exist", page, name)

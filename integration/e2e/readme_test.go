@@ -55,7 +55,9 @@ var notRun = map[string]string{
 }
 
 // documents are the manual and the pages for contributors.
-var documents = slices.Concat([]string{"../../README.md", "../../CONTRIBUTING.md"}, manualPages(), packageReadmes())
+func documents() []string {
+	return slices.Concat([]string{"../../README.md", "../../CONTRIBUTING.md"}, manualPages(), packageReadmes())
+}
 
 // block is a piece of code in a document.
 type block struct {
@@ -100,7 +102,7 @@ func blocksOf(t *testing.T, path string) (all []block) {
 // TestLinksLeadSomewhere: to a file that there is, and to a heading in it.
 func TestLinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):\s]*?)(#[^)\s]*)?\)`)
-	for _, path := range append(documents, "../../CHANGELOG.md") {
+	for _, path := range append(documents(), "../../CHANGELOG.md") {
 		for _, m := range link.FindAllStringSubmatch(read(t, path), -1) {
 			to := path
 			if m[1] != "" {
@@ -135,7 +137,7 @@ func TestTheReadmesCommands(t *testing.T) {
 	for start := range notRun {
 		unused[start] = true
 	}
-	for _, path := range documents {
+	for _, path := range documents() {
 		sections := map[string][]block{}
 		var order []string
 		for _, b := range blocksOf(t, path) {

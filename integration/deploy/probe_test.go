@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 func masterProbe(t *testing.T) *corev1.Probe {
@@ -68,6 +69,7 @@ func startProxy(t *testing.T, masters []string) *harness.Proxy {
 }
 
 func TestProbeFollowsTheProxies(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	masters, addresses := startMasters(t, 4)
 	check := func(what string, master int, late, want bool) {

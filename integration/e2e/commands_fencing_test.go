@@ -31,11 +31,22 @@ func useServerFrom(t *testing.T, variable string) {
 }
 
 func TestFencingTokenFollowsTheGrant(t *testing.T) {
-	for _, server := range []struct{ name, variable, version string }{
-		{"default server", "", "redis_version:"},
-		{"Redis 8", "TEST_REDIS8_SERVER", "redis_version:8."},
-		{"Valkey 9", "TEST_VALKEY9_SERVER", "valkey_version:9."},
-	} {
+	t.Parallel()
+	checkFencingOn(t, fencingServer{"default server", "", "redis_version:"})
+}
+
+func TestFencingTokenFollowsTheGrantOnOtherServers(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	checkFencingOn(t,
+		fencingServer{"Redis 8", "TEST_REDIS8_SERVER", "redis_version:8."},
+		fencingServer{"Valkey 9", "TEST_VALKEY9_SERVER", "valkey_version:9."})
+}
+
+// fencingServer names a server program by its environment variable, which is empty for the default.
+type fencingServer struct{ name, variable, version string }
+
+func checkFencingOn(t *testing.T, servers ...fencingServer) {
+	for _, server := range servers {
 		for mode, flags := range map[string][]string{"grant IDs": nil, "unique tokens": {"--unique-tokens", "*"}} {
 			t.Run(server.name+"/"+mode, func(t *testing.T) {
 				if server.variable != "" {

@@ -66,13 +66,21 @@ func acquireByWatch(send sendFunc, key, token string) bool {
 }
 
 func TestConstantTokenHasOneHolder(t *testing.T) {
+	checkRecipes(t,
+		lockRecipe{"compare-and-delete", "1", acquireBySetNX, true},
+		lockRecipe{"WATCH", "1", acquireByWatch, false})
+}
+
+func TestConstantTokenHasOneHolderWithOtherRecipes(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	checkRecipes(t,
+		lockRecipe{"DEL", "1", acquireBySetNX, false},
+		lockRecipe{"long token", "6f1c0b52-9d3e-4a77-b8a4-0e5d2c91f3ab", acquireBySetNX, true})
+}
+
+func checkRecipes(t *testing.T, recipes ...lockRecipe) {
 	proxies := startZones(t)
-	for _, recipe := range []lockRecipe{
-		{"DEL", "1", acquireBySetNX, false},
-		{"compare-and-delete", "1", acquireBySetNX, true},
-		{"long token", "6f1c0b52-9d3e-4a77-b8a4-0e5d2c91f3ab", acquireBySetNX, true},
-		{"WATCH", "1", acquireByWatch, false},
-	} {
+	for _, recipe := range recipes {
 		t.Run(recipe.name, func(t *testing.T) {
 			lock := &contendedLock{t: t, lockRecipe: recipe, deadline: time.Now().Add(2 * soon)}
 			var workers sync.WaitGroup

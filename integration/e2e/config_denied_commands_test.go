@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // optionalDenied is an ACL rule that denies every optional command.
@@ -16,9 +17,20 @@ const optionalDenied = " -client -config -msetnx -strlen -hstrlen -getrange"
 var masterLogin = []string{"--masters-username", "redlock", "--masters-password", "secret"}
 
 // Status must name each permission of the minimal ACL that a master denies, except MSETNX, which only saves time.
-func TestStatusNamesEveryDeniedCommand(t *testing.T) {
+func TestStatusNamesADeniedCommand(t *testing.T) {
 	t.Parallel()
-	for _, rule := range strings.Fields(documentedMasterACL(t)) {
+	checkDeniedCommandsAreNamed(t, "+info +set +evalsha +client|list")
+}
+
+func TestStatusNamesEveryDeniedCommand(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	checkDeniedCommandsAreNamed(t, documentedMasterACL(t))
+}
+
+// checkDeniedCommandsAreNamed denies, one at a time, each command that some ACL rules grant.
+func checkDeniedCommandsAreNamed(t *testing.T, rules string) {
+	for _, rule := range strings.Fields(rules) {
 		command, granted := strings.CutPrefix(rule, "+")
 		if !granted || command == "msetnx" {
 			continue
@@ -36,13 +48,27 @@ func TestStatusNamesEveryDeniedCommand(t *testing.T) {
 	}
 }
 
-func TestStatusNamesEveryWeakenedGuarantee(t *testing.T) {
+func TestStatusNamesAWeakenedGuarantee(t *testing.T) {
 	t.Parallel()
+	checkWeakenedGuaranteesAreNamed(t, func(command string) bool { return command == "CLIENT ID" })
+}
+
+func TestStatusNamesEveryWeakenedGuarantee(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	checkWeakenedGuaranteesAreNamed(t, func(string) bool { return true })
+}
+
+// checkWeakenedGuaranteesAreNamed denies, one at a time, each selected optional command.
+func checkWeakenedGuaranteesAreNamed(t *testing.T, selected func(command string) bool) {
 	effects := []string{"AOF is not trusted", "can run late", "cannot be withdrawn", "does not wait for the cleanup", "REPLACE removes the old master", "is not detected", "delays other commands", "new fencing token"}
 	for command, weakened := range map[string][]string{
 		"CONFIG GET": effects[:1], "CLIENT KILL": effects[1:2], "CLIENT ID": effects[1:4], "CLIENT LIST": effects[2:6], "CLIENT SETNAME": effects[2:6],
 		"STRLEN": effects[6:7], "HSTRLEN": effects[6:7], "GETRANGE": effects[6:7], "OBJECT ENCODING": effects[7:],
 	} {
+		if !selected(command) {
+			continue
+		}
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			rule := strings.ToLower(strings.ReplaceAll(command, " ", "|"))

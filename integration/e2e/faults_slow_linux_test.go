@@ -54,10 +54,12 @@ func TestSlownessOnlyDelaysCommands(t *testing.T) {
 }
 
 func TestSlownessOnlyDelaysCommandsWithUniqueTokens(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	checkEveryKind(t, mildSlowdowns(), time.Minute, withUniqueTokens)
 }
 
 func TestSlownessOnlyDelaysCommandsWithADataBackend(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	checkEveryKind(t, mildSlowdowns(), time.Minute, withDataBackend)
 }
 

@@ -137,6 +137,7 @@ func (w *watcher) check(t *testing.T) {
 // TestOneCommandInHundredsOfThousandsOfWrites: a byte at a time, which once cost a stack
 // frame or a copy of everything each.
 func TestOneCommandInHundredsOfThousandsOfWrites(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	p := startProxy(t, startMasters(t, 3))
 	w := watch(t, p)
 	c := dial(t, p.Addr)

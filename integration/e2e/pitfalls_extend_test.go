@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // TestNoIsTheScriptsOwnNo: who extends or releases what is not his gets the
@@ -153,6 +154,7 @@ func TestAThousandAdditiveExtends(t *testing.T) {
 // TestAThousandExtendsByRedisPy is the same by the script and the client of
 // redis-py itself, whose extend is additive.
 func TestAThousandExtendsByRedisPy(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	python := redisPy(t)
 	m := startMasters(t, 3)
 	p := startProxy(t, m)

@@ -134,6 +134,7 @@ func TestOKToStopWaitsForEveryProxy(t *testing.T) {
 }
 
 func TestOKToStopComesWhileKeysAreBusy(t *testing.T) {
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3)
 	proxies := []*harness.Proxy{startProxy(t, m), startProxy(t, m)}

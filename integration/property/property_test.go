@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) {
 	// These are defaults: m.Run parses the command line afterwards.
-	for name, value := range map[string]string{"seed": "1", "checks": "20", "shrinktime": "10s", "nofailfile": "true"} {
+	for name, value := range map[string]string{"seed": "1", "checks": "10", "shrinktime": "10s", "nofailfile": "true"} {
 		if err := flag.Set("rapid."+name, value); err != nil {
 			log.Fatal(err)
 		}

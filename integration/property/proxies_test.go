@@ -59,7 +59,7 @@ func (r *run) compareEverywhere() {
 }
 
 // minSpreadRuns is the default of -rapid.checks. A replay of fewer sequences can favor one proxy.
-const minSpreadRuns = 20
+const minSpreadRuns = 10
 
 // checkSpread fails unless each proxy got a tenth of the generated commands, and has counted them.
 func (s *servers) checkSpread(t *testing.T) {

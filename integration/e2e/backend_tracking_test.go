@@ -92,6 +92,7 @@ func TestBackendInvalidatesCachedData(t *testing.T) {
 }
 
 func TestLockCommandsInvalidateOnlyTheirKeys(t *testing.T) {
+	t.Parallel()
 	s := startTrackingSite(t)
 	c := s.client("CLIENT TRACKING ON; GET user")
 	for _, phase := range []string{"", "DATA", "MASTERS"} {
@@ -146,6 +147,7 @@ func TestCacheIsClearedWhenTheBackendIsLost(t *testing.T) {
 }
 
 func TestCacheIsClearedWhenTheBackendFailsOver(t *testing.T) {
+	t.Parallel()
 	primary, replica := startReplicated(t)
 	relay, addrs := relayed(t, masters{primary})
 	s := &trackingSite{t: t, proxy: startProxy(t, startMasters(t, 1), "--data", addrs[0], "--lock-keys", "lock:*")}

@@ -91,6 +91,7 @@ func TestBlockedClientOfADeadProxyOnlyDelaysOthers(t *testing.T) {
 
 // Release 0.5.0 announces nothing. Its first try takes five commands on a master, and each poll six.
 func TestIdleBlockedClientCostsNoMoreThanItsPolls(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 1)
 	c, monitor := dial(t, startProxy(t, m).Addr), dial(t, m[0].Addr())
 	on(t, c, "INCR", "loads the script")

@@ -67,6 +67,7 @@ func inParallel(t *testing.T, name string, test func(t *testing.T, key string, t
 }
 
 func TestMixedOpTimeoutsHideNoLockEarly(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 3)
 	brief, patient := startProxy(t, m, "--op-timeout", "100ms"), startProxy(t, m, "--op-timeout", "2s")
 	for name, pair := range map[string][2]*harness.Proxy{"brief grants": {brief, patient}, "patient grants": {patient, brief}} {

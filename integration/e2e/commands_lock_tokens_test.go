@@ -66,6 +66,7 @@ func acquireByWatch(send sendFunc, key, token string) bool {
 }
 
 func TestConstantTokenHasOneHolder(t *testing.T) {
+	t.Parallel()
 	checkRecipes(t,
 		lockRecipe{"compare-and-delete", "1", acquireBySetNX, true},
 		lockRecipe{"WATCH", "1", acquireByWatch, false})

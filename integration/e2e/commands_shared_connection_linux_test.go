@@ -16,6 +16,7 @@ import (
 
 // Each request counts itself and takes its own lock, all over one connection.
 func TestMultiplexedRequestsOnSlowMasters(t *testing.T) {
+	t.Parallel()
 	for _, slow := range []slowdown{fsyncTakes(60 * time.Millisecond), mastersStall(2, shortStall)} {
 		t.Run(slow.name, func(t *testing.T) {
 			s := startSlowSite(t)

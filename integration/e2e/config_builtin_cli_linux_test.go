@@ -7,6 +7,7 @@ import (
 )
 
 func TestBuiltInCLIWaitsForSlowReplies(t *testing.T) {
+	t.Parallel()
 	url, cli := "redis://"+startProxy(t, nil).Addr, aliasOfProxy(t, "redis-cli")
 	expectProgram(t, 0, "OK", cli, append([]string{"-u", url}, acquire("held", "mine", "600000")...)...)
 	for _, command := range []string{"redlock lock held rival 1000 wait 2500", "-n 1 blpop jobs 2.5"} {
@@ -17,6 +18,7 @@ func TestBuiltInCLIWaitsForSlowReplies(t *testing.T) {
 }
 
 func TestBuiltInCLIEndsIfTheServerHangs(t *testing.T) {
+	t.Parallel()
 	p, cli := startProxy(t, nil), aliasOfProxy(t, "redis-cli")
 	if err := p.Suspend(); err != nil {
 		t.Fatal(err)

@@ -88,6 +88,7 @@ func TestBuiltInCLISkipsOnlyTheHostName(t *testing.T) {
 }
 
 func TestHealthcheckWithAServerOnlyCertificate(t *testing.T) {
+	t.Parallel()
 	_, _, flags := startNamedTLSProxy(t, time.Now().Add(time.Hour), "--masters", strings.Join(startMasters(t, 3).addrs(), ","))
 	expectProgram(t, 0, "", binary, append(flags, "healthcheck")...)
 	expectProgram(t, 1, "WRONGPASS", binary, append(flags, "healthcheck", "--requirepass", "wrong")...)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestPasswordsRotateWithoutARestart(t *testing.T) {
+	t.Parallel()
 	servers := masters{startRedis(t), startRedis(t), startRedis(t), startRedis(t)}
 	for _, r := range servers {
 		if err := r.SetPassword("old"); err != nil {

@@ -16,6 +16,10 @@ var binary string
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
+	if err := overlapWaits(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	dir, err := os.MkdirTemp("", "redlock-proxy")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -121,6 +121,7 @@ func selectOn(t *testing.T, p *harness.Proxy, db string) *harness.Conn {
 }
 
 func TestReplacedProxyDropsAbandonedReleases(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 3)
 	paused, other := startProxy(t, m), startProxy(t, m)
 	type client struct {
@@ -174,6 +175,7 @@ func TestReplacedProxyDropsAbandonedReleases(t *testing.T) {
 }
 
 func TestReplacedProxyDropsPopsFlushesAndTransactions(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 3)
 	paused, other := startProxy(t, m, "--allow-flush"), startProxy(t, m, "--allow-flush")
 	blocked, popping, flushing, queued := dial(t, paused.Addr), dial(t, paused.Addr), selectOn(t, paused, "1"), dial(t, paused.Addr)
@@ -244,6 +246,7 @@ func TestReplacedProxyDropsAFlushInFlight(t *testing.T) {
 
 // A pool sends a release over any of its connections, also over one that has only carried data so far.
 func TestPooledDataClientOutlivesAReplacement(t *testing.T) {
+	t.Parallel()
 	const never = ""
 	for name, tt := range map[string]struct{ before, migrating, after string }{
 		"locks on the masters": {never, never, never},
@@ -351,6 +354,7 @@ func stopping(t *testing.T, length time.Duration, processes ...*harness.Process)
 }
 
 func TestAbsenceSparesClientsWithoutAReplacement(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 3)
 	p := startProxy(t, m)
 	wantPatientReleases(t, p, reusedLocks, stopping(t, 2*time.Second, p.Process))

@@ -26,6 +26,7 @@ var causeViews = map[string]struct{ reason, headline, page string }{
 }
 
 func TestEachCauseReachesEverySurface(t *testing.T) {
+	t.Parallel()
 	healthy, dead, left := startMasters(t, 1), startMasters(t, 1), startMasters(t, 1)
 	backend, deadBackend := startRedis(t), startRedis(t)
 	withData := func(r *harness.Redis) []string { return []string{"--data", r.Addr(), "--lock-keys", "lock:*"} }

@@ -31,6 +31,7 @@ func besideEachPeer(t *testing.T, test func(t *testing.T, s *slowSite, peer *har
 
 // The masters apply each write before the stall, and the client gets its reply after it.
 func TestDelayedGrantExcludesForItsWholeTTL(t *testing.T) {
+	t.Parallel()
 	besideEachPeer(t, checkDelayedGrant)
 }
 

@@ -50,6 +50,7 @@ func withUniqueTokens(*testing.T) []string  { return []string{"--unique-tokens",
 func withDataBackend(t *testing.T) []string { return dataBackendFlags(startRedis(t)) }
 
 func TestSlownessOnlyDelaysCommands(t *testing.T) {
+	t.Parallel()
 	checkEveryKind(t, append(mildSlowdowns(), mastersStall(3, 75*time.Millisecond)), time.Minute, defaultFlags)
 }
 
@@ -79,6 +80,7 @@ func TestSlownessOnlyDelaysCommandsWithShortTTLs(t *testing.T) {
 
 // Without other writes, the proxy's probes see fast masters.
 func TestSlowDiskOnlyDelaysALoneClient(t *testing.T) {
+	t.Parallel()
 	s := startSlowSite(t)
 	fsyncTakes(60*time.Millisecond).around(t, s, func() {
 		for i, kind := range slices.Repeat([]string{"hash-acquire", "acquire"}, 3) {

@@ -77,6 +77,7 @@ func TestLibrariesCacheOnEveryPort(t *testing.T) {
 }
 
 func TestRueidisCachesOnEveryPort(t *testing.T) {
+	t.Parallel()
 	s := startCachingSite(t)
 	for port, address := range s.addresses {
 		t.Run(port, func(t *testing.T) {

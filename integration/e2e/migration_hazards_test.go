@@ -109,6 +109,7 @@ func TestLocksOnTheBackendAreReported(t *testing.T) {
 
 // The load alternates between a proxy with the old patterns and one with the new ones.
 func TestPatternsChangeUnderLoad(t *testing.T) {
+	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
 	first, second := startWithPatterns(t, m, backend, "job:*"), startWithPatterns(t, m, backend, "job:*")
 	held := map[string]string{"job:held": "moves back and forth", "lock:held": "becomes a lock key"}

@@ -113,6 +113,7 @@ func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
 
 // The counter is named ping because a delayed restart waits an hour for any other.
 func TestCounterOnOneMasterSurvivesADelayedRestart(t *testing.T) {
+	t.Parallel()
 	m := startMasters(t, 3)
 	a, b := startProxy(t, m), startProxy(t, m)
 	expect(t, dial(t, a.Addr), ":1", "INCR", "ping")

@@ -129,6 +129,7 @@ func TestRunHoldsAtLeast(t *testing.T) {
 }
 
 func TestRunForwardsSignalsAndStopsLeftovers(t *testing.T) {
+	t.Parallel()
 	p, dir := startProxy(t, startMasters(t, 3)), t.TempDir()
 	j := startJob(t, dir, `trap 'exit 9' TERM; `+stubborn+untilDone, "--url", p.Addr, "--kill-after", "1s")
 	awaitNumber(t, dir, "pid")
@@ -142,6 +143,7 @@ func TestRunForwardsSignalsAndStopsLeftovers(t *testing.T) {
 }
 
 func TestCommandDoesNotOutliveItsLock(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]func(job, *harness.Proxy, masters){
 		"killed runner":    func(j job, _ *harness.Proxy, _ masters) { j.Signal(syscall.SIGKILL) },
 		"suspended runner": func(j job, _ *harness.Proxy, _ masters) { j.Signal(syscall.SIGSTOP) },
@@ -165,6 +167,7 @@ func TestCommandDoesNotOutliveItsLock(t *testing.T) {
 }
 
 func TestRunStopsTheCommandIfItsLockIsDeleted(t *testing.T) {
+	t.Parallel()
 	p, dir := startProxy(t, startMasters(t, 3)), t.TempDir()
 	j := startJob(t, dir, stubborn+untilDone, "--url", p.Addr, "--lease", "6s")
 	awaitNumber(t, dir, "pid")
@@ -190,6 +193,7 @@ func awaitRenewal(t *testing.T, addr string) {
 }
 
 func TestRunContinuesDuringAMigration(t *testing.T) {
+	t.Parallel()
 	p, dir := startProxy(t, startMasters(t, 3), "--data", startRedis(t).Addr(), "--lock-keys", "job"), t.TempDir()
 	j := startJob(t, dir, untilDone, "--url", p.Addr)
 	awaitNumber(t, dir, "pid")

@@ -37,16 +37,6 @@ func runRedisSentinel(t *testing.T, config string, flags ...string) *harness.Pro
 	return sentinel
 }
 
-func awaitReplyAt(t *testing.T, want, addr string, args ...string) {
-	t.Helper()
-	eventually(t, time.Minute, func() error {
-		if got, err := harness.Do(addr, args...); err != nil || !strings.Contains(fmt.Sprint(got), want) {
-			return fmt.Errorf("%s: got %v, %v; want %s", args, got, err, want)
-		}
-		return nil
-	})
-}
-
 // TestDataBackendFollowsSentinel hangs the primary and kills the only Sentinel in the URL.
 func TestDataBackendFollowsSentinel(t *testing.T) {
 	t.Parallel()

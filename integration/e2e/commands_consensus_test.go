@@ -57,12 +57,6 @@ func awaitPageParts(t *testing.T, p *harness.Proxy, path string, parts ...string
 	}, parts...)
 }
 
-// awaitReplyParts repeats a command until its reply contains all the parts.
-func awaitReplyParts(t *testing.T, p *harness.Proxy, command string, parts ...string) {
-	t.Helper()
-	awaitParts(t, func() string { return do(t, p.Addr, strings.Fields(command)...) }, parts...)
-}
-
 func positiveReply(t *testing.T, reply string) int64 {
 	t.Helper()
 	n, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)

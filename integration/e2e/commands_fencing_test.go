@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,23 +10,6 @@ import (
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/internal/tier"
 )
-
-// useServerFrom makes the program that an environment variable names the test's redis-server.
-func useServerFrom(t *testing.T, variable string) {
-	program := os.Getenv(variable)
-	if program == "" && os.Getenv("CI") == "" {
-		t.Skipf("%s is not set", variable)
-	}
-	if _, err := os.Stat(program); err != nil || !filepath.IsAbs(program) {
-		t.Fatalf("%s=%q is not the absolute path of a server", variable, program)
-	}
-	dir := t.TempDir()
-	if err := os.Symlink(program, filepath.Join(dir, "redis-server")); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("TEST_BACKEND_SERVER", "")
-	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
-}
 
 func TestFencingTokenFollowsTheGrant(t *testing.T) {
 	t.Parallel()

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -210,21 +209,4 @@ func setMasterRule(t *testing.T, m masters, rules ...string) {
 	for _, r := range m {
 		expect(t, dialOperator(t, r), "+OK", append([]string{"ACL", "SETUSER", "redlock"}, rules...)...)
 	}
-}
-
-// summaryOf returns the lines of REDLOCK STATUS before the table of masters.
-func summaryOf(t *testing.T, p *harness.Proxy) string {
-	t.Helper()
-	summary, _, _ := strings.Cut(do(t, p.Addr, "REDLOCK", "STATUS"), "+MASTER ")
-	return summary
-}
-
-func matches(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
-
-// submatch returns the first group of a pattern's first match, or "".
-func submatch(pattern, text string) string {
-	if groups := regexp.MustCompile(pattern).FindStringSubmatch(text); groups != nil {
-		return groups[1]
-	}
-	return ""
 }

@@ -62,13 +62,6 @@ func TestPasswordsRotateWithoutARestart(t *testing.T) {
 	}
 }
 
-func expectPart(t *testing.T, got, want string) {
-	t.Helper()
-	if !strings.Contains(got, want) {
-		t.Errorf("got %s, want %q in it", got, want)
-	}
-}
-
 func TestUnprotectedLocksAreReportedEverywhere(t *testing.T) {
 	p := startProxyOn(t, nil, "--embedded-masters", "3", "--data", startRedis(t).Addr(), "--lock-keys", "lock:* *:mutex")
 	_, page, err := p.Get("/")

@@ -57,17 +57,6 @@ func awaitLeader(t *testing.T, all []sentinelProxy) (leader sentinelProxy, stand
 	return all[i], slices.Concat(all[:i], all[i+1:])
 }
 
-// awaitReplyWith repeats a command until its reply contains want.
-func awaitReplyWith(t *testing.T, c *harness.Conn, want string, args ...string) {
-	t.Helper()
-	eventually(t, soon, func() error {
-		if got := on(t, c, args...); !strings.Contains(got, want) {
-			return fmt.Errorf("%q: got %s, want %s", args, got, want)
-		}
-		return nil
-	})
-}
-
 func subscribeToSwitches(t *testing.T, p sentinelProxy) *harness.Conn {
 	t.Helper()
 	c := dial(t, p.sentinel)

@@ -61,18 +61,6 @@ type portSite struct {
 	clusters         []string
 }
 
-// startReplicated returns once the replica acknowledges writes.
-func startReplicated(t *testing.T, flags ...string) (primary, replica *harness.Redis) {
-	t.Helper()
-	flags = append(flags, "--repl-diskless-sync-delay", "0")
-	primary, replica = startBackend(t, flags...), startBackend(t, flags...)
-	do(t, replica.Addr(), "REPLICAOF", "127.0.0.1", fmt.Sprint(primary.Port))
-	c := dial(t, primary.Addr())
-	awaitReplyWith(t, c, "state=online", "INFO", "replication")
-	expectReplies(t, c, "SET probe 1; DEL probe; WAIT 1 0", "OK :1 :1")
-	return primary, replica
-}
-
 func startPortSite(t *testing.T, o portOutage, proxies int, backendFlags ...string) *portSite {
 	s := &portSite{masters: startMasters(t, 3)}
 	var flags []string

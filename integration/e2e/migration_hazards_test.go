@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -147,11 +146,4 @@ func TestPatternsChangeUnderLoad(t *testing.T) {
 		eventually(t, soon, func() error { return moved(t, second.Addr, "MASTERS") })
 	})
 	expect(t, dial(t, backend.Addr()), ":0", "DBSIZE")
-}
-
-func errorUnless(ok bool, text string) error {
-	if ok {
-		return nil
-	}
-	return errors.New(text)
 }

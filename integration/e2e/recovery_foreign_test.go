@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,16 +15,6 @@ func plantLeftover(t *testing.T, r *harness.Redis, key, token string) {
 	t.Helper()
 	do(t, r.Addr(), "SET", "redlock-proxy:{redlock}:g:"+key, "64", "EXAT", "4000000000")
 	do(t, r.Addr(), "SET", key, token, "EXAT", "4000000000")
-}
-
-func awaitTextInReply(t *testing.T, addr, want string, args ...string) {
-	t.Helper()
-	eventually(t, 3*soon, func() error {
-		if got := do(t, addr, args...); !strings.Contains(got, want) {
-			return fmt.Errorf("%q: got %s, want %q in it", args, got, want)
-		}
-		return nil
-	})
 }
 
 // awaitScrub waits until the scrub has removed a new leftover, and so has dealt with older keys.

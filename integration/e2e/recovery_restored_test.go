@@ -18,13 +18,6 @@ const (
 	wentBack = "data went back"
 )
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // awaitStamps waits until every master's stamp in a database has changed n times. The proxy that
 // wrote the last one knows the one before.
 func awaitStamps(t *testing.T, m masters, db, n int) {

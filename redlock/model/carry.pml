@@ -9,13 +9,7 @@
  *  - The proxy evaluates a write to the masters, and they accept it later, unless another write has come between.
  *  - A script reads the masters first, and only then computes the name of the key.  Another command may fetch the key in between.
  *  - An attempt spans at most one tick, and a receipt at least two.  The masters accept no write after its attempt.
- *
- * OLD=1 adds a proxy of release 0.4.0 under the strongest possible guard: it starts only while no attempt runs, and none begins afterwards.
- * That is still violated, because a proxy that died has left the key on both sides.  Carrying therefore needs the option CARRY.
  */
-#ifndef OLD
-#define OLD 0
-#endif
 
 /* The rules.  Each may be switched off, with -DRULE=0. */
 #ifndef RECEIPT
@@ -61,7 +55,7 @@
 #define DELETES 4
 #define RUNS 5
 
-byte phase=1, truth=1; bit vanished, old;
+byte phase=1, truth=1; bit vanished;
 byte key[2], received[2], life[2]; bit mark[2];      /* by side */
 byte st[2], by[2], value[2], age[2]; bit outbid[2];  /* by proxy */
 bit running, fetched, stale;                         /* the script of proxy 0 */
@@ -81,7 +75,7 @@ c_decl {
                   key[T(c)]=(value[c] -> value[c] : key[T(c)]); received[T(c)]=by[c]; life[T(c)]=3 fi; value[c]=0
 #define COMMAND(at,v) assert(key[at]==truth || vanished && !key[at]); if :: key[at]!=v -> WROTE(at) :: else fi; key[at]=v; truth=v; vanished=0
 
-#define A_LOOK(c) :: d_step { st[c]==IDLE && !old -> by[c]=phase; \
+#define A_LOOK(c) :: d_step { st[c]==IDLE -> by[c]=phase; \
     st[c]=(key[S(c)] || MARK && life[S(c)] || BACK && T(c)==DATA && mark[DATA] -> READS : RUNS); printf("ACT %d must carry the key: %d\n",c,st[c]==READS) }
 #define A_READ(c) :: d_step { st[c]==READS -> value[c]=key[S(c)]; mark[S(c)]=1; life[S(c)]=3; WROTE(S(c)); st[c]=WRITES; \
     if :: !value[c] -> c_code { REACH(1, "an absent key is carried") } :: else fi; printf("ACT %d reads %d\n",c,value[c]) }
@@ -103,9 +97,6 @@ c_decl {
     if :: fetched || !FETCHED || !BEFORE && HAS_KEY -> printf("ACT the script uses the key\n"); assert(!stale); c_code { REACH(4, "a script uses the key") } \
        :: else -> printf("ACT the script is refused\n") fi; running=0; fetched=0; stale=0 }
 
-/* Release 0.4.0 uses the side that has the key, and the masters if both do. */
-#define A_OLD(at,v) :: d_step { old && at==(key[MASTERS] -> MASTERS : (key[DATA] -> DATA : phase%2)) -> \
-    printf("ACT the old proxy finds %d on side %d and leaves %d\n",key[at],at,v); COMMAND(at,v) }
 #define AGES(i) age[i]=(st[i]>=WRITES && st[i]<=DELETES && age[i]<2 -> age[i]+1 : age[i]); \
     if :: life[i]>1 -> life[i]-- :: else -> life[i]=0; mark[i]=0; received[i]=0 fi
 
@@ -113,8 +104,6 @@ active proctype Run() {
   key[DATA]=1;
   do
   PER(0) PER(1) A_SCRIPT
-  A_OLD(DATA,0) A_OLD(DATA,2) A_OLD(MASTERS,0) A_OLD(MASTERS,2)
-  :: d_step { OLD && !old && st[0]==IDLE && st[1]==IDLE -> old=1; printf("ACT an old proxy starts\n") }
   :: d_step { key[1-phase%2] -> key[1-phase%2]=0; vanished=1; printf("ACT the key vanishes from the source\n") }
   :: d_step { AGES(0); AGES(1); printf("ACT time passes\n") }
   :: d_step { phase<3 -> phase++; printf("ACT the migration turns back\n") }

@@ -14,8 +14,7 @@
  *  - Probation outlasts repair's next read, the deletions that follow a release, and any command that overlaps them.
  */
 #define OWN 0          /* the granting proxy */
-#define OTHER 1        /* another proxy of this release */
-#define OLD 2          /* a proxy of 0.5.0 */
+#define OTHER 1        /* another proxy */
 #ifndef VIA
 #define VIA OTHER      /* who releases */
 #endif

@@ -13,14 +13,6 @@
  *  - A resync begins after the rounds that counted its master have ended.  That master takes no call until it votes.
  *    A placeholder, or a copied freeze, keeps it silent for good.
  */
-#define NONE 0
-#define CONTENDER 1    /* it cannot adopt an undecided attempt */
-#define TRANSACTION 2  /* a contender with SETNX and EXPIRE in a transaction: its rollback names no expiry */
-#define READER 3       /* it does not pin */
-#define REPAIR 4       /* it copies a grant without a pin */
-#ifndef OLD
-#define OLD NONE       /* the part that a 0.6.0 proxy plays */
-#endif
 #ifndef CR
 #define CR 0           /* data losses */
 #endif
@@ -109,7 +101,7 @@ inline giveWay() {
 inline rollBack(m) {
   undo=undo&~BIT(m);
   if :: val[m]!=GRANT -> skip
-     :: val[m]==GRANT && (!HAS(changed,m) || !EXPIRY || OLD==TRANSACTION) -> clear(m); remains=remains&~BIT(m)
+     :: val[m]==GRANT && (!HAS(changed,m) || !EXPIRY) -> clear(m); remains=remains&~BIT(m)
      :: else -> c_code { REACH(1, "a rollback that misses a pinned copy") } fi }
 
 inline prepare(m) {
@@ -162,14 +154,14 @@ active proctype Run() {
   STEP(contender==voting && refused, giveWay(), "ACT the contender gives way\n")
   STEP(contender==yielding && (SIZE(remains)<2 || !REMAINS), contender=denied, "ACT the contender is denied\n")
   STEP(contender==yielding && SIZE(remains)>=2, contender=resuming, "ACT the contender continues in the register\n")
-  STEP(SIZE(prepared)>=2 && (!POSSIBLE(rivalled) || !UNRIVALLED) && (OLD!=CONTENDER || SIZE(own)>=2 || !POSSIBLE(own)), adopt(), "ACT the register gives the key to the contender\n")
+  STEP(SIZE(prepared)>=2 && (!POSSIBLE(rivalled) || !UNRIVALLED), adopt(), "ACT the register gives the key to the contender\n")
 
   STEP(reader!=shown, reader=reading; found=0, "ACT the client's read starts\n")
-  STEP(reader==reading && SIZE(found)>=2 && (pinned || !PIN || OLD==READER || found==7 && UNANIMOUS), reveal(), "ACT the read shows the token\n")
+  STEP(reader==reading && SIZE(found)>=2 && (pinned || !PIN || found==7 && UNANIMOUS), reveal(), "ACT the read shows the token\n")
   STEP(reader==reading && SIZE(found)>=2, reader=pinning; found=0, "ACT the read or repair starts a pin\n")
   STEP(reader==pinning && SIZE(found)>QUORUM, pinned=1, "ACT the pin holds\n")
   STEP(reader==pinning && pinned, reveal(), "ACT the read shows the pinned token\n")
-  STEP(SIZE(WITH(GRANT))>=2 && (pinned || !PINCOPY || OLD==REPAIR), copying=1, "ACT repair finds the grant on a quorum\n")
+  STEP(SIZE(WITH(GRANT))>=2 && (pinned || !PINCOPY), copying=1, "ACT repair finds the grant on a quorum\n")
 
   STEP(resync==lost, beginResync(), "ACT the resync begins\n")
   STEP(resync==resyncing && !unread, admit(0), "ACT the resync ends\n")

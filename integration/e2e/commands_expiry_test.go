@@ -88,19 +88,8 @@ func TestMixedOpTimeoutsHideNoLockEarly(t *testing.T) {
 
 func TestNoGrantComesEarlyDuringAnUpgrade(t *testing.T) {
 	tier.Set(t, tier.Variants)
-	checkNoEarlyGrantBeside(t, harness.LastRelease)
-}
-
-func TestNoGrantComesEarlyBesideOlderReleases(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	for _, commit := range []string{harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
-		t.Run(commit, func(t *testing.T) { checkNoEarlyGrantBeside(t, commit) })
-	}
-}
-
-func checkNoEarlyGrantBeside(t *testing.T, commit string) {
 	m := startMasters(t, 3)
-	old := startReady(t, releasedBinary(t, commit), m)
+	old := startReady(t, releasedBinary(t, harness.LastRelease), m)
 	current := startReady(t, binary, m)
 	for name, pair := range map[string][2]*harness.Proxy{"old grants": {old, current}, "current grants": {current, old}} {
 		for what, rival := range rivals {

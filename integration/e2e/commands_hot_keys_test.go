@@ -49,24 +49,7 @@ func TestRegisterMetricsShowContention(t *testing.T) {
 
 func TestHotKeyOnManyProxiesBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Slow)
-	checkHotKeyBeside(t, harness.LastRelease)
-}
-
-func TestHotKeyOnManyProxiesBesideAnOlderRelease(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	for _, commit := range []string{harness.UnpinnedRelease, harness.NoConsensusRelease} {
-		t.Run(commit, func(t *testing.T) { checkHotKeyBeside(t, commit) })
-	}
-}
-
-// crowd has one client on each of many proxies, half of which run a release.
-type crowd struct {
-	clients []*harness.Conn
-	release string
-}
-
-func checkHotKeyBeside(t *testing.T, commit string) {
-	m, programs := startMasters(t, 3), []string{binary, releasedBinary(t, commit)}
+	m, programs := startMasters(t, 3), []string{binary, releasedBinary(t, harness.LastRelease)}
 	var distant []string
 	for _, r := range m {
 		relay, err := harness.StartRelay(r.Addr())
@@ -77,7 +60,7 @@ func checkHotKeyBeside(t *testing.T, commit string) {
 		relay.Delay(2 * time.Millisecond)
 		distant = append(distant, relay.Addr())
 	}
-	cr := crowd{release: commit}
+	var cr crowd
 	for i := range 12 {
 		p := startProgram(t, programs[i%2], distant)
 		if err := p.WaitReady(soon); err != nil {
@@ -89,16 +72,19 @@ func checkHotKeyBeside(t *testing.T, commit string) {
 	t.Run("lock", func(t *testing.T) { cr.lockInTurn(t, 8) })
 }
 
-// unknownOutcome reports whether a reply is NOQUORUM. That is expected only beside release 0.6.0,
-// which can lose track of a write among so many proxies. Any other failure fails the test.
-func (cr crowd) unknownOutcome(t *testing.T, reply string, err error) bool {
+// crowd has one client on each of many proxies, half of which run the last release.
+type crowd struct {
+	clients []*harness.Conn
+}
+
+// succeeded fails the test if a command got an error.
+func (crowd) succeeded(t *testing.T, reply string, err error) bool {
 	t.Helper()
-	unknown := strings.HasPrefix(reply, "-NOQUORUM")
-	excused := unknown && cr.release == harness.UnpinnedRelease
-	if err != nil || !excused && strings.HasPrefix(reply, "-") {
+	if err != nil || strings.HasPrefix(reply, "-") {
 		t.Errorf("got %s, %v", reply, err)
+		return false
 	}
-	return unknown
+	return true
 }
 
 func (cr crowd) countTogether(t *testing.T, each int) {
@@ -108,7 +94,7 @@ func (cr crowd) countTogether(t *testing.T, each int) {
 	for i, c := range cr.clients {
 		running.Go(func() {
 			for range each {
-				if reply, err := c.Do("INCR", "hits"); !cr.unknownOutcome(t, reply, err) {
+				if reply, err := c.Do("INCR", "hits"); cr.succeeded(t, reply, err) {
 					n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":"))
 					given[i] = append(given[i], n)
 				}
@@ -118,7 +104,7 @@ func (cr crowd) countTogether(t *testing.T, each int) {
 	running.Wait()
 	all, sent := slices.Sorted(slices.Values(slices.Concat(given...))), each*len(cr.clients)
 	last, _ := strconv.Atoi(strings.TrimPrefix(on(t, cr.clients[0], "INCRBY", "hits", "0"), ":"))
-	if len(all) < sent/2 || len(slices.Compact(slices.Clone(all))) < len(all) || last < slices.Max(all) || last > sent {
+	if len(all) < sent || len(slices.Compact(slices.Clone(all))) < len(all) || last < slices.Max(all) || last > sent {
 		t.Errorf("%d increments gave the counts %v, and left %d", sent, all, last)
 	}
 }
@@ -143,23 +129,20 @@ func (cr crowd) lockInTurn(t *testing.T, each int) {
 	running.Wait()
 }
 
-// pollLock tries the lock once, and releases it if it may have been granted.
+// pollLock tries the lock once, and releases it if it was granted.
 func (cr crowd) pollLock(t *testing.T, c *harness.Conn, owner string, holders *atomic.Int32) (granted bool) {
 	t.Helper()
 	reply, err := c.Do("EVAL", holdHash, "1", "lock", "600000", owner)
-	unknown := cr.unknownOutcome(t, reply, err)
-	if granted = reply == "$-1"; granted {
-		if holders.Add(1) > 1 {
-			t.Error("the lock has two holders")
-		}
-		time.Sleep(5 * time.Millisecond)
-		holders.Add(-1)
+	if !cr.succeeded(t, reply, err) || reply != "$-1" {
+		return false
 	}
-	for first := true; granted && first || unknown; first = false {
-		reply, err = c.Do("EVAL", dropHash, "1", "lock", owner)
-		if unknown = cr.unknownOutcome(t, reply, err); granted && first && !unknown && reply != ":1" {
-			t.Errorf("the holder's release got %s", reply)
-		}
+	if holders.Add(1) > 1 {
+		t.Error("the lock has two holders")
 	}
-	return granted
+	time.Sleep(5 * time.Millisecond)
+	holders.Add(-1)
+	if reply, err = c.Do("EVAL", dropHash, "1", "lock", owner); reply != ":1" {
+		t.Errorf("the holder's release got %s, %v", reply, err)
+	}
+	return true
 }

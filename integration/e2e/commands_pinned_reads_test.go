@@ -102,7 +102,6 @@ func TestLockThatAClientHasReadIsNotRolledBack(t *testing.T) {
 	for name, program := range map[string]func(*testing.T) string{
 		"this release":     func(*testing.T) string { return binary },
 		"the last release": func(t *testing.T) string { return releasedBinary(t, harness.LastRelease) },
-		"release 0.6.0":    func(t *testing.T) string { return releasedBinary(t, harness.UnpinnedRelease) },
 	} {
 		t.Run("contender on "+name, func(t *testing.T) {
 			m := startMasters(t, 3)

@@ -176,21 +176,6 @@ func TestSubscribersAreCountedBesideTheLastRelease(t *testing.T) {
 	checkSubscribers(t, "news", p, old)
 }
 
-func TestProxyWithoutSeatsCountsAsOneSubscriber(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	m := startMasters(t, 3)
-	old, p := startReady(t, releasedBinary(t, harness.UnsealedRelease), m), startProxy(t, m)
-	subscribers := addSubscribers(t, "subscribe", "jobs", old, old, p, p)
-	expectSubscribers(t, "jobs", 3, p)
-	expect(t, dial(t, old.Addr), `["jobs"]`, "PUBSUB", "CHANNELS")
-	do(t, old.Addr, "PUBLISH", "jobs", "from old")
-	expectMessage(t, "jobs", "from old", subscribers[2:])
-	subscribers = addSubscribers(t, "subscribe", "news", old)
-	do(t, p.Addr, "PUBLISH", "news", "from new")
-	expectMessage(t, "news", "from new", subscribers)
-}
-
 func TestSubscribersAreCountedWhileAMasterIsReplaced(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 4)

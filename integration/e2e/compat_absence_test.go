@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
@@ -42,7 +43,13 @@ func TestWithdrawalBesideTheLastRelease(t *testing.T) {
 // agreeOnWithdrawal needs the consent of both proxies. Only the first has a backlog, so only it proposes a withdrawal.
 func agreeOnWithdrawal(t *testing.T, proposer, other string) {
 	m := startMasters(t, 3)
-	withdrawLast(t, m, startReady(t, proposer, m), startReady(t, other, m))
+	proxies := []*harness.Proxy{startReady(t, proposer, m), startReady(t, other, m)}
+	withdrawLast(t, m, proxies...)
+	for _, p := range proxies {
+		eventually(t, soon, func() error {
+			return errorUnless(strings.Contains(p.Log(), withdrawnText), "the log of "+p.Addr+" lacks the withdrawal")
+		})
+	}
 }
 
 func TestUpgradeAndRollbackKeepWithdrawnVotes(t *testing.T) {

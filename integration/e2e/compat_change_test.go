@@ -58,10 +58,7 @@ func beginChange(t *testing.T, p *harness.Proxy, words ...string) {
 func TestLossDuringAddBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	loseMasterDuringAdd(t, releasedBinary(t, harness.LastRelease))
-}
-
-func loseMasterDuringAdd(t *testing.T, release string) {
+	release := releasedBinary(t, harness.LastRelease)
 	m := changeSite(t, 3)
 	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, release, m.addrs())
 	beginChange(t, old, "ADD", m[3].Addr())
@@ -73,36 +70,13 @@ func loseMasterDuringAdd(t *testing.T, release string) {
 func TestLossDuringRefillBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	loseMasterDuringRefill(t, releasedBinary(t, harness.LastRelease))
-}
-
-func loseMasterDuringRefill(t *testing.T, release string) {
+	release := releasedBinary(t, harness.LastRelease)
 	m := changeSite(t, 5)
 	p, old := startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, release, m.addrs())
 	beginChange(t, p, "REMOVE", m[4].Addr())
 	waitRecords(t, m[:1], "restoring")
 	m[3].Kill()
 	wantLockKept(t, old, p)
-}
-
-// Release 0.5.0 reads a seal as the record of a removed master.
-func TestRollbackKeepsSealedRecords(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	m, released := changeSite(t, 4), releasedBinary(t, harness.UnsealedRelease)
-	addrs, network := m.addrs(), &breaker{trigger: `"epoch":1`}
-	addrs[1] = network.listen(t, addrs[1])
-	p, old := startBeforeChange(t, binary, addrs), startBeforeChange(t, released, addrs)
-	change(t, p.Addr, "REMOVE", m[3].Addr())
-	waitRecords(t, m[3:4], `"change":"left-`)
-	wantLockKept(t, old, p)
-	p.Kill()
-	old.Kill()
-
-	old = startProgram(t, released, m[:4].addrs())
-	awaitReplyParts(t, old, "REDLOCK STATUS", "3 of 3 masters vote", "no member")
-	m[0].Kill()
-	wantLockKept(t, old)
 }
 
 func TestReplaceTakesOneStepBesideAnOlderRelease(t *testing.T) {
@@ -122,10 +96,7 @@ func TestReplaceTakesOneStepBesideAnOlderRelease(t *testing.T) {
 func TestLossDuringReplaceBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	loseMastersDuringReplace(t, releasedBinary(t, harness.LastRelease))
-}
-
-func loseMastersDuringReplace(t *testing.T, release string) {
+	release := releasedBinary(t, harness.LastRelease)
 	for name, victims := range map[string][]int{"another master": {1}, "the zone of leaver and joiner": {0, 3}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -143,8 +114,7 @@ func loseMastersDuringReplace(t *testing.T, release string) {
 	}
 }
 
-// Release 0.5.0 cannot finish a replacement of two steps.
-func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
+func TestDatabaseOpenedDuringAReplacementOmitsTheLeaver(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
 	m := changeSite(t, 3)
@@ -162,14 +132,4 @@ func TestRollbackDuringReplaceKeepsFourMembers(t *testing.T) {
 	leaver := dial(t, addrs[0])
 	expect(t, leaver, "+OK", "SELECT", "1")
 	expect(t, leaver, ":0", "EXISTS", membershipRecordKey)
-	p.Kill()
-
-	relays[0].Retarget(m[3].Addr())
-	old := startProgram(t, releasedBinary(t, harness.UnsealedRelease), addrs)
-	waitRecords(t, m, "-replacing")
-	waitSize(t, old.Addr, 4)
-	wantLockKept(t, old)
-	p = startProgram(t, binary, addrs)
-	awaitReplyParts(t, old, "REDLOCK STATUS", "3 of 3 masters vote")
-	wantLockKept(t, old, p)
 }

@@ -2,47 +2,88 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
 )
 
-// TestDataOfEveryReleaseOpens lets the current build read, change, resynchronize and remove what
-// each release has stored. The release only stores, and stops before the current build starts.
+// deployment is the flags of a release's proxies, and the state that they can store with them.
+type deployment struct {
+	flags []string
+	kinds []storedState
+}
+
+func deploymentsByRelease() map[string]deployment {
+	unique := storedLock("unique:lock", 0, "mine")
+	unique.verify = slices.DeleteFunc(unique.verify, func(step string) bool {
+		return strings.HasPrefix(step, "SET @ mine ") // the flag forbids the reuse of a token
+	})
+	format4 := deployment{[]string{"--unique-tokens", "unique:*"}, append(format4State(), unique)}
+	consensus := deployment{
+		slices.Concat(format4.flags, []string{"--consensus-keys", "consensus:*"}),
+		slices.Concat(format4.kinds, []storedState{storedLock("consensus:lock", 0, "mine")}),
+	}
+	firstFlags := []string{
+		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
+		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb",
+	}
+	return map[string]deployment{
+		harness.FirstRelease:       {firstFlags, firstReleaseState()},
+		harness.Format3Release:     {nil, format3State()},
+		harness.Format4Release:     format4,
+		harness.UnstampedRelease:   format4,
+		harness.UnsealedRelease:    format4,
+		harness.UnpinnedRelease:    format4,
+		harness.NoConsensusRelease: format4,
+		harness.LastRelease:        consensus,
+	}
+}
+
+// TestDataOfEveryReleaseOpens upgrades by stopping all proxies, as docs/upgrading.md describes.
+// Two proxies of a release take every kind of lock that it has, and store other state. Two current
+// proxies must then deny rivals, and let the holders extend and release, before and after a resync.
 func TestDataOfEveryReleaseOpens(t *testing.T) {
 	t.Parallel()
-	states := rollbackTargets()
-	states[harness.FirstRelease], states[harness.LastRelease] = firstReleaseState(), format4State()
-	for commit, kinds := range states {
+	for commit, d := range deploymentsByRelease() {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			openStoredData(t, commit, kinds)
+			openStoredData(t, commit, d)
 		})
 	}
 }
 
-func openStoredData(t *testing.T, commit string, kinds []storedState) {
-	m, stored := startMasters(t, 3), inventory{kinds: kinds}
+func openStoredData(t *testing.T, commit string, d deployment) {
+	f, stored := startFleet(t, releasedBinary(t, commit), d.flags...), inventory{kinds: d.kinds}
+	waitRecords(t, f.masters, fmt.Sprintf(`"op_timeout_ms":%d,`, opTimeout.Milliseconds())) // from the harness, before 0.5.0
+	killed, stopped := f.proxies[0], f.proxies[1]
+	stored.store(t, killed)
+	stored.store(t, stopped)
 	read, unread := regrantedLock{key: "read before the resync"}, regrantedLock{key: "read after the resync"}
-	old := startReady(t, releasedBinary(t, commit), m)
-	waitRecords(t, m, fmt.Sprintf(`"op_timeout_ms":%d,`, opTimeout.Milliseconds())) // from the harness, before 0.5.0
-	stored.store(t, old)
 	hasFencing := commit != harness.FirstRelease
 	if hasFencing {
-		read.regrant(t, old, old)
-		unread.regrant(t, old, old)
+		read.regrant(t, killed, killed)
+		unread.regrant(t, killed, killed)
 	}
-	old.Kill()
+	killed.Kill()
+	stopGracefully(t, stopped)
 
-	p := startReady(t, binary, m)
-	stored.verify(t, p)
-	if hasFencing {
-		read.verify(t, p)
+	for i := range f.proxies {
+		f.proxies[i] = startReady(t, binary, f.masters, d.flags...)
 	}
-	f := &fleet{masters: m, proxies: [2]*harness.Proxy{p, startReady(t, binary, m)}}
-	for _, r := range m[:2] {
+	for generation, p := range f.proxies { // each generation meets the other proxy below
+		stored.verifyGeneration(t, p, generation)
+		if hasFencing {
+			read.verify(t, p)
+		}
+	}
+	stored.removeLast(t, f.proxies[0])
+
+	for _, r := range f.masters[:2] {
 		f.wipe(t, r)
 	}
+	p := f.proxies[0]
 	stored.verify(t, f.proxies[1])
 	if hasFencing {
 		if commit == harness.Format3Release {
@@ -50,27 +91,23 @@ func openStoredData(t *testing.T, commit string, kinds []storedState) {
 			// does not copy. As in that release, the holder then gets a new fencing token.
 			unread.wantLargerToken(t, p)
 		}
-		for _, l := range []regrantedLock{read, unread} {
-			l.verify(t, p)
-			l.regrant(t, p, p)
-			expect(t, dial(t, p.Addr), ":1", release(l.key, "mine")...)
-		}
+		read.finish(t, f)
+		unread.finish(t, f)
 	}
 	stored.removeLast(t, p)
 	expect(t, dial(t, p.Addr), "[]", "KEYS", "*")
 }
 
-// TestBookkeepingOfAnOlderReleaseOpens lets the current build act on the bookkeeping keys and the
-// unfinished work of release 0.7.0. The long tier also rolls them back, and covers earlier releases.
-func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, harness.NoConsensusRelease)
-	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests(), {"pins": keepPins}} {
-		for name, test := range tests {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				test(t, old, binary)
-			})
-		}
+// finish checks that the lock is still held with its fencing token, and that the next grant gets
+// a larger one. It leaves the lock free.
+func (l *regrantedLock) finish(t *testing.T, f *fleet) {
+	t.Helper()
+	for _, p := range f.proxies {
+		l.verify(t, p)
+		c := dial(t, p.Addr)
+		expect(t, c, "$-1", acquire(l.key, "rival", "600000")...)
+		expect(t, c, ":1", extend(l.key, "mine", "600000")...)
 	}
+	l.regrant(t, f.proxies[0], f.proxies[1])
+	expect(t, dial(t, f.proxies[0].Addr), ":1", release(l.key, "mine")...)
 }

@@ -11,14 +11,14 @@ import (
 	"redlock-proxy/integration/internal/tier"
 )
 
-// Release 0.3.0 knows nothing of the queue that removes a name's last fencing token.
-func TestForgottenFencingTokensBindAnOlderRelease(t *testing.T) {
+// The queue removes a name's last fencing token. Its next token must still be larger.
+func TestForgottenFencingTokensBindTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
 	const own = "redlock-proxy:{redlock}:"
 	m := startMastersWithACL(t, documentedMasterACL(t))
 	login := []string{"--masters-username", "redlock", "--masters-password", "secret"}
-	released := releasedBinary(t, harness.Format4Release)
+	released := releasedBinary(t, harness.LastRelease)
 	proxies := []*harness.Proxy{startReady(t, binary, m, login...), startReady(t, released, m, login...)}
 	current, old := dial(t, proxies[0].Addr), dial(t, proxies[1].Addr)
 	onMasters := func(want string, args ...string) {

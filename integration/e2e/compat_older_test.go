@@ -3,55 +3,25 @@ package e2e
 import (
 	"syscall"
 	"testing"
-	"time"
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/internal/tier"
 )
 
-// The tests in this file cover the releases before [harness.LastRelease].
-
-// rollbackTargets returns the older releases to which a rollback is supported, each with the
-// state that it can store on masters that it has bootstrapped.
-func rollbackTargets() map[string][]storedState {
-	return map[string][]storedState{
-		harness.Format3Release:     format3State(),
-		harness.Format4Release:     format4State(),
-		harness.UnstampedRelease:   format4State(),
-		harness.UnsealedRelease:    format4State(),
-		harness.UnpinnedRelease:    format4State(),
-		harness.NoConsensusRelease: format4State(),
-	}
-}
-
-func forEachRollbackTarget(t *testing.T, test func(t *testing.T, old string, kinds []storedState)) {
-	for release, kinds := range rollbackTargets() {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			test(t, releasedBinary(t, release), kinds)
-		})
-	}
-}
-
-func TestOlderReleasesRollBack(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	forEachRollbackTarget(t, upgradeAndRollBack)
-}
-
-func TestOlderReleasesRollBackDuringMigration(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	forEachRollbackTarget(t, func(t *testing.T, old string, _ []storedState) { upgradeAndRollBackDuringMigration(t, old) })
-}
+// The tests in this file cover the releases before [harness.LastRelease]. The current build must
+// open what they have stored, but need not serve beside them.
 
 // stateTests are named tests in which one version acts on what another has stored.
 type stateTests map[string]func(t *testing.T, writer, reader string)
 
-func (tests stateTests) runBeside(t *testing.T, releases ...string) {
+// upgradeFrom runs each test with each release as the writer, and the current build as the reader.
+func (tests stateTests) upgradeFrom(t *testing.T, releases ...string) {
 	for name, test := range tests {
 		for _, commit := range releases {
-			t.Run(commit+"/"+name, func(t *testing.T) { forUpgradeAndRollback(t, commit, test) })
+			t.Run(commit+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				test(t, releasedBinary(t, commit), binary)
+			})
 		}
 	}
 }
@@ -64,24 +34,12 @@ func unfinishedWorkTests() stateTests {
 	}
 }
 
-func TestOlderReleasesShareUnfinishedWork(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	unfinishedWorkTests().runBeside(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
-}
-
 func bookkeepingTests() stateTests {
 	return stateTests{
 		"fence queue":  keepFenceQueue,
 		"repair marks": keepRepairMarks,
 		"stop notes":   keepStopNotes,
 	}
-}
-
-func TestOlderReleasesShareBookkeeping(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	bookkeepingTests().runBeside(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
 
 func markerTests() stateTests {
@@ -93,12 +51,6 @@ func markerTests() stateTests {
 	}
 }
 
-func TestOlderReleasesShareMarkers(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	markerTests().runBeside(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
-}
-
 func membershipTests() stateTests {
 	return stateTests{
 		"seals":           keepSeals,
@@ -108,86 +60,67 @@ func membershipTests() stateTests {
 	}
 }
 
-func TestOlderReleasesShareMembership(t *testing.T) {
-	tier.Set(t, tier.Slow)
+// TestBookkeepingOfAnOlderReleaseOpens lets the current build act on the bookkeeping keys and the
+// unfinished work of release 0.7.0.
+func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
 	t.Parallel()
-	tests := membershipTests()
-	tests["consent to a withdrawal"] = agreeOnWithdrawal
-	tests.runBeside(t, harness.UnpinnedRelease, harness.NoConsensusRelease)
-	// Release 0.7.0 does not mark finite horizons, but must honor their marks.
-	t.Run(harness.NoConsensusRelease+"/leases of a withdrawal", func(t *testing.T) {
-		t.Parallel()
-		keepLeasesOfAWithdrawal(t, binary, releasedBinary(t, harness.NoConsensusRelease))
-	})
-}
-
-func TestOlderReleasesKeepPins(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	stateTests{"pins": keepPins}.runBeside(t, harness.NoConsensusRelease)
-	// Release 0.6.0 writes no pins, but finds them after a rollback.
-	keepPins(t, binary, releasedBinary(t, harness.UnpinnedRelease))
-}
-
-func TestLossDuringAChangeBesideAnOlderRelease(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	for name, test := range map[string]func(*testing.T, string){
-		"add": loseMasterDuringAdd, "refill": loseMasterDuringRefill, "replace": loseMastersDuringReplace,
-	} {
-		for _, commit := range []string{harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
-			t.Run(commit+"/"+name, func(t *testing.T) { t.Parallel(); test(t, releasedBinary(t, commit)) })
-		}
+	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests(), {"pins": keepPins}} {
+		tests.upgradeFrom(t, harness.NoConsensusRelease)
 	}
 }
 
-func TestOlderReleasesShareTokens(t *testing.T) {
+// TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.7.0, each with
+// the kinds of state that it can store.
+func TestBookkeepingOfEarlierReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	for _, commit := range []string{harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease} {
-		t.Run(commit, func(t *testing.T) { checkTokensBeside(t, commit) })
-	}
+	unfinishedWorkTests().upgradeFrom(t, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
+	bookkeepingTests().upgradeFrom(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
+	markerTests().upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease)
+	membershipTests().upgradeFrom(t, harness.UnpinnedRelease)
 }
 
-func TestUpgradeFromFirstRelease(t *testing.T) {
+func TestMigrationOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	f := startFleet(t, releasedBinary(t, harness.FirstRelease),
-		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
-		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb")
-	stored := inventory{kinds: firstReleaseState()}
-	stored.store(t, f.proxies[0])
-	f.underLoad(t, func() {
-		f.roll(t, binary, func(p *harness.Proxy) { stored.verify(t, p) })
-	})
-	f.removeOrphans(t)
-	for _, r := range f.masters[:2] {
-		f.wipe(t, r)
-	}
-	stored.verify(t, f.proxies[0])
-	stored.removeLast(t, f.proxies[0])
-	expect(t, dial(t, f.proxies[0].Addr), "[]", "KEYS", "*")
+	stateTests{"migration": finishMigration}.upgradeFrom(t, harness.Format3Release, harness.Format4Release,
+		harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
 }
 
-func TestUpgradeBesideFirstReleaseLeavesRecordAlone(t *testing.T) {
+// finishMigration stops the writer while one lock is held on the data backend and one on the
+// masters. Only the stored phase tells the reader to look on both sides.
+func finishMigration(t *testing.T, writer, reader string) {
+	m, backend := startMasters(t, 3), startRedis(t)
+	old := startReady(t, writer, m, dataBackendFlags(backend)...)
+	before, after := interruptMigration(t, old)
+	old.Kill()
+
+	p := startReady(t, reader, m, dataBackendFlags(backend)...)
+	before.run(t, p, 0, before.verify...)
+	after.run(t, p, 0, after.verify...)
+	expect(t, dial(t, backend.Addr()), `["lock:before:0"]`, "KEYS", "*")
+	before.run(t, p, 0, before.remove...)
+	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
+	after.run(t, p, 0, after.remove...)
+}
+
+func TestMembershipChangeOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	m := startMasters(t, 3)
-	pinFormat3(t, m)
-	current := startReady(t, binary, m)
-	old := startReady(t, releasedBinary(t, harness.FirstRelease), m)
-	load := contend(2, current.Addr, old.Addr) // every batch reads the record
-	defer load.finish(t)
-	waitRecords(t, m, `{"quorum":`)
-	for _, r := range m {
-		c := dial(t, r.Addr())
-		expect(t, c, "+OK", "WATCH", membershipRecordKey)
-		time.Sleep(300 * time.Millisecond) // the period observed
-		expect(t, c, "+OK", "MULTI")
-		if on(t, c, "EXEC") != "[]" {
-			t.Errorf("the record on %s was rewritten", r.Addr())
-		}
-	}
+	stateTests{"add": finishAdd}.upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
+}
+
+// finishAdd kills the writer once it has stored a set with a fourth master.
+func finishAdd(t *testing.T, writer, reader string) {
+	m := changeSite(t, 3)
+	old := startBeforeChange(t, writer, m.addrs())
+	beginChange(t, old, "ADD", m[3].Addr())
+	waitRecords(t, m[:3], `"epoch":1`)
+	old.Kill()
+
+	p := startReady(t, reader, m)
+	m[0].Kill() // the quorum now needs the new master
+	wantLockKept(t, p)
 }
 
 func TestUpgradeBesideFirstReleaseKeepsMigrationPhase(t *testing.T) {

@@ -45,6 +45,29 @@ func storedLocks() []storedState {
 	}
 }
 
+// storedHashLock is a re-entrant lock like Redisson's, which its owner holds twice.
+func storedHashLock(name string) storedState {
+	return storedState{
+		name:  name,
+		store: []string{"hash-acquire @ mine -> :1", "hash-acquire @ mine -> :1"},
+		verify: []string{
+			"hash-acquire @ rival -> :0", "ttl-within @ 300 610 -> :1", "hash-release @ rival -> $-1",
+			"hash-extend @ rival -> :0", "hash-extend @ mine -> :1",
+		},
+		remove: []string{"hash-release @ mine -> :0", "hash-release @ mine -> :1"},
+	}
+}
+
+// storedSemaphore is a sorted set whose two permits are both taken.
+func storedSemaphore(name string) storedState {
+	return storedState{
+		name:   name,
+		store:  []string{"permit-acquire @ a -> :1", "permit-acquire @ b -> :1"},
+		verify: []string{"permit-acquire @ rival -> :0", "ttl-within @ 300 610 -> :1", "permit-extend @ rival -> :0", "permit-extend @ a -> :1"},
+		remove: []string{"ZREM @ a -> :1", "ZREM @ b -> :1"},
+	}
+}
+
 // firstReleaseState has only strings. That release gives a lock without a TTL 24 hours.
 func firstReleaseState() []storedState {
 	return append(storedLocks(), storedValue("no-ttl", 0, []string{"SETNX @ mine -> :1"},
@@ -53,6 +76,7 @@ func firstReleaseState() []storedState {
 
 func format3State() []storedState {
 	return append(storedLocks(),
+		storedHashLock("hash-lock"), storedHashLock("{tagged}hash-lock"), storedSemaphore("semaphore"),
 		storedValue("no-ttl", 0, []string{"SETNX @ mine -> :1"}, `GET @ -> "mine"`, "SETNX @ rival -> :0", "TTL @ -> :-1"),
 		storedValue("hash", 0, []string{"HSET @ owner 1 mode write -> :2", "EXPIRE @ 600 -> :1"},
 			`HMGET @ owner mode -> ["1" "write"]`, "HINCRBY @ owner 1 -> :2", "HINCRBY @ owner -1 -> :1",
@@ -87,14 +111,26 @@ func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps .
 
 // expandStep replaces the lower-case shorthands with scripts.
 func expandStep(args []string) []string {
+	const renew = "return redis.call('pexpire', KEYS[1], 600000)"
+	eval := func(script string) []string { return append([]string{"EVAL", script, "1"}, args[1:]...) }
 	switch args[0] {
 	case "release":
 		return release(args[1], args[2])
 	case "extend":
 		return extend(args[1], args[2], "600000")
 	case "ttl-within":
-		const script = "local s = redis.call('ttl', KEYS[1]) return s >= tonumber(ARGV[1]) and s <= tonumber(ARGV[2]) and 1 or {s}"
-		return append([]string{"EVAL", script, "1"}, args[1:]...)
+		return eval("local s = redis.call('ttl', KEYS[1]) return s >= tonumber(ARGV[1]) and s <= tonumber(ARGV[2]) and 1 or {s}")
+	case "hash-acquire":
+		return eval(`if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
+			redis.call('hincrby', KEYS[1], ARGV[1], 1) ` + renew)
+	case "hash-extend":
+		return eval("if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end " + renew)
+	case "hash-release":
+		return eval(dropHash)
+	case "permit-acquire":
+		return eval("if redis.call('zcard', KEYS[1]) >= 2 then return 0 end redis.call('zadd', KEYS[1], 1, ARGV[1]) " + renew)
+	case "permit-extend":
+		return eval("if not redis.call('zscore', KEYS[1], ARGV[1]) then return 0 end " + renew)
 	}
 	return args
 }
@@ -105,8 +141,7 @@ type regrantedLock struct {
 	last int64 // fencing token
 }
 
-// verify checks that the grant has kept its fencing token. It does not extend the lock:
-// release e2ac49e then gives a larger token to a grant that a later version fenced.
+// verify checks that the grant has kept its fencing token.
 func (l *regrantedLock) verify(t *testing.T, p *harness.Proxy) {
 	t.Helper()
 	expect(t, dial(t, p.Addr), ":"+strconv.FormatInt(l.last, 10), "REDLOCK", "FENCE", l.key, "mine")

@@ -89,10 +89,15 @@ func (f *fleet) roll(t *testing.T, program string, check func(*harness.Proxy)) {
 			check(old)
 		}
 		f.book.set(i, f.proxies[i].Addr)
-		old.Signal(syscall.SIGTERM)
-		if code, err := old.Wait(soon); err != nil || code != 0 {
-			t.Errorf("got exit code %d and error %v, want 0", code, err)
-		}
+		stopGracefully(t, old)
+	}
+}
+
+func stopGracefully(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	p.Signal(syscall.SIGTERM)
+	if code, err := p.Wait(soon); err != nil || code != 0 {
+		t.Errorf("got exit code %d and error %v, want 0", code, err)
 	}
 }
 
@@ -115,20 +120,6 @@ func (f *fleet) wipe(t *testing.T, r *harness.Redis) {
 	}
 }
 
-// removeOrphans checks that the contended locks are free, and deletes their minority copies.
-// A released proxy can stop before it has removed one from a lagging master, and resyncs of the
-// other masters would then spread it (docs/limits.md).
-func (f *fleet) removeOrphans(t *testing.T) {
-	t.Helper()
-	var rivals rivalry
-	for i := range len(rivals.holders) {
-		expect(t, dial(t, f.proxies[0].Addr), ":0", "EXISTS", rivals.name(i))
-		for _, r := range f.masters {
-			do(t, r.Addr(), "DEL", rivals.name(i))
-		}
-	}
-}
-
 // inventory is the state that a test has stored, one generation per call of store.
 type inventory struct {
 	kinds       []storedState
@@ -146,9 +137,14 @@ func (v *inventory) store(t *testing.T, p *harness.Proxy) {
 func (v *inventory) verify(t *testing.T, p *harness.Proxy) {
 	t.Helper()
 	for generation := range v.generations {
-		for _, s := range v.kinds {
-			s.run(t, p, generation, s.verify...)
-		}
+		v.verifyGeneration(t, p, generation)
+	}
+}
+
+func (v *inventory) verifyGeneration(t *testing.T, p *harness.Proxy, generation int) {
+	t.Helper()
+	for _, s := range v.kinds {
+		s.run(t, p, generation, s.verify...)
 	}
 }
 
@@ -166,12 +162,9 @@ func (v *inventory) removeLast(t *testing.T, p *harness.Proxy) {
 // other one stored.
 func TestUpgradeAndRollback(t *testing.T) {
 	t.Parallel()
-	upgradeAndRollBack(t, releasedBinary(t, harness.LastRelease), format4State())
-}
-
-func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
+	old := releasedBinary(t, harness.LastRelease)
 	f := startFleet(t, old)
-	stored, fenced := inventory{kinds: kinds}, regrantedLock{key: "fenced"}
+	stored, fenced := inventory{kinds: format4State()}, regrantedLock{key: "fenced"}
 	for i, program := range []string{binary, old, binary} {
 		t.Logf("rolling to %s", program)
 		stored.store(t, f.proxies[0]) // stays until the end
@@ -196,22 +189,10 @@ func upgradeAndRollBack(t *testing.T, old string, kinds []storedState) {
 func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	upgradeAndRollBackDuringMigration(t, releasedBinary(t, harness.LastRelease))
-}
-
-func upgradeAndRollBackDuringMigration(t *testing.T, old string) {
-	backend := startRedis(t)
+	old, backend := releasedBinary(t, harness.LastRelease), startRedis(t)
 	f := startFleet(t, old, dataBackendFlags(backend)...)
-	before, after := storedLock("lock:before", 0, "mine"), storedLock("lock:after", 0, "mine")
-	first, direct := f.proxies[0], dial(t, backend.Addr())
-	if err := moved(t, first.Addr, "DATA"); err != nil {
-		t.Fatal(err)
-	}
-	before.run(t, first, 0, before.store...)
-	if moved(t, first.Addr, "MASTERS") == nil {
-		t.Fatal("the migration finished although a lock is held on the data backend")
-	}
-	after.run(t, first, 0, after.store...)
+	before, after := interruptMigration(t, f.proxies[0])
+	direct := dial(t, backend.Addr())
 	f.underLoad(t, func() {
 		for _, program := range []string{binary, old, binary} {
 			f.roll(t, program, func(p *harness.Proxy) {
@@ -224,6 +205,22 @@ func upgradeAndRollBackDuringMigration(t *testing.T, old string) {
 	before.run(t, f.proxies[0], 0, before.remove...)
 	eventually(t, soon, func() error { return moved(t, f.proxies[0].Addr, "MASTERS") })
 	after.run(t, f.proxies[0], 0, after.remove...)
+}
+
+// interruptMigration leaves a migration to the masters unfinished. One lock is held on the data
+// backend since before it began, and one on the masters.
+func interruptMigration(t *testing.T, p *harness.Proxy) (before, after storedState) {
+	t.Helper()
+	before, after = storedLock("lock:before", 0, "mine"), storedLock("lock:after", 0, "mine")
+	if err := moved(t, p.Addr, "DATA"); err != nil {
+		t.Fatal(err)
+	}
+	before.run(t, p, 0, before.store...)
+	if moved(t, p.Addr, "MASTERS") == nil {
+		t.Fatal("the migration finished although a lock is held on the data backend")
+	}
+	after.run(t, p, 0, after.store...)
+	return before, after
 }
 
 const membershipRecordKey = "redlock-proxy:{redlock}:record"

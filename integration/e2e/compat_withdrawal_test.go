@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -33,49 +32,6 @@ func awaitRecordLife(t *testing.T, m masters, key string, endless bool) {
 	t.Helper()
 	want := map[bool]string{true: ":1", false: "$-1"}[endless]
 	waitReply(t, m, want, "EVAL", "return redis.call('TTL', KEYS[1]) > 86400", "1", key)
-}
-
-func TestRollbackKeepsMarkedHorizons(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	t.Parallel()
-	release := releasedBinary(t, harness.UnsealedRelease)
-	m, p, q := startAbsence(t, binary)
-	pressMemory(t, p, m[0])
-	for _, proxy := range []*harness.Proxy{p, q} {
-		awaitReplyParts(t, proxy, "REDLOCK STATUS", m[2].Addr()+" "+withdrawnText)
-		eventually(t, soon, func() error {
-			if !strings.Contains(proxy.Log(), withdrawnText) {
-				return fmt.Errorf("the log of %s lacks the withdrawal", proxy.Addr)
-			}
-			return nil
-		})
-	}
-	waitReply(t, m[:1], "+OK", "CONFIG", "SET", "maxmemory", "0")
-
-	old := startProgram(t, release, m.addrs())
-	noError(t, old.WaitReady(soon))
-	c, beside := dial(t, p.Addr), dial(t, old.Addr)
-	for _, key := range []string{"kept", "rewritten", "deleted"} {
-		expect(t, c, ":1", "INCR", key)
-	}
-	expect(t, beside, ":2", "INCR", "rewritten")
-	for _, key := range []string{"older", "rewritten", "deleted"} {
-		expect(t, dial(t, q.Addr), ":1", "DEL", key)
-	}
-	awaitRecordLife(t, m[:2], "deleted", false)
-	for _, key := range []string{"older", "rewritten", "kept"} {
-		awaitRecordLife(t, m[:2], key, true)
-	}
-
-	p.Kill()
-	q.Kill()
-	noError(t, m[2].Start())
-	waitVoting(t, old, m[2])
-	awaitRecordLife(t, m, "kept", true)
-	m[0].Kill()
-	expect(t, beside, ":0", "EXISTS", "older", "rewritten", "deleted")
-	expect(t, beside, ":-1", "TTL", "kept")
-	expect(t, beside, ":2", "INCR", "kept")
 }
 
 // Release 0.5.0 does not report whether it reaches a master.

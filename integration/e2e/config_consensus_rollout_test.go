@@ -18,9 +18,6 @@ func TestConsensusKeysRollBackToTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	old := releasedBinary(t, harness.LastRelease)
 	t.Run("default server", func(t *testing.T) { rollConsensusKeys(t, old) })
-	t.Run("release 0.7.0, which lacks the flag", func(t *testing.T) {
-		rollConsensusKeys(t, releasedBinary(t, harness.NoConsensusRelease))
-	})
 	t.Run("Redis 8", func(t *testing.T) {
 		useServerFrom(t, "TEST_REDIS8_SERVER")
 		rollConsensusKeys(t, old)

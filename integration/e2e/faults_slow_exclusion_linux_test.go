@@ -35,17 +35,6 @@ func TestDelayedGrantExcludesForItsWholeTTL(t *testing.T) {
 	besideEachPeer(t, checkDelayedGrant)
 }
 
-// besideOlderRelease runs a test with release 0.4.0 and its own, shorter default timeout.
-func besideOlderRelease(t *testing.T, test func(t *testing.T, s *slowSite, peer *harness.Proxy)) {
-	old, s := releasedBinary(t, harness.UnstampedRelease), startSlowSite(t)
-	test(t, s, s.addProxy(t, old, "--op-timeout", "200ms"))
-}
-
-func TestDelayedGrantExcludesAnOlderRelease(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	besideOlderRelease(t, checkDelayedGrant)
-}
-
 func checkDelayedGrant(t *testing.T, s *slowSite, peer *harness.Proxy) {
 	const ttl = 2 * time.Second
 	clients := s.prepare(t, "delayed", ttl, "acquire", "extend", "acquire-get", "acquire-acquire", "extend-get",
@@ -112,7 +101,6 @@ func (l *lapsingLock) check(t *testing.T) {
 func TestOneHolderWhileSlow(t *testing.T) {
 	tier.Set(t, tier.Timing) // compares the arrival times of replies
 	besideEachPeer(t, checkGrantsWhileSlow)
-	t.Run("older release", func(t *testing.T) { besideOlderRelease(t, checkGrantsWhileSlow) })
 }
 
 func checkGrantsWhileSlow(t *testing.T, s *slowSite, peer *harness.Proxy) {

@@ -92,8 +92,13 @@ func TestMoveKnowsTheCommandsOfOtherProxies(t *testing.T) {
 
 func TestCarryBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Carry)
-	t.Run("last release", func(t *testing.T) { checkCarryBeside(t, harness.LastRelease) })
-	t.Run("release 0.7.0, whose scripts wait for a scan", func(t *testing.T) { checkCarryBeside(t, harness.NoConsensusRelease) })
+	checkCarryBeside(t, harness.LastRelease)
+}
+
+// The coordinator recognizes release 0.7.0, whose scripts wait for a scan in both directions.
+func TestCarryBesideAReleaseWhoseScriptsWait(t *testing.T) {
+	tier.Set(t, tier.Carry)
+	checkCarryBeside(t, harness.NoConsensusRelease)
 }
 
 func checkCarryBeside(t *testing.T, commit string) {

@@ -200,10 +200,6 @@ func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
 	refused("release 0.4.0", "REDLOCK", "MOVE", "MASTERS")
 	old.Kill()
 	s.carry("MASTERS")
-
-	old = s.start(program) // a rollback is safe again
-	expect(t, dial(t, old.Addr), `"999"`, "GET", "lock:idle:999")
-	old.Kill()
 	s.carry("DATA")
 	s.checkIdleKeys()
 }

@@ -135,8 +135,14 @@ func TestListsCoverAllProxiesAndShowGaps(t *testing.T) {
 func TestListsBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	t.Run("last release", func(t *testing.T) { checkListsBeside(t, harness.LastRelease) })
-	t.Run("release 0.7.0, which sends no digests", func(t *testing.T) { checkListsBeside(t, harness.NoConsensusRelease) })
+	checkListsBeside(t, harness.LastRelease)
+}
+
+// Counts without a digest, as release 0.7.0 sends them, are added to those of the key's name.
+func TestListsBesideAReleaseWithoutDigests(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	checkListsBeside(t, harness.NoConsensusRelease)
 }
 
 func checkListsBeside(t *testing.T, commit string) {

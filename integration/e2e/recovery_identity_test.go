@@ -91,11 +91,10 @@ func TestOldFailoverIsForgottenWithTheRecord(t *testing.T) {
 	expectLocking(t, p)
 }
 
-func TestOldFailoverBesideAnOlderRelease(t *testing.T) {
+func TestOldFailoverBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	released := releasedBinary(t, harness.UnsealedRelease)
-	m, old := afterOldFailover(t, released)
+	m, old := afterOldFailover(t, releasedBinary(t, harness.LastRelease))
 	p := startReady(t, binary, m)
 	expectLocking(t, p, old)
 
@@ -103,12 +102,16 @@ func TestOldFailoverBesideAnOlderRelease(t *testing.T) {
 	for _, each := range []*harness.Proxy{p, old} {
 		waitReadmitted(t, each, m)
 	}
+	expectLocking(t, startReady(t, binary, m))
+}
 
-	late := startProgram(t, released, m.addrs()) // it takes the other two for restarted
-	waitStanding(t, late.Addr, m[1], "delayed restart")
-	for _, each := range []*harness.Proxy{p, old, late} {
-		expectPart(t, do(t, each.Addr, acquire("held", "rival", hourTTL)...), "-NOQUORUM")
-	}
+// Release 0.5.0 has admitted the masters under an identity that they no longer show.
+func TestOldFailoverOfAnOlderReleaseKeepsTheVotes(t *testing.T) {
+	tier.Set(t, tier.Slow)
+	t.Parallel()
+	m, old := afterOldFailover(t, releasedBinary(t, harness.UnsealedRelease))
+	old.Kill()
+	expectLocking(t, startReady(t, binary, m))
 }
 
 func TestStatusFollowsPersistenceSettings(t *testing.T) {

@@ -46,53 +46,30 @@ func TestHonestRestartsAreNoRestores(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T){
-		"rollback and second upgrade": rebootAroundRollback,
-		"beside release 0.4.0":        rebootBesideRelease,
-		"beside release 0.5.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnsealedRelease, shareStamps) },
-		"beside release 0.6.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.UnpinnedRelease, shareStamps) },
-		"beside release 0.7.0":        func(t *testing.T) { forUpgradeAndRollback(t, harness.NoConsensusRelease, shareStamps) },
-		"beside the last release":     func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
-		"membership changes":          rebootAfterChanges,
-		"swapped addresses":           rebootWithSwappedAddresses,
-		"ADMIT FORCE":                 rebootAfterForce,
-		"second bootstrap":            rebootAfterSecondBootstrap,
-		"appendfsync everysec":        restartWithoutLastWrites,
-		"minimal ACL":                 rebootWithMinimalACL,
-		"OOM and MISCONF":             rebootAfterRejectedWrites,
+		"upgrade from release 0.4.0": rebootDuringUpgrade,
+		"beside the last release":    func(t *testing.T) { forUpgradeAndRollback(t, harness.LastRelease, shareStamps) },
+		"membership changes":         rebootAfterChanges,
+		"swapped addresses":          rebootWithSwappedAddresses,
+		"ADMIT FORCE":                rebootAfterForce,
+		"second bootstrap":           rebootAfterSecondBootstrap,
+		"appendfsync everysec":       restartWithoutLastWrites,
+		"minimal ACL":                rebootWithMinimalACL,
+		"OOM and MISCONF":            rebootAfterRejectedWrites,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}
 }
 
-// refillWithoutStamp has an old proxy resynchronize a flushed master, and restarts all.
-func refillWithoutStamp(t *testing.T, m masters, old *harness.Proxy) {
-	waitReply(t, m[:1], "+OK", "FLUSHALL")
-	waitReadmitted(t, old, m)
-	waitReply(t, m[:1], ":0", "EXISTS", stampKey)
-	reboot(t, m, old)
-}
-
-func rebootAroundRollback(t *testing.T) {
-	release, m := releasedBinary(t, harness.UnstampedRelease), startMasters(t, 3, persistent...)
-	startHonest(t, m, m.addrs()).Kill()
-	old := startReady(t, release, m)
-	refillWithoutStamp(t, m, old)
+// rebootDuringUpgrade restarts masters that have no stamps yet, while no proxy runs.
+func rebootDuringUpgrade(t *testing.T) {
+	m := startMasters(t, 3, persistent...)
+	old := startReady(t, releasedBinary(t, harness.UnstampedRelease), m)
+	expect(t, dial(t, old.Addr), "+OK", acquire("lock", "mine", "600000")...)
+	waitReply(t, m, ":0", "EXISTS", stampKey)
 	whileDown(t, m, old.Kill)
 	p := startHonest(t, m, m.addrs())
 	waitReadmitted(t, p, m)
 	reboot(t, m, p)
-}
-
-func rebootBesideRelease(t *testing.T) {
-	m := startMasters(t, 3, persistent...)
-	old, p := startReady(t, releasedBinary(t, harness.UnstampedRelease), m), startHonest(t, m, m.addrs())
-	awaitStamps(t, m, 0, 3) // although the old proxy keeps the offsets fresh
-	reboot(t, m, p, old)
-	p.Signal(syscall.SIGSTOP)
-	refillWithoutStamp(t, m, old)
-	p.Thaw()
-	waitReadmitted(t, p, m)
-	reboot(t, m, p, old)
 }
 
 func rebootAfterChanges(t *testing.T) {

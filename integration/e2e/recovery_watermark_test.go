@@ -58,10 +58,10 @@ func TestStatusNamesAKeyThatGetsItsTTLLater(t *testing.T) {
 	}
 }
 
-func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
+func TestRecoveryWaitFollowsTheKeysBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	m := startMasters(t, 3)
-	p, old := startProxy(t, m), startReady(t, releasedBinary(t, harness.UnsealedRelease), m)
+	p, old := startProxy(t, m), startReady(t, releasedBinary(t, harness.LastRelease), m)
 	c := dial(t, old.Addr)
 	expect(t, c, "+OK", "SET", "daily", "token", "NX", "EX", "86400")
 	expect(t, c, ":1", "INCR", "{tag}visits")
@@ -78,22 +78,15 @@ func TestRecoveryWaitFollowsTheKeysBesideARelease(t *testing.T) {
 	awaitRecoveryWait(t, p, 0, 2*time.Minute)
 }
 
-// The granting proxy and all masters die just after a grant. Release 0.5.0 announces nothing, so
-// its lock is covered only if one of the same TTL was taken before.
+// The granting proxy and all masters die just after a grant.
 func TestSurvivingProxyWaitsForAnotherProxysLock(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	const ttl = 20 * time.Second
-	for name, release := range map[string]string{"current": "", "0.5.0": harness.UnsealedRelease} {
+	for name, program := range map[string]string{"current": binary, "last release": releasedBinary(t, harness.LastRelease)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := startMasters(t, 3)
-			survivor, granter := startProxy(t, m), startProxy(t, m)
-			if release != "" {
-				granter.Kill()
-				granter = startReady(t, releasedBinary(t, release), m)
-				expectPart(t, do(t, granter.Addr, acquire("earlier", "a", "20000")...), "+OK")
-				time.Sleep(ttl) // until that lock has expired
-			}
+			survivor, granter := startProxy(t, m), startReady(t, program, m)
 			taken := time.Now()
 			expectPart(t, do(t, granter.Addr, acquire("job", "a", "20000")...), "+OK")
 			granter.Kill()

@@ -260,7 +260,8 @@ func TestRunHoldersOnTheClusterPort(t *testing.T) {
 func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	stateTests{"slots": keepSlots}.runBeside(t, harness.NoConsensusRelease, harness.LastRelease)
+	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
+	stateTests{"slots": keepSlots}.upgradeFrom(t, harness.NoConsensusRelease)
 }
 
 // keepSlots lets one version's runner wait for a slot that another's holds. If they named the

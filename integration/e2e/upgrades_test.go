@@ -394,14 +394,6 @@ func (c *rivalry) turn(r *roamer, i int, token string) error {
 // no operation that was cut off leaves a lock behind.
 func TestARollingRestartOfTheProxies(t *testing.T) { rollProxies(t, binary, binary, binary) }
 
-// TestMovingOverFromTheVersionBefore is the same with proxies of both versions side by
-// side: there, back, and there again.
-func TestMovingOverFromTheVersionBefore(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	before := releasedBinary(t, harness.Prerelease)
-	rollProxies(t, before, binary, before, binary)
-}
-
 // rollProxies starts two proxies of a program, and replaces both by each of the next ones,
 // under load.
 func rollProxies(t *testing.T, first string, next ...string) {

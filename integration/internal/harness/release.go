@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// Commits of the releases that the current build must stay compatible with.
+// Commits of the releases. The current build opens the data of all of them. It serves beside,
+// and rolls back to, only LastRelease.
 const (
-	Prerelease         = "741b497" // the version before the first release
 	FirstRelease       = "9b7504e"
 	Format3Release     = "e2ac49e"  // the last without record format 4
 	Format4Release     = "8f5a896"  // the first with it; has no fence queue, repair marks or stop notes
@@ -33,7 +33,7 @@ const Profile = "release.pgo"
 
 // shortTimeoutReleases have a default --op-timeout of at most 200 ms, so they fail commands
 // on a busy machine.
-var shortTimeoutReleases = []string{Prerelease, FirstRelease, Format3Release, Format4Release, UnstampedRelease}
+var shortTimeoutReleases = []string{FirstRelease, Format3Release, Format4Release, UnstampedRelease}
 
 // releaseEnv returns the current default timeout as a variable, if program is the result of
 // [BuildRelease] for one of shortTimeoutReleases. The flag --op-timeout overrides it.

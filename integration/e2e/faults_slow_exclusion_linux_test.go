@@ -32,6 +32,13 @@ func besideEachPeer(t *testing.T, test func(t *testing.T, s *slowSite, peer *har
 // The masters apply each write before the stall, and the client gets its reply after it.
 func TestDelayedGrantExcludesForItsWholeTTL(t *testing.T) {
 	t.Parallel()
+	s := startSlowSite(t)
+	checkDelayedGrant(t, s, s.addProxy(t, binary))
+}
+
+func TestDelayedGrantExcludesEveryKindOfPeer(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
 	besideEachPeer(t, checkDelayedGrant)
 }
 

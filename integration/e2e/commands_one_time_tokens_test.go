@@ -172,7 +172,7 @@ func TestBurstOfClaimsThroughAnotherProxy(t *testing.T) {
 
 // The outage lasts longer than a note that was shortened after the claim.
 func TestClaimedTokenStaysClaimedAfterALongOutage(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m, keys := startMasters(t, 3), []string{"token", "{tag}token"}
 	issuer, p := startReady(t, binary, m), startReady(t, binary, m)

@@ -82,7 +82,7 @@ func nameReply(query []byte, last byte) []byte {
 }
 
 func TestOneSilentNameServerIsNotNoticed(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	if !inPrivateNetwork(t, "nameserver 127.0.0.2\nnameserver 127.0.0.3\nsearch a.invalid b.invalid c.invalid\noptions ndots:5\n") {
 		return
@@ -133,7 +133,7 @@ func TestOneLostNameQueryIsNotNoticed(t *testing.T) {
 }
 
 func TestSlowNameServerOnlyDelaysConnections(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	if !inPrivateNetwork(t, "nameserver 127.0.0.2\n") {
 		return

@@ -126,7 +126,7 @@ func expectReplies(t *testing.T, c *harness.Conn, commands, pattern string) {
 
 func TestPortMatrix(t *testing.T) { runPortMatrix(t, false) }
 func TestPortMatrixInSlowOutages(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	runPortMatrix(t, true)
 }
 
@@ -193,7 +193,7 @@ func checkSide(t *testing.T, addr, side string, fails bool, code string) {
 }
 
 func TestReplyWithheldWithoutAQuorumBlamesTheQuorum(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	s := &portSite{masters: startMasters(t, 3), backend: startRedis(t)}
 	p := startProxy(t, s.masters, dataBackendFlags(s.backend)...)

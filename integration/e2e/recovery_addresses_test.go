@@ -39,7 +39,7 @@ func TestWrongAddressesHeal(t *testing.T) {
 }
 
 func TestMessagesLeaveTheWrongServer(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3)
 	relays, addrs := relayed(t, m)
@@ -56,7 +56,7 @@ func TestMessagesLeaveTheWrongServer(t *testing.T) {
 }
 
 func TestBootstrapIsExaminedAgain(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	denying := startMasters(t, 3)
 	do(t, denying[0].Addr(), "ACL", "SETUSER", "default", "-dbsize")

@@ -82,7 +82,7 @@ func TestOldFailoverHidesNoLaterLoss(t *testing.T) {
 
 // Without a record, a new connection finds "original". The old ones must agree with it.
 func TestOldFailoverIsForgottenWithTheRecord(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m, p := afterOldFailover(t, binary)
 	do(t, m[0].Addr(), "FLUSHALL")

@@ -148,7 +148,7 @@ func TestRestoredMastersDoNotVote(t *testing.T) {
 }
 
 func TestRestoresAreNoticedByAnySurvivor(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		masters, db int
@@ -180,7 +180,7 @@ func TestRestoresAreNoticedByAnySurvivor(t *testing.T) {
 }
 
 func TestASurvivorRevokesWhatANewProxyAdmitted(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3, persistent...)
 	p := startReady(t, binary, m)
@@ -201,7 +201,7 @@ func TestASurvivorRevokesWhatANewProxyAdmitted(t *testing.T) {
 
 // The images predate a membership change and two admissions.
 func TestOneAdmitForceEndsARestore(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	all := startMasters(t, 4, persistent...)
 	m, p, other := all[1:], startReady(t, binary, all), startReady(t, binary, all)

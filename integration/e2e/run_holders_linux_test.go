@@ -129,7 +129,7 @@ func TestRunHoldersWaitInOrder(t *testing.T) {
 }
 
 func TestRunOutlastsADeadHolderAndADeadWaiter(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	t.Parallel()
 	m := startMasters(t, 3)
 	a, b := startProxy(t, m).Addr, startProxy(t, m).Addr

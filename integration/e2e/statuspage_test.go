@@ -110,7 +110,7 @@ func TestStatusPageShowsLocksAndFailures(t *testing.T) {
 // TestStatusPageForEverybody: in each state, on a phone and a desk, light and dark, by
 // keyboard and by what assistive technology sees.
 func TestStatusPageForEverybody(t *testing.T) {
-	tier.Set(t, tier.Slow)
+	tier.Set(t, tier.Variants)
 	m := startMasters(t, 3, "--key-load-delay", "100000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
 	p := startProxy(t, m)
 	c := dial(t, p.Addr)

@@ -23,9 +23,9 @@ const Load Step = "load"
 
 // These steps of the long tier are for tests that the gate has no time for, or that break its rules.
 const (
-	// Variants follow the gate's rules, and run six at a time.
+	// Variants follow the gate's rules, but may wait for long periods. They run six at a time.
 	Variants Step = "variants"
-	// Slow tests need more CPU time or wait for long periods, and run two at a time.
+	// Slow tests need much CPU time, for load or for builds, and run two at a time.
 	Slow Step = "slow"
 	// Stress tests saturate the CPUs, and run one at a time.
 	Stress Step = "stress"

@@ -157,9 +157,11 @@ func compareConversations(t *testing.T, real, ours *conversation, lines []string
 	}
 }
 
+var longInteger = regexp.MustCompile(`:\d{2,}\r`)
+
 // coarse rounds the larger integers of a reply, which are TTLs, up to tens.
 func coarse(reply string) string {
-	return regexp.MustCompile(`:\d{2,}\r`).ReplaceAllStringFunc(reply, func(n string) string {
+	return longInteger.ReplaceAllStringFunc(reply, func(n string) string {
 		ttl, _ := strconv.Atoi(n[1 : len(n)-1])
 		return fmt.Sprintf(":%d\r", (ttl+9)/10*10)
 	})

@@ -98,7 +98,7 @@ func TestBatchesAndControlCommandsDoNotWaitForReplies(t *testing.T) {
 }
 
 func TestKeyOrderHoldsAcrossBatchesInFlight(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the burst saturates a core.
 	s := startDistant(t, 20*time.Millisecond)
 	c := openPatient(t, s.front)
 	awaitVoters(t, c, "1", "")

@@ -10,18 +10,21 @@ import (
 
 // TestMain wants no goroutine to be left when all tests are done.
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort(slowTests...)
+	testenv.OverlapWaits()
+	testenv.OmitSlow(slowTests...)
 	goleak.VerifyTestMain(m)
 }
 
-// slowTests do not run under -short.
+// slowTests run only if -run selects them.
 var slowTests = []string{
 	// Many cases or much data.
 	"TestALargeReplyIsNotHeld",
+	"TestAcquireThatWaitsForALargeValueEndsWithItsClient",
 	"TestCarryCheckDoesNotReadALargeCollection",
 	"TestCarryCountsTheKeysOfAScriptsPrefix",
 	"TestCarryKeepsValuesAndTTLs",
 	"TestCarryWarnsOfAKeyThatCouldNotReturn",
+	"Test(CommandsOnTooMany|DeleteOfMany|PipelinedCommandsOn)HugeValues.*",
 	"TestFinishedRepliesWaitInCountedMemory",
 	"TestKeysOfAllTypesLikeRealRedis",
 	"TestLargeForwardedReplyStreamsWhileItsClientSends",
@@ -32,11 +35,13 @@ var slowTests = []string{
 	"TestPipelineMayBeSentBeforeAnyReplyIsRead",
 	"TestPipelinedCommandsDoWhatTheyDoOneByOne",
 	"TestScanPagesThroughBothSides",
+	"TestSingleCommandsReturnAValueAboveTheLimitOfScripts",
 	"TestTheDryRunNamesKeysThatCannotBeCarried",
 	"TestThousandLocks.*",
 	"TestTogetherClientsHoldNoMoreThanAllowed",
 	"TestTransactionsEqualRedis",
 	"TestWhoDoesNotReadHindersNobody",
+	"TestWriteBesideALargeValueOutlivesItsClient",
 	// Long waits for a TTL or a timeout.
 	"Test.*RunsOutInAFullSocketIsNotHandedOver",
 	"TestALockIsNotWaitedForForEver",

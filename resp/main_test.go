@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort("TestOneCommandInAMillionPieces")
+	testenv.OmitSlow("TestOneCommandInAMillionPieces")
 	m.Run()
 }

@@ -1,9 +1,6 @@
 package masters
 
 import (
-	"flag"
-	"log"
-	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -13,17 +10,12 @@ import (
 
 // TestMain wants no goroutine to be left when all tests are done.
 func TestMain(m *testing.M) {
-	// Parallel tests mostly wait for their own servers, so the default of one per core
-	// is too low. Simulations and other tests that saturate a core must stay serial: on one core
-	// they would delay the replies of the real masters. -parallel overrides this.
-	if err := flag.Set("test.parallel", "6"); err != nil {
-		log.Fatal(err)
-	}
-	testenv.OmitWhenShort(slowTests...)
+	testenv.OverlapWaits()
+	testenv.OmitSlow(slowTests...)
 	goleak.VerifyTestMain(countedTests{m})
 }
 
-// slowTests do not run under -short.
+// slowTests run only if -run selects them.
 var slowTests = []string{
 	// TestSimulation, TestSimulationCatches and the quick scenes still run.
 	"TestSimulationOf.*",
@@ -41,6 +33,10 @@ var slowTests = []string{
 	"TestSimulatedTieAfterAJoin",
 	"TestSimulatedTTLs.*InBusyGroups",
 	"TestSimulatedLeftoversAreRemovedWhenTheirMasterReturns",
+	"TestSimulatedFencingOutlastsAChange",
+	"TestSimulatedOverdueExtend",
+	"TestSimulatedUnitsTakeEffectOnceAndInOrder",
+	"TestSimulatedWaitingReleaseSparesTheNextHolder",
 	// Many cases or much data.
 	"TestCombinedCallsAnswerAsIfAlone",
 	"TestCombiningKeepsTheOrderOfEachKey",
@@ -54,23 +50,29 @@ var slowTests = []string{
 	"TestScanAndCountExceedTheLimitOfKeys",
 	"TestServerAndStoreAgreeOnRandomTables.*",
 	"TestTheLongestValue",
-}
-
-// shortQuorumTests are the tests with several real masters that run under -short.
-var shortQuorumTests = []string{
-	"TestDeadMasterIsReplaced",
-	"TestFencingNumbersGrow",
-	"TestGrantSurvivesRollingRestart",
-	"TestKeysAreThoseThatAQuorumHolds",
-	"TestRegisterOnRealMasters",
-	"TestStoppedMasterDelaysNobodyAndComesBack",
-	"TestThreeEmptyMastersStartByThemselves",
-}
-
-// skipQuorumWhenShort skips the other such tests, which wait in real time for bootstraps and resyncs.
-func skipQuorumWhenShort(t *testing.T, masters int) {
-	t.Helper()
-	if masters > 1 && testenv.Short() && !slices.Contains(shortQuorumTests, t.Name()) {
-		t.Skip("-short: needs several real masters")
-	}
+	"TestKeyOrderHoldsAcrossBatchesInFlight",
+	"TestLargeBatchesStayOnOneConnection",
+	"TestLargeValuesAreResynchronised",
+	"TestScanContinuesOnAnotherProxyAndSurvivesFaults",
+	"TestSurveyOfFewShowsTheFirst",
+	"TestWorkersKeepTheOrderOfAKey",
+	// Long waits for real masters.
+	"TestADiskIsNoWitnessWhileItsPeersVote",
+	"TestADisputeDoesNotBlockARollingRestart",
+	"TestAHorizonEndsWithTheLastLock",
+	"TestAMasterThatRefusesWritesKeepsNoOtherOut",
+	"TestAPromotedReplicaIsNoRestart",
+	"TestAProxyThatIsRestartedWhileItWaitsLeavesNothingInTheWay",
+	"TestASlowMasterIsNamedByIdleProxiesAndKeepsNobodyUnready",
+	"TestAbandonedFreezesAreListedOnceAndScrubbed",
+	"TestAnotherProxyTakesOverAnAbandonedResync",
+	"TestDisputedKeysAreReportedAndNotAwaited",
+	"TestMaster(ThatRestartedEmpty|WithTheDataOfItsReplica)GetsItsLocksBack",
+	"TestMasters(Join|Leave)OneByOneAndLocksStayHeld",
+	"TestMaxRecoveryWaitKeepsWhatSurvived",
+	"TestOKToStop(AwaitsRepairs|NamesAKeyThatCannotBeRepaired|NoticesAStoppedProxy)",
+	"TestResyncAbstainsOnADisputedKey",
+	"TestStatusNamesTheCommandAfterAnInterruptedRefill",
+	"TestTheEndOfForgottenLocksIsWaitedForOnce",
+	"TestWhatNobodyKnowsOfIsHealed",
 }

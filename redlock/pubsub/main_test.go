@@ -10,6 +10,7 @@ import (
 
 // TestMain wants no goroutine to be left when all tests are done.
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort("TestLargeSurveysCostNoConnection", "TestAMasterThatTalksNonsenseIsPublishedOnAgain")
+	testenv.OverlapWaits()
+	testenv.OmitSlow("TestLargeSurveysCostNoConnection", "TestAMasterThatTalksNonsenseIsPublishedOnAgain")
 	goleak.VerifyTestMain(m)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort(
+	testenv.OmitSlow(
 		// TestSimulationCatches and the scenes still run.
 		"TestSimulation",
 		"TestSimulationOfCrowds",

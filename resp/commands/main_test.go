@@ -7,7 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort(
+	testenv.OmitSlow(
 		"TestCommandsAreLikeRealRedis",
 		"TestRandomScripts.*AreLikeRealRedis",
 		"TestScriptsOverSeveralKeysAreLikeRealRedis",

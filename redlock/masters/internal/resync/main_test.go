@@ -7,6 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testenv.OmitWhenShort("TestPlaceholdersMarkOnlyDisputes", "TestSweepFreesAFullMaster")
+	testenv.OverlapWaits()
+	testenv.OmitSlow("TestPlaceholdersMarkOnlyDisputes", "TestSweepFreesAFullMaster")
 	m.Run()
 }

@@ -25,6 +25,7 @@ func withPeer(t *testing.T, test func(t *testing.T, m masters, p, peer *harness.
 var redlockRounds = regexp.MustCompile(`\\nrounds:(\d+)`)
 
 // withoutRedlock reports whether the commands that f sends through a proxy take no Redlock round.
+// The proxy also counts a background round once a second, so f starts just after one.
 func withoutRedlock(t *testing.T, p *harness.Proxy, f func()) bool {
 	t.Helper()
 	count := func() string {
@@ -34,6 +35,8 @@ func withoutRedlock(t *testing.T, p *harness.Proxy, f func()) bool {
 		}
 		return redlockRounds.FindString(info)
 	}
+	earlier := count()
+	eventually(t, soon, func() error { return errorUnless(count() != earlier, "no background round yet") })
 	before := count()
 	f()
 	return count() == before

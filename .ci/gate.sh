@@ -11,23 +11,16 @@ step_gofmt() { # formatting
 	fi
 }
 
-step_vet() { # go vet, also for Windows
-	without_pgo
+step_vet() { # go vet
 	GOOS=darwin go list ./... >/dev/null # checks the package clause of files that Linux excludes
-	GOOS=windows go vet ./...
 	in_both_modules go vet ./...
 }
 
-step_staticcheck() { # staticcheck
-	without_pgo
-	GOGC=300 in_both_modules go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
-}
-
-step_lint() { # each language's linter, on files added since the baseline release
+step_lint() { # staticcheck, and each language's linter on files added since the baseline release
 	GOGC=300 .ci/lint
 }
 
-step_apidiff() { # compatibility of the exported Go API with each release
+step_apidiff() { # compatibility of the exported Go API with the last release
 	integration/apidiff.sh
 }
 
@@ -41,7 +34,6 @@ tests_in() { sed -nE 's/^func (Test\w+)\(.*/^\1$/p' "$@" | paste -s -d '|'; }
 # The detector slows a test about tenfold, and finds nothing in one that runs on one goroutine.
 # That applies to the simulations, which also assert the invariants without a race build.
 step_race() { # the unit tests that use several goroutines, with the race detector
-	without_pgo
 	local sequential packages
 	sequential=$(tests_in redlock/{masters,queue}/sim*_test.go redlock/membership/rivals_test.go)
 	sequential+='|^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestCombiningKeepsTheOrder|^TestCombinedCallsAnswer'

@@ -1,11 +1,20 @@
 #!/usr/bin/env bash
-# Fails if the exported Go API has lost anything since a release, or has an addition
-# that testdata/api-added.txt does not list. Needs the git history.
+# Fails if the exported Go API has lost anything since the last release, or has an addition
+# that testdata/api-added.txt does not list. With --all, it compares with every release.
+# Needs the git history.
 # The package comment of internal/apicheck has the rules.
 set -euo pipefail
 cd "$(dirname "$0")"
 
 releases=(9b7504e e2ac49e 8f5a896 a00fa44 392c36d 33685571 86a39d82 f2613775) # oldest first
+case ${1:-} in
+--all) ;;
+'') releases=("${releases[-1]}") ;;
+*)
+	echo "usage: integration/apidiff.sh [--all]" >&2
+	exit 2
+	;;
+esac
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

@@ -80,7 +80,7 @@ func TestTheReadmesThreeMasters(t *testing.T) {
 			runDocumented(t, strings.NewReplacer(proxies...).Replace(command), want)
 			return
 		}
-		port, flags := "6380", strings.Fields(command)[1:]
+		port, flags := "6380", startFlags(command)
 		if i := slices.Index(flags, "--listen"); i >= 0 {
 			port = flags[i+1]
 			flags = slices.Delete(flags, i, i+2)

@@ -74,6 +74,11 @@ func isStart(command string) bool {
 	return strings.HasPrefix(command, "go run .") || strings.HasPrefix(command, "redlock-proxy")
 }
 
+// startFlags returns the arguments of a command that starts a proxy.
+func startFlags(command string) []string {
+	return strings.Fields(strings.TrimPrefix(strings.TrimPrefix(command, "go run ."), "redlock-proxy"))
+}
+
 func (s *scene) run(t *testing.T, command string, want []string) {
 	t.Helper()
 	t.Log(command)
@@ -81,9 +86,8 @@ func (s *scene) run(t *testing.T, command string, want []string) {
 	switch {
 	case strings.HasPrefix(command, "redis-cli -p 6380 "):
 		s.redisCLI(t, words[3:], want)
-	case command == "go install .": // run by TestInstallFromClone in integration/deploy
-	case words[0] == "redlock-proxy":
-		s.start(t, words[1:])
+	case isStart(command):
+		s.start(t, startFlags(command))
 	default:
 		t.Errorf("nobody runs %q: let this test do it, or say in notRun why not", command)
 	}

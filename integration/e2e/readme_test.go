@@ -16,7 +16,7 @@ import (
 // are not run by TestTheReadmesCommands, and why.
 var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
-	"redlock-proxy --listen 6381":       "run by TestTheReadmesThreeMasters",
+	"go run . --listen 6381":            "run by TestTheReadmesThreeMasters",
 	"$ redis-cli -p 6380 set job":       "run by TestTheReadmesThreeMasters",
 	"$ redlock-proxy healthcheck":       "run by TestFailureDrill",
 	"$ ssh redis-1":                     "run by TestFailureDrill",

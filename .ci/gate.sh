@@ -25,45 +25,15 @@ step_apidiff() { # compatibility of the exported Go API with the last release
 }
 
 step_unit() { # the README's test command
-	go test -timeout 30m ./...
+	go test ./...
 }
 
-# tests_in FILE... prints a pattern for the tests that some files define.
-tests_in() { sed -nE 's/^func (Test\w+)\(.*/^\1$/p' "$@" | paste -s -d '|'; }
-
-# The detector slows a test about tenfold, and finds nothing in one that runs on one goroutine.
-# That applies to the simulations, which also assert the invariants without a race build.
 step_race() { # the unit tests that use several goroutines, with the race detector
-	local sequential packages
-	sequential=$(tests_in redlock/{masters,queue}/sim*_test.go redlock/membership/rivals_test.go)
-	sequential+='|^TestSimulation|LikeRealRedis$|^TestServerAndStoreAgree|^TestCombiningKeepsTheOrder|^TestCombinedCallsAnswer'
-	# These test a size limit. Smaller tests run the same commands.
-	sequential+='|^TestTheLongestValue$|^TestLongCommandsHaveLimits$|^TestThousandLocksAreTaken'
-	sequential+='|^TestListThatIsTooLong|^TestScanAndCountExceed'
-	# These packages start no goroutine, except in the test of the shared script cache.
-	mapfile -t packages < <(go list ./... | grep -vE '/(conf|resp/commands|resp/keyspace)$')
-	CGO_ENABLED=1 go test -race -vet=off -run '^TestCacheIsSharedByConnections$' ./resp/commands
-	# The two slowest packages mostly wait for their servers, so they start first.
-	CGO_ENABLED=1 go test -race -vet=off -timeout 15m -skip "$sequential" ./redlock/masters ./proxy "${packages[@]}"
+	.ci/unit-tests race
 }
 
-step_simulation() { # more fixed seeds, and the older modes; UPDATE_EXCUSES=1 regenerates their excuse counts
-	local update=-sim.update=${UPDATE_EXCUSES:-0} scenes='Catches|NeedsRepair|OfClocks|MajorityRecovery' tests
-	# The step "unit" has run the scenes in the default mode, and random schedules up to seed 200.
-	# Seed 216 is an upgrade, which even the smallest tests then reach.
-	simulate -run '^TestSimulation' -skip "$scenes|IsDeterministic" -sim.first=213 -sim.schedules=200 -sim.keyspace=2 \
-		-sim.counts=testdata/excuses.txt "$update"
-
-	# With -sim.older these tests would only repeat themselves.
-	local same='OneFault|SlowKeyspace|OfTokens|RacesAtARemoval|MarkedHorizons|DifferingUniqueTokens|SlownessCatches|ManySimultaneous'
-	same+='|AbandonedReleases|OutbidReleases|PatientClients|BesideRenewals'
-	same+='|Simulated(TieAfterAJoin|DelayedRestart|TokenRules|WithdrawalRules|Idle|ScrubFollows|RareInterleavings)'
-	# Random schedules, and regressionSeeds. The first three seeds select the three older modes.
-	simulate -sim.older -run '^TestSimulation' -skip "$scenes|$same" -sim.first=5679 -sim.keyspace=1 \
-		-sim.counts=testdata/excuses-older.txt "$update"
-	# All other tests of the simulation, with their usual seeds.
-	tests=$(grep -ohE '^func Test\w+' redlock/masters/{sim*,horizon_record}_test.go | cut -c 6-)
-	simulate -sim.older -skip "$same" -run "^($(awk "!/^TestSimulation/ || /$scenes/" <<<"$tests" | paste -sd '|'))\$"
+step_simulation() { # larger samples of the simulation, and the other slow unit tests
+	.ci/unit-tests slow
 }
 
 step_integration() { # scripted tests with real servers and clients, and a fixed property seed

@@ -7,15 +7,13 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 # Each entry is a program or file, then the package that provides it.
 debian_gate=(
 	redis-server:redis-server redis-cli:redis-tools git:git gcc:gcc /usr/include/stdio.h:libc6-dev
-	ip:iproute2 iptables:iptables docker-compose:docker-compose systemd-analyze:systemd
-	python3:python3 chromium:chromium prometheus:prometheus
+	ip:iproute2 iptables:iptables systemd-analyze:systemd python3:python3 prometheus:prometheus
 	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
-	busybox:busybox-static
 )
 debian_long=(
 	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
-	buildah:buildah
+	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9

@@ -47,14 +47,11 @@ replay() {
 	echo "${CI:+CI=1 }integration/run.sh $options$1"
 }
 
-# Build everything as releases are built, so that all steps share compiled packages.
+# All steps build with the same flags, so that they share compiled packages.
 # -count=1: the test cache does not know about the servers and binaries that tests run.
-GOFLAGS="$(go env GOFLAGS) -trimpath -pgo=auto -count=1"
+GOFLAGS="$(go env GOFLAGS) -trimpath -count=1"
 export GOFLAGS CGO_ENABLED=0
 unset TEST_SEED # only the long tier varies it
-
-# With default.pgo, the main package gets its own copy of every dependency.
-without_pgo() { GOFLAGS+=" -pgo=off"; }
 
 in_both_modules() {
 	local status=0
@@ -64,10 +61,14 @@ in_both_modules() {
 }
 
 # Builds the binary under test, once per run, and changes to the integration module.
+# The long tier builds it as a release is built. The gate cannot afford that, because a profile
+# makes every package compile again.
 enter_integration() {
+	local profile=off
+	[ "$tier" = gate ] || profile=release.pgo
 	if [ -z "${TEST_PROXY_BINARY:-}" ]; then
 		export TEST_PROXY_BINARY=$work/redlock-proxy
-		[ -e "$TEST_PROXY_BINARY" ] || go build -o "$TEST_PROXY_BINARY" .
+		[ -e "$TEST_PROXY_BINARY" ] || go build -pgo="$profile" -o "$TEST_PROXY_BINARY" .
 	fi
 	cd integration
 }
@@ -77,8 +78,6 @@ integration_tests() {
 	enter_integration
 	../.ci/integration-tests "$@"
 }
-
-simulate() { go test -vet=off -timeout 60m ./redlock/masters -sim.all -sim.parallel="$(nproc)" "$@"; }
 
 step_tools() { require_tools "$tier" "$install"; }
 

@@ -55,16 +55,23 @@ type proxy struct {
 // newSite starts n proxies, and lets them run for a while.
 func newSite(n int) (*site, []*proxy) {
 	s := new(site)
-	for i := range n {
-		p := &proxy{site: s}
-		p.Monitor = absence.New(absence.Config{
-			Clock: p, ID: fmt.Sprint(i), Databases: len(p.cuts), Redial: 2 * time.Second,
-			Publish: p.publish, Replaced: func(time.Duration) { p.replaced++ },
-		}, p.contact(0))
-		s.proxies = append(s.proxies, p)
+	for range n {
+		s.start(0)
 	}
 	s.run(10*time.Second + 50*ms)
 	return s, s.proxies
+}
+
+// start adds a proxy that needs some time to connect to the masters.
+func (s *site) start(connecting time.Duration) *proxy {
+	p := &proxy{site: s}
+	p.cuts[0].from, p.cuts[0].until = -time.Hour, s.now+connecting
+	p.Monitor = absence.New(absence.Config{
+		Clock: p, ID: fmt.Sprint(len(s.proxies)), Databases: len(p.cuts), Redial: 2 * time.Second,
+		Publish: p.publish, Replaced: func(time.Duration) { p.replaced++ },
+	}, p.contact(0))
+	s.proxies = append(s.proxies, p)
+	return p
 }
 
 func (p *proxy) Now() time.Duration { return p.site.now }
@@ -302,6 +309,19 @@ func TestSlowFirstContactIsNoAbsence(t *testing.T) {
 	s.run(time.Minute)
 	if s.messages != 0 {
 		t.Errorf("got %d messages", s.messages)
+	}
+}
+
+// A proxy can serve commands between its first contact and its monitor's next tick.
+func TestPauseJustAfterTheFirstContactIsAnAbsence(t *testing.T) {
+	s, p := newSite(1)
+	p[0].keepBusy()
+	starting := s.start(10 * ms)
+	s.run(20 * ms)
+	starting.pause(3 * time.Second)
+	s.run(10 * time.Second)
+	if starting.replaced != 1 {
+		t.Errorf("the proxy was replaced %d times, want once", starting.replaced)
 	}
 }
 

@@ -78,9 +78,11 @@ type Monitor struct {
 // database is the contact with one database. Each has its own connections, which can fail alone.
 type database struct {
 	Contact
-	// lastPresent is when the proxy was last running and in contact, including paused time. It is
-	// never before the first contact, so a slow start is no absence.
+	// lastPresent is when the proxy was last running and in contact, including paused time.
 	lastPresent atomic.Int64
+	// contacted says that a tick has found the proxy in contact. Until then it only has to be
+	// running, so a slow start is no absence. Monitor.mu guards it.
+	contacted bool
 }
 
 // gap returns for how long the proxy had not been present at a Clock time.
@@ -109,7 +111,7 @@ func (m *Monitor) Watch(db int, contact Contact) {
 		return
 	}
 	d := &database{Contact: contact}
-	d.lastPresent.Store(int64(never))
+	d.lastPresent.Store(int64(m.cfg.Clock.Now() + d.Paused()))
 	m.databases[db].CompareAndSwap(nil, d)
 }
 
@@ -185,8 +187,13 @@ func (m *Monitor) notePresence() (begun *inquiry) {
 			continue
 		}
 		paused, silence := d.Paused(), d.Silence() // a pause that is found later must stay in the gap
-		if silence >= Limit {
+		switch {
+		case silence < Limit:
+			d.contacted = true
+		case d.contacted:
 			continue
+		default:
+			silence = 0
 		}
 		if gap := d.gap(now); gap >= Limit {
 			begun = m.beginInquiry(now - gap)

@@ -191,17 +191,41 @@ func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
 	s.expectElement(waiter)
 }
 
-func TestWaitersGetAnErrorAfterALongStall(t *testing.T) {
-	tier.Set(t, tier.Slow)
-	s := startWakeupSite(t)
-	waiters := []*harness.Conn{s.block("BLPOP", "list", "0"), s.send("BLPOP", "list", "0")}
-	awaitTextInReply(t, s.waiters.Addr, "blocked_clients:2", "INFO", "clients")
-	suspendProxy(t, s.waiters)
+const errStalled = "-NOQUORUM the proxy stalled"
+
+// stallPastASignal blocks two clients, and suspends their proxy until their element has expired.
+func (s *wakeupSite) stallPastASignal() (waiters []*harness.Conn) {
+	waiters = []*harness.Conn{s.block("BLPOP", "list", "0"), s.send("BLPOP", "list", "0")}
+	awaitTextInReply(s.t, s.waiters.Addr, "blocked_clients:2", "INFO", "clients")
+	suspendProxy(s.t, s.waiters)
 	s.release(releaseWithSignal)
-	awaitReplyWithin(t, 15*time.Second, ":0", s.holder.Addr, "EXISTS", "list")
+	awaitReplyWithin(s.t, 15*time.Second, ":0", s.holder.Addr, "EXISTS", "list")
+	return waiters
+}
+
+func TestWaitersOfAReplacedProxyAreDisconnected(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	s := startWakeupSite(t)
+	waiters := s.stallPastASignal()
 	s.waiters.Thaw()
 	for _, c := range waiters {
-		if got := nextReply(t, c); !strings.HasPrefix(got, "-NOQUORUM the proxy stalled") {
+		// The pop may notice the stall before the proxy learns that it was replaced.
+		if got, err := c.Read(); err == nil && !strings.HasPrefix(got, errStalled) {
+			t.Errorf("got %s, want an error or no reply", got)
+		}
+		wantClosed(t, "a waiter", c)
+	}
+}
+
+// The holder's proxy has ended, so the stalled proxy cannot learn that it was replaced.
+func TestWaitersGetAnErrorAfterALongStall(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	s := startWakeupSite(t)
+	waiters := s.stallPastASignal()
+	s.holder.Kill()
+	s.waiters.Thaw()
+	for _, c := range waiters {
+		if got := nextReply(t, c); !strings.HasPrefix(got, errStalled) {
 			t.Errorf("got %s, want an error", got)
 		}
 	}

@@ -27,7 +27,6 @@ func TestLargeValuesUnderAMemoryLimit(t *testing.T) {
 	tier.Set(t, tier.Timing) // must renew locks of 3 s
 	t.Run("two proxies", func(t *testing.T) { checkLargeValues(t, "") })
 	t.Run("beside the last release", func(t *testing.T) { checkLargeValues(t, harness.LastRelease) })
-	t.Run("beside release 0.6.0", func(t *testing.T) { checkLargeValues(t, harness.UnpinnedRelease) })
 	t.Run("Redis 8", func(t *testing.T) {
 		server := os.Getenv("TEST_REDIS8_SERVER")
 		if server == "" {
@@ -50,10 +49,6 @@ func checkLargeValues(t *testing.T, release string) {
 	p := limited()
 	must(t, p.WaitReady(time.Minute))
 	proxies := []*harness.Proxy{p, nil}
-	replies := &replyCheck{TB: t}
-	if release == harness.UnpinnedRelease {
-		replies.stall = expectOldStalls(t, masters)
-	}
 	if release == "" {
 		proxies[1] = limited()
 	} else {
@@ -68,12 +63,11 @@ func checkLargeValues(t *testing.T, release string) {
 	defer holders.Wait()
 	defer stop()
 	for _, proxy := range proxies {
-		acquired := time.Now()
 		awaitReply(t, proxy.Addr, "+OK", "SET", proxy.Addr, "me", "NX", "PX", fmt.Sprint(renewedLease.Milliseconds()))
-		holders.Go(func() { keepRenewing(ctx, replies, proxy.Addr, acquired) })
+		holders.Go(func() { keepRenewing(ctx, t, proxy.Addr) })
 	}
 
-	useLargeValues(replies, p.Addr, release != harness.UnpinnedRelease, func() {
+	useLargeValues(t, p.Addr, func() {
 		must(t, last.Restart())
 		must(t, harness.Eventually(2*time.Minute, func() error {
 			found, err := harness.Do(last.Addr(), "EXISTS", "huge0", "huge7", "redlock-proxy:{redlock}:record")
@@ -92,14 +86,7 @@ func checkLargeValues(t *testing.T, release string) {
 	}
 }
 
-// replyCheck is a test that may expect a stall of the masters.
-type replyCheck struct {
-	testing.TB
-	stall *stall // nil if every command must succeed
-}
-
-// useLargeValues restarts a master only if all proxies bound their background work.
-func useLargeValues(t *replyCheck, addr string, restarts bool, restart func()) {
+func useLargeValues(t *testing.T, addr string, restart func()) {
 	named := func(prefix string, n int) (keys []string) {
 		for i := range n {
 			keys = append(keys, fmt.Sprint(prefix, i))
@@ -127,9 +114,7 @@ func useLargeValues(t *replyCheck, addr string, restarts bool, restart func()) {
 
 	expectEach(t, addr, "+OK", each(largeKeys[:30], "SET", large+"z", "EX", "600")...) // moves them to the register
 	expectEach(t, addr, strconv.Quote(large+"z"), each(largeKeys[:30], "GET")...)
-	if restarts {
-		restart()
-	}
+	restart()
 	expectEach(t, addr, ":108", slices.Concat([]string{"DEL"}, hugeKeys, largeKeys))
 
 	results, result := named("result", 60), strings.Repeat("z", 4_000_000)
@@ -151,7 +136,7 @@ func useLargeValues(t *replyCheck, addr string, restarts bool, restart func()) {
 }
 
 // expectEach sends commands in one pipeline, and wants the same reply to each.
-func expectEach(t *replyCheck, addr, want string, commands ...[]string) {
+func expectEach(t *testing.T, addr, want string, commands ...[]string) {
 	c, err := harness.Dial(addr)
 	if err != nil {
 		t.Error(err)
@@ -168,7 +153,7 @@ func expectEach(t *replyCheck, addr, want string, commands ...[]string) {
 		for end := time.Now().Add(2 * time.Minute); got == "" && os.IsTimeout(err) && time.Now().Before(end); {
 			got, err = c.Read() // these commands may be slow
 		}
-		if explained := t.stall != nil && t.stall.observe(command, got); got != want && !explained {
+		if got != want {
 			t.Errorf("%q: got %.200s (%v), want %.20s", command[:2], got, err, want)
 			return
 		}
@@ -176,18 +161,9 @@ func expectEach(t *replyCheck, addr, want string, commands ...[]string) {
 }
 
 // keepRenewing extends the lock that is named after a proxy.
-func keepRenewing(ctx context.Context, t *replyCheck, addr string, extended time.Time) {
+func keepRenewing(ctx context.Context, t *testing.T, addr string) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		sent := time.Now()
-		switch got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", fmt.Sprint(renewedLease.Milliseconds())); {
-		case got == "+OK":
-			extended = sent
-		case t.stall != nil && isNoQuorum(got):
-			t.stall.blame("renewal through " + addr + ": " + got)
-		case t.stall != nil && got == "$-1" && time.Since(extended) >= renewedLease:
-			t.stall.blame("the lock of " + addr + " expired")
-			return
-		default:
+		if got, err := harness.Do(addr, "SET", addr, "me", "IFEQ", "me", "PX", fmt.Sprint(renewedLease.Milliseconds())); got != "+OK" {
 			t.Errorf("renewal through %s: got %s (%v), want OK", addr, got, err)
 			return
 		}

@@ -8,8 +8,8 @@ import (
 	"redlock-proxy/integration/internal/tier"
 )
 
-// The tests in this file cover the releases before [harness.LastRelease]. The current build must
-// open what they have stored, but need not serve beside them.
+// The tests in this file open what earlier releases have stored. The current build need not serve
+// beside those before [harness.LastRelease].
 
 // stateTests are named tests in which one version acts on what another has stored.
 type stateTests map[string]func(t *testing.T, writer, reader string)
@@ -60,13 +60,23 @@ func membershipTests() stateTests {
 	}
 }
 
-// TestBookkeepingOfAnOlderReleaseOpens lets the current build act on the bookkeeping keys and the
-// unfinished work of release 0.7.0.
+// openBookkeepingOf lets the current build act on every kind of bookkeeping key and unfinished work
+// that a release has stored.
+func openBookkeepingOf(t *testing.T, release string) {
+	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests(), {"pins": keepPins}} {
+		tests.upgradeFrom(t, release)
+	}
+}
+
+// TestBookkeepingOfTheLastReleaseOpens is the gate's share of the tests that also roll back.
+func TestBookkeepingOfTheLastReleaseOpens(t *testing.T) {
+	t.Parallel()
+	openBookkeepingOf(t, harness.LastRelease)
+}
+
 func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
 	t.Parallel()
-	for _, tests := range []stateTests{unfinishedWorkTests(), bookkeepingTests(), markerTests(), membershipTests(), {"pins": keepPins}} {
-		tests.upgradeFrom(t, harness.NoConsensusRelease)
-	}
+	openBookkeepingOf(t, harness.NoConsensusRelease)
 }
 
 // TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.7.0, each with

@@ -112,7 +112,7 @@ adapt_to_archive() {
 	{
 		sed '/^## Install/,$d' README.md
 		fill $here/install.md
-		sed -n '/^The proxy listens on/,$p' README.md
+		sed -n '/^The proxy listens on/,$p' README.md | sed 's/^    go run \./    redlock-proxy/'
 	} >"$1/README.md"
 	sed -i -e "/^  build:/,+1c\\  image: redlock-proxy:$version" -e '/^    image: redlock-proxy$/d' "$1/integration/deploy/compose.yaml"
 }

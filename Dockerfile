@@ -8,7 +8,8 @@ RUN go mod download
 COPY . .
 ARG VERSION=
 ARG REVISION=
-RUN CGO_ENABLED=0 go build -pgo=release.pgo -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
+# The metrics port has no TLS, so the program never uses HTTP/2.
+RUN CGO_ENABLED=0 go build -pgo=release.pgo -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${REVISION}" -o /redlock-proxy .
 # Commands and health checks written for the Redis and Valkey images use these names.
 RUN mkdir /links && for name in redis-server redis-cli valkey-server valkey-cli; do ln -s /redlock-proxy /links/$name; done
 

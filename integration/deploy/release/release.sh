@@ -124,7 +124,7 @@ for target; do
 	cp "$work/LICENSE" "$work/$name"
 	copy_linked "$work/$name" README.md integration/deploy/helm integration/observe/{alerts.yml,dashboard.json}
 	adapt_to_archive "$work/$name"
-	GOOS=$os GOARCH=$arch CGO_ENABLED=0 go build -pgo=release.pgo -trimpath -buildvcs=false \
+	GOOS=$os GOARCH=$arch CGO_ENABLED=0 go build -pgo=release.pgo -tags nethttpomithttp2 -trimpath -buildvcs=false \
 		-ldflags "-s -w -X main.version=$version -X main.commit=$COMMIT" -o "$work/$name/redlock-proxy" .
 	pack "$work" "$name" | gzip -n >"$dist/$name.tar.gz"
 	if [ "$os" = linux ]; then

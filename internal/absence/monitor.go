@@ -105,7 +105,8 @@ func New(cfg Config, first Contact) *Monitor {
 	return m
 }
 
-// Watch adds a database, unless the monitor has it already.
+// Watch adds a database, unless the monitor has it already. From now on a pause is an absence, even
+// before the first contact.
 func (m *Monitor) Watch(db int, contact Contact) {
 	if m.Watches(db) {
 		return

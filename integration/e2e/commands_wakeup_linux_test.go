@@ -187,6 +187,7 @@ func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
 	expect(t, c, "+OK", "SET", "lock", "1", "NX", "EX", "600")
 	s.release(releaseWithSignal)
 	time.Sleep(2 * time.Second)
+	s.holder.Kill() // or the stalled proxy would learn that it was replaced, and disconnect its waiter
 	s.waiters.Thaw()
 	s.expectElement(waiter)
 }

@@ -65,6 +65,9 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 	if hasFencing {
 		read.regrant(t, killed, killed)
 		unread.regrant(t, killed, killed)
+		if commit != harness.Format3Release { // whose holder gets a new token anyway, see below
+			unread.awaitTokenEverywhere(t, f.masters)
+		}
 	}
 	killed.Kill()
 	stopGracefully(t, stopped)
@@ -96,6 +99,20 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 	}
 	stored.removeLast(t, p)
 	expect(t, dial(t, p.Addr), "[]", "KEYS", "*")
+}
+
+// awaitTokenEverywhere waits until every master has stored the lock's fencing token. A proxy replies
+// after a quorum, and a token that one master has missed may change when another fails (docs/fencing.md).
+func (l *regrantedLock) awaitTokenEverywhere(t *testing.T, m masters) {
+	t.Helper()
+	const stores = `for _, key in ipairs(redis.call('KEYS', '*' .. ARGV[1] .. '*')) do
+		local value = redis.pcall('GET', key)
+		if type(value) == 'string' and value:find(ARGV[2], 1, true) then return 1 end
+	end
+	return 0`
+	for _, r := range m {
+		awaitReplyAt(t, ":1", r.Addr(), "EVAL", stores, "0", l.key, fmt.Sprint(l.last))
+	}
 }
 
 // finish checks that the lock is still held with its fencing token, and that the next grant gets

@@ -20,12 +20,13 @@ func findUnmovable(ctx context.Context, c *dial.Conn, isLock func(key []byte) bo
 	for _, database := range databasesOf(info.Text) {
 		var survey movable.Survey
 		db, _ := strconv.Atoi(database) // SELECT rejects any other name
-		seen := map[string]bool{}       // SCAN may repeat a key
+		reported := map[string]bool{}   // SCAN may repeat a key
 		err := scan(ctx, c, database, 1, until, func(page []dial.Reply) error {
 			_ = c.SetDeadline(time.Now().Add(time.Minute)) // if this fails, so does the next command
-			keys, err := survey.Measure(c.Do, db, newLockKeys(page, isLock, seen))
+			keys, err := survey.Measure(c.Do, db, lockKeysOf(page, isLock))
 			for _, key := range keys {
-				if key.Reason != "" {
+				if key.Reason != "" && !reported[key.Name] {
+					reported[strings.Clone(key.Name)] = true
 					found(key)
 				}
 			}
@@ -38,12 +39,10 @@ func findUnmovable(ctx context.Context, c *dial.Conn, isLock func(key []byte) bo
 	return nil
 }
 
-// newLockKeys returns the lock keys of a page that are not in seen, and adds them to it.
-func newLockKeys(page []dial.Reply, isLock func(key []byte) bool, seen map[string]bool) (names []string) {
+func lockKeysOf(page []dial.Reply, isLock func(key []byte) bool) (names []string) {
 	for _, key := range page {
-		if !seen[key.Text] && isLock([]byte(key.Text)) {
-			name := strings.Clone(key.Text)
-			names, seen[name] = append(names, name), true
+		if isLock([]byte(key.Text)) {
+			names = append(names, key.Text)
 		}
 	}
 	return names

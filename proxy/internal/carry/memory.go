@@ -47,10 +47,8 @@ func (k *Check) fullMasters() string {
 	if err != nil {
 		return err.Error() + ". Repeat this command, or append FORCE"
 	}
-	needed := workingMemory + 2*k.sizes.Total
-	for group := range k.sizes.Groups {
-		needed += int64(groupOverhead + 3*len(group)) // the register stores the name again
-	}
+	needed := workingMemory + 2*k.sizes.Total + groupOverhead*k.sizes.Groups
+	needed += 3 * k.sizes.GroupNameBytes // the register stores the name again
 	var full []string
 	for name, m := range masters {
 		if lacking := m.Used + needed - m.Limit; m.Limit > 0 && lacking > 0 {

@@ -46,11 +46,13 @@ local function measure(side) -- luacheck: ignore 211
   if not kind then return stuck(length) end
   if kind == 'none' then return {0, 0} end
   if kind == 'string' then return {length + elementOverhead, 1} end
-  local size, cursor = length * elementOverhead, '0'
+  -- The first page on the backend has one element, in case the elements are huge and MEMORY USAGE is denied.
+  local size, cursor, count = length * elementOverhead, '0', 1
   repeat
     if size > maxBytes then return stuck('is too large') end
     local items
-    cursor, items = page(kind, cursor, side == 'backend' and 10 or maxElements)
+    cursor, items = page(kind, cursor, side == 'backend' and count or maxElements)
+    count = 10
     local why = unfit(kind, items)
     if why then return stuck(why) end
     for i = 1, #items do size = size + #items[i] end

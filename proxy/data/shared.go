@@ -46,9 +46,22 @@ func (r *Redis) retireShared() {
 	clear(r.shared)
 }
 
-// MayShare reports whether a command may go over a shared connection. What scripts can run,
-// and they themselves, has to do with no connection; of what may wait Redis says so.
+// MayShare reports whether a command may go over a shared connection. It must not block, and must
+// be a script or a command that scripts can run.
 func (r *Redis) MayShare(args [][]byte) bool {
 	c := r.find(args)
-	return c != nil && c.Shareable
+	return c != nil && c.Shareable && (len(c.Keys) > 0 || isStateless(c.Name))
+}
+
+// isStateless reports whether a command without keys is known to leave nothing on its connection.
+// No server's table says so, and therefore this list is not generated: scripts can run HIMPORT PREPARE,
+// although it defines a fieldset on its connection. Omitting a command only costs a dedicated connection.
+func isStateless(name string) bool {
+	switch name {
+	case "dbsize", "flushall", "flushdb", "info", "keys", "lastsave", "publish", "randomkey", "scan", "select", "spublish", "swapdb", "time",
+		"command", "command|count", "command|docs", "command|getkeys", "command|getkeysandflags", "command|info", "command|list",
+		"memory|stats", "slowlog", "slowlog|get", "slowlog|len", "slowlog|reset":
+		return true
+	}
+	return false
 }

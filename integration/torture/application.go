@@ -82,13 +82,27 @@ func (o options) startDataProxy(s *stage.Stage, backend string) (*harness.Proxy,
 }
 
 // delayLinks changes the delay of one link at a time, so that a proxy meets both a steady distance
-// and sudden changes. A grant can overtake an invalidation while its proxy's link is the slower one.
+// and sudden increases. A grant can overtake an invalidation while its proxy's link is the slower one.
 func delayLinks(ctx context.Context, links []*harness.Relay, random *rand.Rand) {
 	delays := []time.Duration{0, 0, 0, 2 * time.Millisecond, 10 * time.Millisecond, 50 * time.Millisecond, 150 * time.Millisecond}
+	current := make([]time.Duration, len(links))
 	for ctx.Err() == nil {
-		links[random.IntN(len(links))].Delay(delays[random.IntN(len(delays))])
+		i, next := random.IntN(len(links)), delays[random.IntN(len(delays))]
+		changeDelay(links[i], current[i], next)
+		current[i] = next
 		time.Sleep(time.Duration(random.Int64N(int64(500 * time.Millisecond))))
 	}
+}
+
+// changeDelay lowers a delay gradually, as a queue drains. Otherwise later data would overtake that of another
+// connection on the same link, and a connection pool would lose increments on one Redis too.
+func changeDelay(link *harness.Relay, from, to time.Duration) {
+	const step = 2 * time.Millisecond
+	for delay := from - step; delay > to; delay -= step {
+		link.Delay(delay)
+		time.Sleep(2 * step)
+	}
+	link.Delay(to)
 }
 
 // judgeApplication prints the result of [application.Run].

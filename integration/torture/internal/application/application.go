@@ -132,7 +132,7 @@ func (c *Counter) work(ctx context.Context, addr string, random *rand.Rand) erro
 
 // incrementAndRelease leaves the new value in the client's cache, so that the next holder's
 // write must invalidate it.
-func (c *Counter) incrementAndRelease(cl *client, token string) error {
+func (c *Counter) incrementAndRelease(cl client, token string) error {
 	value, hit, err := cl.get(c.key())
 	if err != nil {
 		return err

@@ -17,23 +17,43 @@ type cacheMode struct {
 var (
 	noCache    = cacheMode{name: "none"}
 	optIn      = cacheMode{"optin", "ON OPTIN"}
-	cacheModes = []cacheMode{noCache, {"default", "ON"}, optIn, {"bcast", "ON BCAST PREFIX value:"}}
+	pooled     = cacheMode{name: "rueidis"}
+	cacheModes = []cacheMode{noCache, {"default", "ON"}, optIn, {"bcast", "ON BCAST PREFIX value:"}, pooled}
 )
 
-// client is one RESP3 connection with its cache. It applies the invalidations that precede
+// client is a Redis client with a cache. An error reply is an error.
+type client interface {
+	// get also reports whether the cache has answered.
+	get(key string) (value int64, hit bool, err error)
+	set(key string, value int64) error
+	// acquire reports false for a null reply.
+	acquire(command []string) (granted bool, err error)
+	// release fails unless the reply is 1.
+	release(command []string) error
+	close()
+}
+
+func connect(addr string, mode cacheMode) (client, error) {
+	if mode == pooled {
+		return connectPool(addr)
+	}
+	return connectSingle(addr, mode)
+}
+
+// single is one RESP3 connection with its cache. It applies the invalidations that precede
 // each reply, which is all that a client of one Redis needs.
-type client struct {
+type single struct {
 	conn  *harness.Conn
 	mode  cacheMode
 	cache map[string]int64
 }
 
-func connect(addr string, mode cacheMode) (*client, error) {
+func connectSingle(addr string, mode cacheMode) (client, error) {
 	conn, err := harness.Dial(addr)
 	if err != nil {
 		return nil, err
 	}
-	c := &client{conn, mode, map[string]int64{}}
+	c := &single{conn, mode, map[string]int64{}}
 	if _, err = c.do("HELLO", "3"); err == nil && mode != noCache {
 		err = c.expect("+OK", strings.Fields("CLIENT TRACKING "+mode.tracking)...)
 	}
@@ -44,10 +64,10 @@ func connect(addr string, mode cacheMode) (*client, error) {
 	return c, nil
 }
 
-func (c *client) close() { _ = c.conn.Close() }
+func (c *single) close() { _ = c.conn.Close() }
 
 // do returns a reply as [harness.Conn] shows it. An error reply is an error.
-func (c *client) do(args ...string) (string, error) {
+func (c *single) do(args ...string) (string, error) {
 	reply, err := c.conn.Do(args...)
 	for err == nil && strings.HasPrefix(reply, `["invalidate" `) {
 		c.invalidate(reply)
@@ -62,7 +82,7 @@ func (c *client) do(args ...string) (string, error) {
 	return reply, nil
 }
 
-func (c *client) invalidate(push string) {
+func (c *single) invalidate(push string) {
 	for key := range c.cache {
 		if push == `["invalidate" _]` || strings.Contains(push, strconv.Quote(key)) {
 			delete(c.cache, key)
@@ -70,7 +90,7 @@ func (c *client) invalidate(push string) {
 	}
 }
 
-func (c *client) expect(want string, args ...string) error {
+func (c *single) expect(want string, args ...string) error {
 	got, err := c.do(args...)
 	if err == nil && got != want {
 		return fmt.Errorf("%q: got %s, want %s", args, got, want)
@@ -78,7 +98,7 @@ func (c *client) expect(want string, args ...string) error {
 	return err
 }
 
-func (c *client) get(key string) (value int64, hit bool, err error) {
+func (c *single) get(key string) (value int64, hit bool, err error) {
 	if value, hit = c.cache[key]; hit {
 		return value, true, nil
 	}
@@ -97,7 +117,14 @@ func (c *client) get(key string) (value int64, hit bool, err error) {
 	return value, false, err
 }
 
-func (c *client) set(key string, value int64) error {
+func (c *single) set(key string, value int64) error {
 	delete(c.cache, key)
 	return c.expect("+OK", "SET", key, strconv.FormatInt(value, 10))
 }
+
+func (c *single) acquire(command []string) (granted bool, err error) {
+	reply, err := c.do(command...)
+	return err == nil && reply != "_", err
+}
+
+func (c *single) release(command []string) error { return c.expect(":1", command...) }

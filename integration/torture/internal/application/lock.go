@@ -36,20 +36,19 @@ func ProxyLocks() []Lock {
 
 func eval(script string) []string { return []string{"EVAL", script, "1", "KEY", "TOKEN"} }
 
-func (l Lock) create(c *client, key string) error {
+func (l Lock) create(c client, key string) error {
 	if l.startsHeld {
 		return l.release(c, key, "first")
 	}
 	return nil
 }
 
-func (l Lock) acquire(c *client, key, token string) (granted bool, err error) {
-	reply, err := c.do(fill(l.acquireCommand, key, token)...)
-	return err == nil && reply != "_", err
+func (l Lock) acquire(c client, key, token string) (granted bool, err error) {
+	return c.acquire(fill(l.acquireCommand, key, token))
 }
 
-func (l Lock) release(c *client, key, token string) error {
-	return c.expect(":1", fill(l.releaseCommand, key, token)...)
+func (l Lock) release(c client, key, token string) error {
+	return c.release(fill(l.releaseCommand, key, token))
 }
 
 func fill(command []string, key, token string) []string {

@@ -55,6 +55,7 @@ func (r *Redis) setPrimary(found discovery) {
 	case old.address != "" && old.address != found.address:
 		r.cfg.Logger.Warn("data backend failed over", "name", r.cfg.Sentinel.Name, "from", old.address, "to", found.address)
 		r.conns.retireBefore(time.Now())
+		r.changes.Add(1)
 		if cancel := r.reprobe.Load(); cancel != nil {
 			(*cancel)()
 		}

@@ -1,13 +1,11 @@
 package forward
 
 import (
-	"bytes"
 	"strings"
 
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"
@@ -69,27 +67,10 @@ func (c *Conn) queueSelect(slot *pipeline.Slot, cmd redcon.Command) {
 	c.sendQueued(slot, cmd)
 }
 
-// execAndSelect sends EXEC, and switches to db if the transaction runs.
-func (c *Conn) execAndSelect(slot *pipeline.Slot, cmd redcon.Command, db int) {
-	result := &execResult{Receiver: slot}
-	if !c.send(slot, cmd.Raw, result) || !c.pipe.AwaitEmpty() || !result.ran {
-		return
-	}
+// followSelect switches to the database that a transaction has selected on the data backend.
+func (c *Conn) followSelect(db int) {
 	c.client.Select(db)
 	if c.used.Use(db, c.client.Proto) != nil { // the connection must not keep the old number
 		closeAll(c.dedicated.Swap(nil))
 	}
-}
-
-// execResult observes the reply to EXEC.
-type execResult struct {
-	data.Receiver
-	begun, ran bool
-}
-
-func (r *execResult) Receive(fragment []byte, last, others bool) {
-	if !r.begun {
-		r.begun, r.ran = true, fragment[0] == '*' && !bytes.HasPrefix(fragment, []byte("*-1"))
-	}
-	r.Receiver.Receive(fragment, last, others)
 }

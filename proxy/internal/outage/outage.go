@@ -71,6 +71,9 @@ func (t *Tracker) endWindow() {
 	}
 }
 
+// Usable reports whether the backend is usable.
+func (t *Tracker) Usable() bool { return t.usable.Load() }
+
 // State reports whether the backend is usable. If commands should wait for it, window is not nil,
 // and ends when they should stop.
 func (t *Tracker) State() (usable bool, window context.Context) {

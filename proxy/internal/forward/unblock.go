@@ -42,6 +42,19 @@ func (c *Conn) mayBlock(args [][]byte) bool {
 	return command.Categories["@blocking"]
 }
 
+// neverBlocks reports whether the backend's table rules out that a command blocks. The table may have
+// no categories for a module's command, and before Redis 7.2 it does not show that WAIT blocks.
+func (c *Conn) neverBlocks(args [][]byte) bool {
+	command, _ := c.cfg.Redis.Describe(args)
+	return len(command.Categories) > 0 && !command.Categories["@blocking"] && !isWait(args)
+}
+
+// beginsAfterBlocking reports whether a command begins a transaction while an earlier one may block.
+// It must wait, because [Conn.CloseWrite] would end the transaction even if nothing has blocked.
+func (c *Conn) beginsAfterBlocking(args [][]byte) bool {
+	return (is(args, "multi") || is(args, "watch")) && c.pipe.State().Blocked
+}
+
 // sendBlocking forwards a command so that CLIENT UNBLOCK can reach it.
 func (c *Conn) sendBlocking(slot *pipeline.Slot, cmd redcon.Command, to data.Receiver) {
 	conn, err := c.backend()

@@ -105,7 +105,7 @@ func (p *Pipeline) awaitHead(seq uint64) bool {
 }
 
 // monitorClient watches for a disconnect while a blocking command precedes seq, so that
-// no element is popped for a client that has left. It gives up if the client sends much more.
+// no element is popped for a client that has left.
 func (p *Pipeline) monitorClient(seq uint64) {
 	blocked := func() bool {
 		p.mu.Lock()
@@ -119,7 +119,7 @@ func (p *Pipeline) monitorClient(seq uint64) {
 	_ = p.conn.SetReadDeadline(time.Time{}) // a blocked client is not idle
 	err := resp.ErrWoken
 	for err == resp.ErrWoken && blocked() && !p.Draining() {
-		err = p.conn.AwaitEnd()
+		err = p.awaitDisconnect()
 	}
 	gone := err != nil && blocked()
 	p.mu.Lock()
@@ -127,4 +127,14 @@ func (p *Pipeline) monitorClient(seq uint64) {
 	p.mu.Unlock()
 	wait.Notify(p.wake)
 	p.owner.Unblocked(gone)
+}
+
+// awaitDisconnect returns the error that ends the client's input. That input must be read first, so it
+// returns nil if there is no memory for more.
+func (p *Pipeline) awaitDisconnect() error {
+	err := p.conn.AwaitEnd()
+	for err == nil && p.mayGrow(p.conn.Held()) {
+		err = p.conn.ReadAhead()
+	}
+	return err
 }

@@ -166,8 +166,8 @@ func TestAdviceLeavesALockWithItsQueue(t *testing.T) {
 	backend := startRedis(t)
 	direct := dial(t, backend.Addr())
 	advice := adviseDuring(t, direct, backend.Addr(), func() { work(direct) })
-	offered := `(?s)"jobs:mail:wait".*may be a job queue.*'report:lock,tasks:timer-lock:\*,tasks:timer:\*'.*'report:lock,jobs:mail:\*:lock,jobs:mail:active,jobs:mail:wait'`
-	if !regexp.MustCompile(offered).MatchString(advice) || advisedKeys(advice) != "report:lock" {
+	offered := `(?s)Leave on the backend.*"jobs:mail:\*:lock".*"jobs:mail:wait": it is used like a job queue.*'report:lock,tasks:timer-lock:\*,tasks:timer:\*'`
+	if !regexp.MustCompile(offered).MatchString(advice) || advisedKeys(advice) != "report:lock" || strings.Contains(advice, "Set 2") {
 		t.Fatalf("got %s", advice)
 	}
 	work(dial(t, startProxy(t, startMasters(t, 3), "--data", backend.Addr(), "--lock-keys", advisedKeys(advice)).Addr))

@@ -45,3 +45,17 @@ func TestAdviseSuggestsAnotherTryOnlyIfItFoundNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviseDrainsTheProxiesThatItRestarts(t *testing.T) {
+	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}})
+	if got := regexp.MustCompile(`(?m)^ +redlock-proxy .* --drain-time \d+s `).FindAllString(advice, -1); len(got) != 2 {
+		t.Errorf("got %s, want --drain-time in steps 1 and 3", advice)
+	}
+}
+
+func TestAdviseWarnsOfScriptsOnSeveralGroups(t *testing.T) {
+	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "slots:*"}}, Spanning: []string{"slots:*", "ticket:*"}})
+	if want := `without a common hash tag: ["slots:*" "ticket:*"]`; !strings.Contains(advice, want) {
+		t.Errorf("got %s, want %s", advice, want)
+	}
+}

@@ -23,12 +23,14 @@
 //     one segment share a pattern. A part of a name is an ID if it is also an argument of the unit,
 //     or the token of its lock.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
-//     that the masters cannot serve.
+//     that the masters cannot serve. All keys with the hash tag of a lock count as a unit.
 //  6. A lock's pattern is widened to its shortest prefix that is named like a lock, holds nothing
 //     else, and shares no unit with a key outside it.
 //  7. Possible locks and rejected patterns are offered for the user to decide. Each comes in a set with
-//     all families that must move with it. A set is left out only if the masters cannot serve it, or
-//     if it has no usable patterns.
+//     all families that must move with it. A set is left out only if the masters cannot serve it, if
+//     it has no usable patterns, or if it includes a job queue or an unsupported library.
+//  8. A list or a sorted set is a job queue if it gets messages or their names and is polled, or if its
+//     elements move to a second list and never return. The keys of common libraries are known by name.
 //
 // Key and field names stay in memory and only key shapes are returned. Of a value, only a checksum is kept.
 // No window proves that a command never occurs; --try-lock-keys covers the rare ones.

@@ -45,7 +45,7 @@ func lockPrefixes(pattern string) (patterns []string) {
 func (j *judge) holdsOnlyLocks(pattern string) bool {
 	keys := j.matches(pattern)
 	for k := range keys {
-		if k.unserved != "" || j.isData(k, certain) {
+		if j.mustStay(k) || j.isData(k, certain) {
 			return false
 		}
 		if f := j.all[k.shape]; f.isField() || f.has(fetched) && !f.has(accompanies) {

@@ -79,7 +79,7 @@ func TestPrivateKeysMoveWithTheirLock(t *testing.T) {
 		{"a queue that a scheduler fills", "EVALSHA a 2 cron:lock jobs; > set cron:lock t NX PX 9; > lpush jobs 7; BRPOP jobs 1", "possible cron:lock + jobs"},
 		{"a queue that a worker drains", "EVALSHA a 2 work:lock jobs; > set work:lock t NX PX 9; > rpop jobs", "possible jobs + work:lock"},
 		{"only the workers of a tagged queue", "EVALSHA a 2 {q}:wait {q}:active; > rpoplpush {q}:wait {q}:active; > set {q}:1:lock t PX 9;" +
-			"EVALSHA r 2 {q}:wait {q}:active; > get {q}:1:lock; > del {q}:1:lock; > lrem {q}:active 1 1", "possible q"},
+			"EVALSHA r 2 {q}:wait {q}:active; > get {q}:1:lock; > del {q}:1:lock; > lrem {q}:active 1 1", "leave {q}:*:lock"},
 	})
 }
 

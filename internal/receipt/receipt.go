@@ -4,12 +4,13 @@ package receipt
 import (
 	"strings"
 
+	"redlock-proxy/internal/reserved"
 	"redlock-proxy/resp/keyspace"
 )
 
 // Prefix begins every receipt. Unlike the proxies' other keys, receipts are replicated like a
 // client's.
-const Prefix = "redlock-proxy:carried:"
+const Prefix = reserved.ReceiptPrefix
 
 // Is reports whether a name is that of a receipt.
 func Is[T string | []byte](name T) bool {

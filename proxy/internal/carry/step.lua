@@ -1,7 +1,7 @@
 -- One step of carrying a key. It runs on the data backend and on the masters.
 -- KEYS: the key and its receipt. ARGV: the step, then the arguments of its function.
 -- It continues inspect.lua of package movable.
--- luacheck: read globals key types stuck inspect unfit measure
+-- luacheck: read globals key types maxBytes stuck inspect unfit measure
 local receipt = KEYS[2]
 local firstItem = 7
 local steps = {size = measure}
@@ -11,21 +11,22 @@ local function late(deadline)
   return deadline ~= '' and now[1] * 1000 + now[2] / 1000 > tonumber(deadline)
 end
 
--- Returns the type and the items, or nil and the reason.
-local function contents(side)
-  local kind, why = inspect(side)
-  if not kind then return nil, why end
+-- Returns the items, or nil and the reason.
+local function contents(kind)
   local items = kind == 'none' and {} or redis.call(unpack(types[kind][3]))
-  why = unfit(kind, items)
+  local why = unfit(kind, items)
   if why then return nil, why end
-  return kind, items
+  return items
 end
 
--- The two sides order elements and format scores differently.
+-- The two sides order elements and format scores differently. A key of another length is not read.
 local function equals(kind)
-  local own, items = contents()
-  if own ~= kind or #items ~= #ARGV - firstItem + 1 then return false end
-  for i = 1, #items, (kind == 'hash' or kind == 'zset') and 2 or 1 do
+  local width = (kind == 'hash' or kind == 'zset') and 2 or 1
+  local own, length = inspect()
+  if own ~= kind or length ~= (kind == 'string' and #ARGV[firstItem] or (#ARGV - firstItem + 1) / width) then return false end
+  local items = contents(kind)
+  if not items then return false end
+  for i = 1, #items, width do
     local a, b = ARGV[firstItem + i - 1], ARGV[firstItem + i]
     local same = items[i] == a
     if kind == 'set' then
@@ -61,8 +62,11 @@ end
 function steps.read(life, side)
   redis.call('HINCRBY', receipt, 'mark', 1)
   redis.call('PEXPIRE', receipt, life)
-  local kind, items = contents(side)
-  if not kind then return stuck(items) end
+  local kind, length = inspect(side)
+  if not kind then return stuck(length) end
+  if kind == 'string' and length > maxBytes then return {'long', redis.call('PTTL', key), {}} end
+  local items, why = contents(kind)
+  if not items then return stuck(why) end
   return {kind, redis.call('PTTL', key), items}
 end
 

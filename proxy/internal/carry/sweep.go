@@ -99,8 +99,6 @@ func (t *Transfer) remedy(e *StuckError) string {
 		return "To leave it on the backend, run REDLOCK MOVE DATA, and restart the proxies with other patterns: " + movable.LeaveTogether
 	case t.toMasters:
 		return "To leave it on the backend, restart the proxies with other patterns: " + movable.LeaveTogether
-	case In(t.phase):
-		return "Run REDLOCK MOVE MASTERS to use it again, and move when it has shrunk or expired"
 	}
-	return "Wait until it has shrunk or expired"
+	return "Remove the cause of the refusal and repeat this command, or run REDLOCK MOVE MASTERS to use the key again"
 }

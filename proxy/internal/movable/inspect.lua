@@ -11,15 +11,16 @@ local maxBytes, maxElements, elementOverhead = 1048576, 20000, 70
 
 local function stuck(why) return redis.error_reply('STUCK ' .. why) end
 
--- Returns the type and the length, or nil and the reason. It reads no element. Only the backend
--- can have huge ones, and it may deny MEMORY USAGE.
+-- Returns the type and the length, or nil and the reason. It reads no element. Only a key that
+-- would leave the backend can be too large, and that server may deny MEMORY USAGE.
 local function inspect(side)
   local kind = redis.call('TYPE', key).ok
   if kind == 'none' then return kind, 0 end
   if not types[kind] then return nil, 'is a ' .. kind end
   local length = redis.call(types[kind][1], key)
+  if side ~= 'backend' then return kind, length end
   if length > (kind == 'string' and maxBytes or maxElements) then return nil, 'is too large' end
-  local memory = side == 'backend' and kind ~= 'string' and redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', 0)
+  local memory = kind ~= 'string' and redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', 0)
   if type(memory) == 'number' and memory > 4 * maxBytes then return nil, 'is too large' end
   return kind, length
 end
@@ -49,7 +50,7 @@ local function measure(side) -- luacheck: ignore 211
   -- The first page on the backend has one element, in case the elements are huge and MEMORY USAGE is denied.
   local size, cursor, count = length * elementOverhead, '0', 1
   repeat
-    if size > maxBytes then return stuck('is too large') end
+    if side == 'backend' and size > maxBytes then return stuck('is too large') end
     local items
     cursor, items = page(kind, cursor, side == 'backend' and count or maxElements)
     count = 10

@@ -77,10 +77,4 @@ func (t *turn) knowsSettled(b acceptor.Ballot) bool {
 
 // leaveUnsettled notes that a turn ends without ruling out unfinished writes. It covers all
 // groups, so that it needs no memory.
-func (r *Register) leaveUnsettled() {
-	for last := r.last.Load(); ; {
-		if old := r.unsettled.Load(); old >= last || r.unsettled.CompareAndSwap(old, last) {
-			return
-		}
-	}
-}
+func (r *Register) leaveUnsettled() { raise(&r.unsettled, r.last.Load()) }

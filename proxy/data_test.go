@@ -122,7 +122,7 @@ func TestLocksAreKeptApart(t *testing.T) {
 		{"XREAD COUNT 1 STREAMS other lock:b 0 0", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},
 		{"ZUNIONSTORE other 2 a lock:b", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},
 		{"SORT other STORE lock:b", "-ERR redlock-proxy: by --lock-keys \"lock:b\""},
-		{"XADD lock:a 1-1 a b", "-ERR redlock-proxy keeps locks only, XADD is not served"},
+		{"XADD lock:a 1-1 a b", "-ERR redlock-proxy: XADD is not served"},
 		{"DBSIZE", ":1"},
 		{"FLUSHALL", "+OK"},
 		{"EXISTS lock:a", ":1"},

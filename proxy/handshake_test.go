@@ -17,7 +17,7 @@ const (
 	info2Reply  = "$…\r\n# Server\r\nredis_version:8.4.0\r\nredis_mode:standalone\r\n…\r\nloading:0\r\n…\r\nrole:master\r\nconnected_slaves:0\r\n…\r\n"
 	info3Reply  = "=…\r\ntxt:# Server\r\nredis_version:8.4.0\r\nredis_mode:standalone\r\n…\r\nloading:0\r\n…\r\nrole:master\r\nconnected_slaves:0\r\n…\r\n"
 
-	noMaint   = "-ERR redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS …\r\n" // always refused, never sometimes
+	noMaint   = "-ERR redlock-proxy: CLIENT MAINT_NOTIFICATIONS …\r\n" // always refused, never sometimes
 	noCluster = "-ERR This instance has cluster support disabled\r\n"
 )
 

@@ -243,7 +243,7 @@ func TestKeepRefusesBadInput(t *testing.T) {
 			"REDLOCK KEEP lock a 3000 WAIT 3000 → -ERR syntax error: REDLOCK KEEP key token lease-ms [WAIT ms]; WAIT must be at least 1 ms and shorter than the lease",
 			"REDLOCK KEEP redlock-proxy:x a 3000 → -ERR keys that begin with 'redlock-proxy:' belong to this proxy and are reserved; use another prefix",
 			"MULTI → +OK",
-			"REDLOCK KEEP lock a 3000 → -ERR redlock-proxy keeps locks only, REDLOCK inside MULTI is not served: " + whyInMulti,
+			"REDLOCK KEEP lock a 3000 → -ERR redlock-proxy: REDLOCK inside MULTI is not served: " + whyInMulti,
 			"DISCARD → +OK",
 		} {
 			command, reply, _ := strings.Cut(line, " → ")

@@ -108,10 +108,10 @@ func TestListOfKeysEndsWithItsConnection(t *testing.T) {
 func TestRefusalsSayWhatToDo(t *testing.T) {
 	s, c := newTestServer(t)
 	for line, want := range map[string]string{
-		"FLUSHDB":           "-ERR redlock-proxy keeps locks only, FLUSHDB is not served: it would release every client's locks",
-		"BLMPOP 0 1 k LEFT": "-ERR redlock-proxy keeps locks only, BLMPOP is not served: multi-key pops",
-		"XLEN k":            "-ERR redlock-proxy keeps locks only, XLEN is not served: only commands for locks",
-		"SWAPDB 0 1":        "-ERR redlock-proxy keeps locks only, SWAPDB is not served: ",
+		"FLUSHDB":           "-ERR redlock-proxy: FLUSHDB is not served: it would release every client's locks",
+		"BLMPOP 0 1 k LEFT": "-ERR redlock-proxy: BLMPOP is not served: multi-key pops",
+		"XLEN k":            "-ERR redlock-proxy: XLEN is not served: lock keys support only commands for locks",
+		"SWAPDB 0 1":        "-ERR redlock-proxy: SWAPDB is not served: ",
 	} {
 		if got, _ := say(t, s, c, line); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q, want %q…", line, got, want)

@@ -34,13 +34,13 @@ func TestWhoSendsNoLockCommandsIsToldSoAndSlowedDown(t *testing.T) {
 				}
 				begun := time.Now()
 				for range 20 {
-					say("XADD queue * job 1", "-ERR redlock-proxy keeps locks only, XADD is not served: ")
+					say("XADD queue * job 1", "-ERR redlock-proxy: XADD is not served: ")
 				}
 				if took := time.Since(begun); took != 0 {
 					t.Errorf("the first refusals took %v", took)
 				}
-				say("XLEN jobs", "-ERR redlock-proxy keeps locks only")
-				say("XLEN jobs", "-ERR redlock-proxy keeps locks only")
+				say("XLEN jobs", "-ERR redlock-proxy: XLEN is not served: ")
+				say("XLEN jobs", "-ERR redlock-proxy: XLEN is not served: ")
 				want := 300 * time.Millisecond
 				if locks {
 					want = 0

@@ -7,6 +7,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/commands"
@@ -96,9 +97,6 @@ func (s *session) queue(slot *pipeline.Slot, args [][]byte, size int) bool {
 	return true
 }
 
-// whyInMulti refuses what is served, but not in a transaction.
-const whyInMulti = "transactions support only commands on lock keys, scripts, PUBLISH, PING, ECHO and TIME; send it before MULTI"
-
 // queueFault is the error for a command that cannot be queued. cmd is the
 // utility command of that name, if there is one.
 func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
@@ -106,6 +104,7 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
 	switch {
 	case known:
 		return fault.Invalid(errText)
+	case cmd == nil && s.forwards() && isShardSubscription(args[0]): // it is served outside transactions
 	case cmd == nil && !commands.IsLock(args[0]):
 		cause := fault.Client
 		if _, inRedis := s.srv.admin.FullName(args); inRedis {
@@ -115,7 +114,11 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
 	case cmd != nil && !cmd.Fits(len(args)):
 		return fault.Invalid(cmd.ArityError())
 	}
-	return fault.New(fault.Unsupported, admin.Refusal(strings.ToUpper(string(args[0]))+" inside MULTI", whyInMulti))
+	return forward.NotInMulti(string(args[0]))
+}
+
+func isShardSubscription(name []byte) bool {
+	return strings.EqualFold(string(name), "ssubscribe") || strings.EqualFold(string(name), "sunsubscribe")
 }
 
 // awaitWatched holds EXEC back until the commands before MULTI are answered, because

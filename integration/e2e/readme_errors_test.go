@@ -98,7 +98,7 @@ func TestTheReadmeHasEveryError(t *testing.T) {
 		if !errorText.MatchString(literal) || notErrors.MatchString(literal) {
 			continue
 		}
-		known := strings.Contains(literal, "redlock-proxy keeps locks only")
+		known := false
 		for _, text := range told {
 			known = known || covers(text, literal)
 		}

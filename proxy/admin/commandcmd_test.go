@@ -36,7 +36,7 @@ func TestCatalogAndCommandsAgree(t *testing.T) {
 		if _, ok := catalog.Lookup(name); ok {
 			t.Errorf("%q is refused, but COMMAND lists it", name)
 		}
-		if got, _ := say(t, s, c, name); !strings.HasPrefix(got, "-ERR redlock-proxy keeps locks only, "+strings.ToUpper(name)+" is not served: ") {
+		if got, _ := say(t, s, c, name); !strings.HasPrefix(got, "-ERR redlock-proxy: "+strings.ToUpper(name)+" is not served: ") {
 			t.Errorf("%s = %q", name, got)
 		}
 	}

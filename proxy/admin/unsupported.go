@@ -16,12 +16,12 @@ import (
 
 // Reasons for a refusal, for people.
 const (
-	whyStructure = "only commands for locks, semaphores and counters are supported; use --data to forward non-lock keys"
-	whyBlocking  = "multi-key pops are not supported; use BLPOP or BZPOPMIN"
+	whyStructure = "lock keys support only commands for locks, semaphores and counters; use --data and --lock-keys to forward other keys"
+	whyBlocking  = "multi-key pops are not supported on lock keys; use BLPOP or BZPOPMIN"
 	whyFlush     = "it would release every client's locks; delete your own keys by name (SCAN lists them), or use --allow-flush for tests"
 	whyMany      = "use single-key commands, or a script to change several keys"
 	whySharded   = "sharded pub/sub is not supported; use SUBSCRIBE and PUBLISH, or --data to forward it"
-	whyFunctions = "functions are not supported; send the script with EVAL or EVALSHA"
+	whyFunctions = "functions are not supported on lock keys; send the script with EVAL or EVALSHA"
 	whyOperator  = "run server administration commands directly on the masters"
 	whyInspect   = "to inspect the proxy, use INFO, REDLOCK STATUS or the metrics"
 	whyReplicas  = "there are no replicas; the masters are independent"
@@ -97,7 +97,7 @@ func (s *Commands) NotServed(c *Client, args [][]byte) string {
 
 // Refusal is the error text for what Redis knows and this proxy does not do.
 func Refusal(name, why string) string {
-	return "ERR redlock-proxy keeps locks only, " + name + " is not served: " + why
+	return "ERR redlock-proxy: " + name + " is not served: " + why
 }
 
 func (c *Client) appendRefusal(dst []byte, name, why string) []byte {

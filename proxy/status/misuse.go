@@ -10,7 +10,7 @@ import (
 // log, once an hour for each address, and by REDLOCK STATUS.
 const (
 	misusePause     = time.Hour
-	adviceForMisuse = "redlock-proxy keeps locks only: use --data and --lock-keys to forward non-lock keys to another Redis"
+	adviceForMisuse = "The masters are only for locks: use --data and --lock-keys to forward non-lock keys to another Redis"
 )
 
 // misuse is what was said last of clients that take this for another Redis.

@@ -36,7 +36,8 @@ var errorCauses = []struct {
 	{"redlock-proxy: this transaction exceeds", fault.Limit},
 	{"redlock-proxy: a connection may", fault.Limit},
 	{"redlock-proxy: all clients together", fault.Limit},
-	{"redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS", fault.Client}, // a probe in handshakes
+	{"redlock-proxy: CLIENT MAINT_NOTIFICATIONS", fault.Client},                  // a probe in handshakes
+	{"redlock-proxy keeps locks only, CLIENT MAINT_NOTIFICATIONS", fault.Client}, // its text until release 0.8.0
 	{"redlock-proxy", fault.Unsupported},
 	{"the key '", fault.Unsupported}, // of another group, in record format 3
 }

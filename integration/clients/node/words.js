@@ -39,7 +39,7 @@ export function left(ms, ttl) {
 }
 
 // The proxy's deliberate refusals name the program; an ordinary fault does not.
-const byDesign = /redlock-proxy keeps locks only|redlock-proxy: this script/;
+const byDesign = /redlock-proxy: .+ is not served|redlock-proxy: this script/;
 
 /** The text of a deliberate refusal that an error carries or was caused by. */
 export function refusal(error) {

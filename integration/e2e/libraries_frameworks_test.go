@@ -27,10 +27,10 @@ func TestFollowingTheAdvice(t *testing.T) {
 		patterns, left string
 		offered        string // the first set of possible locks, which must also work
 	}{
-		{"Celery, redbeat and django-redis", celeryApp, ":*:lock:*,redbeat::lock,unacked_mutex", "", ""},
-		{"RQ", rqApp, "rq:clean_registries:default,rq:clean_started_registry:default", "", "rq:scheduler-lock:*,rq:scheduler:*"},
+		{"Celery, redbeat and django-redis", celeryApp, ":*:lock:*,redbeat::lock,unacked_mutex", "job queue of Celery", ""},
+		{"RQ", rqApp, "rq:clean_registries:default,rq:clean_started_registry:default", "job queue of RQ", "rq:scheduler-lock:*,rq:scheduler:*"},
 		{"BullMQ", scriptApp("bullmq", "node", "app.cjs"), "lock:*", "bull:shop:*:lock", ""},
-		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:*,shop_mail*", "", ""},
+		{"Laravel", scriptApp("laravel", "php", "app.php"), "shop_cache::lock:*,shop_mail*", "shop_queues:default", ""},
 		{"Symfony", scriptApp("symfony", "php", "app.php"), "exports,invoice-*", "", ""},
 		{"PHP sessions", scriptApp("symfony", "php", "sessions.php"), "PHPREDIS_SESSION:*_LOCK", "", ""},
 		{"Redisson", redissonApp, "catalog,checkout,order:*", "", ""},

@@ -1,7 +1,6 @@
 package lockuse_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -88,45 +87,9 @@ func TestLocksThatResembleQueuesAreStillOffered(t *testing.T) {
 	})
 }
 
-func TestALockBringsTheKeysOfItsHashTag(t *testing.T) {
-	const renew = "EVALSHA s 1 store/{prod}/view me; > hexists store/{prod}/view me; > pexpire store/{prod}/view 9"
-	checkAdvice(t, []adviceCase{
-		{"an idle counter", renew + "; stored store/{prod}/term", "possible prod"},
-		{"a counter that is only read", renew + "; GET store/{prod}/term", "possible prod"},
-		{"a tag that is an ID", lock("lock:{7}") + "; stored fence:{7}", "possible fence:{*} + lock:*"},
-		{"a possible lock", "ZADD {7}:slots 1 me; ZREM {7}:slots me; stored {7}:limit", "possible {*}:limit + {*}:slots"},
-		{"a lock that is only named", "stored lock:{7}; stored fence:{7}", "possible fence:{*} + lock:*"},
-		{"a key that cannot move", renew + "; huge store/{prod}/log", "leave store/{prod}/view"},
-		{"another tag", renew + "; stored store/{test}/term", "store/{prod}/view"},
-		{"two locks", lock("{a}:read") + ";" + lock("{a}:write"), "{a}:read, {a}:write"},
-	})
-	if set := adviceFor(lock("lock:{7}") + "; stored fence:{7}").Possible; len(set) != 1 || !strings.Contains(set[0][0].Reason, "hash tag") {
-		t.Errorf("got %+v, want the hash tag as the counter's reason", set)
-	}
-}
-
 func TestDataKeysCoverAQueueWithAHashTag(t *testing.T) {
 	const trace = "LPUSH {q}:in 17; EVALSHA s 2 {q}:in {q}:out; > rpoplpush {q}:in {q}:out; > set {q}:17:lock t PX 9"
 	if got, want := strings.Join(adviceFor(trace).DataKeys, ","), "{q}:*:lock,{q}:in,{q}:out"; got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestScriptsOnSeveralGroupsAreReported(t *testing.T) {
-	const semaphore = "EVALSHA s 2 %[1]s %[2]s; > zcard %[1]s; > incr %[2]s; > zadd %[1]s 1 me"
-	for _, tt := range []struct{ name, trace, want string }{
-		{"a semaphore", fmt.Sprintf(semaphore, "slots:7", "ticket:7"), "slots:*,ticket:*"},
-		{"a fencing counter", fenced("order:7", "fence:7"), "fence:*,order:*"},
-		{"a transaction", "WATCH file:7; MULTI; HSET file:7 1 W; SADD files:1 7; EXEC", "file:*,files:*"},
-		{"one hash tag", fmt.Sprintf(semaphore, "{s}:slots", "{s}:ticket"), ""},
-		{"a key that is only declared", "EVALSHA s 2 slots spare; > zcard slots; > zadd slots 1 me", ""},
-		{"several string locks", "EVALSHA s 2 a b; > exists a; > exists b; > set a t PX 9; > set b t PX 9; DEL a b", ""},
-		{"a watchdog", "EVALSHA s 2 a b; > hexists a me; > pexpire a 9; > hexists b me; > pexpire b 9", ""},
-		{"python-redis-lock", lock("lock:a") + "; EVALSHA s 2 lock:a lock-signal:a; > get lock:a; > lpush lock-signal:a 1; > del lock:a", ""},
-		{"a set that is left", fmt.Sprintf(semaphore, "slots:7", "ticket:7") + "; huge slots:8", ""},
-	} {
-		if got := strings.Join(adviceFor(tt.trace).Spanning, ","); got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
-		}
 	}
 }

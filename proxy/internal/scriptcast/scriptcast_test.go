@@ -13,17 +13,28 @@ import (
 	"redlock-proxy/resp/realredis"
 )
 
-// join starts a proxy's Caster, and returns when it is subscribed.
-func join(t *testing.T, master *realredis.Server, patience time.Duration, load func([]byte)) *Caster {
-	t.Helper()
+func openBus(t *testing.T, master *realredis.Server) *pubsub.Bus {
 	start := time.Now()
 	bus := pubsub.Open([]dial.Addr{{Address: master.Addr}}, time.Second, func() time.Duration { return time.Since(start) }, slog.New(slog.DiscardHandler))
 	t.Cleanup(bus.Close)
+	return bus
+}
+
+// awaitSubscriber returns when the subscriptions that subscribe makes are in force.
+func awaitSubscriber(t *testing.T, master *realredis.Server, subscribe func()) {
+	t.Helper()
 	conn := realredis.Dial(t, master.Addr, 2)
-	subscribers := func() string { return conn.Do([]string{"PUBSUB", "SHARDNUMSUB", channel})[0] }
+	subscribers := func() string { return conn.Do([]string{"PUBSUB", "SHARDNUMSUB", catalogChannel})[0] }
 	before := subscribers()
-	c := New(bus, patience, load)
+	subscribe()
 	realredis.Await(t, "the proxy subscribes", func() bool { return subscribers() != before })
+}
+
+// join starts a proxy's Caster, and returns when it is subscribed.
+func join(t *testing.T, master *realredis.Server, patience time.Duration, load func([]byte)) (c *Caster) {
+	t.Helper()
+	caches := Caches{Load: load, Flush: func() {}, Scope: func() string { return "own" }}
+	awaitSubscriber(t, master, func() { c = New(t.Context(), openBus(t, master), patience, caches) })
 	return c
 }
 
@@ -34,10 +45,10 @@ func TestSendReturnsWhenEveryProxyHasTheScript(t *testing.T) {
 	for range 2 {
 		join(t, master, time.Hour, func(text []byte) { others.Add(int64(len(text))) })
 	}
-	sender.Send([]byte(strings.Repeat("x", MaxScript+1)))
-	sender.Send([]byte(strings.Repeat("x", MaxScript)))
-	if got := others.Load(); got != 2*MaxScript || own.Load() != 0 {
-		t.Errorf("the others loaded %d bytes and the sender %d scripts, want %d and 0", got, own.Load(), 2*MaxScript)
+	sender.Load([]byte(strings.Repeat("x", MaxScript+1)))()
+	sender.Load([]byte(strings.Repeat("x", MaxScript)))()
+	if got := others.Load(); got != 2*MaxScript || own.Load() != 2 {
+		t.Errorf("the others loaded %d bytes and the sender %d scripts, want %d and 2", got, own.Load(), 2*MaxScript)
 	}
 }
 
@@ -47,11 +58,12 @@ func TestAHungProxyIsAwaitedOnlyOnce(t *testing.T) {
 	defer resume()
 	join(t, master, time.Hour, func([]byte) { <-hung.Done() })
 	sender := join(t, master, 50*time.Millisecond, func([]byte) {})
-	sender.Send([]byte("first"))
+	sender.fetchDue.Store(true) // a fetch would read patience while the test changes it
+	sender.Load([]byte("first"))()
 	awaitIdle(sender)
 
 	sender.patience = time.Hour // the test times out if Send waits
-	sender.Send([]byte("second"))
+	sender.Load([]byte("second"))()
 	resume()
 	awaitIdle(sender)
 	if got := sender.awaited.Load(); got != everyone {

@@ -1,0 +1,46 @@
+package inquiry
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/pubsub"
+	"redlock-proxy/resp/realredis"
+)
+
+type note struct {
+	ID       string
+	Question bool
+}
+
+func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Question }
+
+// join returns when the channel's subscription is in force, or refused.
+func join(t *testing.T, master *realredis.Server) *Channel[note] {
+	start := time.Now()
+	bus := pubsub.Open([]dial.Addr{{Address: master.Addr}}, time.Second, func() time.Duration { return time.Since(start) }, slog.New(slog.DiscardHandler))
+	t.Cleanup(bus.Close)
+	c := Open(bus, "notes", func(question note) note { return note{ID: question.ID} })
+	<-c.ready
+	return c
+}
+
+func TestAnUnsubscribedProxyDoesNotTakeAnotherForItself(t *testing.T) {
+	master := realredis.Run(t)
+	join(t, master)
+	master.Must("ACL SETUSER default -ssubscribe")
+	if answers, complete, _ := join(t, master).Ask(note{"id", true}, 100*time.Millisecond); complete {
+		t.Errorf("got %d answers as those of all proxies, although one other is subscribed", len(answers))
+	}
+}
+
+func TestAskReturnsTheAnswersOfTheOthers(t *testing.T) {
+	master := realredis.Run(t)
+	join(t, master)
+	join(t, master)
+	if answers, complete, err := join(t, master).Ask(note{"id", true}, time.Hour); len(answers) != 2 || !complete {
+		t.Errorf("got %v, complete %v, %v; want two answers", answers, complete, err)
+	}
+}

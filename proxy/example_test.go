@@ -33,7 +33,7 @@ func Example() {
 	go func() { _ = server.Serve(listener) }() // it returns after Shutdown
 	defer func() { _ = server.Shutdown(ctx) }()
 
-	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{listener.Addr().String()}, DisableCache: true})
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{listener.Addr().String()}})
 	if err != nil {
 		log.Panic(err)
 	}

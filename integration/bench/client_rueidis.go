@@ -13,7 +13,7 @@ import (
 // rueidis' default number of connections, which it chooses among at random, -1 for a
 // single one.
 func newRueidis(addr string, multiplex int) (rueidis.Client, error) {
-	o := rueidis.ClientOption{DisableCache: true, PipelineMultiplex: multiplex}
+	o := rueidis.ClientOption{PipelineMultiplex: multiplex}
 	host, secured := strings.CutPrefix(addr, secure)
 	if o.InitAddress = []string{host}; secured {
 		o.TLSConfig = &tls.Config{InsecureSkipVerify: true}

@@ -112,7 +112,7 @@ type rueidisClient struct {
 // openRueidis leaves everything at its default, the probe for a cluster
 // included; only client-side caching is off, as nothing pushes invalidations.
 func openRueidis(addr string) (lockClient, error) {
-	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, DisableCache: true})
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}})
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func TestMultiplexedRequestsOnSlowMasters(t *testing.T) {
 	for _, slow := range []slowdown{fsyncTakes(60 * time.Millisecond), mastersStall(2, shortStall)} {
 		t.Run(slow.name, func(t *testing.T) {
 			s := startSlowSite(t)
-			c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{s.proxy.Addr}, DisableCache: true, DisableRetry: true, PipelineMultiplex: -1})
+			c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{s.proxy.Addr}, DisableRetry: true, PipelineMultiplex: -1})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -32,7 +32,7 @@ var redsyncPools = map[string]func(t *testing.T, addr string) redis.Pool{
 		return redsyncredigo.NewPool(pool)
 	},
 	"rueidis": func(t *testing.T, addr string) redis.Pool {
-		client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, DisableCache: true})
+		client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}})
 		if err != nil {
 			t.Fatal(err)
 		}

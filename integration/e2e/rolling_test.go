@@ -39,7 +39,7 @@ var rollingClients = map[string]func(addr string) (lockClient, error){
 type retryableRueidis struct{ rueidisClient }
 
 func openRueidisRetryable(addr string) (lockClient, error) {
-	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, DisableCache: true})
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}})
 	if err != nil {
 		return nil, err
 	}

@@ -112,7 +112,7 @@ func TestClientLibrariesWithTLSAsUsers(t *testing.T) {
 		t.Errorf("go-redis took a lock of somebody else: %v", err)
 	}
 
-	ruei, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, Username: "app", Password: "secret", TLSConfig: config, DisableCache: true})
+	ruei, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, Username: "app", Password: "secret", TLSConfig: config})
 	if err != nil {
 		t.Fatal(err)
 	}

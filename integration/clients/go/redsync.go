@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
@@ -26,7 +25,7 @@ func redsyncLibraries() (all []library) {
 		name string
 		open func(addr string) (redis.Pool, func(), error)
 	}{
-		{"go-redis", goRedisPool}, {"redigo", redigoPool}, {"rueidis (DisableCache)", rueidisPool},
+		{"go-redis", goRedisPool}, {"redigo", redigoPool}, {"rueidis", rueidisPool},
 	} {
 		for _, setNX := range []bool{false, true} {
 			name := "redsync over " + driver.name
@@ -69,10 +68,9 @@ func rueidisPool(addr string) (redis.Pool, func(), error) {
 	return rueidispool.NewPool(rueidiscompat.NewAdapter(c)), c.Close, nil
 }
 
-// rueidisOption is how rueidis is used without its client-side cache, which
-// needs CLIENT TRACKING.
+// rueidisOption has the default settings, which include CLIENT TRACKING.
 func rueidisOption(addr string) rueidis.ClientOption {
-	return rueidis.ClientOption{InitAddress: []string{addr}, DisableCache: true, Dialer: net.Dialer{Timeout: 5 * time.Second}}
+	return rueidis.ClientOption{InitAddress: []string{addr}}
 }
 
 type redsyncClient struct {

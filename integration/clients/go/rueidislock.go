@@ -8,12 +8,11 @@ import (
 	"github.com/redis/rueidis/rueidislock"
 )
 
-// rueidislockLibrary is rueidislock as it has to be set up behind a quorum
-// proxy: without CLIENT TRACKING, and with one key instead of three.
+// rueidislockLibrary is rueidislock with one key instead of three, because the scenarios inspect that key.
 func rueidislockLibrary() library {
 	const automatic = "it extends by itself; the scenario extend-own waits for that"
 	return library{
-		name: "rueidislock (DisableCache, KeyMajority 1)", module: "github.com/redis/rueidis", short: 1500 * time.Millisecond,
+		name: "rueidislock (KeyMajority 1)", module: "github.com/redis/rueidis", short: 1500 * time.Millisecond,
 		lacks: map[string]string{
 			"extend-after-lapse": automatic,
 			"query-owned":        "it has no query",

@@ -102,3 +102,36 @@ func TestMeasuringBoundsTheWorkOfARoundTrip(t *testing.T) {
 		}
 	}
 }
+
+func TestCarryingBoundsTheWorkOfARoundTrip(t *testing.T) {
+	for _, tt := range []struct {
+		name, fill string
+		mostReads  int
+	}{
+		{"large sorted sets", "for i=1,300 do redis.call('zadd',key,i,i) end", 1},
+		{"large strings", "redis.call('set',key,string.rep('x',200000))", 1},
+		{"locks", "redis.call('hset',key,'owner',1)", 20},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			server := realredis.Run(t)
+			server.Must(`EVAL "for k=1,20 do local key='lock:'..k ` + tt.fill + ` end return 1" 0`)
+			var keys []string
+			for i := range 20 {
+				keys = append(keys, fmt.Sprint("lock:", i+1))
+			}
+			m := &meter{Conn: realredis.Dial(t, server.Addr, 2).Conn, stats: realredis.Dial(t, server.Addr, 2)}
+			backend, err := data.Over(t.Context(), m, 0, 2)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var o outcome
+			l := &link{t: &Transfer{toMasters: true}, backend: backend, source: backend}
+			if parcels := l.read(keys, &o); len(parcels) != len(keys) || o.failure() != nil {
+				t.Fatalf("read %d of %d keys: %v", len(parcels), len(keys), o.failure())
+			}
+			if got := m.busiestRoundTrip(); got != tt.mostReads {
+				t.Errorf("the busiest round trip ran %d reads, want %d", got, tt.mostReads)
+			}
+		})
+	}
+}

@@ -179,6 +179,11 @@ func ask(side *data.Conn, commands ...[]string) []dial.Reply {
 	return replies
 }
 
+// askBackend is a [movable.RoundTrip]. It never fails, because a lost connection gives error replies.
+func (l *link) askBackend(commands ...[]string) ([]dial.Reply, error) {
+	return ask(l.backend, commands...), nil
+}
+
 // errorOf converts an error reply. Only a missing quorum keeps its cause.
 func errorOf(reply dial.Reply) error {
 	if strings.HasPrefix(reply.Text, fault.CodeNoQuorum+" ") {

@@ -23,7 +23,8 @@ end
 local function equals(kind)
   local width = (kind == 'hash' or kind == 'zset') and 2 or 1
   local own, length = inspect()
-  if own ~= kind or length ~= (kind == 'string' and #ARGV[firstItem] or (#ARGV - firstItem + 1) / width) then return false end
+  local arriving = kind == 'string' and #ARGV[firstItem] or (#ARGV - firstItem + 1) / width
+  if own ~= kind or length ~= arriving then return false end
   local items = contents(kind)
   if not items then return false end
   for i = 1, #items, width do

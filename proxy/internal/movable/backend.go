@@ -12,8 +12,9 @@ import (
 var backendSteps string
 
 const (
-	maxPipelined = 100     // keys
-	needsOwnTrip = "ALONE" // also in backend.lua
+	maxPipelined      = 100     // keys
+	maxPipelinedBytes = 8192    // of one key; also in backend.lua
+	needsOwnTrip      = "ALONE" // also in backend.lua
 )
 
 // RoundTrip sends a pipeline, and returns one reply for each command.
@@ -40,6 +41,17 @@ func AskBackend(do RoundTrip, names []string) ([]dial.Reply, error) {
 		replies[i] = alone[0]
 	}
 	return replies, nil
+}
+
+// Bulky reports for each key on the data backend whether reading all of it needs a round trip of its own.
+func Bulky(do RoundTrip, names []string) ([]bool, error) {
+	replies, err := askPipelined(do, Functions+backendSteps, names)
+	bulky := make([]bool, len(names))
+	for i, reply := range replies {
+		counts := reply.Elements()
+		bulky[i] = reply.Text == needsOwnTrip || len(counts) > 0 && counts[0].Int() > maxPipelinedBytes
+	}
+	return bulky, err
 }
 
 func askPipelined(do RoundTrip, script string, names []string) (all []dial.Reply, err error) {

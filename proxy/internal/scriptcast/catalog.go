@@ -61,13 +61,17 @@ func (c *catalog) load(text []byte) script {
 	return s
 }
 
-// take adds a script of another proxy, unless it was flushed.
-func (c *catalog) take(s script) {
+// take adds those of another proxy's scripts that were not flushed. A list has all of them or none,
+// because this proxy may be the only one left to offer them.
+func (c *catalog) take(scripts ...script) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(s.Text) <= MaxScript && s.Loaded.valid() && s.Loaded > c.flushes[c.caches.Scope()] {
-		c.latest = max(c.latest, s.Loaded)
-		c.add(s)
+	flushed := c.flushes[c.caches.Scope()]
+	for _, s := range scripts {
+		if len(s.Text) <= MaxScript && s.Loaded.valid() && s.Loaded > flushed {
+			c.latest = max(c.latest, s.Loaded)
+			c.add(s)
+		}
 	}
 }
 

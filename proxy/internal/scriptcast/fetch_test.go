@@ -113,3 +113,23 @@ func TestAPeerCannotProlongAFetch(t *testing.T) {
 		})
 	}
 }
+
+// The proxy that had the scripts may have died after its last page.
+func TestAListHasTheWholePageThatIsBeingTaken(t *testing.T) {
+	master := realredis.Run(t)
+	owner := join(t, master, time.Hour, func([]byte) {})
+	const scripts = maxPage
+	for i := range scripts {
+		owner.Load(fmt.Append(nil, i))()
+	}
+	taking := make(chan struct{}, scripts)
+	c := join(t, master, time.Hour, func([]byte) {
+		taking <- struct{}{}
+		time.Sleep(time.Millisecond) // as the analysis of a script takes time
+	})
+	c.Fetch()
+	<-taking
+	if got := len(c.catalog.list()); got != scripts {
+		t.Errorf("got %d scripts, want %d", got, scripts)
+	}
+}

@@ -171,18 +171,9 @@ func (p scriptPeer) awaitScript(script string) {
 
 func TestAProxyPassesItsScriptsOnBeforeItStops(t *testing.T) {
 	t.Parallel()
-	master, backend := realredis.Run(t), realredis.Run(t)
-	old := startScriptPeer(t, master.Addr, backend)
-	const scripts, padding = 60, 60_000 // 30 pages
-	for i := range scripts {
-		old.exchange(loadOf(derivingScript(i, padding)), "$40")
-	}
-	successor := startScriptPeer(t, master.Addr, backend)
-	realredis.Await(t, "the successor subscribes", func() bool {
-		return strings.HasSuffix(sayAll(t, master.Addr, "PUBSUB SHARDNUMSUB redlock-proxy:script-catalog"), ":2\r\n")
-	})
+	old, successor := startScriptPeers(t, realredis.Run(t), nil, nil)
+	script := derivingScript(1, 0)
+	old.scripts.Load([]byte(script)) // without sending it, as if the successor had yet to fetch it
 	old.stop()
-	for i := range scripts {
-		successor.exchange(evalSHAOf(derivingScript(i, padding), "0"), fmt.Sprint(":", i))
-	}
+	successor.exchange(evalSHAOf(script, "0"), ":1")
 }

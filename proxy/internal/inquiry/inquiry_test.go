@@ -2,6 +2,7 @@ package inquiry
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,5 +43,24 @@ func TestAskReturnsTheAnswersOfTheOthers(t *testing.T) {
 	join(t, master)
 	if answers, complete, err := join(t, master).Ask(note{"id", true}, time.Hour); len(answers) != 2 || !complete {
 		t.Errorf("got %v, complete %v, %v; want two answers", answers, complete, err)
+	}
+}
+
+func TestAskEndsWithTheBus(t *testing.T) {
+	master := realredis.Run(t)
+	join(t, master)
+	master.Must("ACL SETUSER default -ssubscribe")
+	c := join(t, master)
+	ended := make(chan bool, 1)
+	go func() {
+		_, complete, _ := c.Ask(note{"id", true}, time.Hour)
+		ended <- complete
+	}()
+	conn := realredis.Dial(t, master.Addr, 2)
+	realredis.Await(t, "the other proxy answers", func() bool {
+		return strings.Contains(conn.Do([]string{"INFO", "commandstats"})[0], "cmdstat_spublish:calls=2,")
+	})
+	if c.bus.Close(); <-ended {
+		t.Error("the answer cannot have arrived")
 	}
 }

@@ -15,7 +15,7 @@ import (
 // newProxy returns a Caster that may not be subscribed yet.
 func newProxy(t *testing.T, master *realredis.Server) (*Caster, *fakeCache) {
 	cache := new(fakeCache)
-	return New(openBus(t, master), time.Hour, cache.caches()), cache
+	return New(t.Context(), openBus(t, master), time.Hour, cache.caches()), cache
 }
 
 // joinFake subscribes a proxy that gives its own answers on the catalog channel.

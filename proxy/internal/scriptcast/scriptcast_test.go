@@ -34,7 +34,7 @@ func awaitSubscriber(t *testing.T, master *realredis.Server, subscribe func()) {
 func join(t *testing.T, master *realredis.Server, patience time.Duration, load func([]byte)) (c *Caster) {
 	t.Helper()
 	caches := Caches{Load: load, Flush: func() {}, Scope: func() string { return "own" }}
-	awaitSubscriber(t, master, func() { c = New(openBus(t, master), patience, caches) })
+	awaitSubscriber(t, master, func() { c = New(t.Context(), openBus(t, master), patience, caches) })
 	return c
 }
 

@@ -69,9 +69,15 @@ func (w *setWriter) startProgram(t *testing.T, library writerLibrary, route writ
 	if _, err := os.Stat(library.installed); err != nil {
 		missing(t, library.installed+", which go run ./clients/run -install makes")
 	}
-	command := strings.Fields(library.command)
+	env := []string{"ADDRESS=" + route.address, "MASTER_NAME=" + route.masterName, "KEY=" + w.key}
+	w.add = startLineProgram(t, w.key, strings.Fields(library.command), env, w.record)
+}
+
+// startLineProgram passes each line that a program prints to record. It returns a function that
+// writes a number as a line of the program's input.
+func startLineProgram(t *testing.T, name string, command, env []string, record func(line string)) func(int) {
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), "ADDRESS="+route.address, "MASTER_NAME="+route.masterName, "KEY="+w.key)
+	cmd.Env = append(os.Environ(), env...)
 	var log strings.Builder
 	output, printed := io.Pipe()
 	cmd.Stdout, cmd.Stderr = printed, &log
@@ -85,17 +91,17 @@ func (w *setWriter) startProgram(t *testing.T, library writerLibrary, route writ
 	t.Cleanup(func() {
 		_ = cmd.Wait() // the test's context has killed it
 		if _ = printed.Close(); t.Failed() && log.Len() > 0 {
-			t.Logf("%s:\n%s", w.key, tail(log.String(), 10))
+			t.Logf("%s:\n%s", name, tail(log.String(), 10))
 		}
 	})
 	go func() {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
-			w.record(lines.Text())
+			record(lines.Text())
 		}
 	}()
-	w.add = func(member int) {
-		if _, err := fmt.Fprintln(input, member); err != nil {
-			t.Fatalf("%s has exited: %v", w.key, err)
+	return func(n int) {
+		if _, err := fmt.Fprintln(input, n); err != nil {
+			t.Errorf("%s has exited: %v", name, err)
 		}
 	}
 }

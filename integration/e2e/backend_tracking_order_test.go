@@ -249,7 +249,7 @@ func TestPingsStayOutOfAClientsCommands(t *testing.T) {
 	}
 }
 
-func TestClientThatCachesNoDataSendsNoPing(t *testing.T) {
+func TestClientThatCachesNoDataGetsNoPingOnItsConnection(t *testing.T) {
 	t.Parallel()
 	s := startTrackingSite(t)
 	for _, setup := range []string{"MULTI | GET user | EXEC", "CLIENT TRACKING ON OPTIN; MULTI | GET user | EXEC"} {

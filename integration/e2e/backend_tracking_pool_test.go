@@ -94,8 +94,7 @@ func TestLostLeaseClearsTheCachesOfAPool(t *testing.T) {
 	expectNext(t, cacher, allStale)
 }
 
-// A lock reply that waits for a frozen backend clears the cache, so an untouched cache shows that none has waited.
-func TestOnlyTrackingConnectionsOfTheSameHostWaitForTheBackend(t *testing.T) {
+func TestFrozenBackendSparesTheCachesOfOtherClients(t *testing.T) {
 	t.Parallel()
 	s := startTrackingSite(t, "--data-timeout", "1h")
 	cacher := s.client("CLIENT TRACKING ON; GET user")
@@ -115,7 +114,25 @@ func TestOnlyTrackingConnectionsOfTheSameHostWaitForTheBackend(t *testing.T) {
 	for i, c := range append(lockers, otherHost) {
 		expect(t, c, "+OK", "SET", fmt.Sprint("lock:", i), "me", "NX", "EX", "600")
 		if stale := queuedInvalidations(t, cacher); len(stale) > 0 {
-			t.Errorf("connection %d has waited for the backend: %v", i, stale)
+			t.Errorf("connection %d has cleared the cache: %v", i, stale)
+		}
+	}
+}
+
+func TestConnectionsWithoutTrackingSendNoPing(t *testing.T) {
+	t.Parallel()
+	const acquires = 500
+	s := startTrackingSite(t)
+	s.client("CLIENT TRACKING ON; GET user")
+	for i, setup := range []string{"PING", "CLIENT TRACKING ON; CLIENT TRACKING OFF", "CLIENT TRACKING ON; RESET"} {
+		c := s.client(setup)
+		do(t, s.backend.Addr(), "CONFIG", "RESETSTAT")
+		for n := range acquires {
+			expect(t, c, "+OK", "SET", fmt.Sprint("lock:", i, ":", n), "me", "NX", "EX", "600")
+		}
+		// The margin is for the keep-alives and for the proxies' probes.
+		if pings := backendCalls(t, s.backend, "ping"); pings > acquires/2 {
+			t.Errorf("%s: %d acquires caused %d PINGs", setup, acquires, pings)
 		}
 	}
 }
@@ -187,5 +204,23 @@ func TestLostRedirectionRestartsTheTrackingOfEverySource(t *testing.T) {
 		for nextReply(t, target) != staleKey(key) {
 			t.Log("the end of another connection has cleared the cache")
 		}
+	}
+}
+
+// A drain or a load balancer spreads a pool over proxies, so the one that grants may know of no cache.
+func TestInvalidationPrecedesAGrantThroughAnotherProxy(t *testing.T) {
+	t.Parallel()
+	backend, m := startBackend(t), startMasters(t, 3)
+	relays, addrs := relayed(t, masters{backend})
+	connect := func(backend, commands string) *harness.Conn {
+		return (&trackingSite{t: t, proxy: startProxy(t, m, "--data", backend, "--lock-keys", "lock:*")}).client(commands)
+	}
+	writer := connect(backend.Addr(), "PING")
+	cacher, locker := connect(addrs[0], "CLIENT TRACKING ON; GET user"), connect(addrs[0], "CLIENT TRACKING ON OPTIN")
+	relays[0].Delay(40 * time.Millisecond)
+	on(t, writer, "SET", "user", "new")
+	got, _ := callCaching(t, locker, "SET lock:a me NX EX 600")
+	if stale := queuedInvalidations(t, cacher); !stale[staleKey("user")] {
+		t.Errorf("one connection got %s when the other had only %v", got, stale)
 	}
 }

@@ -61,7 +61,7 @@ func (r *report) writeWait(w *strings.Builder) {
 	if len(r.queueing) > 0 {
 		fmt.Fprintf(w, "\nThese libraries queue commands while Redis is down: %s.\nThe proxies therefore need %s.\n", strings.Join(r.queueing, ", "), advisedWait)
 	} else {
-		fmt.Fprintf(w, "\nAdd %s if your clients queue commands while Redis is down, as ioredis, node-redis and Lettuce do.\n"+
+		fmt.Fprintf(w, "\nAdd %s if your clients queue commands while Redis is down, as ioredis, node-redis and Lettuce do, or if you use Celery.\n"+
 			"None was seen, but Redis shows their names only from version 7.2 on, and only if CLIENT LIST is permitted.\n", advisedWait)
 	}
 	fmt.Fprint(w, "With that flag, commands wait during a restart or failover of the backend instead of failing with LOADING.\n"+

@@ -91,7 +91,8 @@ func TestCallsThatWaitedForTheBackendFindTheirScript(t *testing.T) {
 			t.Fatalf("got %q, %v; want a number", reply, err)
 		}
 	}
-	if stats := sayAll(t, backend.Addr, "INFO commandstats"); !strings.Contains(stats, "cmdstat_script|load:calls=1,") {
+	stats := strings.ReplaceAll(sayAll(t, backend.Addr, "INFO commandstats"), "|load", "") // Redis 6 counts no subcommands
+	if !strings.Contains(stats, "cmdstat_script:calls=1,") {
 		t.Errorf("want one SCRIPT LOAD: %s", stats)
 	}
 }

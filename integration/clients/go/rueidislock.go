@@ -9,10 +9,11 @@ import (
 )
 
 // rueidislockLibrary is rueidislock with one key instead of three, because the scenarios inspect that key.
+// It polls, because with its cache a waiter can miss every invalidation and sleep forever, on one Redis too.
 func rueidislockLibrary() library {
 	const automatic = "it extends by itself; the scenario extend-own waits for that"
 	return library{
-		name: "rueidislock (KeyMajority 1)", module: "github.com/redis/rueidis", short: 1500 * time.Millisecond,
+		name: "rueidislock (DisableCache, KeyMajority 1)", module: "github.com/redis/rueidis", short: 1500 * time.Millisecond,
 		lacks: map[string]string{
 			"extend-after-lapse": automatic,
 			"query-owned":        "it has no query",
@@ -57,8 +58,10 @@ const (
 
 // open makes the locker. One whose lock is to lapse does not extend it.
 func (l *rueidislockLock) open(interval, tryNextAfter time.Duration) error {
+	option := rueidisOption(l.client.addr)
+	option.DisableCache = true
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
-		ClientOption: rueidisOption(l.client.addr), KeyMajority: 1,
+		ClientOption: option, KeyMajority: 1,
 		KeyValidity: l.ttl, ExtendInterval: interval, TryNextAfter: tryNextAfter,
 	})
 	if err == nil {

@@ -60,10 +60,10 @@ cause() {
 summary() {
 	local name wall user system failed=() skipped=()
 	heading summary
-	printf '%-12s %-8s %7s %7s\n' step result 'wall s' 'CPU s'
+	printf '%-15s %-8s %7s %7s\n' step result 'wall s' 'CPU s'
 	for name in "${started[@]}"; do
 		read -r wall user system < <(grep -sE '^[0-9 ]+$' "$work/$name.time" || echo 0 0 0)
-		printf '%-12s %-8s %7d %7d\n' "$name" "$(result "$name")" "$wall" $((user + system))
+		printf '%-15s %-8s %7d %7d\n' "$name" "$(result "$name")" "$wall" $((user + system))
 		case $(result "$name") in
 		FAILED | stopped) failed+=("$name") ;;
 		"NOT RUN") skipped+=("$name") ;;

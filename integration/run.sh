@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 . .ci/long.sh
 
 # A step belongs to the tier whose file defines it.
-describe() { sed -nE 's/^step_([a-z0-9_]+)\(\) \{( # )?/  \1\t/p' ".ci/$1.sh" | expand -t 16; }
+describe() { sed -nE 's/^step_([a-z0-9_]+)\(\) \{( # )?/  \1\t/p' ".ci/$1.sh" | expand -t 19; }
 steps_of() { describe "$1" | awk '{print $1}'; }
 is_long() { grep -qx -e "$1" <<<"$(steps_of long)"; }
 

@@ -32,7 +32,7 @@ var clusterPrograms = []struct{ clients, command string }{
 }
 
 func TestClusterClientsFailOver(t *testing.T) {
-	tier.Set(t, tier.Cluster)
+	tier.Set(t, tier.ClusterClients)
 	for _, name := range []string{"locks", "data"} {
 		t.Run(name, func(t *testing.T) {
 			flags := []string{"--requirepass", clusterClientPassword, "--wait", "*:wait=5s"}

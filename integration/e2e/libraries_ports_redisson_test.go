@@ -16,7 +16,7 @@ import (
 // "restarted", with new clients.
 
 func TestRedissonThroughThePortMatrix(t *testing.T) {
-	tier.Set(t, tier.Cluster)
+	tier.Set(t, tier.ClusterClients)
 	for _, o := range portOutages {
 		t.Run(o.name+"/WAIT", func(t *testing.T) { runRedissonThrough(t, o) })
 		if !o.locksFail {

@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// A Step is the name of a step of integration/run.sh. Each constant is its step's name, capitalized.
+// A Step is the name of a step of integration/run.sh. Each constant is its step's name in camel case.
 type Step string
 
 // Load is the gate's step for tests that saturate the CPUs. It runs them one at a time.
@@ -35,13 +35,13 @@ const (
 
 // These steps of the long tier are for tests that need more programs than the gate installs.
 const (
-	Apps        Step = "apps"
-	Artifacts   Step = "artifacts"
-	Carry       Step = "carry"
-	Cluster     Step = "cluster"
-	Controllers Step = "controllers"
-	Frameworks  Step = "frameworks"
-	Sentinel    Step = "sentinel"
+	Apps           Step = "apps"
+	Artifacts      Step = "artifacts"
+	Carry          Step = "carry"
+	ClusterClients Step = "cluster_clients"
+	Controllers    Step = "controllers"
+	Frameworks     Step = "frameworks"
+	Sentinel       Step = "sentinel"
 )
 
 // Set assigns a top-level test to a step. It skips a test of the long tier unless -run is given.

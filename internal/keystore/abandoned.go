@@ -24,7 +24,7 @@ const (
 	// proxy must not cost a release.
 	shortestPatience = time.Second
 	// stallEndSpread is by how much the proxies' first writes after a common stall may differ in
-	// time. It covers the register's longest pause after a lost ballot.
+	// time. It covers the register's pause after a lost ballot on nearby masters.
 	stallEndSpread = 350 * time.Millisecond
 )
 

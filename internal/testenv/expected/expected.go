@@ -114,6 +114,10 @@ const (
 	// ShortLease: a contended write in the register took longer than its TTL.
 	ShortLease Failure = "short lease"
 
+	// DuelingProxies: proxies kept outbidding each other for a key in the register while round trips
+	// were slow, so a correct reply took seconds. Queueing them on the masters would halve a hot lock's rate.
+	DuelingProxies Failure = "dueling proxies"
+
 	// MissedCarry: proxies near different masters contended for a group, so that masters often lacked
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
 	MissedCarry Failure = "missed carry"
@@ -157,10 +161,6 @@ const (
 	// WithdrawnVote: only an absent master's vote could decide a key. It lost no data, but the
 	// resync after its withdrawal replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote" // avoided by consensus: reasoned
-
-	// DuelingProxies: proxies kept outbidding each other for a key in the register while round trips
-	// were slow, so a correct reply took seconds.
-	DuelingProxies Failure = "dueling proxies"
 
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.

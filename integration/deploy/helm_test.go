@@ -45,9 +45,10 @@ func runHelm(t *testing.T, values string, args ...string) ([]byte, error) {
 	return out, nil
 }
 
+// render returns the objects that an installation creates.
 func render(t *testing.T, chart, values string, flags ...string) []any {
 	t.Helper()
-	out, err := helmTemplate(t, chart, values, flags...)
+	out, err := helmTemplate(t, chart, values, append(flags, "--skip-tests")...)
 	must(t, err)
 	return decode(t, out)
 }

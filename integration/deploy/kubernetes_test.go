@@ -25,8 +25,9 @@ var kinds = map[string]func() any{
 	"policy/v1 PodDisruptionBudget":      func() any { return new(policyv1.PodDisruptionBudget) },
 	"networking.k8s.io/v1 NetworkPolicy": func() any { return new(networkingv1.NetworkPolicy) },
 
-	"v1 Secret":                               func() any { return new(corev1.Secret) },
-	"monitoring.coreos.com/v1 PodMonitor":     func() any { return new(podMonitor) },
+	"v1 Pod":                              func() any { return new(corev1.Pod) },
+	"v1 Secret":                           func() any { return new(corev1.Secret) },
+	"monitoring.coreos.com/v1 PodMonitor": func() any { return new(podMonitor) },
 	"monitoring.coreos.com/v1 PrometheusRule": func() any { return new(prometheusRule) },
 }
 

@@ -125,17 +125,23 @@ func TestChartWarnsAboutDoubtfulValues(t *testing.T) {
 		`{image: {repository: "x:1", tag: v2}, replicas: 3, replicaCount: 4,
   networkPolicy: {statusFrom: [{podSelector: {}}]}}`: {"image.tag", "replicas", "networkPolicy"},
 	} {
-		out, err := runHelm(t, values, "install", "shop", "helm", "--dry-run=client")
-		must(t, err)
-		_, notes, _ := strings.Cut(string(out), "\nNOTES:\n")
-		checkContains(t, notes, "redis://redlock-proxy")
-		var got []string
-		for _, warning := range regexp.MustCompile(`(?m)^WARNING: (\S+)`).FindAllStringSubmatch(notes, -1) {
-			got = append(got, warning[1])
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("%s: got warnings about %q, want %q", values, got, want)
-		}
+		checkWarnings(t, values, want...)
+	}
+}
+
+// checkWarnings compares the first words of the warnings in the chart's notes.
+func checkWarnings(t *testing.T, values string, want ...string) {
+	t.Helper()
+	out, err := runHelm(t, values, "install", "shop", "helm", "--dry-run=client")
+	must(t, err)
+	_, notes, _ := strings.Cut(string(out), "\nNOTES:\n")
+	checkContains(t, notes, "redis://redlock-proxy")
+	var got []string
+	for _, warning := range regexp.MustCompile(`(?m)^WARNING: (\S+)`).FindAllStringSubmatch(notes, -1) {
+		got = append(got, warning[1])
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: got warnings about %q, want %q", values, got, want)
 	}
 }
 
@@ -168,7 +174,7 @@ func TestChartNetworkPolicy(t *testing.T) {
 		"{networkPolicy: {enabled: true}, service: {port: 1}}": "[{ports: [{port: 6379}]}]",
 		`{sentinel: {enabled: true}, tls: {existingSecret: certs, only: true},
   networkPolicy: {enabled: true, clientsFrom: [{podSelector: {}}], statusFrom: [{ipBlock: {cidr: 10.0.0.0/8}}]}}`: `[
-  {ports: [{port: 6380}, {port: 26379}], from: [{podSelector: {}}, {` + proxies + `}]},
+  {ports: [{port: 6380}, {port: 26379}], from: [{podSelector: {}}, {` + proxies + `}, {podSelector: {matchLabels: {app: redlock-test}}}]},
   {ports: [{port: 9100}], from: [{ipBlock: {cidr: 10.0.0.0/8}}]}]`,
 	} {
 		policy := of[*networkingv1.NetworkPolicy](t, render(t, "helm", values), "redlock-proxy")

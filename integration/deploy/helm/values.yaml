@@ -131,8 +131,10 @@ masters:
     tag: "8"
     digest: ""
     pullPolicy: ""
-  extraArgs: [] # for redis-server, such as [--maxmemory, 1gb]
-  resources: # twice maxmemory (256mb), for AOF rewrites
+  # maxmemory is half of the memory limit, because an AOF rewrite can double the memory in use.
+  # It is at most 256mb, also without a limit. For more, raise both: [--maxmemory, 1gb] needs 2Gi.
+  extraArgs: [] # for redis-server
+  resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {memory: 512Mi}
   podAnnotations: {}
@@ -149,6 +151,13 @@ masters:
   onePerNode: true # turn off only on a test cluster
   affinity: {} # a podAntiAffinity here replaces onePerNode
   topologySpreadConstraints: [] # default: spread over zones where possible
+
+# "helm test" acquires, is denied and releases this lock through the Service.
+helmTest:
+  key: redlock-helm-test # with REDLOCK_DATA, choose a name that matches REDLOCK_LOCK_KEYS
+  username: "" # with acl, a user who may run REDLOCK LOCK, EVAL, SET, GET and DEL on the key
+  passwordSecret: "" # a Secret with the key "password"; default: the clients' password
+  tlsSecret: "" # with tls.authClients, a client certificate; default: the proxies' own
 
 # These two require the Prometheus Operator.
 podMonitor:

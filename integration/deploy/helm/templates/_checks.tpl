@@ -110,6 +110,9 @@ WARNING: replicas is ignored, because replicaCount is set.
 {{- if and (not $v.networkPolicy.enabled) (or $v.networkPolicy.statusFrom $v.networkPolicy.clientsFrom) }}
 WARNING: networkPolicy restricts nothing, because networkPolicy.enabled is false.
 {{- end }}
+{{- if not (or $v.masters.external ($v.env).REDLOCK_MASTERS) }}
+{{- include "redlock.memoryWarnings" $v.masters }}
+{{- end }}
 {{- end -}}
 
 {{/* Arguments: the image's key, its value, its default tag. */}}

@@ -7,7 +7,7 @@ so that is done only for the sections added after 0.3.0.
 {{- define "redlock.values" -}}
 {{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml -}}
 {{- $v := deepCopy .Values -}}
-{{- range $key := list "sentinel" "cluster" "networkPolicy" -}}
+{{- range $key := list "sentinel" "cluster" "networkPolicy" "helmTest" -}}
 {{- $_ := set $v $key (mergeOverwrite (get $defaults $key) (get $v $key | default dict)) -}}
 {{- end -}}
 {{- if not (and (hasKey $v "fullnameOverride") (hasKey $v "envFrom")) -}}

@@ -19,7 +19,7 @@ data:
     no-appendfsync-on-rewrite no
     # Locks are small. What does not fit must be refused, never evicted; the
     # container may use twice as much, for rewriting the file.
-    maxmemory 256mb
+    maxmemory {{ include "redlock.maxmemory" $m }}
     maxmemory-policy noeviction
 ---
 apiVersion: v1

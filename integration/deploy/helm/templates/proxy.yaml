@@ -139,6 +139,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         - podSelector: # a proxy probes a peer whose heartbeats have stopped
             matchLabels: {app: {{ $name }}}
+        - podSelector: # helm test
+            matchLabels: {app: {{ $prefix }}-test}
       {{- end }}
     {{- /* A rule with an empty "from" would admit everyone. */}}
     {{- with $v.networkPolicy.statusFrom }}

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"bytes"
-	"slices"
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/scriptkeys"
@@ -15,42 +14,53 @@ import (
 // They include the keys that a script builds from its arguments and constants, but none that
 // it computes from stored data.
 func (c *Command) Later() (keys [][]byte) {
+	c.VisitLater(func(key []byte) { keys = append(keys, bytes.Clone(key)) })
+	return keys
+}
+
+// VisitLater calls visit with each key of [Command.Later], which is valid only during that call.
+// It is for use within this module.
+func (c *Command) VisitLater(visit func(key []byte)) {
 	switch hasOneRound := !c.MayLearn && !c.NeedsKeys() && !c.Counts(); {
 	case hasOneRound:
-		return nil
 	case c.isAlone() && c.plan.script != nil:
-		return c.plan.script.reach(c.plan.keys, c.plan.args)
+		c.plan.script.reach(c.plan.keys, c.plan.args, visit)
+	default:
+		for _, args := range c.queue {
+			c.env.reach(args, visit)
+		}
 	}
-	for _, args := range c.queue {
-		keys = append(keys, c.env.reach(args)...)
-	}
-	return keys
 }
 
-// reach returns the keys that a command of a transaction may use.
-func (e *Env) reach(args [][]byte) [][]byte {
+// reach visits the keys that a command of a transaction may use.
+func (e *Env) reach(args [][]byte, visit func(key []byte)) {
 	var q queued
 	if descriptor.Named(args[0]).Does(descriptor.Script) && q.fill(e, args) == nil && q.script != nil {
-		return q.script.reach(q.keys, q.argv)
+		q.script.reach(q.keys, q.argv, visit)
+		return
 	}
-	return keysOf(args)
+	for _, key := range keysOf(args) {
+		visit(key)
+	}
 }
 
-// reach returns the declared keys of a call, followed by those that it is known to derive.
-func (s *script) reach(declared, argv [][]byte) [][]byte {
-	if s.derived == nil {
-		return declared
+// reach visits the declared keys of a call, and then those that it is known to derive.
+func (s *script) reach(declared, argv [][]byte, visit func(key []byte)) {
+	for _, key := range declared {
+		visit(key)
 	}
-	keys, room := slices.Clip(declared), maxDerivedBytes
+	if s.derived == nil {
+		return
+	}
+	room := maxDerivedBytes
 	s.derived.EachKey(nil, declared, argv, func(key []byte) {
 		if room -= len(key) + derivedKeyOverhead; room >= 0 && !bytes.Contains(key, []byte(scriptkeys.Unknown)) {
-			keys = append(keys, bytes.Clone(key))
+			visit(key)
 		}
 	})
-	return keys
 }
 
-// A short call can derive many keys, and each takes memory until the reply.
+// A short call can derive many keys, and each takes time to hash and memory until the reply.
 const (
 	maxDerivedBytes    = 256 << 10
 	derivedKeyOverhead = 64

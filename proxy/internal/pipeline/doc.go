@@ -6,7 +6,8 @@
 //   - Reply order. Replies are written in command order, however the jobs finish.
 //   - Key order. Jobs that share a key take effect in command order, also if they share a
 //     round (chain.go) or one is repeated (repeat.go). A write waits until the reads and
-//     acquires before it are decided (role.go).
+//     acquires before it are decided (role.go). Jobs that may not use a key are ordered once
+//     they do (tentative.go).
 //   - Claim before write. A job is claimed just before its reply is written, and claimed
 //     again whenever a full socket has delayed the reply.
 //   - Cache order. A client that caches data gets the invalidations of all earlier writes before

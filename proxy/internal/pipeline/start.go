@@ -54,13 +54,15 @@ func (s *Slot) deferRestart(resume func()) bool {
 	}
 	s.resume, s.inRegister, s.barrier = resume, true, true
 	s.wake()
-	for _, key := range s.keys {
+	for i := range s.keys {
+		key := &s.keys[i]
+		key.ahead = false
 		for seq := key.previous; seq >= p.head; {
 			earlier := *p.at(seq)
 			if earlier.blocks(s) {
 				s.waitFor(earlier, 0)
 			}
-			if earlier.inRegister { // it follows all before it
+			if earlier.inRegister && !earlier.tentativeKey(key.hash).ahead { // it follows all before it
 				break
 			}
 			seq = earlier.previousOn(key.hash)

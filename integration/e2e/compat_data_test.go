@@ -63,11 +63,8 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 	read, unread := regrantedLock{key: "read before the resync"}, regrantedLock{key: "read after the resync"}
 	hasFencing := commit != harness.FirstRelease
 	if hasFencing {
-		read.regrant(t, killed, killed)
-		unread.regrant(t, killed, killed)
-		if commit != harness.Format3Release { // whose holder gets a new token anyway, see below
-			unread.awaitTokenEverywhere(t, f.masters)
-		}
+		read.grantOnEveryMaster(t, killed, f.masters)
+		unread.grantOnEveryMaster(t, killed, f.masters)
 	}
 	killed.Kill()
 	stopGracefully(t, stopped)
@@ -101,10 +98,16 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 	expect(t, dial(t, p.Addr), "[]", "KEYS", "*")
 }
 
-// awaitTokenEverywhere waits until every master has stored the lock's fencing token. A proxy replies
-// after a quorum, and a token that one master has missed may change when another fails (docs/fencing.md).
-func (l *regrantedLock) awaitTokenEverywhere(t *testing.T, m masters) {
+// grantOnEveryMaster acquires the lock, and stores its fencing token on every master. A proxy replies
+// after a quorum, so the request for the token can reach the slowest master before the lock does.
+// A token that one master has missed may change when another fails (docs/fencing.md).
+func (l *regrantedLock) grantOnEveryMaster(t *testing.T, p *harness.Proxy, m masters) {
 	t.Helper()
+	expect(t, dial(t, p.Addr), "+OK", acquire(l.key, "mine", "600000")...)
+	for _, r := range m {
+		awaitReplyAt(t, ":1", r.Addr(), "EXISTS", l.key)
+	}
+	l.wantLargerToken(t, p)
 	const stores = `for _, key in ipairs(redis.call('KEYS', '*' .. ARGV[1] .. '*')) do
 		local value = redis.pcall('GET', key)
 		if type(value) == 'string' and value:find(ARGV[2], 1, true) then return 1 end

@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"crypto/sha256"
 	"slices"
 
+	"redlock-proxy/proxy/internal/extension"
 	"redlock-proxy/proxy/reload"
 	"redlock-proxy/proxy/status"
 )
@@ -21,11 +23,18 @@ func (p appliedPassword) Reload() error {
 	return nil
 }
 
+// aclFile is the source of a server's users.
+type aclFile struct{ *Server }
+
+var _ extension.ManualSource = aclFile{}
+
+func (f aclFile) Digest() [sha256.Size]byte { return f.admin.Users.Digest() }
+
 // reloadSources lists everything that [Run] reloads.
 func (s *Server) reloadSources(pages *status.Server) []reload.Source {
 	sources := slices.Clone(s.cfg.Reload)
 	if s.admin.Users.HaveFile() {
-		sources = append(sources, s)
+		sources = append(sources, aclFile{s})
 	} else if file := s.cfg.RequirePassSource; file != nil {
 		sources = append(sources, appliedPassword{file, s.admin.Users.SetPassword})
 	}

@@ -34,7 +34,7 @@ func TestPasswordsRotateWithoutARestart(t *testing.T) {
 
 	writeFile(t, file, "new\n") // without a signal
 	for _, flag := range []string{"--requirepass-file", "--masters-password-file", "--data-password-file", "--metrics-password-file"} {
-		says(t, p, "msg=reloaded", flag)
+		says(t, p, "msg=reloaded", flag+" changed=true")
 	}
 	for _, r := range servers {
 		c := dial(t, r.Addr())

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"crypto/sha256"
 	"maps"
 	"os"
 	"slices"
@@ -22,6 +23,7 @@ type Users struct {
 	byName   atomic.Pointer[map[string]*Account]
 
 	loading sync.Mutex
+	digest  [sha256.Size]byte // of the file that is in effect; guarded by loading
 }
 
 // Account is a user, for as long as there are connections of that name.
@@ -75,8 +77,16 @@ func (u *Users) Load() error {
 	found, err := parse(u.path, string(text), u.commands)
 	if err == nil {
 		u.enact(found)
+		u.digest = sha256.Sum256(text)
 	}
 	return err
+}
+
+// Digest identifies the content of the file that was last loaded. It is zero if there is no file.
+func (u *Users) Digest() [sha256.Size]byte {
+	u.loading.Lock()
+	defer u.loading.Unlock()
+	return u.digest
 }
 
 // enact puts rights into force. Whoever is not among them has none.

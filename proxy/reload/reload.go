@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"os"
 	"time"
+
+	"redlock-proxy/proxy/internal/extension"
 )
 
 // Source is what can be read again. If reading it
@@ -68,10 +70,10 @@ func (f *freshness) look(r Source, log *slog.Logger) {
 }
 
 func (f *freshness) read(r Source, log *slog.Logger) {
-	err := r.Reload()
+	changed, err := reloadAndCompare(r)
 	switch {
 	case err == nil:
-		log.Info("reloaded", "what", r.String())
+		log.Info("reloaded", "what", r.String(), "changed", changed)
 		if password, ok := r.(PasswordSource); ok {
 			for _, warning := range password.Warnings() {
 				log.Warn(warning)
@@ -82,4 +84,16 @@ func (f *freshness) read(r Source, log *slog.Logger) {
 		log.Error("reload failed; keeping previous configuration", "what", r.String(), "error", err)
 		f.fault = err.Error()
 	}
+}
+
+// reloadAndCompare reloads a source, and reports whether its content has changed.
+func reloadAndCompare(r Source) (changed bool, err error) {
+	manual, isManual := r.(extension.ManualSource)
+	if !isManual {
+		changed = r.Changed()
+		return changed, r.Reload()
+	}
+	before := manual.Digest()
+	err = r.Reload()
+	return manual.Digest() != before, err
 }

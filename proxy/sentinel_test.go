@@ -48,6 +48,24 @@ func TestSentinelAnnouncedAddresses(t *testing.T) {
 	}
 }
 
+func TestAnnouncingLoopbackOnEveryInterfaceIsLogged(t *testing.T) {
+	for name, test := range map[string]struct {
+		cfg    Config
+		warned bool
+	}{
+		"Sentinel":          {Config{Listen: "[::]:1", ProtectedMode: true, Sentinel: SentinelConfig{Listen: "[::]:2"}}, true},
+		"Cluster":           {Config{ProtectedMode: true, Cluster: ClusterConfig{Listen: "[::]:2"}}, true},
+		"loopback listener": {Config{Listen: "127.0.0.1:1", ProtectedMode: true, Sentinel: SentinelConfig{Listen: "127.0.0.1:2"}}, false},
+		"configured":        {Config{Listen: "[::]:1", ProtectedMode: true, Sentinel: SentinelConfig{Listen: "[::]:2", Announce: "127.0.0.1:7"}}, false},
+	} {
+		cfg, log := watched(test.cfg)
+		testSentinelPort(cfg)
+		if strings.Contains(log.String(), "announces loopback") != test.warned {
+			t.Errorf("%s: got the log %q, want warned=%v", name, log, test.warned)
+		}
+	}
+}
+
 func TestHandOverRunsOnlyCommandsOfClientsThatStay(t *testing.T) {
 	q := newFakeQuorum()
 	s, addr := serve(t, Config{}, q)

@@ -14,6 +14,7 @@ debian_long=(
 	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
 	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
 	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
+	debootstrap:debootstrap systemd-nspawn:systemd-container
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
@@ -30,6 +31,7 @@ conda_prefix() { echo "$cache/${1/=/-}"; }
 export TEST_REDIS6_SERVER=${TEST_REDIS6_SERVER:-$(conda_prefix $redis6)/bin/redis-server}
 export TEST_REDIS8_SERVER=${TEST_REDIS8_SERVER:-$(conda_prefix $redis8)/bin/redis-server}
 export TEST_VALKEY9_SERVER=${TEST_VALKEY9_SERVER:-$(conda_prefix $valkey9)/bin/valkey-server}
+export TEST_DEBIAN_ROOT=${TEST_DEBIAN_ROOT:-$cache/debian-bookworm}
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$cache/cargo}
 PATH=$cache/bin:$PATH
 
@@ -72,6 +74,17 @@ install_conda() {
 		echo "micromamba create $package"
 		micromamba create --quiet --yes --prefix "$(conda_prefix "$package")" --override-channels --channel conda-forge "$package"
 	done
+}
+
+# install_debian_root installs the machine that the step "package" boots, unless it exists.
+install_debian_root() {
+	local partial=$TEST_DEBIAN_ROOT.partial
+	[ ! -d "$TEST_DEBIAN_ROOT" ] || return 0
+	echo "debootstrap bookworm"
+	rm -rf "$partial"
+	unshare --mount debootstrap --variant=minbase \
+		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,curl,openssl,rpm bookworm "$partial" >/dev/null
+	mv "$partial" "$TEST_DEBIAN_ROOT"
 }
 
 # require_tools gate|long INSTALL installs what is missing. With an empty INSTALL

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"redlock-proxy/integration/internal/harness"
 )
 
 // maxExposure is how open the unit may be, of 10.
@@ -57,43 +55,4 @@ func TestSystemdUnit(t *testing.T) {
 	}
 	checkDrainFits(t, env["REDLOCK_DRAIN_TIME"], grace)
 	checkSettings(t, env)
-}
-
-func TestUnitReloadCommandReloadsACL(t *testing.T) {
-	command := regexp.MustCompile(`(?m)^ExecReload=/bin/sh -c '(.*)'$`).FindStringSubmatch(readFile(t, "redlock-proxy.service"))
-	if command == nil {
-		t.Fatal("the unit has no ExecReload")
-	}
-	dir := t.TempDir()
-	p, err := harness.StartProxy(build(t), nil, "--aclfile", writeFile(t, dir, "acl", "user default on >old +@all\n"))
-	must(t, err)
-	t.Cleanup(p.Kill)
-	writeFile(t, dir, "acl", "user default on >new +@all\n")
-	runIn(t, dir, "env", "MAINPID="+strconv.Itoa(p.PID()), "/bin/sh", "-c", strings.ReplaceAll(command[1], "$$", "$"))
-	awaitReply(t, p.Addr, "+OK", "AUTH", "new")
-}
-
-// Go sizes the listen queue from /proc/sys/net/core/somaxconn, and falls back to 128.
-func TestUnitLeavesSomaxconnReadable(t *testing.T) {
-	if strings.Contains(readFile(t, "redlock-proxy.service"), "\nProcSubset=pid") {
-		t.Error("ProcSubset=pid hides /proc/sys")
-	}
-}
-
-// node_exporter uses port 9100, but existing installations are scraped and probed there.
-func TestOnlyNewInstallationsGetAnotherMetricsPort(t *testing.T) {
-	dir := t.TempDir()
-	script := strings.NewReplacer("/etc/redlock-proxy", dir, "/run/systemd/system", filepath.Join(dir, "absent")).Replace(readFile(t, "release/postinst"))
-	install := func(want string) {
-		t.Helper()
-		runIn(t, dir, "sh", "-c", script)
-		settings := readFile(t, "redlock-proxy.service") + readFile(t, filepath.Join(dir, "env")) // the file overrides the unit
-		all := regexp.MustCompile(`(?m)^(?:Environment=)?REDLOCK_METRICS_ADDR=(.*)$`).FindAllStringSubmatch(settings, -1)
-		if len(all) == 0 || all[len(all)-1][1] != want {
-			t.Errorf("got the settings %q, want %s last", all, want)
-		}
-	}
-	install("127.0.0.1:9479")
-	must(t, os.WriteFile(filepath.Join(dir, "env"), []byte("REDLOCK_MASTERS=a,b,c\n"), 0o600))
-	install("127.0.0.1:9100")
 }

@@ -41,6 +41,7 @@ const (
 	ClusterClients Step = "cluster_clients"
 	Controllers    Step = "controllers"
 	Frameworks     Step = "frameworks"
+	Package        Step = "package"
 	Sentinel       Step = "sentinel"
 )
 

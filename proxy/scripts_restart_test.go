@@ -25,8 +25,8 @@ type scriptPeer struct {
 // startScriptPeer starts a proxy, and does not wait for its master. backend may be nil.
 func startScriptPeer(t *testing.T, master string, backend *realredis.Server) scriptPeer {
 	t.Helper()
-	cfg := Config{OpTimeout: opTimeout, Logger: slog.New(slog.DiscardHandler)}
-	locks, err := masters.Open(masters.Config{Masters: []masters.Addr{{Address: master}}, OpTimeout: opTimeout, Logger: cfg.Logger})
+	cfg := Config{Logger: slog.New(slog.DiscardHandler)}
+	locks, err := masters.Open(masters.Config{Masters: []masters.Addr{{Address: master}}, Logger: cfg.Logger})
 	if err != nil {
 		t.Fatal(err)
 	}

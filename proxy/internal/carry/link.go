@@ -3,7 +3,6 @@ package carry
 import (
 	"cmp"
 	"context"
-	"crypto/sha1"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -23,10 +22,7 @@ import (
 //go:embed step.lua
 var steps string
 
-var (
-	script    = movable.Functions + steps
-	scriptSHA = fmt.Sprintf("%x", sha1.Sum([]byte(script)))
-)
+var script = movable.Functions + steps
 
 const (
 	maxLinks  = 256
@@ -157,13 +153,9 @@ func (p *parcel) isLate() bool { return p.reply.IsError() && strings.Contains(p.
 
 // run runs a step for each parcel, and sets its reply.
 func run(side *data.Conn, parcels []*parcel, args func(*parcel) []string) {
-	commands := make([][]string, len(parcels))
-	for i, p := range parcels {
-		commands[i] = append([]string{"EVALSHA", scriptSHA, "2", p.key, receipt.Of(p.key)}, args(p)...)
-		if i == 0 {
-			commands[i][0], commands[i][1] = "EVAL", script
-		}
-	}
+	commands := movable.Calls(script, parcels, func(p *parcel) []string {
+		return append([]string{"2", p.key, receipt.Of(p.key)}, args(p)...)
+	})
 	for i, reply := range ask(side, commands...) {
 		parcels[i].reply = reply
 	}

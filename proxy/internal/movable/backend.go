@@ -2,6 +2,7 @@ package movable
 
 import (
 	_ "embed"
+	"fmt"
 	"slices"
 
 	"redlock-proxy/internal/descriptor"
@@ -11,9 +12,11 @@ import (
 //go:embed backend.lua
 var backendSteps string
 
+var backendScript = Functions + fmt.Sprintf("local maxPipelinedBytes = %d\n", maxPipelinedBytes) + backendSteps
+
 const (
 	maxPipelined      = 100     // keys
-	maxPipelinedBytes = 8192    // of one key; also in backend.lua
+	maxPipelinedBytes = 8192    // of one key
 	needsOwnTrip      = "ALONE" // also in backend.lua
 )
 
@@ -25,8 +28,7 @@ type RoundTrip func(commands ...[]string) ([]dial.Reply, error)
 // Redis serves no other client while it works through a pipeline. One round trip therefore measures
 // either up to 100 strings and small collections, or one other collection.
 func AskBackend(do RoundTrip, names []string) ([]dial.Reply, error) {
-	script := Functions + backendSteps
-	replies, err := askPipelined(do, script, names)
+	replies, err := askPipelined(do, names)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +36,7 @@ func AskBackend(do RoundTrip, names []string) ([]dial.Reply, error) {
 		if replies[i].Text != needsOwnTrip {
 			continue
 		}
-		alone, err := do([]string{"EVAL", script, "1", name})
+		alone, err := do([]string{"EVAL", backendScript, "1", name})
 		if err != nil {
 			return nil, err
 		}
@@ -45,7 +47,7 @@ func AskBackend(do RoundTrip, names []string) ([]dial.Reply, error) {
 
 // Bulky reports for each key on the data backend whether reading all of it needs a round trip of its own.
 func Bulky(do RoundTrip, names []string) ([]bool, error) {
-	replies, err := askPipelined(do, Functions+backendSteps, names)
+	replies, err := askPipelined(do, names)
 	bulky := make([]bool, len(names))
 	for i, reply := range replies {
 		counts := reply.Elements()
@@ -54,18 +56,28 @@ func Bulky(do RoundTrip, names []string) ([]bool, error) {
 	return bulky, err
 }
 
-func askPipelined(do RoundTrip, script string, names []string) (all []dial.Reply, err error) {
-	sha := descriptor.SHA([]byte(script))
+func askPipelined(do RoundTrip, names []string) (all []dial.Reply, err error) {
 	for batch := range slices.Chunk(names, maxPipelined) {
-		commands := [][]string{{"EVAL", script, "1", batch[0], "pipelined"}}
-		for _, name := range batch[1:] {
-			commands = append(commands, []string{"EVALSHA", sha, "1", name, "pipelined"})
-		}
-		replies, err := do(commands...)
+		replies, err := do(Calls(backendScript, batch, func(name string) []string { return []string{"1", name, "pipelined"} })...)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, replies...)
 	}
 	return all, nil
+}
+
+// Calls returns a pipeline that runs a script once for each item. Only the first call has the script's text.
+// The arguments begin with the number of keys.
+func Calls[T any](script string, items []T, args func(T) []string) [][]string {
+	commands := make([][]string, len(items))
+	byText, byDigest := []string{"EVAL", script}, []string{"EVALSHA", descriptor.SHA([]byte(script))}
+	for i, item := range items {
+		call := byDigest
+		if i == 0 {
+			call = byText
+		}
+		commands[i] = slices.Concat(call, args(item))
+	}
+	return commands
 }

@@ -1,7 +1,7 @@
 -- Measures KEYS[1] on the data backend. It continues inspect.lua.
 -- With ARGV[1] = 'pipelined', it returns 'ALONE' instead of reading a collection that may be large.
--- luacheck: read globals key types measure
-local maxPipelinedElements, maxPipelinedBytes = 32, 8192
+-- luacheck: read globals key types measure maxPipelinedBytes
+local maxPipelinedElements = 32
 
 -- The cost of STRLEN does not depend on the string. That of MEMORY USAGE depends only on the length.
 local function isCheap()

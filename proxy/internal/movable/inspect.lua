@@ -1,4 +1,5 @@
 -- Functions that inspect KEYS[1] without changing it. They run on the data backend and on the masters.
+-- luacheck: read globals maxBytes
 local key = KEYS[1]
 local types = {
   string = {'STRLEN', 'SET', {'MGET', key}},
@@ -7,7 +8,7 @@ local types = {
   hash = {'HLEN', 'HSET', {'HGETALL', key}, 'HSCAN'},
   zset = {'ZCARD', 'ZADD', {'ZRANGE', key, 0, -1, 'WITHSCORES'}, 'ZSCAN'},
 }
-local maxBytes, maxElements, elementOverhead = 1048576, 20000, 70
+local maxElements, elementOverhead = 20000, 70
 
 local function stuck(why) return redis.error_reply('STUCK ' .. why) end
 

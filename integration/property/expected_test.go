@@ -21,7 +21,7 @@ func TestRevertedWatchStillFails(t *testing.T) {
 		expect(t, writer.do("SPOP", "key"), `"a"`)
 		return watcher.pipeline([][]string{{"MULTI"}, {"EXISTS", "key"}, {"EXEC"}})[2]
 	}
-	redis, proxies := startRedis(t), startProxies(t).proxyAddrs
+	redis, proxies := startRedis(t), startProxiesWith(t, nil, startRedis(t), startRedis(t), startRedis(t)).proxyAddrs
 	expect(t, exec(redis, redis), "*nil")
 	if got := exec(proxies[0], proxies[1]); got.String() != "*[:0]" {
 		t.Errorf("EXEC replied %v; if %q is fixed, delete it", got, expected.RevertedWatch)

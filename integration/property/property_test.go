@@ -167,6 +167,7 @@ func startRedis(t *testing.T, flags ...string) (addr string) {
 // deployment is two proxies on the same masters.
 type deployment struct {
 	proxyAddrs [proxyCount]string
+	consensus  bool // all keys are consensus keys
 }
 
 var restricted = flag.Bool("restricted", false, "the masters deny every optional command, such as CLIENT LIST")
@@ -190,7 +191,7 @@ func startProxiesOn(t *testing.T, masters ...string) deployment {
 }
 
 func startProxiesWith(t *testing.T, flags []string, masters ...string) deployment {
-	d, binary := deployment{}, proxyBinary(t)
+	d, binary := deployment{consensus: slices.Contains(flags, harness.ConsensusFlags()[0])}, proxyBinary(t)
 	for i := range d.proxyAddrs {
 		d.proxyAddrs[i] = startProxy(t, binary, masters, flags)
 	}

@@ -154,7 +154,7 @@ func (r *run) atomic(s step, commands [][]string) {
 		switch {
 		case !r.watches.changed:
 			r.onRedis([]string{"UNWATCH"}) // see watches
-		case r.watches.revertedElsewhere():
+		case r.watches.revertedElsewhere() && !r.consensus:
 			r.attribute(expected.RevertedWatch)
 			r.onRedis([]string{"UNWATCH"})
 		}

@@ -17,6 +17,7 @@
 //     than TTLs, it becomes a transaction (transaction.go).
 //   - Whoever meets a transaction waits, and completes or aborts one that takes too long (wait.go).
 //   - A release that its client has given up does not end that client's next lock (abandoned.go).
+//   - A write removes the mark that WATCH has left on a consensus key (mark.go).
 //   - Leftover copies and freezes are removed in the background (tidy.go). The note of an
 //     adoption stays until no master has a copy (census.go).
 //

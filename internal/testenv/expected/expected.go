@@ -52,6 +52,10 @@ const (
 	// LateRelease: the network delivered a release after its client had given up and locked again with the
 	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
 	LateRelease Failure = "late release"
+
+	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
+	// transaction because the key was as WATCH had read it.
+	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned
 )
 
 // Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
@@ -161,8 +165,4 @@ const (
 	// WithdrawnVote: only an absent master's vote could decide a key. It lost no data, but the
 	// resync after its withdrawal replaced that vote with a placeholder.
 	WithdrawnVote Failure = "withdrawn vote" // avoided by consensus: reasoned
-
-	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
-	// transaction because the key was as WATCH had read it.
-	RevertedWatch Failure = "reverted watched key"
 )

@@ -1,0 +1,83 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
+)
+
+func TestWatchOfConsensusKeysWorksOnFullMasters(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	a, b := startConsensusPair(t, m)
+	expect(t, dial(t, a.Addr), "+OK", acquire("held", "mine", lockTTL)...)
+	for _, r := range m {
+		do(t, r.Addr(), "CONFIG", "SET", "maxmemory", "1")
+	}
+	c := dial(t, b.Addr)
+	expect(t, c, "+OK", "WATCH", "held", "absent", "{tag}absent", "{held}absent")
+	expect(t, c, "+OK", "UNWATCH")
+	for key, deleted := range map[string]string{"held": ":1", "absent": ":0", "{tag}absent": ":0"} {
+		expect(t, c, "+OK", "WATCH", key)
+		expect(t, c, "+OK", "MULTI")
+		expect(t, c, "+QUEUED", "DEL", key)
+		expect(t, c, "["+deleted+"]", "EXEC")
+	}
+}
+
+func TestLastReleaseKeepsAndIgnoresMarks(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	m := startMasters(t, 3)
+	old := startReady(t, releasedBinary(t, harness.LastRelease), m)
+	current := startReady(t, binary, m, harness.ConsensusFlags()...)
+	watcher, c := dial(t, current.Addr), dial(t, old.Addr)
+	expect(t, watcher, "+OK", "WATCH", "k", "{k}a")
+	expect(t, dial(t, current.Addr), "+OK", "WATCH", "lock", "{tag}lock")
+	for _, p := range []*harness.Proxy{old, current} {
+		c := dial(t, p.Addr)
+		expect(t, c, ":0", "EXISTS", "k", "{k}a", "lock", "{tag}lock")
+		expect(t, c, ":0", "DBSIZE")
+		expect(t, c, "[]", "KEYS", "*")
+	}
+	for _, key := range []string{"lock", "{tag}lock", "{k}neighbor"} {
+		expect(t, c, "+OK", acquire(key, "mine", lockTTL)...)
+		expect(t, dial(t, current.Addr), "$-1", acquire(key, "rival", lockTTL)...)
+		expect(t, c, "+OK", "SET", key, "next", "PX", lockTTL) // an adoption, which is tidied
+		expect(t, c, ":1", release(key, "next")...)
+	}
+	expect(t, watcher, "+OK", "MULTI")
+	expect(t, watcher, "[]", "EXEC")
+}
+
+func TestMarksAreResyncedAndExpire(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	for name, program := range map[string]string{"current": binary, "last release": releasedBinary(t, harness.LastRelease)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := startMasters(t, 3)
+			marking, p := startReady(t, binary, m, harness.ConsensusFlags()...), startReady(t, program, m)
+			expect(t, dial(t, marking.Addr), "+OK", "WATCH", "k", "{tag}k")
+			marking.Kill()
+			m[0].Kill()
+			if err := m[0].Start(); err != nil {
+				t.Fatal(err)
+			}
+			awaitRecords := func(r *harness.Redis, want string) {
+				eventually(t, 3*soon, func() error {
+					got := do(t, r.Addr(), "EXISTS", "k", "tag", "{tag}k")
+					return errorUnless(got == want, fmt.Sprintf("%s has %s records, want %s", r.Addr(), got, want))
+				})
+			}
+			awaitRecords(m[0], ":3")
+			awaitReplyParts(t, p, "REDLOCK STATUS", "3 of 3 masters vote")
+			expect(t, dial(t, p.Addr), `["0" []]`, "SCAN", "0", "COUNT", "1000")
+			for _, r := range m {
+				awaitRecords(r, ":0")
+			}
+		})
+	}
+}

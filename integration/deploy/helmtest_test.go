@@ -14,7 +14,7 @@ import (
 
 // TestHelmTestJudgesProxies runs the commands of "helm test" without a cluster.
 func TestHelmTestJudgesProxies(t *testing.T) {
-	out, err := helmTemplate(t, "helm", "helmTest: {username: tester}")
+	out, err := helmTemplate(t, "helm", "helmTest: {username: tester, ttlSeconds: 600}")
 	must(t, err)
 	pod := of[*corev1.Pod](t, decode(t, out), "redlock-test").Spec
 	users := writeFile(t, t.TempDir(), "users.acl", "user tester on >secret ~redlock-helm-test +redlock|lock +eval +set +get +del\n")

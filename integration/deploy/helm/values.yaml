@@ -152,9 +152,10 @@ masters:
   affinity: {} # a podAntiAffinity here replaces onePerNode
   topologySpreadConstraints: [] # default: spread over zones where possible
 
-# "helm test" acquires, is denied and releases this lock through the Service.
+# "helm test" acquires this lock through the Service, is denied a second time, and releases it.
 helmTest:
   key: redlock-helm-test # with REDLOCK_DATA, choose a name that matches REDLOCK_LOCK_KEYS
+  ttlSeconds: 30 # at most REDLOCK_MAX_TTL; two containers must start within it
   username: "" # with acl, a user who may run REDLOCK LOCK, EVAL, SET, GET and DEL on the key
   passwordSecret: "" # a Secret with the key "password"; default: the clients' password
   tlsSecret: "" # with tls.authClients, a client certificate; default: the proxies' own

@@ -18,7 +18,7 @@
 The image may have no shell, so each step is a container, and scripts turn wrong replies into errors.
 Unlike SET, REDLOCK LOCK refuses a key that belongs to the data backend.
 */}}
-{{- $acquire := list "REDLOCK" "LOCK" $test.key "$(TOKEN)" "60000" }}
+{{- $acquire := list "REDLOCK" "LOCK" $test.key "$(TOKEN)" (mul $test.ttlSeconds 1000 | toString) }}
 {{- $deny := list "EVAL" `if redis.call('SET', KEYS[1], 'rival', 'NX', 'PX', 1000) then return redis.error_reply('ERR a second client acquired the lock') end return 'denied'` "1" $test.key }}
 {{- $release := list "EVAL" `if redis.call('GET', KEYS[1]) ~= ARGV[1] then return redis.error_reply('ERR the test does not hold the lock') end return redis.call('DEL', KEYS[1])` "1" $test.key "$(TOKEN)" }}
 apiVersion: v1

@@ -15,6 +15,7 @@ debian_long=(
 	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
 	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
 	debootstrap:debootstrap systemd-nspawn:systemd-container
+	containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins openssl:openssl pgrep:procps
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
@@ -23,9 +24,15 @@ conda_programs=(
 redis6=redis-server=6.2.5
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
-kubernetes='kubernetes-server=1.34.3'
+kubernetes_programs=(kube-apiserver:kubernetes-server=1.34.3 kubectl:kubernetes-client=1.34.3 coredns:coredns=1.8.4)
 
 conda_prefix() { echo "$cache/${1/=/-}"; }
+
+# kubernetes_path prints the directories of kubernetes_programs, in the form of PATH.
+kubernetes_path() {
+	local entry
+	for entry in "${kubernetes_programs[@]}"; do echo "$(conda_prefix "${entry#*:}")/bin"; done | paste -sd :
+}
 
 # The servers stay off PATH, where redis-server is the distribution's.
 export TEST_REDIS6_SERVER=${TEST_REDIS6_SERVER:-$(conda_prefix $redis6)/bin/redis-server}
@@ -90,12 +97,13 @@ install_debian_root() {
 # require_tools gate|long INSTALL installs what is missing. With an empty INSTALL
 # it lists the packages and fails instead.
 require_tools() {
-	local debian=("${debian_gate[@]}") conda
+	local debian=("${debian_gate[@]}") conda entry
 	mapfile -t conda < <(link_conda_programs)
 	conda+=("$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
 	if [ "$1" = long ]; then
 		debian+=("${debian_long[@]}")
-		conda+=("$(conda_prefix $kubernetes)/bin/kube-apiserver:$kubernetes" "$TEST_REDIS6_SERVER:$redis6")
+		conda+=("$TEST_REDIS6_SERVER:$redis6")
+		for entry in "${kubernetes_programs[@]}"; do conda+=("$(conda_prefix "${entry#*:}")/bin/$entry"); done
 	fi
 	mapfile -t debian < <(missing_packages "${debian[@]}")
 	mapfile -t conda < <(missing_packages "${conda[@]}")

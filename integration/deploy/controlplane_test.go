@@ -28,9 +28,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	t.Helper()
 	requireTools(t, "etcd", "kube-apiserver", "kube-controller-manager", "helm", "redis-server", "redis-cli")
 	store, peer, port := "http://127.0.0.1:"+freePort(t), "http://127.0.0.1:"+freePort(t), freePort(t)
-	c := &controlPlane{dir: t.TempDir(), url: "https://127.0.0.1:" + port, token: rand.Text()}
-	// The API server signs its own certificate.
-	c.client = &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}}
+	c := &controlPlane{dir: t.TempDir(), url: "https://127.0.0.1:" + port, token: rand.Text(), client: newAPIClient()}
 	c.kubeconfig = writeFile(t, c.dir, "kubeconfig", fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
 		"users": [{"name": "test", "user": {"token": %q}}],
 		"clusters": [{"name": "test", "cluster": {"server": %q, "insecure-skip-tls-verify": true}}],
@@ -49,6 +47,11 @@ func startControlPlane(t *testing.T) *controlPlane {
 	startDaemon(t, "kube-controller-manager", "--kubeconfig", c.kubeconfig, "--secure-port=0", "--leader-elect=false",
 		"--controllers=statefulset,deployment,replicaset,disruption")
 	return c
+}
+
+// newAPIClient accepts any certificate, because the API server signs its own.
+func newAPIClient() *http.Client {
+	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}}
 }
 
 func writeSigningKey(t *testing.T, dir string) string {

@@ -3,5 +3,5 @@
 // makes a release of all that and the program, and the tests that check them.
 // The tests that build the Dockerfile or need a Kubernetes API server run with
 //
-//	integration/run.sh artifacts
+//	integration/run.sh artifacts cluster controllers
 package deploy

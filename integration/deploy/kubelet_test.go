@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -49,15 +51,14 @@ type localPod struct {
 
 	// The kubelet's mutex guards these.
 	ready, deleted bool
-	firstReady     time.Duration // since the start
-	losesVolume    bool          // when it stops
+	losesVolume    bool // when it stops
 }
 
-func (p *localPod) isMaster() bool { return p.Spec.Containers[0].Name == "redis" }
+func (p *localPod) isMaster() bool { return isMaster(p.Pod) }
 
-func startKubelet(t *testing.T, c *controlPlane, namespace string, images map[string]string) *kubelet {
-	t.Helper()
-	k := &kubelet{controlPlane: c, t: t, path: c.createNamespace(t, namespace), root: t.TempDir(), images: images,
+func startKubelet(n namespace, images map[string]string) *kubelet {
+	t := n.t
+	k := &kubelet{controlPlane: n.controlPlane, t: t, path: n.path, root: t.TempDir(), images: images, stale: defaultStale,
 		pods: map[types.UID]*localPod{}, names: map[string]*harness.Relay{}}
 	k.running.Go(func() {
 		for pause(t.Context(), 200*time.Millisecond) {
@@ -146,6 +147,38 @@ func (k *kubelet) find(match func(*localPod) bool) (found []*localPod) {
 		}
 	}
 	return found
+}
+
+// dial stands for the Service, and chooses a ready proxy at random.
+func (k *kubelet) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if address == proxyService {
+		proxies := k.find(func(p *localPod) bool { return !p.isMaster() && p.ready })
+		if len(proxies) == 0 {
+			return nil, errors.New("no proxy is ready")
+		}
+		address = "127.0.0.1:" + proxies[rand.IntN(len(proxies))].port
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+func (k *kubelet) masterAddress(pod string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.name(pod).Addr()
+}
+
+func (k *kubelet) setStale(d time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.stale = d
+}
+
+func (k *kubelet) discardVolume(pod string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, p := range k.pods {
+		p.losesVolume = p.losesVolume || p.Name == pod
+	}
 }
 
 // name returns the relay of a master. It first leads to a closed port. k.mu is held.
@@ -251,6 +284,8 @@ func (k *kubelet) supervise(p *localPod) error {
 		switch ready, deleted := k.state(p); {
 		case deleted:
 			return k.stop(p)
+		case !p.process.Alive():
+			return fmt.Errorf("%s has exited, and would be restarted:\n%s", p.Name, p.process.Log())
 		case time.Now().Before(due):
 		case probe == c.StartupProbe:
 			if due = due.Add(time.Duration(probe.PeriodSeconds) * time.Second); p.passes(probe) {
@@ -289,9 +324,7 @@ func (p *localPod) passes(probe *corev1.Probe) bool {
 
 func (k *kubelet) setReady(p *localPod, ready bool) error {
 	k.mu.Lock()
-	if p.ready = ready; ready && p.firstReady == 0 {
-		p.firstReady = time.Since(p.started)
-	}
+	p.ready = ready
 	k.mu.Unlock()
 	status := corev1.ConditionFalse
 	if ready {

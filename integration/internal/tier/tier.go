@@ -38,6 +38,7 @@ const (
 	Apps           Step = "apps"
 	Artifacts      Step = "artifacts"
 	Carry          Step = "carry"
+	Cluster        Step = "cluster"
 	ClusterClients Step = "cluster_clients"
 	Controllers    Step = "controllers"
 	Frameworks     Step = "frameworks"

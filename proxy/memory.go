@@ -7,16 +7,27 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"redlock-proxy/proxy/status"
 )
 
 // memory is what the buffers of all connections hold together: commands that
 // are not whole, commands and replies in the lines, messages, and transactions.
-// Each connection counts to some 16 KiB exact, so most count for nothing.
+// Each connection counts to some KiB exact, so most count for nothing.
 type memory struct {
+	limit    int64 // 0: none
 	held     atomic.Int64
 	evicting atomic.Int32 // how often there was reason to, since evict began
+
+	// See memory_wait.go.
+	fall     atomic.Pointer[chan struct{}]
+	turn     chan struct{} // full while a command is the first in the queue; guards admitted
+	admitted time.Time     // when the latest command left the queue with room
+}
+
+func newMemory(limit int) memory {
+	return memory{limit: int64(limit), turn: make(chan struct{}, 1)}
 }
 
 var errEvicted = errors.New("too much memory in use")
@@ -24,9 +35,12 @@ var errEvicted = errors.New("too much memory in use")
 // holds notes that connections hold so much more, or less. With more than
 // Config.MaxMemory in all, those that hold most are cut off.
 func (s *Server) holds(delta int) {
-	held, limit := s.memory.held.Add(int64(delta)), int64(s.cfg.MaxMemory)
+	held, limit := s.memory.held.Add(int64(delta)), s.memory.limit
 	if !s.isSentinel() {
 		s.journal.Holds(held)
+	}
+	if held <= limit && delta < 0 {
+		s.memory.announceFall()
 	}
 	if held > limit && limit > 0 && delta > 0 && s.memory.evicting.Add(1) == 1 {
 		go func() {
@@ -76,5 +90,12 @@ func (s *Server) evict(limit int64) {
 	}
 }
 
-// replyRoom is the size of the largest reply that may be built now.
-func (s *Server) replyRoom() int { return cmp.Or(s.cfg.MaxMemory, math.MaxInt) - s.engine.Building() }
+// replyRoom is the size of the largest reply that may be built now. A single one may take the whole
+// limit. Several share half of it, because writing copies them, or what the connections leave.
+func (s *Server) replyRoom() int {
+	limit, building := cmp.Or(s.cfg.MaxMemory, math.MaxInt), s.engine.Building()
+	if building == 0 {
+		return limit
+	}
+	return min(limit/2, limit-int(s.memory.held.Load())) - building
+}

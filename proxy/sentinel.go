@@ -72,6 +72,7 @@ func newSentinelPort(clients *Server) *sentinelPort {
 		cfg: clients.cfg.forSentinel(), journal: clients.journal, engine: clients.engine, discovery: clients.discovery,
 		hub: newHub(pubsub.Local()), sessions: map[*session]struct{}{}, idle: make(chan struct{}),
 	}
+	s.memory = newMemory(s.cfg.MaxMemory)
 	s.hub.limits = topicLimits{perConnection: 64, topics: 1000, bytes: 1 << 20} // Sentinel has about 40 kinds of event
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.pipelines = s.pipelineConfig()

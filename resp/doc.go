@@ -11,7 +11,7 @@
 //   - Bytes are checked before they are parsed. A [Guard] finds where commands
 //     end and applies the [Limits]; redcon's parser sees nothing else. What a
 //     client can make us hold or compute grows with what it has sent, never
-//     with what it has announced.
+//     with what it has announced, unless [Guard.Reserve] decides so.
 //   - The Append functions write replies. They append and return, like append.
 //   - It never logs; what clients send stays out of its error values, except
 //     where Redis quotes it.

@@ -30,6 +30,11 @@ import (
 // [Limits.CommandTimeout].
 type Guard struct {
 	net.Conn
+	// Reserve, if set before the first read, may delay the growth of the buffer beyond 32 KiB. It calls take
+	// with step, which suffices to read on, or with whole, which suffices for what the command has announced.
+	// take reports that size to [Limits.Held]. An error ends the input. It is for use within this module.
+	Reserve func(step, whole int, take func(size int)) error
+
 	policy *policy
 	authed atomic.Bool
 	clock  clock
@@ -42,6 +47,7 @@ type Guard struct {
 	fault  error        // the end of this connection
 	told   atomic.Int64 // what Held returns
 
+	reserved  int      // the size that unread is about to have, see [Guard.grow]
 	ahead     [][]byte // input that follows unread, see [Guard.ReadAhead]
 	opened    time.Time
 	lastInput atomic.Int64 // since opened
@@ -104,6 +110,13 @@ func (g *Guard) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
+// Peek waits like [Guard.Read], and returns how many bytes are ready. It is for use within this module.
+func (g *Guard) Peek() (n int, err error) {
+	defer g.panicked(&err)
+	err = g.await()
+	return len(g.batch), err
+}
+
 // consume drops the first n bytes of the batch.
 func (g *Guard) consume(n int) {
 	g.batch = g.batch[n:]
@@ -125,6 +138,9 @@ func (g *Guard) await() error {
 			return nil
 		case g.fault != nil:
 			return g.fault
+		}
+		if err := g.grow(); err != nil {
+			return err
 		}
 		if err := g.fill(); err != nil {
 			return g.lateness(err)

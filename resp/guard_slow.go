@@ -62,6 +62,17 @@ func (g *Guard) waits() {
 	}
 }
 
+// excuse postpones the guard's own deadlines by a time in which it did not read.
+func (g *Guard) excuse(d time.Duration) {
+	c := &g.clock
+	for _, deadline := range []*time.Time{&c.command, &c.login} {
+		if !deadline.IsZero() {
+			*deadline = deadline.Add(d)
+		}
+	}
+	g.waits()
+}
+
 // SetReadDeadline sets when reading times out. It may be called at any time.
 func (g *Guard) SetReadDeadline(t time.Time) error {
 	g.clock.mu.Lock()

@@ -2,7 +2,7 @@ package resp
 
 // weightStep is how exact weights are: clients that send a command and wait for
 // the reply change nothing.
-const weightStep = 16 << 10
+const weightStep = smallRead + 1
 
 // parsingCost is about how many bytes the parser needs for an argument. They are counted as the
 // command arrives, so that many long commands are not parsed at once.
@@ -19,7 +19,7 @@ func (g *Guard) weigh() {
 		return
 	}
 	args := min(g.frame.total, len(g.unread.bytes())/len("$0\r\n\r\n"))
-	now, told := int64(cap(g.unread.data)+len(g.ahead)*bigRead+args*parsingCost), g.told.Load()
+	now, told := int64(max(cap(g.unread.data), g.reserved)+len(g.ahead)*bigRead+args*parsingCost), g.told.Load()
 	if now-told < weightStep && (now > 0 || told == 0) && told-now < weightStep {
 		return
 	}

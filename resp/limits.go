@@ -22,7 +22,7 @@ type Limits struct {
 	CommandTimeout time.Duration
 
 	// Held is called with what a connection's buffers have grown or shrunk by, in
-	// bytes; not for each change, but some 16 KiB exact. It must not block.
+	// bytes; not for each change, but some 4 KiB exact. It must not block.
 	Held func(delta int)
 }
 

@@ -31,20 +31,21 @@ func (g *Guard) parse() ([]redcon.Command, error) {
 	cmds, rest := make([]redcon.Command, 0, g.count), g.batch
 	for len(rest) > 0 {
 		var size int
-		if cmds, size = appendCommands(cmds, rest); size == 0 {
+		if cmds, size = appendCommands(cmds, rest, cap(g.unread.data)); size == 0 {
 			return nil, errParser
 		}
 		rest = rest[size:]
 	}
+	g.shrink()
 	if g.consume(len(g.batch)); len(cmds) != g.count {
 		return nil, errParser
 	}
 	return cmds, nil
 }
 
-// appendCommands appends copies of the first command of a batch, and of those that fit into
-// sharedBytes with it. It returns their size, or 0 if the first is invalid.
-func appendCommands(cmds []redcon.Command, batch []byte) (_ []redcon.Command, size int) {
+// appendCommands appends the first command of a batch, and those that fit into sharedBytes with it.
+// It returns their size, or 0 if the first is invalid. buffer is the capacity of the batch's buffer.
+func appendCommands(cmds []redcon.Command, batch []byte, buffer int) (_ []redcon.Command, size int) {
 	var room [48][]byte
 	var ends [16]struct{ bytes, args int }
 	found, n := room[:0], 0
@@ -63,7 +64,10 @@ func appendCommands(cmds []redcon.Command, batch []byte) (_ []redcon.Command, si
 		found = args
 		ends[n].bytes, ends[n].args = size, len(found)
 	}
-	raw, args := bytes.Clone(batch[:size]), make([][]byte, len(found))
+	raw, args := batch[:size], make([][]byte, len(found))
+	if !fillsBuffer(size, buffer) {
+		raw = bytes.Clone(raw)
+	}
 	for i, arg := range found {
 		from := cap(batch) - cap(arg)
 		args[i] = raw[from : from+len(arg) : from+len(arg)]

@@ -13,13 +13,18 @@ import (
 // errRenewing interrupts a write, because a grant has become late while the socket was full.
 var errRenewing = errors.New("a grant is being renewed")
 
-// writeBlocking waits until the client has accepted the batch, then continues with write.
-func (p *Pipeline) writeBlocking() {
+// countOutput counts a batch that the socket has not accepted. It must not be left to a new goroutine,
+// because thousands of other connections may copy their output before that runs.
+func (p *Pipeline) countOutput() {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.outgoing = p.out.Len()
 	p.account()
 	p.progress.Broadcast()
-	p.mu.Unlock()
+}
+
+// writeBlocking waits until the client has accepted the batch, then continues with write.
+func (p *Pipeline) writeBlocking() {
 	for !p.out.Empty() {
 		now := p.announce()
 		err := p.awaitSocket(&p.out, p.claimAgain)

@@ -95,7 +95,7 @@ func (p *Pipeline) mustWait(f *Fetch) bool {
 		case s.heldBy != nil && !s.ready:
 			return false // an earlier job awaits its outcome, which may need a fetch
 		case s.ready:
-			ahead += min(s.fetched, s.held-s.size)
+			ahead += min(s.fetched, (s.held-s.size)/2) // held counts a fetched value twice
 		case s != f.slot:
 			ahead += s.fetched
 		}

@@ -43,7 +43,7 @@ func (p *Pipeline) accountReply(s *Slot) {
 // reweigh updates s.held and returns the change.
 func (s *Slot) reweigh() int64 {
 	was := s.held
-	s.held = s.size + len(s.Reply)
+	s.held = s.size + len(s.Reply) + min(s.fetched, len(s.Reply)) // the job keeps the values that it has fetched
 	return int64(s.held - was)
 }
 
@@ -63,6 +63,21 @@ func (p *Pipeline) Serving(size int) {
 	defer p.mu.Unlock()
 	p.serving = size
 	p.account()
+}
+
+// AwaitEviction precedes a large allocation. While the memory limit is exceeded, it waits for the evicted
+// connections to end, which depends on no client. It reports whether this connection has survived.
+func (p *Pipeline) AwaitEviction() bool {
+	if excess := p.cfg.Excess(); excess != nil {
+		p.mu.Lock()
+		died := p.died.done()
+		p.mu.Unlock()
+		select {
+		case <-excess:
+		case <-died:
+		}
+	}
+	return !p.State().Dead
 }
 
 // Memory returns the bytes that closing the connection would free.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"redlock-proxy/internal/absence"
@@ -18,6 +19,10 @@ import (
 //     was not replaced.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
+//
+// A client that gives up on an acquire often releases its token through another proxy. That release
+// finds no lock, but outbids the acquire. After a failed round, the acquire of a departed client is
+// therefore not granted, as under Redlock. An earlier attempt that proves to have happened still counts.
 
 const (
 	// shortestPatience is how long a client is assumed to wait for a reply. A shorter pause of the
@@ -31,6 +36,7 @@ const (
 var (
 	errHeld     = errors.New("the proxy was paused or cut off, and has not heard from the other proxies since; the outcome is unknown")
 	errReplaced = errors.New("another proxy has served while this one was paused or cut off; the outcome is unknown")
+	errDeparted = errors.New("this connection closed before the acquire could be repeated; the outcome is unknown")
 )
 
 // Releaser is a reply of [Task.Run] that can tell the release of a lock from other writes.
@@ -61,8 +67,31 @@ func (s *Store) awaitPresence(t *Task) {
 	t.Origin.Await(left, func() { s.route(t) })
 }
 
-// checkDeparted voids a run that has released a lock which its client may have acquired after it departed.
-func (w *workspace) checkDeparted(r *run, t *Task) error {
+// checkRepeatedAcquire voids a run that has granted a lock which its client may have released already.
+func (w *workspace) checkRepeatedAcquire(r *run, t *Task) error {
+	if t.repeats = t.repeats || w.setback >= t.Arrived; !t.Acquires || !t.repeats {
+		return nil
+	}
+	if _, departed := t.Origin.Departed(t.Arrived); departed && w.onlyGrants(r) {
+		return errDeparted
+	}
+	return nil
+}
+
+// onlyGrants reports whether a run has stored a token, and has written no key that existed. An integer
+// names no owner. It may be the first value of a counter, which later commands would create without its TTL.
+func (w *workspace) onlyGrants(r *run) bool {
+	overwrote := func(a Access) bool { return a.Written && !a.wasFree() }
+	storedToken := func(a Access) bool {
+		l, isString := w.keys.Lock(a.Key)
+		_, isInteger := keyspace.ParseInt(l.Token)
+		return a.Written && isString && !isInteger
+	}
+	return slices.ContainsFunc(r.Accessed, storedToken) && !slices.ContainsFunc(r.Accessed, overwrote)
+}
+
+// checkLateRelease voids a run that has released a lock which its client may have acquired after it departed.
+func (w *workspace) checkLateRelease(r *run, t *Task) error {
 	now := w.s.now()
 	if now <= t.Arrived+shortestPatience {
 		return nil

@@ -41,7 +41,9 @@ func (p *simProxy) handOverFor(caller simCaller, swap redlock.Swap, h *redlock.H
 	for _, g := range h.Revoked {
 		p.s.end.revoked[g.ID] = g.ID != 0
 	}
-	p.deliver(caller.owns(keystore.HandoverTask(&swap, h)), func(r keystore.Result, err error) {
+	t := keystore.HandoverTask(&swap, h)
+	t.Acquires = swap.Absent.Effect == redlock.Set && swap.Other.Effect == redlock.Keep
+	p.deliver(caller.owns(t), func(r keystore.Result, err error) {
 		if err != nil {
 			done(redlock.Outcome{Err: err})
 		} else {

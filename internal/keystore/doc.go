@@ -6,7 +6,7 @@
 // The rules:
 //
 //   - A task sees each key's only value. The register freezes the key, and a string lock
-//     found there is adopted before the task runs (adopt.go).
+//     found there is adopted before the task runs (adopt.go). A late grant is then only extended (late_grant.go).
 //   - Only the keys that a task uses count. If it uses one that was not loaded, its result is
 //     discarded and it runs again (run.go).
 //   - A key is absent once its TTL ends. A task that writes after finding that waits for the

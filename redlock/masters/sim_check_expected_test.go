@@ -292,22 +292,6 @@ func TestSimulatedReplacedSource(t *testing.T) {
 // These scenes show open bugs that no check recognizes, so a search reports each recurrence.
 // Each passes the outcome of the failing command to done.
 
-// lateGrantMeetsFreeze has an acquire of two keys wait behind another write on slow disks. A register
-// command freezes one key, so the grant cannot be renewed. A pipelined command follows, so it cannot be
-// repeated. By then it has lost over a tenth of its TTL.
-func lateGrantMeetsFreeze(s *sim, done func(redlock.Outcome)) {
-	s.slow.disks = map[*simMaster]*simDisk{}
-	for _, m := range s.masters[:2] {
-		s.slow.disks[m] = &simDisk{least: slowestWrite, most: slowestWrite}
-	}
-	s.succeeds(0, 0, "the earlier write", lockSwap("other", "a"))
-	acquire := s.acquire("a")
-	acquire.Absent.TTL = patientTTL
-	acquire.And = []redlock.Part{{Key: []byte("second"), Absent: acquire.Absent}}
-	s.at(20, func() { s.proxies[0].run(acquire, done).Follow() })
-	s.at(400, func() { s.proxies[1].keys.Do(scriptTask("STRLEN " + string(acquire.And[0].Key))) })
-}
-
 // restartBesideBareMajority grants a lock after the comparison's first read, while m0 has a leftover.
 // The comparison awaits only the leftover's end, and proxy 1's short timeout has ended the completion by then.
 // m1 restarts as soon as every master is marked ready, and the holder reads its lock.
@@ -364,11 +348,9 @@ func TestSimulatedOpenBugs(t *testing.T) {
 	for name, tt := range map[string]struct {
 		scene    func(*sim, func(redlock.Outcome))
 		timeouts simTimeouts
-		tooSlow  bool
 	}{
-		"a late grant meets a freeze":               {lateGrantMeetsFreeze, defaultTimeouts, true},
-		"a readiness mark precedes a bare majority": {restartBesideBareMajority, simTimeouts{0, legacyTimeout}, false},
-		"a release meets half of a completion":      {releaseOfHalfCompletedPair, defaultTimeouts, false},
+		"a readiness mark precedes a bare majority": {restartBesideBareMajority, simTimeouts{0, legacyTimeout}},
+		"a release meets half of a completion":      {releaseOfHalfCompletedPair, defaultTimeouts},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSchedules(t, 2, func(seed uint64) *sim {
@@ -383,7 +365,7 @@ func TestSimulatedOpenBugs(t *testing.T) {
 					s.fault("the scene's command was not answered")
 				case got.Err == nil:
 					s.fault("got %+v, want NOQUORUM; delete the scene if the bug is fixed", *got)
-				case !errors.As(got.Err, &failure) || (failure.TooSlow > 0) != tt.tooSlow:
+				case !errors.As(got.Err, &failure) || failure.TooSlow > 0:
 					s.fault("the command failed for another reason: %v", got.Err)
 				}
 				return s

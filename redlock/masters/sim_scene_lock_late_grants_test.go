@@ -161,9 +161,11 @@ func handoffDuringRenewal(e *episode) {
 	e.pauseUntilFailure(millis(340))
 }
 
-// adoptedBeforeRenewal is the last resort: the grant can be neither renewed nor repeated.
-func adoptedBeforeRenewal(ttl int64, granted bool) func(*episode) {
+// adoptedBeforeRenewal is the last resort: the grant can be neither renewed nor repeated. Without a
+// grant ID, the register cannot extend it either.
+func adoptedBeforeRenewal(ttl int64, unique, granted bool) func(*episode) {
 	return func(e *episode) {
+		e.useUniqueTokens(unique)
 		a := e.acquireLate(ttl, patientStall)
 		e.at(11, a.Follow)
 		e.scriptAt(50, "STRLEN "+e.key)
@@ -222,8 +224,10 @@ func TestSimulatedRenewalRules(t *testing.T) {
 		"abandoned but extended":  {scene: abandonedDuringRenewal(true, false)},
 		"extended, answers lost":  {scene: abandonedDuringRenewal(true, true)},
 		"handoff":                 {handoffDuringRenewal, rules.Off{Undelivered: true}},
-		"adopted":                 {adoptedBeforeRenewal(patientTTL, true), rules.Off{Tolerated: true}},
-		"adopted, beyond a tenth": {scene: adoptedBeforeRenewal(5000, false)},
+		"adopted":                 {scene: adoptedBeforeRenewal(patientTTL, false, true)},
+		"adopted, no grant ID":    {adoptedBeforeRenewal(patientTTL, true, true), rules.Off{Tolerated: true}},
+		"adopted, beyond a tenth": {scene: adoptedBeforeRenewal(5000, false, true)},
+		"beyond a tenth, no ID":   {scene: adoptedBeforeRenewal(5000, true, false)},
 		"adopted and changed":     {scene: changedAfterAdoption},
 		"changed, no grant ID":    {scene: uniqueChangedAfterAdoption},
 		"adopted and expired":     {expiredAfterAdoption, rules.Off{Superseded: true}},

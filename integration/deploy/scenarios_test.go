@@ -83,15 +83,14 @@ func disruptiveScenarios() []scenario {
 func (r *installation) upgradesByStoppingAllProxies() {
 	old := *r
 	old.values = "env: {REDLOCK_OP_TIMEOUT: 1s}" // its default is too short for a busy machine
-	old.apply(releasedChart(r.t, oldRelease), "old")
+	chart := releasedChart(r.t, oldRelease)
+	old.apply(chart, "old")
 	locks := r.useLocks(longTTL)
 	defer locks.finish()
 	locks.outage(func() {
-		r.kubectl("scale", "deployment/redlock-proxy", "--replicas", "0")
+		old.apply(chart, "old", "--set", "replicas=0")
 		r.awaitNoPod("still runs", isProxy)
-		r.kubectl("set", "image", "deployment/redlock-proxy", "proxy=redlock-proxy:new")
-		r.kubectl("scale", "deployment/redlock-proxy", "--replicas", "2")
-		r.kubectl("rollout", "status", "deployment/redlock-proxy", "--timeout", "2m")
+		old.apply(chart, "new")
 	})
 	r.setStale(15 * time.Second) // longer than minReadySeconds
 	r.apply("helm", "new")

@@ -68,13 +68,14 @@ func (p *Pipeline) Serving(size int) {
 // AwaitEviction precedes a large allocation. While the memory limit is exceeded, it waits for the evicted
 // connections to end, which depends on no client. It reports whether this connection has survived.
 func (p *Pipeline) AwaitEviction() bool {
-	if excess := p.cfg.Excess(); excess != nil {
+	for excess := p.cfg.Excess(); excess != nil; excess = p.cfg.Excess() { // other waiters may have taken the room
 		p.mu.Lock()
 		died := p.died.done()
 		p.mu.Unlock()
 		select {
 		case <-excess:
 		case <-died:
+			return false
 		}
 	}
 	return !p.State().Dead

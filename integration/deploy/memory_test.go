@@ -51,14 +51,12 @@ func TestMemoryDefaultsFollowTheCgroupLimit(t *testing.T) {
 	}
 }
 
-// BenchmarkMemoryUnderLimit reports peak resident memory as a share of a 512 MiB
-// limit. In one iteration, every client writes a 1 MiB value through --data.
+// BenchmarkMemoryUnderLimit reports peak memory as a share of the chart's limit, which the
+// kernel enforces. In one iteration, every client writes a 1 MiB value through --data.
 func BenchmarkMemoryUnderLimit(b *testing.B) {
-	const limit = 512 << 20
 	for _, clients := range []int{100, 1000} {
 		b.Run(fmt.Sprint("clients=", clients), func(b *testing.B) {
-			servers := startServers(b, 4)
-			p := startWithMemoryLimit(b, fmt.Sprint(limit), "--masters", strings.Join(servers[:3], ","), "--data", servers[3], "--lock-keys", "lock:*")
+			p := startLimitedProxy(b)
 			command := harness.Command("SET", "cache", strings.Repeat("x", 1<<20))
 			var writers sync.WaitGroup
 			var failed atomic.Int64
@@ -71,12 +69,11 @@ func BenchmarkMemoryUnderLimit(b *testing.B) {
 				})
 			}
 			writers.Wait()
-			_, peak, err := p.Memory()
-			must(b, err)
-			b.ReportMetric(float64(peak)/limit, "peak/limit")
-			cut, err := p.Metric("redlock_proxy_connections_cut_total")
-			must(b, err)
-			b.ReportMetric(cut, "evicted-clients")
+			if p.cgroup.kills(b) > 0 {
+				b.Fatal("the kernel has killed the proxy")
+			}
+			b.ReportMetric(float64(p.cgroup.peak(b))/chartMemoryLimit, "peak/limit")
+			b.ReportMetric(p.evictions(b), "evicted-clients")
 			b.ReportMetric(float64(failed.Load()), "failed-clients")
 		})
 	}

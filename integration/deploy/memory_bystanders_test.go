@@ -1,0 +1,99 @@
+package deploy
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+const (
+	holderTTL    = "10000"
+	renewScript  = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end"
+	probeTimeout = 2 * time.Second // of the chart's liveness probe
+)
+
+// bystanders are a holder that renews its lock on its own connection, and a liveness probe.
+type bystanders struct {
+	proxy  limitedProxy
+	holder *harness.Conn
+
+	stop    chan struct{}
+	running sync.WaitGroup
+	// Each belongs to its goroutine until that has ended.
+	renewals, probes calls
+}
+
+// calls summarizes a repeated call.
+type calls struct {
+	slowest time.Duration
+	failed  int
+	first   error
+}
+
+func (c calls) String() string {
+	return fmt.Sprintf("slowest %v, %d failed", c.slowest.Round(time.Millisecond), c.failed)
+}
+
+func startBystanders(t *testing.T, p limitedProxy) *bystanders {
+	t.Helper()
+	holder, err := harness.Dial(p.Addr)
+	must(t, err)
+	t.Cleanup(func() { _ = holder.Close() })
+	must(t, expect(holder, "+OK", "SET", "lock:held", "me", "NX", "PX", holderTTL))
+	b := &bystanders{proxy: p, holder: holder, stop: make(chan struct{})}
+	b.running.Go(func() { b.repeat(b.renew, &b.renewals) })
+	b.running.Go(func() { b.repeat(b.probe, &b.probes) })
+	return b
+}
+
+func expect(c *harness.Conn, want string, command ...string) error {
+	if got, err := c.Do(command...); err != nil || got != want {
+		return fmt.Errorf("%s: got %.200q, %v; want %q", command[0], got, err, want)
+	}
+	return nil
+}
+
+func (b *bystanders) renew() error {
+	return expect(b.holder, ":1", "EVAL", renewScript, "1", "lock:held", "me", holderTTL)
+}
+
+func (b *bystanders) probe() error {
+	if code, _, err := b.proxy.Get("/healthz"); err != nil || code != http.StatusOK {
+		return fmt.Errorf("/healthz: got %d, %v", code, err)
+	}
+	return nil
+}
+
+func (b *bystanders) repeat(call func() error, result *calls) {
+	for {
+		select {
+		case <-b.stop:
+			return
+		case <-time.After(100 * time.Millisecond):
+		}
+		began := time.Now()
+		if err := call(); err != nil {
+			if result.failed++; result.first == nil {
+				result.first = err
+			}
+		}
+		result.slowest = max(result.slowest, time.Since(began))
+	}
+}
+
+// check stops the bystanders. A renewal may have got an error, but the lock must never have expired.
+func (b *bystanders) check(t *testing.T) {
+	close(b.stop)
+	b.running.Wait()
+	t.Logf("renewals: %v; probes: %v", b.renewals, b.probes)
+	if err := harness.Eventually(10*time.Second, b.renew); err != nil {
+		t.Errorf("the holder has lost its lock: %v; its first error: %v", err, b.renewals.first)
+	}
+	if b.probes.failed > 0 || b.probes.slowest > probeTimeout {
+		t.Errorf("the liveness probe has failed: %v, %v", b.probes, b.probes.first)
+	}
+}

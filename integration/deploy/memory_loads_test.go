@@ -1,0 +1,205 @@
+package deploy
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
+)
+
+const (
+	mib = 1 << 20
+	// loadTime ends a load. It exceeds both the holder's TTL and the longest wait for memory.
+	loadTime = 20 * time.Second
+	// idleTime is how long clients that do not read stay connected.
+	idleTime = 6 * time.Second
+)
+
+// A load may be delayed or disconnected. It returns how many of its clients were served.
+type load func(t *testing.T, p limitedProxy) (served int)
+
+// TestClientsCannotExceedTheMemoryLimit runs each load against a proxy under the chart's memory limit.
+// The kernel must not kill the proxy, a holder must keep its lock, and the liveness probe must be answered.
+func TestClientsCannotExceedTheMemoryLimit(t *testing.T) {
+	tier.Set(t, tier.Stress)
+	for _, test := range []struct {
+		name   string
+		before func(*testing.T, limitedProxy)
+		load   load
+	}{
+		{name: "first commands", load: writes(1000, nil, 1, set("cache", mib))},
+		{name: "data writes", load: writes(1000, ping, 1, set("cache", mib))},
+		{name: "largest data writes", load: writes(60, ping, 1, set("cache", 16e6))},
+		{name: "lock writes", load: writes(1000, ping, 1, set("lock:big", mib))},
+		{name: "largest lock writes", load: writes(60, ping, 1, set("lock:big", 16e6))},
+		{name: "many lock writes", load: writes(4000, ping, 1, set("lock:big", 200_000))},
+		{name: "pipelined lock writes", load: writes(1500, ping, 40, set("lock:big", 20_000))},
+		{name: "grants", load: grants},
+		{name: "lock messages", load: writes(800, ping, 1, harness.Command("PUBLISH", "lock:news", filler(mib)))},
+		{name: "subscribers", load: subscribers},
+		{name: "stalled senders", load: stalledSenders},
+		{name: "half-sent commands", load: unanswered(8500, set("cache", 100_000)[:40_000])},
+		{name: "unread data", before: store(set("cache", mib)), load: unread(1000, 4, "GET", "cache")},
+		{name: "unread locks", before: store(set("lock:big", mib)), load: unread(1000, 4, "GET", "lock:big")},
+		{name: "unread largest locks", before: store(set("lock:big", 16e6)), load: unread(60, 1, "GET", "lock:big")},
+		{name: "unread hashes", before: store(harness.Command("HSET", "lock:big", "f", filler(900_000))), load: unread(1000, 4, "HGETALL", "lock:big")},
+		{name: "unread script replies", load: unread(1000, 4, "EVAL", "redis.call('exists',KEYS[1]) return string.rep('x',1000000)", "1", "lock:big")},
+		{name: "unread echoes", load: unread(1000, 4, "ECHO", filler(mib))},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			p := startLimitedProxy(t)
+			if test.before != nil {
+				test.before(t, p)
+			}
+			runLoad(t, p, test.load)
+		})
+	}
+}
+
+func runLoad(t *testing.T, p limitedProxy, run load) {
+	others := startBystanders(t, p)
+	defer others.check(t)
+	served := run(t, p)
+	if kills := p.cgroup.kills(t); kills > 0 || !p.Alive() {
+		t.Fatalf("the proxy has ended; the kernel has killed %d processes", kills)
+	}
+	average, _ := os.ReadFile("/proc/loadavg") // only for the log
+	t.Logf("peak %d MiB; %d clients served, %v evicted; load average %.5s", p.cgroup.peak(t)/mib, served, p.evictions(t), average)
+}
+
+var ping = harness.Command("PING")
+
+func filler(size int) string { return strings.Repeat("x", size) }
+
+func set(key string, size int) []byte {
+	return harness.Command("SET", key, filler(size), "PX", "100000")
+}
+
+// store runs a command through another proxy, whose timeout suffices for any value.
+func store(command []byte) func(*testing.T, limitedProxy) {
+	return func(t *testing.T, p limitedProxy) {
+		other, err := harness.StartProxy(build(t), p.masters, "--op-timeout", "10s", "--data", p.data, "--lock-keys", "lock:*")
+		must(t, err)
+		defer other.Kill()
+		must(t, other.WaitReady(time.Minute))
+		client := connect(t, other.Addr, 1, nil)[0]
+		_, err = client.Write(command)
+		must(t, err)
+		if reply, err := client.Read(); err != nil || strings.HasPrefix(reply, "-") {
+			t.Fatalf("cannot store the value: %s, %v", reply, err)
+		}
+	}
+}
+
+// writes is a load in which each client pipelines a command, and reads the replies.
+func writes(clients int, first []byte, each int, command []byte) load {
+	return func(t *testing.T, p limitedProxy) int {
+		return burst(connect(t, p.Addr, clients, first), each, same(bytes.Repeat(command, each)))
+	}
+}
+
+// unread is a load in which each client pipelines a command, and reads nothing.
+func unread(clients, each int, command ...string) load {
+	return unanswered(clients, bytes.Repeat(harness.Command(command...), each))
+}
+
+func unanswered(clients int, input []byte) load {
+	return func(t *testing.T, p limitedProxy) int {
+		burst(connect(t, p.Addr, clients, ping), 0, same(input))
+		time.Sleep(idleTime)
+		return 0
+	}
+}
+
+// grants acquires a different lock with a large token on each connection.
+func grants(t *testing.T, p limitedProxy) int {
+	rest := harness.Command(filler(mib), "NX", "PX", "60000")[len("*4\r\n"):]
+	return burst(connect(t, p.Addr, 600, ping), 1, func(i int) net.Buffers {
+		return net.Buffers{fmt.Appendf(nil, "*6\r\n$3\r\nSET\r\n$9\r\nlock:%04d\r\n", i), rest}
+	})
+}
+
+func subscribers(t *testing.T, p limitedProxy) int {
+	connect(t, p.Addr, 1000, harness.Command("SUBSCRIBE", "news"))
+	served := burst(connect(t, p.Addr, 4, nil), 1, same(harness.Command("PUBLISH", "news", filler(mib))))
+	time.Sleep(idleTime)
+	return served
+}
+
+// stalledSenders announce large values and stop. They must not keep out another client's large write.
+func stalledSenders(t *testing.T, p limitedProxy) int {
+	burst(connect(t, p.Addr, 600, ping), 0, same(set("cache", 16e6)[:600_000]))
+	served := burst(connect(t, p.Addr, 1, ping), 1, same(set("other", 400_000)))
+	if served == 0 {
+		t.Error("a write beside stalled senders has failed")
+	}
+	return served
+}
+
+// connect opens connections with the segment size of Ethernet and modest buffers, so that the kernel
+// holds little of their data. Each has got the reply to first, unless that is nil.
+func connect(t *testing.T, addr string, n int, first []byte) (clients []*harness.Conn) {
+	t.Helper()
+	dialer := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { // the loads are valid without these options
+			_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1460)
+			_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, 64<<10)
+		})
+	}}
+	for range n {
+		conn, err := dialer.Dial("tcp", addr)
+		must(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		clients = append(clients, harness.NewConn(conn))
+	}
+	if first != nil && burst(clients, 1, same(first)) != n {
+		t.Fatalf("not all clients got a reply to %q", first)
+	}
+	return clients
+}
+
+func same(input []byte) func(int) net.Buffers {
+	return func(int) net.Buffers { return net.Buffers{input} }
+}
+
+// burst makes all clients send their input at once. It returns how many then got so many replies
+// without an error, within loadTime.
+func burst(clients []*harness.Conn, replies int, inputOf func(client int) net.Buffers) int {
+	var served atomic.Int64
+	var running sync.WaitGroup
+	start := make(chan struct{})
+	for i, c := range clients {
+		running.Go(func() {
+			input := inputOf(i)
+			<-start
+			defer time.AfterFunc(loadTime, func() { _ = c.Close() }).Stop()
+			if exchange(c, input, replies) {
+				served.Add(1)
+			}
+		})
+	}
+	close(start)
+	running.Wait()
+	return int(served.Load())
+}
+
+func exchange(c *harness.Conn, input net.Buffers, replies int) bool {
+	if _, err := input.WriteTo(c.Conn); err != nil {
+		return false
+	}
+	for range replies {
+		if reply, err := c.Read(); err != nil || strings.HasPrefix(reply, "-") {
+			return false
+		}
+	}
+	return true
+}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -188,6 +189,51 @@ func TestLargeReplyIsNotCopiedAboveTheLimit(t *testing.T) {
 		time.AfterFunc(time.Second, func() { go release() })
 		reader.answered("$40000", time.Second)
 	})
+}
+
+func TestLargeScriptReplyIsNotBuiltAboveTheLimit(t *testing.T) {
+	serveVirtual(t, Config{MaxMemory: smallBudget}, func(t *testing.T, s virtualServer) {
+		const script = "redis.call('exists',KEYS[1]) return string.rep('x',tonumber(ARGV[1]))"
+		large, small := s.dial(), s.dial()
+		large.write(request.AppendCommand(nil, "EVAL", script, "1", "a", "300000"))
+		small.write(request.AppendCommand(nil, "EVAL", script, "1", "b", "1000"))
+		release := s.occupy(2 * smallBudget)
+		before := s.memory.held.Load()
+		for _, op := range s.q.take(2) {
+			done(op)
+		}
+		small.answered("$1000", 0)
+		if synctest.Wait(); s.memory.held.Load() > before {
+			t.Errorf("the buffers grew by %d bytes above the limit", s.memory.held.Load()-before)
+		}
+		release()
+		large.answered("$300000", 0)
+	})
+}
+
+func TestPipelineOfSmallCommandsPausesWhileMemoryIsScarce(t *testing.T) {
+	const commands = 20
+	for name, test := range map[string]struct{ occupied, started int }{
+		"plentiful": {0, commands},
+		"scarce":    {smallBudget / 4 * 3, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			serveVirtual(t, Config{MaxMemory: smallBudget}, func(_ *testing.T, s virtualServer) {
+				defer s.occupy(test.occupied)()
+				var input []byte
+				for i := range commands {
+					input = append(input, sizedSet(fmt.Sprint("k", i), 20_000)...)
+				}
+				writer := s.dial()
+				writer.write(input)
+				s.wantStarted(test.started)
+				for range commands {
+					done(s.q.take(1)[0])
+					writer.answered("+OK", 0)
+				}
+			})
+		})
+	}
 }
 
 func TestMediumLockWritesShareAnUploadBudget(t *testing.T) {

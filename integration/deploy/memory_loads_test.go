@@ -22,6 +22,8 @@ const (
 	loadTime = 20 * time.Second
 	// idleTime is how long clients that do not read stay connected.
 	idleTime = 6 * time.Second
+	// afterLoad is how long the proxy is watched afterwards. The commands of closed connections still run.
+	afterLoad = 2 * time.Second
 )
 
 // A load may be delayed or disconnected. It returns how many of its clients were served.
@@ -69,6 +71,7 @@ func runLoad(t *testing.T, p limitedProxy, run load) {
 	others := startBystanders(t, p)
 	defer others.check(t)
 	served := run(t, p)
+	time.Sleep(afterLoad)
 	if kills := p.cgroup.kills(t); kills > 0 || !p.Alive() {
 		t.Fatalf("the proxy has ended; the kernel has killed %d processes", kills)
 	}

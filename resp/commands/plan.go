@@ -66,6 +66,8 @@ type plan struct {
 	published []Publication    // by the run that was answered last
 	heard     map[string]int64 // see [machine.receivers]
 	listed    []string         // see modelKeys
+
+	ranLarge bool // see [Command.RanLarge]
 }
 
 // plainReply is what a run of the first table has returned in a case, if that is a
@@ -156,6 +158,7 @@ func (p *plan) randomSeed() uint64 {
 func (p *plan) done(m *machine) {
 	p.now, p.heard, p.listed, p.published, p.typed = m.now, m.heard, m.listed, m.said, m.typed
 	p.lists, p.cause, p.queuedErrors = m.model.lists, m.Cause, m.repliedErrors
+	p.ranLarge = p.ranLarge || m.large != nil
 	m.release(p.script.machines)
 }
 

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,8 @@ type Scripts struct {
 
 	uses     atomic.Int64 // a clock that ticks with each use
 	machines sync.Pool    // of *machine
+
+	largeRuns chan struct{} // has an element for each, see large_run.go
 }
 
 // script is a parsed script. It is immutable but for its atomic fields.
@@ -58,6 +61,7 @@ type script struct {
 // NewScripts returns an empty cache.
 func NewScripts() *Scripts {
 	s := &Scripts{bySHA: make(map[string]*script), byText: make(map[string]*script)}
+	s.largeRuns = make(chan struct{}, runtime.GOMAXPROCS(0))
 	s.machines.New = func() any { return newMachine() }
 	return s
 }

@@ -65,6 +65,9 @@ type frame struct {
 // use, and its values live until the next run.
 type Machine struct {
 	Host Host
+	// Large, if set, precedes each allocation of a run that has made more than 64 KiB. It may wait.
+	// It is for use within this module.
+	Large func()
 	// Seed is the state of math.random after each Start. Runs that must reach
 	// the same result need the same seed.
 	Seed    uint64
@@ -187,10 +190,15 @@ func (m *Machine) AllowMemory(more int) {
 	m.allowedMemory += more
 }
 
+const largeMemory = 64 << 10 // see [Machine.Large]
+
 // Charge counts memory.
 func (m *Machine) Charge(bytes int) error {
 	if m.memory -= bytes; m.memory < 0 {
 		return m.exceed("needs more than %d KiB of memory", m.allowedMemory>>10)
+	}
+	if m.allowedMemory-m.memory > largeMemory && m.Large != nil {
+		m.Large()
 	}
 	return nil
 }

@@ -13,12 +13,25 @@ import (
 // AwaitRoom waits until the pipeline is within its limits. It also waits for late grants
 // that are being retried, because a new grant would become late behind them.
 func (p *Pipeline) AwaitRoom() bool {
-	for p.tail-p.seenHead >= uint64(p.cfg.MaxCommands) || p.seenHeld+p.uncommitted >= int64(p.cfg.MaxBytes) {
+	for p.isFull() {
 		if !p.awaitHead(p.seenHead + 1) {
 			return false
 		}
 	}
 	return p.AwaitBefore(p.retrying.Load())
+}
+
+// scarceInFlight replaces [Config.MaxBytes] while memory is scarce. Eviction cannot stop thousands of
+// pipelines of small commands, because the commands of a closed connection still take effect.
+const scarceInFlight = 32 << 10
+
+// isFull reports whether the next command must wait for an earlier one of this connection.
+func (p *Pipeline) isFull() bool {
+	commands, bytes := p.tail-p.seenHead, p.seenHeld+p.uncommitted
+	if commands >= uint64(p.cfg.MaxCommands) || bytes >= int64(p.cfg.MaxBytes) {
+		return true
+	}
+	return bytes >= scarceInFlight && !p.cfg.HasRoom(0)
 }
 
 // AwaitBefore waits until the replies before slot seq are delivered.

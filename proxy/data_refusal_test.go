@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/realredis"

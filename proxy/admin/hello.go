@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"redlock-proxy/proxy/internal/roster"
+	"redlock-proxy/proxy/internal/migrate/roster"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/keyspace"
 )

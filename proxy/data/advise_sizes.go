@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"redlock-proxy/proxy/internal/lockuse"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"redlock-proxy/proxy/internal/roster"
+	"redlock-proxy/proxy/internal/migrate/roster"
 	"redlock-proxy/redlock/dial"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/internal/keyshape"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/membership"
 )
 

@@ -2,7 +2,7 @@ package moving
 
 import (
 	"redlock-proxy/internal/finding"
-	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/carry"
 	"redlock-proxy/proxy/internal/inquiry"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/carry"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"

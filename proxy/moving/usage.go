@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status/locktest"
 )

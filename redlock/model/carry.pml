@@ -1,4 +1,4 @@
-/* Carrying one key between the data backend and the masters (proxy/internal/carry).  Safety only.
+/* Carrying one key between the data backend and the masters (proxy/internal/migrate/carry).  Safety only.
  *
  * Two proxies run commands that read, set or delete the key.  Each may die after any step, or take its next step as late as it likes.
  * The migration turns back twice.  A phase ends here when its last lease does; moving.pml covers the pause between phases.

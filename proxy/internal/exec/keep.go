@@ -9,7 +9,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/stage"
-	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )

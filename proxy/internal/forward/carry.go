@@ -10,7 +10,7 @@ import (
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/carry"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/moving"
 	"redlock-proxy/proxy/status"

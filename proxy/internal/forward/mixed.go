@@ -6,7 +6,7 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/membership"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/commands"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/receipt"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/movable"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/resp/realredis"
 )

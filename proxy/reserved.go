@@ -5,19 +5,19 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 )
 
-var errReservedKey = fault.Invalid("ERR keys that begin with '" + reserved.Prefix + "' belong to this proxy and are reserved; use another prefix")
+var errReservedKey = fault.Invalid("ERR keys that begin with '" + keyname.ReservedPrefix + "' belong to this proxy and are reserved; use another prefix")
 
 // namesReservedKey reports whether any key of a command is one of the proxy's own. Every command
 // for the masters passes here; only the keys that a script computes are checked later.
 func namesReservedKey(args [][]byte) bool {
-	if !slices.ContainsFunc(args[1:], reserved.Is) {
+	if !slices.ContainsFunc(args[1:], keyname.IsReserved) {
 		return false
 	}
 	for key := range descriptor.For(args).KeysIn(args) {
-		if reserved.Is(key) {
+		if keyname.IsReserved(key) {
 			return true
 		}
 	}

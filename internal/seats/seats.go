@@ -19,11 +19,11 @@ import (
 	"encoding/base64"
 	"strconv"
 
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 )
 
 // Prefix begins the name of every seat and presence.
-const Prefix = reserved.Prefix + "seat:"
+const Prefix = keyname.ReservedPrefix + "seat:"
 
 // count.lua has the same numbers.
 const (

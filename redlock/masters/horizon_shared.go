@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock"
 )
 
@@ -16,7 +16,7 @@ import (
 // 0.5.0 send none, a delayed restart lasts as long as the longest recent watermark.
 
 func raiseChannel(quorum string, db int) string {
-	return fmt.Sprintf("%shorizon:%s:%d", reserved.Prefix, quorum, db)
+	return fmt.Sprintf("%shorizon:%s:%d", keyname.ReservedPrefix, quorum, db)
 }
 
 // raiseFormat is the TTL in milliseconds and the key.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -15,7 +15,7 @@ import (
 // missed messages through that master, as soon as it reaches it again.
 
 // missedTopic carries these reports. Releases up to 0.5.0 do not subscribe to it.
-var missedTopic = Topic{Name: reserved.Prefix + "missed", Shard: true}
+var missedTopic = Topic{Name: keyname.ReservedPrefix + "missed", Shard: true}
 
 // missedReport is the digests of messages that a master may have missed, oldest first.
 type missedReport []byte

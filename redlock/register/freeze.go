@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redlock-proxy/internal/resident"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
@@ -32,7 +32,9 @@ func (t *turn) name(keys [][]byte) {
 }
 
 // namesKey reports whether a view covers a key only if a step has named it.
-func (t *turn) namesKey(key []byte) bool { return !bytes.Equal(key, t.group) && !resident.Key(key) }
+func (t *turn) namesKey(key []byte) bool {
+	return !bytes.Equal(key, t.group) && !keyname.IsResident(key)
+}
 
 // steps lists the keys in a fixed order.
 func (s keySet) steps() (keys []acceptor.Key) {

@@ -3,7 +3,7 @@ package exec
 import (
 	"bytes"
 
-	"redlock-proxy/internal/resident"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/resp/commands"
 	"redlock-proxy/resp/keyspace"
 )
@@ -20,7 +20,7 @@ type markerDelete struct {
 
 // noteMarker prepares a parsed job. It returns the connection's previous markerDelete, or nil.
 func (j *job) noteMarker() (previous *markerDelete) {
-	if c := &j.cmd; c.Kind == commands.KindDelete && len(c.Swaps) == 1 && resident.Key(c.Swaps[0].Key) {
+	if c := &j.cmd; c.Kind == commands.KindDelete && len(c.Swaps) == 1 && keyname.IsResident(c.Swaps[0].Key) {
 		j.marker = &markerDelete{c.DB, bytes.Clone(keyspace.Group(c.Swaps[0].Key))}
 	}
 	if previous = j.conn.marker.Load(); previous != j.marker {

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/redlock/queue"
 )
@@ -33,7 +33,7 @@ type Queue struct {
 	inbox serialQueue
 }
 
-var queueTopic = pubsub.Topic{Name: reserved.Prefix + "turns", Shard: true}
+var queueTopic = pubsub.Topic{Name: keyname.ReservedPrefix + "turns", Shard: true}
 
 // NewQueue returns an empty queue.
 func NewQueue(bus *pubsub.Bus) *Queue {

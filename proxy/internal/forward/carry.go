@@ -7,7 +7,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/migrate/carry"
@@ -20,7 +20,7 @@ import (
 
 // Package carry describes the rules of a carrying phase.
 
-var errReceipt = fault.Invalid("ERR keys that begin with '" + receipt.Prefix + "' belong to this proxy and are reserved; use another prefix")
+var errReceipt = fault.Invalid("ERR keys that begin with '" + keyname.ReceiptPrefix + "' belong to this proxy and are reserved; use another prefix")
 
 // fetch brings the routed command's keys to the target, and routes it there.
 func (c *Conn) fetch(args [][]byte) {
@@ -143,11 +143,11 @@ func (c *Conn) DropIfStranded(now *moving.Term) {
 }
 
 func namesReceipt(args [][]byte) bool {
-	if !slices.ContainsFunc(args[1:], receipt.Is) {
+	if !slices.ContainsFunc(args[1:], keyname.IsReceipt) {
 		return false
 	}
 	keys, _ := data.KeysOf(args)
-	return slices.ContainsFunc(keys, receipt.Is)
+	return slices.ContainsFunc(keys, keyname.IsReceipt)
 }
 
 // hideReceipts filters the backend's reply to KEYS or SCAN while it may have receipts.
@@ -155,7 +155,7 @@ func (c *Conn) hideReceipts(slot *pipeline.Slot, args [][]byte, to data.Receiver
 	if is(args, "dbsize") || c.cfg.Moves.Present() == nil || !c.cfg.Carrier.MayHaveReceipts() {
 		return to
 	}
-	filter := &keyFilter{Receiver: to, cause: &slot.Cause, keep: func(key []byte) bool { return !receipt.Is(key) }}
+	filter := &keyFilter{Receiver: to, cause: &slot.Cause, keep: func(key []byte) bool { return !keyname.IsReceipt(key) }}
 	if is(args, "scan") {
 		filter.preamble = 3
 	}

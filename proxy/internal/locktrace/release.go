@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/internal/keystore"
-	"redlock-proxy/internal/resident"
 )
 
 // The key store drops the late release of a client that has departed, but must run its other writes.
@@ -63,7 +63,7 @@ func (t *tracer) releaseOf(k *trace) release {
 
 // storesUnlockMarker reports whether the run has written the key that Redisson writes on every unlock.
 func (t *tracer) storesUnlockMarker() bool {
-	return slices.ContainsFunc(t.traces, func(k trace) bool { return k.stored && resident.Key(k.key) })
+	return slices.ContainsFunc(t.traces, func(k trace) bool { return k.stored && keyname.IsResident(k.key) })
 }
 
 // storesData reports whether the run may have stored something outside the locks that it has released.
@@ -73,7 +73,7 @@ func (t *tracer) storesData() bool {
 	}
 	for i := range t.traces {
 		k := &t.traces[i]
-		if (k.grown || k.lowered) && !resident.Key(k.key) && t.releaseOf(k) != checkedRelease {
+		if (k.grown || k.lowered) && !keyname.IsResident(k.key) && t.releaseOf(k) != checkedRelease {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 )
@@ -126,7 +126,7 @@ func (l *link) shipments(keys []string) [][]string {
 
 func exists(key string) []string { return []string{"EXISTS", key} }
 
-func hasMark(key string) []string { return []string{"HEXISTS", receipt.Of(key), "mark"} }
+func hasMark(key string) []string { return []string{"HEXISTS", keyname.ReceiptOf(key), "mark"} }
 
 // pending returns the keys that must be carried. A key is marked before it can vanish in
 // transit, so the mark is read second.
@@ -135,7 +135,7 @@ func (l *link) pending(keys []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	marked, rest, err := partition(l.source, rest, func(key string) []string { return exists(receipt.Of(key)) })
+	marked, rest, err := partition(l.source, rest, func(key string) []string { return exists(keyname.ReceiptOf(key)) })
 	if err != nil || l.t.toMasters {
 		return append(present, marked...), err
 	}

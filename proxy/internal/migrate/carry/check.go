@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/clientlist"
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/membership"
 )
@@ -141,7 +141,7 @@ func (k *Check) checkDatabases() error {
 
 // probeBackend runs every step on every type, because the backend may deny any command.
 func (l *link) probeBackend() error {
-	key := receipt.Prefix + rand.Text()
+	key := keyname.ReceiptPrefix + rand.Text()
 	for kind, items := range map[string][]string{"string": {"1"}, "list": {"1"}, "set": {"1"}, "hash": {"1", "1"}, "zset": {"1", "1"}} {
 		write := func(phase, ttl string) []string {
 			return append([]string{"write", "", receiptLife(), phase, kind, ttl}, items...)
@@ -154,7 +154,7 @@ func (l *link) probeBackend() error {
 				return fmt.Errorf("the data backend is unavailable (%.200s). Try again when it answers", last.Text)
 			}
 			if o.sift(l.db, probes); o.failure() != nil {
-				return fmt.Errorf("the data backend refuses the script that carries keys (%.200s). Let the proxy's user run scripts and write keys that begin with %q", o.failure().Error(), receipt.Prefix)
+				return fmt.Errorf("the data backend refuses the script that carries keys (%.200s). Let the proxy's user run scripts and write keys that begin with %q", o.failure().Error(), keyname.ReceiptPrefix)
 			}
 		}
 	}

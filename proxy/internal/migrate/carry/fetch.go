@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/data"
 )
 
@@ -94,7 +94,7 @@ func (t *Transfer) unfetched(db int, names []string, prefix bool) (rest []string
 	t.state.Lock()
 	defer t.state.Unlock()
 	for _, name := range names {
-		if t.fetched[item{db, name, prefix}] == 0 && !reserved.Is(name) {
+		if t.fetched[item{db, name, prefix}] == 0 && !keyname.IsReserved(name) {
 			rest = append(rest, name)
 		}
 	}

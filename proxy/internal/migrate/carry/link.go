@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
@@ -154,7 +154,7 @@ func (p *parcel) isLate() bool { return p.reply.IsError() && strings.Contains(p.
 // run runs a step for each parcel, and sets its reply.
 func run(side *data.Conn, parcels []*parcel, args func(*parcel) []string) {
 	commands := movable.Calls(script, parcels, func(p *parcel) []string {
-		return append([]string{"2", p.key, receipt.Of(p.key)}, args(p)...)
+		return append([]string{"2", p.key, keyname.ReceiptOf(p.key)}, args(p)...)
 	})
 	for i, reply := range ask(side, commands...) {
 		parcels[i].reply = reply

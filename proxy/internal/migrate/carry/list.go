@@ -6,8 +6,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/receipt"
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/data"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters"
@@ -23,7 +22,7 @@ func routed(routings []data.Routing) filter {
 		matchers = append(matchers, r.Matcher())
 	}
 	return func(key string) bool {
-		return !reserved.Is(key) && slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
+		return !keyname.IsReserved(key) && slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
 	}
 }
 
@@ -78,12 +77,12 @@ func (t *Transfer) remaining(db int, isLock filter) (keys []string, unrouted str
 	keys, unrouted, err = t.list(db, isLock)
 	var marked []string
 	add := func(name string) {
-		if key := receipt.Key(name); isLock(key) {
+		if key := keyname.KeyOfReceipt(name); isLock(key) {
 			marked = append(marked, strings.Clone(key))
 		}
 	}
 	if err == nil {
-		err = t.scanBackend(db, receipt.Prefix+"*", add)
+		err = t.scanBackend(db, keyname.ReceiptPrefix+"*", add)
 	}
 	if err == nil && len(marked) > 0 {
 		err = t.attempt(db, func(l *link) (err error) {
@@ -92,7 +91,7 @@ func (t *Transfer) remaining(db int, isLock filter) (keys []string, unrouted str
 		})
 	}
 	if err == nil && !t.toMasters {
-		err = t.scanMasters(db, receipt.Prefix+"*", add)
+		err = t.scanMasters(db, keyname.ReceiptPrefix+"*", add)
 	}
 	keys = append(keys, marked...)
 	slices.Sort(keys)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/descriptor"
-	"redlock-proxy/internal/reserved"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/internal/keyshape"
 	"redlock-proxy/redlock/membership"
@@ -93,7 +93,7 @@ type unit struct {
 }
 
 func (u *unit) use(name string, e effect) {
-	if reserved.Is(name) {
+	if keyname.IsReserved(name) {
 		return
 	}
 	if u.used[name] == nil {
@@ -120,7 +120,7 @@ func NewRecognizer(keysOf scriptkeys.KeysOf, matcher Matcher) *Recognizer {
 
 // Stored adds a key that exists on the server.
 func (r *Recognizer) Stored(name string, withoutTTL bool) {
-	if reserved.Is(name) {
+	if keyname.IsReserved(name) {
 		return
 	}
 	if k := r.key(name); withoutTTL {
@@ -232,7 +232,7 @@ func (r *Recognizer) apply(u *unit, args [][]byte, e effect) {
 	}
 	var used []*key
 	for i, name := range keys {
-		if reserved.Is(name) {
+		if keyname.IsReserved(name) {
 			continue
 		}
 		k := r.key(string(name))

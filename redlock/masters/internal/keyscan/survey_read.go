@@ -3,7 +3,7 @@ package keyscan
 import (
 	"context"
 	"errors"
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
@@ -75,7 +75,7 @@ func firstNames(r replica.Reader, f replica.KeyFilter, n, most int) (names []str
 		return nil
 	}
 	err = r.Names(f, func(page []string) error {
-		page = slices.DeleteFunc(page, receipt.Is)
+		page = slices.DeleteFunc(page, keyname.IsReceipt)
 		names, taken, size = append(names, page...), taken+len(page), size+replica.SizeOf(page)
 		switch {
 		case taken > most:

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"redlock-proxy/internal/receipt"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/redlock/glob"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp/keyspace"
@@ -28,7 +28,7 @@ func SizeOf(keys []string) (n int) {
 
 // Accepts reports whether a key of a type is asked for. Only a pattern for receipts lists them.
 func (f *KeyFilter) Accepts(key, typ string) bool {
-	if receipt.Is(key) && !receipt.Is(f.Pattern) {
+	if keyname.IsReceipt(key) && !keyname.IsReceipt(f.Pattern) {
 		return false
 	}
 	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, typ))

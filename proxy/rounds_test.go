@@ -25,6 +25,7 @@ type roundCounter struct {
 	a, b  *keeper
 	r     *register.Register
 	clock *heldClock
+	s     *Server
 }
 
 // heldClock starts none of the register's goroutines before a given time.
@@ -51,7 +52,7 @@ func countRounds(t *testing.T, f func(c roundCounter), consensusKeys ...string) 
 		if err != nil {
 			t.Fatal(err)
 		}
-		f(roundCounter{t, newKeeper(t, s), newKeeper(t, s), r, clock})
+		f(roundCounter{t, newKeeper(t, s), newKeeper(t, s), r, clock, s})
 	})
 }
 

@@ -5,10 +5,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/redlock"
 )
 
 // acquireOr is a script that acquires the hash lock k#, and makes a call if that is held.
@@ -16,13 +18,45 @@ func acquireOr(call string) string {
 	return `EVAL "if redis.call('exists',KEYS[1]) == 0 then return redis.call('hset',KEYS[1],'me',1) end return ` + call + `" 1 k#`
 }
 
+// readThen is a script that begins with a Redlock round, because it needs the value of the string s#.
+// It returns one expression if that value is a large number, and another if it is small.
+func readThen(large, small string) string {
+	return `EVAL "local v = redis.call('get',KEYS[1]) if not v then return 0 end ` +
+		`if tonumber(v) > 5 then return ` + large + ` end return ` + small + `" 1 s#`
+}
+
 const countDenial = "redis.call('incr','denied')"
 
-// sequentialSteps returns how many steps of the register a pipeline waits for, one after the other.
-// Every round that is followed by a run of its commands is a step.
-func sequentialSteps(t *testing.T, before, commands []string) (steps int) {
+// delayedVotes delays the outcome of each Redlock operation.
+type delayedVotes struct {
+	quorum
+	delay func() time.Duration
+}
+
+func (q delayedVotes) Start(op *redlock.Op, deadline time.Duration) {
+	done := op.Done
+	op.Done = func(op *redlock.Op) {
+		op.Done = done
+		time.AfterFunc(q.delay(), func() { done(op) })
+	}
+	q.quorum.Start(op, deadline)
+}
+
+// delayVotes must precede the first command.
+func (c roundCounter) delayVotes(delay func() time.Duration) {
+	open := c.s.engine.Quorum
+	c.s.engine.Quorum = func(db int) (quorum, error) {
+		q, err := open(db)
+		return delayedVotes{q, delay}, err
+	}
+}
+
+// sequentialSteps returns how many steps a pipeline waits for, one after the other. A step is a Redlock
+// operation, or a round of the register that is followed by a run of its commands.
+func sequentialSteps(t *testing.T, before, commands []string, consensusKeys ...string) (steps int) {
 	const step = time.Millisecond
 	countRounds(t, func(c roundCounter) {
+		c.delayVotes(func() time.Duration { return time.Duration(c.clock.delay.Load()) })
 		c.a.oneByOne(before...)
 		c.clock.delay.Store(int64(step))
 		defer c.clock.delay.Store(0)
@@ -31,7 +65,7 @@ func sequentialSteps(t *testing.T, before, commands []string) (steps int) {
 			t.Errorf("got %q, want integers", replies)
 		}
 		steps = int(time.Since(began) / step)
-	})
+	}, consensusKeys...)
 	return steps
 }
 
@@ -42,6 +76,55 @@ func TestUnusedKeyDoesNotQueuePipelinedScripts(t *testing.T) {
 		if got := sequentialSteps(t, nil, numbered(100, acquireOr(call))); got > limit {
 			t.Errorf("100 calls that could return %s took %d steps, want at most %d", call, got, limit)
 		}
+	}
+}
+
+func TestUnusedKeyDoesNotQueueScriptsThatBeginWithRedlock(t *testing.T) {
+	const calls = 50 // which admission control passes at once
+	small := numbered(calls, "SET s# 1 NX EX 60")
+	for name, script := range map[string]string{
+		"reads":                 readThen(countDenial, "1"),
+		"writes":                readThen(countDenial, "redis.call('del',KEYS[1])"),
+		"moves to the register": readThen(countDenial, "redis.call('del',KEYS[1]) + redis.call('sadd',KEYS[1],v)"),
+	} {
+		for _, consensusKeys := range [][]string{nil, {"*"}} {
+			want := sequentialSteps(t, small, numbered(1, script), consensusKeys...)
+			if got := sequentialSteps(t, small, numbered(calls, script), consensusKeys...); got > want {
+				t.Errorf("%s, consensus keys %q: %d calls took %d steps, want the %d of one call", name, consensusKeys, calls, got, want)
+			}
+		}
+	}
+}
+
+func TestScriptsThatUseACommonStringStayWithRedlock(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		c.delayVotes(func() time.Duration { return time.Microsecond })
+		c.a.pipe(numbered(10, "SET s# 9 NX EX 60")...)
+		c.pipe(numbered(10, readThen("redis.call('get','common')", "0"))...)
+		if got := c.r.Stats.Rounds.Load(); got != 0 {
+			t.Errorf("got %d rounds of the register, want none", got)
+		}
+	})
+}
+
+// The last script runs ahead of the DEL, which would remove its signal.
+func TestSignalDoesNotOvertakeAnEarlierCommandOnItsList(t *testing.T) {
+	const release = "redis.call('del',KEYS[1]) redis.call('del','signal') redis.call('lpush','signal',1) redis.call('pexpire','signal',1000)"
+	for name, condition := range map[string]string{
+		"known from the start": "v == '9'",
+		"found after a read":   "v and tonumber(v) > 5",
+	} {
+		script := `EVAL "local v = redis.call('get',KEYS[1]) if ` + condition + ` then ` + release + ` return 1 end return tonumber(v or 0)" 1 `
+		countRounds(t, func(c roundCounter) {
+			c.delayVotes(func() time.Duration { return time.Millisecond })
+			c.a.say("SET held 9 NX EX 60", "+OK")
+			slow := slices.Repeat([]string{"DEL signal"}, 5)
+			c.pipe(append(slow, script+"absent", script+"held")...)
+			time.Sleep(10 * time.Millisecond) // the signal follows the reply
+			if got := c.a.pipe("LLEN signal")[0]; got != ":1" {
+				t.Errorf("%s: got %s signals, want 1", name, got)
+			}
+		})
 	}
 }
 
@@ -66,8 +149,15 @@ func drawScriptPipeline(r *rand.Rand) (commands []string) {
 		acquireOr("redis.call('get','@')"),
 		acquireOr("redis.call('incr','denied') + 1000 * redis.call('incr','k0:n')"),
 		acquireOr("redis.call('incr','{k1}n')"),
+		readThen("redis.call('incr','@')", "1"),
+		readThen("redis.call('get','@')", "redis.call('incr',KEYS[1])"),
+		readThen("redis.call('set','@',100 + #,'nx','ex',60)", "redis.call('del',KEYS[1])"),
+		readThen("redis.call('del','@')", "redis.call('get','denied')"),
 	}
 	others := []string{"INCR @", "GET @", "SET @ 500 NX EX 60", "DEL @", "DEL k#", "HSET k# other 1", "MULTI\n" + scripts[0] + "\nEXEC"}
+	if r.IntN(3) == 0 { // these can leave the common keys to Redlock
+		scripts, others = scripts[len(scripts)-3:], others[1:3]
+	}
 	for range 30 {
 		from := scripts
 		if r.IntN(5) == 0 {
@@ -82,18 +172,26 @@ func drawScriptPipeline(r *rand.Rand) (commands []string) {
 
 func TestScriptsKeepTheirOrderOnKeysThatTheyMayUse(t *testing.T) {
 	r := testenv.Rand(t)
-	hold := numbered(8, "HSET k# other 1")
-	for range 10 {
+	hold := slices.Concat(numbered(8, "HSET k# other 1"), numbered(12, "SET s# 9 NX EX 60"), numbered(20, "SET s# 1 NX EX 60"))
+	var mu sync.Mutex // guards delays
+	delays := rand.New(rand.NewPCG(r.Uint64(), 0))
+	for i := range 30 {
 		commands := drawScriptPipeline(r)
+		consensusKeys := [][]string{nil, nil, {"s1*"}, {"*"}}[i%4]
 		var got, want []string
 		countRounds(t, func(c roundCounter) {
 			c.a.pipe(hold...)
 			want = c.a.oneByOne(commands...)
 		})
 		countRounds(t, func(c roundCounter) {
+			c.delayVotes(func() time.Duration {
+				mu.Lock()
+				defer mu.Unlock()
+				return time.Duration(delays.IntN(100)) * time.Microsecond
+			})
 			c.a.pipe(hold...)
 			got = c.pipe(commands...)
-		})
+		}, consensusKeys...)
 		if !slices.Equal(got, want) {
 			t.Fatalf("%s\ngot  %q\nwant %q", strings.Join(commands, "\n"), got, want)
 		}

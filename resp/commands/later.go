@@ -14,40 +14,41 @@ import (
 // They include the keys that a script builds from its arguments and constants, but none that
 // it computes from stored data.
 func (c *Command) Later() (keys [][]byte) {
-	c.VisitLater(func(key []byte) { keys = append(keys, bytes.Clone(key)) })
+	add := func(key []byte) { keys = append(keys, bytes.Clone(key)) }
+	c.VisitLater(add, add)
 	return keys
 }
 
-// VisitLater calls visit with each key of [Command.Later], which is valid only during that call.
-// It is for use within this module.
-func (c *Command) VisitLater(visit func(key []byte)) {
+// VisitLater passes each key of [Command.Later] to named if the command has it as an argument, and
+// to derived if a script builds it. The key is valid only during that call. It is for use within this module.
+func (c *Command) VisitLater(named, derived func(key []byte)) {
 	switch hasOneRound := !c.MayLearn && !c.NeedsKeys() && !c.Counts(); {
 	case hasOneRound:
 	case c.isAlone() && c.plan.script != nil:
-		c.plan.script.reach(c.plan.keys, c.plan.args, visit)
+		c.plan.script.reach(c.plan.keys, c.plan.args, named, derived)
 	default:
 		for _, args := range c.queue {
-			c.env.reach(args, visit)
+			c.env.reach(args, named, derived)
 		}
 	}
 }
 
 // reach visits the keys that a command of a transaction may use.
-func (e *Env) reach(args [][]byte, visit func(key []byte)) {
+func (e *Env) reach(args [][]byte, named, derived func(key []byte)) {
 	var q queued
 	if descriptor.Named(args[0]).Does(descriptor.Script) && q.fill(e, args) == nil && q.script != nil {
-		q.script.reach(q.keys, q.argv, visit)
+		q.script.reach(q.keys, q.argv, named, derived)
 		return
 	}
 	for _, key := range keysOf(args) {
-		visit(key)
+		named(key)
 	}
 }
 
 // reach visits the declared keys of a call, and then those that it is known to derive.
-func (s *script) reach(declared, argv [][]byte, visit func(key []byte)) {
+func (s *script) reach(declared, argv [][]byte, named, derived func(key []byte)) {
 	for _, key := range declared {
-		visit(key)
+		named(key)
 	}
 	if s.derived == nil {
 		return
@@ -55,7 +56,7 @@ func (s *script) reach(declared, argv [][]byte, visit func(key []byte)) {
 	room := maxDerivedBytes
 	s.derived.EachKey(nil, declared, argv, func(key []byte) {
 		if room -= len(key) + derivedKeyOverhead; room >= 0 && !bytes.Contains(key, []byte(scriptkeys.Unknown)) {
-			visit(key)
+			derived(key)
 		}
 	})
 }

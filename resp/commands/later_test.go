@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -24,12 +23,14 @@ func TestDerivedKeysAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	declared := slices.Repeat([][]byte{[]byte("k")}, 1000)
-	argv, size := [][]byte{make([]byte, 10_000)}, -len(bytes.Join(declared, nil))
-	if s.reach(declared, argv, func(key []byte) { size += len(key) }); size == 0 || size > maxDerivedBytes {
+	argv, size := [][]byte{make([]byte, 10_000)}, 0
+	ignore := func([]byte) {}
+	s.reach(declared, argv, ignore, func(key []byte) { size += len(key) })
+	if size == 0 || size > maxDerivedBytes {
 		t.Errorf("got %d bytes of derived keys, want 1 to %d", size, maxDerivedBytes)
 	}
 	const buffers = 5
-	if got := testing.AllocsPerRun(1, func() { s.reach(declared, argv, func([]byte) {}) }); got > buffers {
+	if got := testing.AllocsPerRun(1, func() { s.reach(declared, argv, ignore, ignore) }); got > buffers {
 		t.Errorf("got %v allocations, want at most %d, and none for each key", got, buffers)
 	}
 }

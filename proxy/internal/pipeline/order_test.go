@@ -19,7 +19,7 @@ func TestDeadPipelineDoesNotDeferRestart(t *testing.T) {
 	other, s := p.Append(0, 2), p.Append(0, 2)
 	s.keys = []slotKey{{hash: 1, previous: other.seq}}
 	p.dead = true
-	if s.deferRestart(func() {}) {
+	if s.deferRestart(func() {}, false) {
 		t.Error("the restart was deferred")
 	}
 }

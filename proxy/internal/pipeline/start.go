@@ -30,6 +30,7 @@ func (s *Slot) Restart(start func()) {
 // RestartInRegister is Restart for a job that is rerouted to the register. It first waits
 // for earlier jobs on the same keys, which may be rerouted too, and later ones wait for it.
 // Reads that have followed an acquire are rewound, because the register may still grant it.
+// A job that runs ahead on a key continues to do so.
 func (s *Slot) RestartInRegister(start func()) {
 	if s.Role == Acquire && s.HoldLater() {
 		s.rewindLater(func() { s.enterRegister(start) })
@@ -39,13 +40,14 @@ func (s *Slot) RestartInRegister(start func()) {
 }
 
 func (s *Slot) enterRegister(start func()) {
-	if !s.deferRestart(start) {
+	if !s.deferRestart(start, false) {
 		s.Restart(start)
 	}
 }
 
-// deferRestart reports whether there are such jobs. If so, resume is called after them.
-func (s *Slot) deferRestart(resume func()) bool {
+// deferRestart reports whether s must wait for earlier jobs. If so, resume is called after them.
+// allKeys includes the keys on which s has run ahead.
+func (s *Slot) deferRestart(resume func(), allKeys bool) bool {
 	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,17 +57,9 @@ func (s *Slot) deferRestart(resume func()) bool {
 	s.resume, s.inRegister, s.barrier = resume, true, true
 	s.wake()
 	for i := range s.keys {
-		key := &s.keys[i]
-		key.ahead = false
-		for seq := key.previous; seq >= p.head; {
-			earlier := *p.at(seq)
-			if earlier.blocks(s) {
-				s.waitFor(earlier, 0)
-			}
-			if earlier.inRegister && !earlier.tentativeKey(key.hash).ahead { // it follows all before it
-				break
-			}
-			seq = earlier.previousOn(key.hash)
+		if key := &s.keys[i]; allKeys || !key.ahead {
+			s.awaitAllBefore(key)
+			key.ahead = false
 		}
 	}
 	if s.blockers == 0 {
@@ -74,6 +68,23 @@ func (s *Slot) deferRestart(resume func()) bool {
 	}
 	s.launched = false
 	return true
+}
+
+// awaitAllBefore makes a restart wait for the earlier jobs on a key. The mutex is held.
+func (s *Slot) awaitAllBefore(key *slotKey) {
+	for seq := key.previous; seq >= s.p.head; {
+		earlier := *s.p.at(seq)
+		earlierKey := earlier.tentativeKey(key.hash)
+		if earlier.blocks(s) {
+			s.waitFor(earlier, 0)
+		} else if key.ahead && earlierKey.tentative {
+			s.startAfter(earlier, 0) // it may have a grant on the key, which must no longer be repeated
+		}
+		if earlier.inRegister && !earlierKey.ahead { // it follows all before it
+			return
+		}
+		seq = earlier.previousOn(key.hash)
+	}
 }
 
 // startAll starts unblocked jobs, and then those that waited only for them to start.

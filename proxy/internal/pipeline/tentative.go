@@ -7,7 +7,7 @@ import (
 
 // A script may name a key that most of its calls never use. Such a key is tentative. A job runs ahead
 // on it if the job before it has the key as tentative too: it does not wait for that job, and must
-// not use the key. If it needs the key after all, [Slot.RestartInRegister] puts it back in order.
+// not use the key. If it needs the key after all, [Slot.RestartInOrder] puts it back in order.
 //
 // A job that does not run ahead waits for all earlier jobs on the key, so it may use the key at once.
 // No job waits for a later one, so there is no deadlock.
@@ -15,8 +15,8 @@ import (
 // maxTentative is how many of a slot's first keys can be tentative. They are searched under the mutex.
 const maxTentative = 32
 
-// AddTentativeKey declares a key that a job in the register may use. Call it after [Slot.AddKey], and
-// before Submit. The job must ask [Slot.RunsAheadOn] before it uses any key.
+// AddTentativeKey declares a key that a job may use. Call it after [Slot.AddKey], and before Submit.
+// The job must be a barrier, and must ask [Slot.RunsAheadOn] before it uses any other key than those.
 func (s *Slot) AddTentativeKey(db int, key []byte) {
 	s.keys = append(s.keys, slotKey{hash: hashOf(db, key), tentative: len(s.keys) < maxTentative})
 }
@@ -28,6 +28,14 @@ func (s *Slot) RunsAhead() bool {
 
 // RunsAheadOn reports whether the job must not use a key. Only the submitted job may call it.
 func (s *Slot) RunsAheadOn(db int, key []byte) bool { return s.tentativeKey(hashOf(db, key)).ahead }
+
+// RestartInOrder is Restart for a job that needs a key on which it has run ahead. It first waits for
+// the earlier jobs on all of its keys. The job may then continue on either engine.
+func (s *Slot) RestartInOrder(start func()) {
+	if !s.deferRestart(start, true) {
+		s.Restart(start)
+	}
+}
 
 // tentativeKey returns the slot's first entry for a key if that is tentative, and a zero value otherwise.
 func (s *Slot) tentativeKey(hash uint64) slotKey {

@@ -30,7 +30,7 @@ func TestRestartWaitsForJobsThatAFollowerHasOvertaken(t *testing.T) {
 	first, follower, last := submitOn(p, "a", true), submitOn(p, "b", true), submitOn(p, "c", true)
 	first.Executed([]*Slot{follower})
 	follower.ready = true
-	if !last.deferRestart(func() {}) {
+	if !last.deferRestart(func() {}, true) {
 		t.Error("the job was restarted before the first one had completed")
 	}
 }

@@ -48,6 +48,6 @@ func (o *operation) isHeld(now time.Duration) bool {
 // actsOnRead reports whether the next round changes a grant that an earlier one has shown. Any other
 // round only repeats the first.
 func (o *operation) actsOnRead() bool {
-	hasLooked := o.look != nil && !o.look.looking
-	return o.targets != nil || hasLooked || o.rivalExpiry != nil
+	hasRead := o.look != nil && !o.look.looking
+	return o.targets != nil || hasRead || o.rivalExpiry != nil
 }

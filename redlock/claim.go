@@ -14,7 +14,9 @@ const claimable GrantID = 1 << 62
 
 // mark returns the bits to set in the IDs of the operation's grants.
 func (o *operation) mark() GrantID {
-	if s := &o.op.Swap; o.unified && (s.Other.Effect == Set || s.Overwrites) && !o.q.off.Claim {
+	s := &o.op.Swap
+	unconditional := s.Other.Effect == Set || s.Overwrites
+	if o.unified && unconditional && !o.q.off.Claim {
 		return claimable
 	}
 	return 0
@@ -33,5 +35,10 @@ func (r *round) claims() bool {
 
 // mayRace reports whether the round is a claim that only the register can decide.
 func (r *round) mayRace() bool {
-	return r.claims() && (r.table.ID != r.o.hint || r.class != classDelete || len(r.table.And) > 0)
+	if !r.claims() {
+		return false
+	}
+	// Redlock decides only the delete of a single key by the operation that has taken the hint.
+	hintedDelete := r.table.ID == r.o.hint && r.class == classDelete && len(r.table.And) == 0
+	return !hintedDelete
 }

@@ -80,13 +80,19 @@ func (r *round) tokenExpired(t *tally) bool {
 // reports false if the votes are to be counted as they are.
 func (o *operation) straddlesExpiry(r *round, t *tally, over bool, do *actions) bool {
 	switch {
-	case o.op == nil, t.applied >= t.need:
-		return o.op != nil && r.class == classDelete && r.readIsSplit(t) && r.awaitVotes(t)
+	case o.op == nil:
+		return false
+	case t.applied >= t.need:
+		// Masters apply a release to an expired key too, but its reply depends on the expiry.
+		return r.class == classDelete && r.readIsSplit(t) && r.awaitVotes(t)
 	case r.class == classRead:
-		return r.readIsSplit(t) && r.awaitVotes(t) || !over && r.awaitLastCopy(t)
+		if r.readIsSplit(t) && r.awaitVotes(t) {
+			return true
+		}
+		return !over && r.awaitLastCopy(t)
 	case r.countVotes(r.refusedBy) == 0:
 		return false
-	case r.lacksOnlyRefusals(t) && r.repeatable() && !o.followed.Load() && !o.q.off.Lagging:
+	case r.lacksOnlyRefusals(t) && r.mayRepeatInOrder() && !o.q.off.Lagging:
 		o.wasLive = true
 		r.close(do)
 		do.retry(r, 0)
@@ -110,8 +116,10 @@ func (r *round) readIsSplit(t *tally) bool {
 func (r *round) liveCopies(k int, value []byte, t *tally) int {
 	released := r.class == classDelete && t.applied >= t.need
 	return r.countVotes(func(i int) bool {
-		saw := r.sawToken(i, k, value)
-		return saw && !r.saw(i, k).InPadding() || !saw && released && r.counts(i)
+		if r.sawToken(i, k, value) {
+			return !r.saw(i, k).InPadding()
+		}
+		return released && r.counts(i)
 	})
 }
 
@@ -178,8 +186,7 @@ func (r *round) hideExpired(out Outcome, t *tally) Outcome {
 // checkExpiry corrects a denial for expired keys. A write that masters have refused never counts
 // as applied: its key has expired, or its outcome is unknown.
 func (r *round) checkExpiry(out Outcome, t *tally) Outcome {
-	refused := r.countVotes(r.refusedBy) > 0 && r.table.writesIn(out.Case) &&
-		r.appliedBy(func(i int) bool { return r.voteCase(i) == out.Case }) < t.need && !r.o.q.off.Refused
+	refused := r.writeWasRefused(out.Case, t) && !r.o.q.off.Refused
 	if out.Err != nil || out.Applied && !refused {
 		return out
 	}
@@ -188,4 +195,13 @@ func (r *round) checkExpiry(out Outcome, t *tally) Outcome {
 		return Outcome{Err: r.noQuorum(t)}
 	}
 	return hidden
+}
+
+// writeWasRefused reports whether some master has refused the round because of the padding, and no
+// quorum has applied the write of case c.
+func (r *round) writeWasRefused(c Case, t *tally) bool {
+	if r.countVotes(r.refusedBy) == 0 || !r.table.writesIn(c) {
+		return false
+	}
+	return r.appliedBy(func(i int) bool { return r.voteCase(i) == c }) < t.need
 }

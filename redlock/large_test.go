@@ -188,7 +188,7 @@ func TestRepairNeedsNoValueOnWhichTheMastersAgree(t *testing.T) {
 func TestRepairNeverCopiesAWithheldValue(t *testing.T) {
 	h := newHandDriven(t, 3)
 	h.q.Heal([]byte("k"))
-	for range looksAtStray {
+	for range readsBeforeRemoval {
 		h.untilLook()
 		if h.masters[0].calls[0].Whole {
 			return // it reads the value

@@ -51,13 +51,19 @@ type releasedGrant struct {
 // noteLeftovers adds a final release to the backlogs of the masters that did not answer it.
 // All masters have voted, or the round is no release.
 func (q *Quorum) noteLeftovers(r *round) {
-	if r.class != classDelete || !r.final || q.off.Heal || q.off.Released || q.off.Leftovers {
+	if r.class != classDelete || !r.final {
+		return
+	}
+	if q.off.Heal || q.off.Released || q.off.Leftovers {
 		return
 	}
 	for k := range r.table.Keys() {
 		p := r.table.Part(k)
-		if !p.HasToken || p.Mine.Effect != Delete || p.ID <= anonymous && !q.unique(p.Key) {
+		if !p.HasToken || p.Mine.Effect != Delete {
 			continue
+		}
+		if p.ID <= anonymous && !q.unique(p.Key) {
+			continue // neither an ID nor a unique token tells the released grant from the next one
 		}
 		for place, master := range r.voters.Masters {
 			if master != membership.Nobody && r.votes[place].Status != Answered {

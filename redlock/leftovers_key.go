@@ -78,7 +78,11 @@ func (r *repair) isCurrent() bool {
 func (r *repair) lacking(g *held) (n int) {
 	for place := range r.saw {
 		s := &r.saw[place]
-		if s.heard && (s.kind == Absent || s.kind == Text && (s.token != g.token || !s.id.Matches(g.id))) {
+		if !s.heard {
+			continue
+		}
+		holdsOtherGrant := s.kind == Text && (s.token != g.token || !s.id.Matches(g.id))
+		if s.kind == Absent || holdsOtherGrant {
 			n++
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func (o *operation) makeRoom(r *round, outcome func() Outcome, do *actions) {
 	q, now := o.q, o.q.clock.Now()
 	pause := 2*q.times.Reread() + 2*min(now-r.started, q.backoff())
-	if o.op == nil || o.followed.Load() && !o.mayRemain() || r.countVotes(r.created) == 0 || now+2*pause >= o.limit || q.off.Room {
+	if !o.shouldMakeRoom(r, now, pause) {
 		o.finish(outcome(), do)
 		return
 	}
@@ -28,10 +28,29 @@ func (o *operation) makeRoom(r *round, outcome func() Outcome, do *actions) {
 	})
 }
 
+// shouldMakeRoom reports whether an acquire that has lost pauses before its reply.
+func (o *operation) shouldMakeRoom(r *round, now, pause time.Duration) bool {
+	switch {
+	case o.op == nil:
+		return false // there is no reply to hold back
+	case o.followed.Load() && !o.mayRemain():
+		return false // a later command has been sent, and the rollback has already ruled out a quorum
+	case r.countVotes(r.created) == 0:
+		return false // no master has reported a copy that could keep an offer out
+	case now+2*pause >= o.limit:
+		return false // the command has too little time left
+	}
+	return !o.q.off.Room
+}
+
 // keepsLosing reports whether a denied acquire has taken a master that the holder has lacked for
 // some time. Locks that change hands quickly are thus not slowed down.
 func (r *round) keepsLosing(out *Outcome) bool {
-	if r.class != classAcquire || out.RetryAfter != 0 || out.Err != nil || out.Applied || r.countVotes(r.created) == 0 {
+	if r.class != classAcquire {
+		return false
+	}
+	isDenial := out.RetryAfter == 0 && out.Err == nil && !out.Applied
+	if !isDenial || r.countVotes(r.created) == 0 {
 		return false
 	}
 	q := r.o.q

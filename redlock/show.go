@@ -14,8 +14,8 @@ import "slices"
 // maxPinTries bounds the pins of one operation.
 const maxPinTries = 4
 
-// showing holds an outcome back until its grants are safe. The operation's mutex guards it.
-type showing struct {
+// pendingReply holds an outcome back until its grants are safe. The operation's mutex guards it.
+type pendingReply struct {
 	r       *round
 	outcome Outcome
 	grants  []shownGrant
@@ -50,7 +50,13 @@ func (s *Swap) reveals(out *Outcome, k int) bool {
 func (r *round) unsafeAt(k int, out *Outcome) (g shownGrant, unsafe bool) {
 	st := out.stateAt(k)
 	g = shownGrant{Grant{r.o.op.Swap.key(k), st.Value, st.ID}, k}
-	return g, st.Kind == Text && !r.o.issued(st.ID) && r.holders(g) < len(r.votes) && r.o.q.needsPin(g.Grant, st.TTL)
+	if st.Kind != Text || r.o.issued(st.ID) {
+		return g, false // the key has no grant, or one of this operation
+	}
+	if r.holders(g) >= len(r.votes) {
+		return g, false // a contender gives way only if a master has refused it
+	}
+	return g, r.o.q.needsPin(g.Grant, st.TTL)
 }
 
 // holders counts the votes that saw a grant.
@@ -75,61 +81,62 @@ func (o *operation) holdsBack(out *Outcome, do *actions) bool {
 	if grants == nil {
 		return false
 	}
-	s := &showing{r: r, outcome: *out, grants: grants}
+	p := &pendingReply{r: r, outcome: *out, grants: grants}
 	// Later commands of the connection wait from now on. The pin must overtake the second round of
 	// one that has been sent already.
-	if o.repeats.Store(true); o.followed.Load() || !s.mayBecomeUnanimous() {
-		s.pin(do)
+	o.repeats.Store(true)
+	if o.followed.Load() || !p.mayBecomeUnanimous() {
+		p.pin(do)
 		return true
 	}
-	r.showing = s
-	o.q.clock.AfterFunc(o.q.times.Reread(), func() { o.update(func(do *actions) { r.reconsiderShowing(true, do) }) })
+	r.pendingReply = p
+	o.q.clock.AfterFunc(o.q.times.Reread(), func() { o.update(func(do *actions) { r.reconsiderReply(true, do) }) })
 	return true
 }
 
-func (s *showing) mayBecomeUnanimous() bool {
-	r := s.r
-	return !slices.ContainsFunc(s.grants, func(g shownGrant) bool { return r.holders(g)+r.pending < len(r.votes) })
+func (p *pendingReply) mayBecomeUnanimous() bool {
+	r := p.r
+	return !slices.ContainsFunc(p.grants, func(g shownGrant) bool { return r.holders(g)+r.pending < len(r.votes) })
 }
 
-// reconsiderShowing follows a further vote, or the end of the wait for it.
-func (r *round) reconsiderShowing(over bool, do *actions) {
-	s := r.showing
-	if s == nil {
+// reconsiderReply follows a further vote, or the end of the wait for it.
+func (r *round) reconsiderReply(over bool, do *actions) {
+	p := r.pendingReply
+	if p == nil {
 		return
 	}
-	switch possible := s.mayBecomeUnanimous(); {
+	switch possible := p.mayBecomeUnanimous(); {
 	case possible && r.pending == 0:
-		for _, g := range s.grants {
+		for _, g := range p.grants {
 			r.o.q.pins.add(r.o.q.grantNumber(g.Grant))
 		}
-		r.showing = nil
-		r.o.report(s.outcome, do)
+		r.pendingReply = nil
+		r.o.report(p.outcome, do)
 	case over || !possible:
-		r.showing = nil
-		s.pin(do)
+		r.pendingReply = nil
+		p.pin(do)
 	}
 }
 
-func (s *showing) pin(do *actions) {
-	s.pending = len(s.grants)
-	do.pinning = s
+func (p *pendingReply) pin(do *actions) {
+	p.pending = len(p.grants)
+	do.pinning = p
 }
 
 // start sends the pins, without the operation's mutex.
-func (s *showing) start() {
-	o := s.r.o
+func (p *pendingReply) start() {
+	o := p.r.o
 	o.mu.Lock()
 	limit := o.limit
 	o.mu.Unlock()
-	for _, g := range s.grants {
+	for _, g := range p.grants {
 		o.q.pin(g.Grant, limit, func(result pinResult) {
 			o.update(func(do *actions) {
 				if result.err != nil {
-					s.failure = result
+					p.failure = result
 				}
-				if s.pending--; s.pending == 0 {
-					s.end(do)
+				if p.pending--; p.pending == 0 {
+					p.end(do)
 				}
 			})
 		})
@@ -137,36 +144,40 @@ func (s *showing) start() {
 }
 
 // end follows the last pin.
-func (s *showing) end(do *actions) {
-	r, o, out := s.r, s.r.o, s.outcome
-	unsafe := slices.ContainsFunc(s.grants, func(g shownGrant) bool { return !o.q.pins.has(o.q.grantNumber(g.Grant)) })
+func (p *pendingReply) end(do *actions) {
+	r, o := p.r, p.r.o
+	out := p.outcome
+	unsafe := slices.ContainsFunc(p.grants, func(g shownGrant) bool { return !o.q.pins.has(o.q.grantNumber(g.Grant)) })
 	o.pinTries++
 	followed, now := o.followed.Load(), o.q.clock.Now()
 	mayRetry := o.pinTries < maxPinTries && now+o.q.times.Resend() < o.limit
+	// An acquire starts again only in the first half of its time, because a grant may need a renewal.
+	halfTimeSpent := now-o.began > o.limit-now
+	staysDenied := followed || !mayRetry || halfTimeSpent
 	switch {
-	case s.failure.err == nil || !unsafe || o.op == nil: // see also exemptTargets
+	case p.failure.err == nil || !unsafe || o.op == nil: // see also exemptTargets
 	case out.Applied:
-		out = Outcome{Err: s.failure.err}
-	case s.failure.missed && len(out.Parts) == 0 && !o.op.Swap.Absent.writes():
+		out = Outcome{Err: p.failure.err}
+	case p.failure.missed && len(out.Parts) == 0 && !o.op.Swap.Absent.writes():
 		out = Outcome{Interrupted: followed} // a later command may have found the key
-	case r.class == classAcquire && (followed || !mayRetry || now-o.began > o.limit-now): // a grant may need time for a renewal
-		r.disown(&out, func(*State) bool { return true }) // the denial itself needs no pin
+	case r.class == classAcquire && staysDenied:
+		r.hideOwnToken(&out, func(*State) bool { return true }) // the denial itself needs no pin
 		out.Interrupted = followed && r.leavesNoEffect()
-	case s.failure.frozen && o.unified && !followed:
+	case p.failure.frozen && o.unified && !followed:
 		out = o.handover()
 	case mayRetry:
 		do.retry(r, 0)
 		return
-	case s.failure.missed && o.unified:
+	case p.failure.missed && o.unified:
 		out = o.handover()
 	default:
-		out = Outcome{Err: s.failure.err}
+		out = Outcome{Err: p.failure.err}
 	}
 	o.report(out, do)
 }
 
-// disown hides a client's own token in a denial, at the keys where it may be rolled back.
-func (r *round) disown(out *Outcome, unsafe func(*State) bool) {
+// hideOwnToken hides a client's own token in a denial, at the keys where it may be rolled back.
+func (r *round) hideOwnToken(out *Outcome, unsafe func(*State) bool) {
 	for k := range 1 + len(out.Parts) {
 		if st := out.stateAt(k); r.mayCreate(k, st.Value) && unsafe(st) {
 			st.Value, out.Case = nil, max(out.Case, CaseOther)

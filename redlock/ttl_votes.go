@@ -17,7 +17,10 @@ import (
 // awaitsTTL handles a round whose outcome has an uncertain TTL. It reports false if the votes are
 // to be counted as they are.
 func (o *operation) awaitsTTL(r *round, t *tally, over bool, do *actions) bool {
-	if over || !r.reportsTTL(t) || !r.hasUncertainTTL(t) || o.q.off.Expiries {
+	if over {
+		return false // the round waits for no further vote
+	}
+	if !r.reportsTTL(t) || !r.hasUncertainTTL(t) || o.q.off.Expiries {
 		return false
 	}
 	return r.awaitVotes(t) || o.rereadTTL(r, do)
@@ -28,7 +31,8 @@ func (o *operation) awaitsTTL(r *round, t *tally, over bool, do *actions) bool {
 func (r *round) reportsTTL(t *tally) bool {
 	o, s := r.o, &r.table
 	timed := r.class == classRead && s.Timed
-	if t.applied > 0 || !timed && s.Mine.Effect != Learn && s.Other.Effect != Learn || o.op == nil {
+	mayUseTTL := timed || s.Mine.Effect == Learn || s.Other.Effect == Learn
+	if t.applied > 0 || !mayUseTTL || o.op == nil {
 		return false
 	}
 	if r.retried || r.releasesTarget() || o.partial {

@@ -21,7 +21,8 @@ func (q *Quorum) SetAdopter(adopt func(key []byte, done func(decided bool))) { q
 func (c *completion) vouch(decided bool) {
 	q := c.repair.q
 	c.mu.Lock()
-	c.vouching = !decided && c.lacking != 0 && c.hasTime() && q.adopt != nil && !q.off.Vouch
+	wanted := !decided && c.lacking != 0 && c.hasTime()
+	c.vouching = wanted && q.adopt != nil && !q.off.Vouch
 	vouching := c.vouching
 	c.mu.Unlock()
 	if !vouching {
@@ -53,7 +54,12 @@ func (c *completion) explains(voters *membership.Voters, places membership.Bitse
 	defer c.mu.Unlock()
 	for place, master := range voters.Masters {
 		own := slices.Index(c.repair.voters.Masters, master)
-		if places.Has(place) && (own < 0 || !c.lacking.Has(own)) && !q.off.Witnessed {
+		if !places.Has(place) {
+			continue
+		}
+		// Any other master may have lost its copy to a release.
+		neverHadCopy := own >= 0 && c.lacking.Has(own)
+		if !neverHadCopy && !q.off.Witnessed {
 			return false
 		}
 	}

@@ -56,7 +56,7 @@ func TestOnlyNewExpiriesArePaddedForTransit(t *testing.T) {
 				t.Errorf("the running TTL has %d ms left, want 60000", left)
 			}
 			if !r.Carries || r.Padded != tt.padded || r.Margin != tt.margin {
-				t.Errorf("got carries %v, padded %v, margin %v; want true, %v, %v", r.Carries, r.Padded, r.Margin, tt.padded, tt.margin)
+				t.Errorf("got Carries %v, padded %v, margin %v; want true, %v, %v", r.Carries, r.Padded, r.Margin, tt.padded, tt.margin)
 			}
 		})
 	}

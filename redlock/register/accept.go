@@ -58,7 +58,7 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 	locks := rd.recordHorizon(st, age)
 	next := newRound(t, rd.poll, acceptor.Step{
 		Kind: acceptor.Accept, Ballot: rd.step.Ballot, Value: st.stored, Age: age, Locks: t.watermark(a, st, age), Life: t.r.lifeOf(locks), Ahead: rd.ahead,
-		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0, Carry: st.carry,
+		Keys: t.r.freezeSteps(st, age), Freezes: t.freezes || len(st.freezes) > 0, Carry: st.inheritance,
 	})
 	if t.freezes {
 		next.keys, next.frozenAt = rd.keys, rd.frozenAt

@@ -30,7 +30,7 @@ func (t *turn) found(rd *round, a *attempt, st *state) func() {
 		return t.overtaken(rd, &anew, st, now-a.began)
 	}
 	t.r.Stats.Late.Add(1)
-	st.birth, st.carry = now, acceptor.Carry{}
+	st.birth, st.inheritance = now, acceptor.Carry{}
 	for i := range anew.results {
 		t.limit(&anew.results[i], began)
 	}
@@ -77,7 +77,7 @@ func (t *turn) late(a *attempt) bool {
 // again. That takes one round with the kept promise, whereas a restart contends for the group anew.
 func (t *turn) callerRenews(a *attempt) bool {
 	needed := t.r.times.RegisterOp()
-	if a.value != nil && a.value.carry.Most > 0 { // a restart would also stop the group's other TTLs
+	if a.value != nil && a.value.inheritance.Most > 0 { // a restart would also stop the group's other TTLs
 		needed = min(needed, 2*(t.r.Clock.Now()-a.began))
 	}
 	short := func(r Result) bool { return r.Write && r.TTL <= needed.Milliseconds() }

@@ -118,10 +118,11 @@ type Step struct {
 	Locks int64         // milliseconds until the last key in it has ended
 	Next  Ballot        // to be promised with it, if not zero
 	Ahead bool          // it rests on such a promise: where that is gone it is a Prepare of Next
-	Carry Carry
+	Carry Carry         // for age inheritance
 }
 
-// Carry lets a master correct the Age of a value from the one that it replaces.
+// Carry holds the parameters of age inheritance. It lets a master correct the Age of a value
+// from the one that it replaces.
 type Carry struct {
 	From Ballot        // of the replaced value
 	Aged time.Duration // what was subtracted from its TTLs

@@ -35,7 +35,7 @@ func TestBusyValueAgesInRealTime(t *testing.T) {
 	}
 }
 
-func TestCarriedAgeComesOutOfTheSlack(t *testing.T) {
+func TestInheritedAgeComesOutOfTheSlack(t *testing.T) {
 	const ttl = 1000
 	s := newSim(1, rules.Off{})
 	s.calm = true

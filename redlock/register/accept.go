@@ -23,17 +23,21 @@ func (t *turn) ran(rd *round, st *state, a *attempt, next *state) func() {
 		return t.read
 	case next == nil && rd.ahead:
 		return t.prepare // it may have changed since
-	case next == nil && st.chosen && len(t.tried) == 0 && (!t.heals || st.ballot == acceptor.Ballot{}):
+	case next == nil && !t.mustProposeUnchanged(st):
 		return t.settle(rd, a, st)
-	case next == nil: // what was tried before must not happen later
+	case next == nil:
 		return t.propose(rd, a, st)
 	case rd.step.Kind == acceptor.Read, rd.isOld() && !t.reserves(rd, next): // see attempt.followed
 		return t.prepare
 	case !t.mayWrite(len(next.value)):
 		return t.awaitRoom(len(next.value))
 	}
-	a.ballot, a.followed, a.value = rd.step.Ballot, rd.step.Ballot, next
-	t.tried, t.bound, a.unchosen = append(t.tried, a), len(t.ops), t.r.Clock.Now()
+	a.ballot = rd.step.Ballot
+	a.followed = rd.step.Ballot
+	a.value = next
+	t.tried = append(t.tried, a)
+	t.bound = len(t.ops)
+	a.unchosen = t.r.Clock.Now()
 	next.header = next.after(a.ballot)
 	next.stored = next.store(next.value)
 	send := t.propose(rd, a, next)
@@ -42,6 +46,18 @@ func (t *turn) ran(rd *round, st *state, a *attempt, next *state) func() {
 		a.followed = t.round.step.Next
 	}
 	return send
+}
+
+// mustProposeUnchanged reports whether the turn has to propose st although its operations wrote nothing.
+func (t *turn) mustProposeUnchanged(st *state) bool {
+	if !st.chosen {
+		return true // a reply may only show a value that a quorum has accepted
+	}
+	if len(t.tried) > 0 {
+		return true // an earlier attempt must not take effect later
+	}
+	// A repair sends the value, if there is one, to the masters that have missed it.
+	return t.heals && st.ballot != acceptor.Ballot{}
 }
 
 // reserves reports whether the Accept of next should promise the next ballot.
@@ -63,7 +79,10 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 	if t.freezes {
 		next.keys, next.frozenAt = rd.keys, rd.frozenAt
 	}
-	next.promised, next.attempt, next.value, next.ahead = rd.count().places, a, st, rd.ahead
+	next.promised = rd.count().places
+	next.attempt = a
+	next.value = st
+	next.ahead = rd.ahead
 	t.proposed, t.usedKept = t.proposed || !rd.ahead, t.usedKept || rd.ahead
 	if !rd.ahead && next.began > rd.began+t.r.times.Stalled() && t.freezes {
 		// After a slow Prepare the Accept gets its own timeout. As with a kept promise, only a
@@ -85,7 +104,7 @@ func (t *turn) propose(rd *round, a *attempt, st *state) func() {
 func (t *turn) accepted(rd *round) func() {
 	now := t.r.Clock.Now()
 	t.r.writes.Observe(rd.began, now)
-	if t.late(rd.attempt) && !rd.attempt.restarted && !t.callerRenews(rd.attempt) && now+t.r.OpTimeout < t.ops[t.told].due {
+	if t.restartsTTLs(rd.attempt, now) {
 		t.round = nil
 		return t.prepare
 	}
@@ -93,4 +112,16 @@ func (t *turn) accepted(rd *round) func() {
 		t.r.keepPromise(rd, rd.next, rd.step.Next, rd.step.Ballot, rd.value)
 	}
 	return t.end(rd.attempt, nil)
+}
+
+// restartsTTLs reports whether the turn prepares again to restart the TTLs of an accepted attempt.
+func (t *turn) restartsTTLs(a *attempt, now time.Duration) bool {
+	if !t.late(a) {
+		return false
+	}
+	if a.restarted || t.callerRenews(a) {
+		return false // the TTLs are left to the caller
+	}
+	hasTimeForRestart := now+t.r.OpTimeout < t.ops[t.told].due
+	return hasTimeForRestart
 }

@@ -20,7 +20,7 @@ type attempt struct {
 	keyLife  int64           // of value, see [Result.KeyLife]
 	needs    [][]byte        // see [Result.Needs]
 
-	restarted bool          // its TTLs have begun anew
+	restarted bool          // its TTLs have been restarted
 	unchosen  time.Duration // the latest Clock time at which it was certainly not chosen
 	outcome   outcome
 

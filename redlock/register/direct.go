@@ -8,7 +8,7 @@ func (t *turn) meetsDirectClients(masters int) bool {
 	return masters == 2 && t.freezes && !t.r.Off.Direct
 }
 
-// readsFirst reports whether the turn looks for such a lock before it prepares. Its client could
+// readsFirst reports whether the turn checks for such a lock before it prepares. Its client could
 // neither extend nor release a frozen key.
 func (t *turn) readsFirst() bool {
 	masters, _ := t.r.quorum.Size()

@@ -48,7 +48,8 @@ func (s keySet) steps() (keys []acceptor.Key) {
 // widen repeats a Read or Prepare with more keys.
 func (t *turn) widen(rd *round, keys [][]byte) func() {
 	t.keys, t.widened = maps.Clone(t.keys), true
-	if t.name(keys); rd.step.Kind == acceptor.Read {
+	t.name(keys)
+	if rd.step.Kind == acceptor.Read {
 		return t.begin
 	}
 	return t.prepare

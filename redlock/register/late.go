@@ -10,7 +10,7 @@ import (
 
 // This file decides whether the TTLs of a write are too old for its reply, and restarts them.
 
-// found ends with an attempt that had happened when nobody had said so.
+// found ends with an attempt that took effect without being acknowledged.
 func (t *turn) found(rd *round, a *attempt, st *state) func() {
 	switch timely := !t.late(a) || t.callerRenews(a); {
 	case timely && st.chosen:
@@ -24,17 +24,19 @@ func (t *turn) found(rd *round, a *attempt, st *state) func() {
 	if len(st.changes) == 0 || st.changes[0] != a.ballot { // a later change has kept only what was left of its TTLs
 		began = a.began + now - st.birth
 	}
-	anew := *a // only if this is accepted
-	anew.results, anew.began, anew.restarted = slices.Clone(a.results), began, true
-	if t.late(&anew) {
-		return t.overtaken(rd, &anew, st, now-a.began)
+	restart := *a // a copy, because the restart counts only if it is accepted
+	restart.results = slices.Clone(a.results)
+	restart.began = began
+	restart.restarted = true
+	if t.late(&restart) {
+		return t.overtaken(rd, &restart, st, now-a.began)
 	}
 	t.r.Stats.Late.Add(1)
 	st.birth, st.inheritance = now, acceptor.Carry{}
-	for i := range anew.results {
-		t.limit(&anew.results[i], began)
+	for i := range restart.results {
+		t.limit(&restart.results[i], began)
 	}
-	return t.propose(rd, &anew, st)
+	return t.propose(rd, &restart, st)
 }
 
 // overtaken ends with an attempt whose TTLs ran down before a later change. Only its caller
@@ -74,7 +76,7 @@ func (t *turn) late(a *attempt) bool {
 }
 
 // callerRenews reports whether the TTLs of a late attempt last until its callers have set them
-// again. That takes one round with the kept promise, whereas a restart contends for the group anew.
+// again. That takes one round with the kept promise, whereas a restart contends for the group again.
 func (t *turn) callerRenews(a *attempt) bool {
 	needed := t.r.times.RegisterOp()
 	if a.value != nil && a.value.inheritance.Most > 0 { // a restart would also stop the group's other TTLs

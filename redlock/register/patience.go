@@ -44,7 +44,8 @@ func (t *turn) readsInsteadOfFailing() bool {
 func (t *turn) overdueAfterPause() bool {
 	op := t.ops[t.told]
 	paused := t.r.Paused() - op.paused
-	return paused > 0 && t.r.Clock.Now()+paused >= op.began+t.r.times.RegisterOutage() && !t.onlyReads() && !t.r.Off.Paused
+	overdue := paused > 0 && t.r.Clock.Now()+paused >= op.began+t.r.times.RegisterOutage()
+	return overdue && !t.onlyReads() && !t.r.Off.Paused
 }
 
 // progressed notes that a quorum has answered for the group. Operations are due only when that

@@ -56,7 +56,10 @@ func (p *polling) count(version acceptor.Ballot, denied bool) {
 	if changed && (p.changed || !p.expectsDenial()) {
 		p.denials = 0
 	}
-	p.version, p.changed, p.wrote, p.polls = version, changed, false, min(p.polls+1, pollsToRead)
+	p.version = version
+	p.changed = changed
+	p.wrote = false
+	p.polls = min(p.polls+1, pollsToRead)
 	if denied {
 		p.denials = min(p.denials+1, pollsToRead)
 	}
@@ -85,7 +88,8 @@ func (all polledGroups) put(group []byte, p polling, now time.Duration) {
 
 // notePolling counts a turn that has ended with the attempt a. Register.mu is locked.
 func (t *turn) notePolling(a *attempt) {
-	r, p, wrote := t.r, t.polling, a.ballot != (acceptor.Ballot{})
+	r, p := t.r, t.polling
+	wrote := a.ballot != (acceptor.Ballot{})
 	firstKeptWrite := wrote && t.usedKept && !p.wrote
 	switch {
 	case !t.mayReadFirst():
@@ -154,7 +158,8 @@ func (t *turn) clearsPromise(rd *round, st *state) bool {
 // returnPromise keeps the promise that a poll has begun with, so that the holder's renewal need not
 // read first. If a rival has outbid it, that Accept serves as a Prepare.
 func (t *turn) returnPromise(rd *round, st *state) {
-	if rd.step.Kind == acceptor.Read && t.kept != nil && !t.usedKept && bytes.Equal(st.stored, t.kept.record.Value) {
+	promiseUnused := rd.step.Kind == acceptor.Read && t.kept != nil && !t.usedKept
+	if promiseUnused && bytes.Equal(st.stored, t.kept.record.Value) {
 		t.r.keep(t.kept)
 	}
 }

@@ -44,7 +44,9 @@ func (r *runners) take(clock redlock.Clock, first bool) (task func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.spare = r.spare && !first; len(r.queue) > 0 {
-		task, r.queue[0], r.queue = r.queue[0], nil, r.queue[1:]
+		task = r.queue[0]
+		r.queue[0] = nil
+		r.queue = r.queue[1:]
 		r.addSpare(clock)
 	}
 	return task

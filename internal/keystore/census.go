@@ -19,7 +19,7 @@ type census struct {
 	names [][]byte // by [acceptor.Copy.Key]
 
 	mu      sync.Mutex
-	missing membership.Bitset // the places still to be heard; none once it has ended
+	missing membership.Bitset // the members still to be heard; none once it has ended
 	clean   map[string]bool
 }
 
@@ -40,8 +40,8 @@ func (s *Store) takeCensus(group []byte, keys [][]byte, done func(clean map[stri
 			c.names, c.clean[string(key)] = append(c.names, key), true
 		}
 	}
-	answer := func(place int, a redlock.Answer) {
-		if c.add(place, &a) {
+	answer := func(member int, a redlock.Answer) {
+		if c.add(member, &a) {
 			done(c.clean)
 		}
 	}
@@ -50,7 +50,7 @@ func (s *Store) takeCensus(group []byte, keys [][]byte, done func(clean map[stri
 }
 
 // add counts an answer. It reports true for the one that ends the census.
-func (c *census) add(place int, a *redlock.Answer) bool {
+func (c *census) add(member int, a *redlock.Answer) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -65,6 +65,6 @@ func (c *census) add(place int, a *redlock.Answer) bool {
 			delete(c.clean, string(c.names[shown.Key]))
 		}
 	}
-	c.missing &^= 1 << place
+	c.missing &^= 1 << member
 	return c.missing == 0
 }

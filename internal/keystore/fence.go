@@ -92,8 +92,10 @@ func (s *Store) FenceLock(key, token []byte, l *keyspace.Lock, done func(number 
 func (s *Store) fence(key, token []byte, drawn keyspace.Lock, done func(keyspace.Lock, error)) {
 	s.Do(&Task{Keys: [][]byte{key}, ReadOnly: drawn.ID == 0, seesGrace: true, Run: func(keys *keyspace.Keys) any {
 		l, isString := keys.Lock(key)
+		holdsToken := isString && bytes.Equal(l.Token, token)
+		drawnForOtherGrant := drawn.ID != 0 && l.ID != drawn.ID
 		switch {
-		case !isString || !bytes.Equal(l.Token, token) || drawn.ID != 0 && l.ID != drawn.ID:
+		case !holdsToken || drawnForOtherGrant:
 			return keyspace.Lock{}
 		case l.ID == 0: // the write gives it one
 			keys.Touch(key)

@@ -45,7 +45,9 @@ func (s *Store) collectUnit(t *Task, read snapshots) {
 			return // an intent must not freeze the key of a string lock
 		}
 		f, groups := *original, len(reserved)
-		f.leader, f.wanted, f.misses = t, keyMap{}.add(f.Keys...), 0
+		f.leader = t
+		f.wanted = keyMap{}.add(f.Keys...)
+		f.misses = 0
 		if len(reserved.add(f.Keys...)) > groups {
 			size += read.sizeWithout(f.wanted)
 		}
@@ -87,7 +89,11 @@ type prefix struct {
 // admits reports whether the next follower may run. One that keeps using new keys must not,
 // because its clock has stopped before its leader's run: see [Task.missed].
 func (p *prefix) admits(w *workspace, t *Task) bool {
-	if p.last == nil || p.last.err != nil || t.misses > 1 || w.s.now() > p.end {
+	if p.last == nil || p.last.err != nil {
+		return false // only a prefix of the unit may take effect
+	}
+	clockStopped := t.misses > 1
+	if clockStopped || w.s.now() > p.end {
 		return false
 	}
 	if p.stored == nil { // the leader's keys do not count

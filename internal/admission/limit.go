@@ -70,7 +70,9 @@ func (l *limit) slowest(now, took time.Duration) time.Duration {
 
 // adjust takes the duration of an answered round. wanted says that clients have waited meanwhile.
 func (l *limit) adjust(now, took, roundTrip, slack time.Duration, wanted bool) {
-	n, queued, distance := l.Load(), took-roundTrip, int64(roundTrip/minPace)
+	n := l.Load()
+	queued := took - roundTrip
+	distance := int64(roundTrip / minPace)
 	slowest := l.slowest(now, took)
 	resting := max(minLimit, min(baseLimit+distance, int64(minLimit*l.target/max(slowest, 1))))
 	if l.resting.Load() != resting {

@@ -43,9 +43,10 @@ func (g *Gate) Reserve(n int, lane Lane, cancel <-chan struct{}) bool {
 	}
 	q, w := &g.queue, &waiter{n, make(chan struct{})}
 	q.mu.Lock()
-	place := q.lanes[lane].PushBack(w)
+	element := q.lanes[lane].PushBack(w)
 	q.length.Add(1)
-	if g.admit(false); !q.watching {
+	g.admit(false)
+	if !q.watching {
 		q.watching = true
 		g.watch(0, 0)
 	}
@@ -62,7 +63,7 @@ func (g *Gate) Reserve(n int, lane Lane, cancel <-chan struct{}) bool {
 		g.reserved.Add(-int64(n))
 		g.admit(false)
 	default:
-		q.lanes[lane].Remove(place)
+		q.lanes[lane].Remove(element)
 		q.length.Add(-1)
 	}
 	return false
@@ -80,9 +81,15 @@ func (g *Gate) dispatch() {
 // admit wakes all waiters, or those for whom there is room. The mutex is held.
 func (g *Gate) admit(all bool) {
 	q := &g.queue
-	for q.length.Load() > 0 && (all || !g.Full() || q.silentSince == g.progress.Load()) {
+	for q.length.Load() > 0 && (all || g.admitsWaiter()) {
 		g.wake(q.pop())
 	}
+}
+
+// admitsWaiter reports whether the gate has room, or is open because there has been no progress
+// since [Gate.watch] detected an outage. The mutex is held.
+func (g *Gate) admitsWaiter() bool {
+	return !g.Full() || g.queue.silentSince == g.progress.Load()
 }
 
 func (g *Gate) wake(w *waiter) {

@@ -88,13 +88,17 @@ func (s *shard) supersede(latest *entry, latestTag *byte, l Lock) *entry {
 	shared := latest != nil && (latest.shared || latest.Unreleased())
 	if latest != nil {
 		old := *latest
-		old.hash, old.Superseded, *latestTag = Lock{l.Key, old.token}.superseded(), true, free
+		old.hash = Lock{l.Key, old.token}.superseded()
+		old.Superseded = true
+		*latestTag = free
 		if !old.isEmpty() {
 			*s.insert(old.hash) = old
 		}
 	}
 	e := s.insert(l.Key)
-	e.token, e.Grant, e.shared = l.Token, grant, shared
+	e.token = l.Token
+	e.Grant = grant
+	e.shared = shared
 	return e
 }
 
@@ -126,7 +130,8 @@ func (s *shard) vacancy(hash uint64) int {
 }
 
 func (s *shard) grow() {
-	tags, all, size := s.tags, s.all, max(ways, 2*len(s.all))
+	tags, all := s.tags, s.all
+	size := max(ways, 2*len(s.all))
 	s.tags, s.all = make([]byte, size), make([]entry, size)
 	for i, tag := range tags {
 		if tag != free {

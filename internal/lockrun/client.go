@@ -77,7 +77,8 @@ func (c *client) doMonitored(ctx context.Context, timeout time.Duration, m monit
 			err = noReply(timeout)
 		}
 		cause := context.Cause(attempt)
-		if end(nil); err != nil || cause != nil {
+		end(nil)
+		if err != nil || cause != nil {
 			c.close()
 		}
 		if err == nil {
@@ -178,5 +179,8 @@ func isLoginRefusal(err error) bool { return hasCode(err, "NOAUTH", "WRONGPASS",
 func isRefusal(err error) bool {
 	reply, _ := errors.AsType[replyError](err)
 	temporary := strings.Contains(string(reply), fault.Migrating) || strings.Contains(string(reply), fault.MaxClients)
-	return isLoginRefusal(err) || hasCode(err, "NOPERM", "WRONGTYPE") || hasCode(err, "ERR") && !temporary
+	if isLoginRefusal(err) || hasCode(err, "NOPERM", "WRONGTYPE") {
+		return true
+	}
+	return hasCode(err, "ERR") && !temporary
 }

@@ -86,10 +86,12 @@ func (w *watchdog) unaware(rest []process) (found []process) {
 		return nil // a service manager has signaled every process
 	}
 	terminated := w.sent[syscall.SIGTERM] && !w.SignalCommand
-	interrupted := w.Status.Signal() == syscall.SIGINT && (w.witnessed == sawCtrlC || w.sent[syscall.SIGINT] && !w.SignalCommand)
+	groupGotInterrupt := w.witnessed == sawCtrlC || w.sent[syscall.SIGINT] && !w.SignalCommand
+	interrupted := w.Status.Signal() == syscall.SIGINT && groupGotInterrupt
 	for _, p := range rest {
 		if p.group == w.job.command {
-			if terminated || interrupted && p.pid != 0 && !p.ignoresInterrupt {
+			heedsInterrupt := p.pid != 0 && !p.ignoresInterrupt
+			if terminated || interrupted && heedsInterrupt {
 				continue
 			}
 			p.alone = p.alone || interrupted

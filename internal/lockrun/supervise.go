@@ -132,7 +132,9 @@ func (r *runner) noteForeign() {
 	watchdog, _ := readProcess(r.watchdog)
 	others := job{root: os.Getpid(), foreign: []process{watchdog}}
 	found := append(others.members(), self)
-	if after, exists := readProcess(r.watchdog); exists && after.is(watchdog) && !after.exiting || r.foreign == nil {
+	after, exists := readProcess(r.watchdog)
+	watchdogAlive := exists && after.is(watchdog) && !after.exiting
+	if watchdogAlive || r.foreign == nil {
 		r.foreign = found
 	}
 }
@@ -143,7 +145,8 @@ func (r *runner) takeOver() (survivors []process) {
 	defer r.terminal.reclaim(j.command)
 	for end := now() + dying; ; time.Sleep(watchPeriod / 10) {
 		rest := j.members()
-		if signalAll(rest, syscall.SIGKILL); len(rest) == 0 || now() >= end {
+		signalAll(rest, syscall.SIGKILL)
+		if len(rest) == 0 || now() >= end {
 			return rest
 		}
 		reap(func(int, syscall.WaitStatus) {})

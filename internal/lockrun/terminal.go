@@ -45,7 +45,9 @@ func foreground(fd int) int {
 // prepare has an interactive command start in the foreground.
 func (t *terminal) prepare(attributes *syscall.SysProcAttr) {
 	if t.fd >= 0 && foreground(syscall.Stdin) == t.caller && foreground(syscall.Stdout) == t.caller {
-		attributes.Foreground, attributes.Ctty, t.lent = true, t.fd, true
+		attributes.Foreground = true
+		attributes.Ctty = t.fd
+		t.lent = true
 	}
 }
 
@@ -57,10 +59,16 @@ func disableJobControl() {
 
 // reclaim returns the foreground to the caller, from the command's group or from one that has ended.
 func (t *terminal) reclaim(command int) {
-	if group := foreground(t.fd); group > 1 && (group == command || t.lent && syscall.Kill(-group, 0) == syscall.ESRCH) {
+	group := foreground(t.fd)
+	if group <= 1 {
+		return
+	}
+	if group == command || t.lent && groupHasEnded(group) {
 		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, t.caller)
 	}
 }
+
+func groupHasEnded(group int) bool { return syscall.Kill(-group, 0) == syscall.ESRCH }
 
 // resume continues a command that job control has stopped. It reports false if the command needs
 // the terminal while the runner is in the background. Ctrl-Z is undone, because the shell would

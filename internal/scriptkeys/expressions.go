@@ -125,7 +125,9 @@ func compare(operator string, left, right part) value {
 	if left.source == literal {
 		left, right = right, left
 	}
-	if (operator == "==" || operator == "~=") && (left.source == fromKeys || left.source == fromArgv) && right.source == literal {
+	testsEquality := operator == "==" || operator == "~="
+	leftIsInput := left.source == fromKeys || left.source == fromArgv
+	if testsEquality && leftIsInput && right.source == literal {
 		return guard{left, right, operator == "=="}
 	}
 	return nil

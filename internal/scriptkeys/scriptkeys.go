@@ -140,11 +140,16 @@ func (s *Script) Reach(keys, argv [][]byte, visit func(key []byte)) bool {
 // passes the name of its PUBLISH command as an argument.
 func (s *Script) Opaque(argv [][]byte) bool {
 	c := call{argv: argv}
-	return !s.complete || s.lists || slices.ContainsFunc(s.uses, func(u use) bool { return u.key[0].source == unknown }) ||
-		slices.ContainsFunc(s.named, func(p part) bool {
-			name, _ := c.argument(p)
-			return !bytes.EqualFold(name, []byte("publish")) && !bytes.EqualFold(name, []byte("spublish"))
-		})
+	if !s.complete || s.lists {
+		return true
+	}
+	if slices.ContainsFunc(s.uses, func(u use) bool { return u.key[0].source == unknown }) {
+		return true
+	}
+	return slices.ContainsFunc(s.named, func(p part) bool {
+		name, _ := c.argument(p)
+		return !bytes.EqualFold(name, []byte("publish")) && !bytes.EqualFold(name, []byte("spublish"))
+	})
 }
 
 // Lists reports whether the script is seen to list keys.

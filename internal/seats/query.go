@@ -44,7 +44,9 @@ type Group struct {
 func (p Presence) Count(channels []string, shard bool) Query {
 	connections := dial.AppendCommand(nil, append([]string{"PUBSUB", subcommand("NUMSUB", shard)}, channels...)...)
 	return Query{[][]byte{connections, p.Command(shard, channels...)}, func(replies []dial.Reply) Tally {
-		tally, counts, proxies := Tally{}, replies[0].Elements(), p.read(replies[1], len(channels))
+		tally := Tally{}
+		counts := replies[0].Elements()
+		proxies := p.read(replies[1], len(channels))
 		for i, channel := range channels {
 			unseated := intAt(counts, 2*i+1)
 			for proxy, seated := range proxies {

@@ -27,7 +27,7 @@ func (p *parser) bindValues(args []string) (bound []string) {
 		switch o := p.flagOf(arg); {
 		case o == nil || o.isSwitch() || strings.Contains(arg, "="):
 			bound = append(bound, arg)
-		case o.arg == "true|false" && (len(args) == 0 || strings.HasPrefix(args[0], "-") || subcommands[args[0]] != Serve):
+		case o.arg == "true|false" && lacksValue(args):
 			bound = append(bound, arg+"=true")
 		case len(args) == 0:
 			p.fault(arg, fmt.Errorf("needs a value (%s)", o.arg))
@@ -39,6 +39,11 @@ func (p *parser) bindValues(args []string) (bound []string) {
 		}
 	}
 	return append(bound, args...)
+}
+
+// lacksValue reports whether a boolean flag is followed by nothing, another flag or a subcommand.
+func lacksValue(rest []string) bool {
+	return len(rest) == 0 || strings.HasPrefix(rest[0], "-") || subcommands[rest[0]] != Serve
 }
 
 // readSubcommand consumes a leading subcommand and returns the other arguments.

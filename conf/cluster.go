@@ -44,7 +44,9 @@ func (p *parser) finishCluster() {
 	if c.TLS && p.TLSListen == "" {
 		p.fault(p.source("cluster-tls"), errors.New("needs --tls-port"))
 	}
-	if p.ClientCertificates && !c.TLS && !loopback(c.Listen) && (p.RequirePass != "" || p.ACLFile != "" || !p.ProtectedMode) {
+	bypassesCertificates := p.ClientCertificates && !c.TLS
+	admitsRemoteClients := p.RequirePass != "" || p.ACLFile != "" || !p.ProtectedMode
+	if bypassesCertificates && !loopback(c.Listen) && admitsRemoteClients {
 		p.warn("the Cluster port %s accepts remote clients in plaintext, although the TLS port requires client certificates; set --cluster-tls", c.Listen)
 	}
 	if c.Announce != "" && loopback(c.Announce) && !loopback(c.Listen) {

@@ -124,8 +124,11 @@ func (p *parser) takeOwnArg(args []string, named bool) (taken []string, n int) {
 // applyRedisAddress applies --port and --bind to the listen address. After
 // "redis-server" the default port is 6379, where that server's clients connect.
 func (p *parser) applyRedisAddress(r redisServer) {
-	listen, ports, hosts := p.option("listen"), r.flags["port"], r.flags["bind"]
-	if ports == nil && hosts == nil && (!r.named || listen.given) {
+	listen := p.option("listen")
+	ports := r.flags["port"]
+	hosts := r.flags["bind"]
+	usesRedisPort := r.named && !listen.given
+	if ports == nil && hosts == nil && !usesRedisPort {
 		return
 	}
 	if listen.source == "--listen" {
@@ -137,7 +140,7 @@ func (p *parser) applyRedisAddress(r redisServer) {
 		host, port = "127.0.0.1", "0"
 	}
 	source := "redis-server"
-	if r.named && !listen.given {
+	if usesRedisPort {
 		port = defaultPort
 	}
 	if hosts != nil {

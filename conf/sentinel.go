@@ -63,10 +63,13 @@ func masterName(s string) (string, error) {
 func announced(s string) (string, error) {
 	given, err := address(s)
 	host, port, _ := net.SplitHostPort(given)
-	if err == nil && (!validHost(host) || net.ParseIP(host).IsUnspecified() || port == "0") {
+	if err != nil {
+		return given, err
+	}
+	if !validHost(host) || net.ParseIP(host).IsUnspecified() || port == "0" {
 		return "", fmt.Errorf("clients cannot connect to %q; give this proxy's host and port, like 10.0.0.5:6380", s)
 	}
-	return given, err
+	return given, nil
 }
 
 func (p *parser) finishSentinel() {

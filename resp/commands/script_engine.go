@@ -23,7 +23,7 @@ type typedCall struct {
 func typedCallOf(script *lua.Func) (found *typedCall) {
 	var r lua.Symbolic
 	r.Call = func(fn *lua.Func, args []lua.Symbol) (lua.Symbol, error) {
-		if fn != templateRedisCall || len(args) < 2 || !args[0].IsKnown(lua.KindString) || args[1].Sort != lua.SortInput || args[1].Input.Arg {
+		if fn != templateRedisCall || !isKnownCommandOnKey(args) {
 			return lua.Symbol{}, lua.ErrNotSymbolic
 		}
 		var buf [maxName]byte
@@ -39,6 +39,15 @@ func typedCallOf(script *lua.Func) (found *typedCall) {
 	}
 	_, _ = r.Run(script) // it ends with an error at the call
 	return found
+}
+
+// isKnownCommandOnKey reports whether the arguments of redis.call begin with a constant command name
+// and an element of KEYS.
+func isKnownCommandOnKey(args []lua.Symbol) bool {
+	if len(args) < 2 || !args[0].IsKnown(lua.KindString) {
+		return false
+	}
+	return args[1].Sort == lua.SortInput && !args[1].Input.Arg
 }
 
 // isTypedOnOneKey reports whether a call is valid, needs the register, and has no key but its

@@ -122,7 +122,8 @@ func (m *machine) copyTyped(field string, content lua.Value) (lua.Value, error) 
 		return lua.Value{}, err
 	}
 	err = m.EachPair(content.Table, func(key, val *lua.Value) error {
-		k, v, err := *key, *val, error(nil) // what is not replied was not measured either
+		k, v := *key, *val // parts that the reply omits were not measured, and are not copied
+		var err error
 		if field != "verbatim_string" {
 			k, err = m.copyReply(key)
 		}

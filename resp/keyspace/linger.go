@@ -8,7 +8,9 @@ func (k *Keys) Linger(ms int64, awaited func(name []byte, keyType string) bool) 
 		return
 	}
 	extend := func(name []byte, e *entry) {
-		if e.ttl > 0 && e.left < ms && (e.kind == kindList || e.kind == kindSorted) && awaited(name, e.kind.String()) {
+		expiresSooner := e.ttl > 0 && e.left < ms
+		awaitable := e.kind == kindList || e.kind == kindSorted
+		if expiresSooner && awaitable && awaited(name, e.kind.String()) {
 			k.expire(name, e, ms)
 		}
 	}

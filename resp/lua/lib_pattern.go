@@ -89,7 +89,7 @@ func stringGsub(m *Machine, args []Value) error {
 		return a.err
 	case len(args) > 2 && args[2].Unknown():
 		return m.Needs(&args[2])
-	case len(args) < 3 || !joins(&args[2]) && args[2].Kind != KindTable && args[2].Kind != KindFunction:
+	case len(args) < 3 || !isReplacement(&args[2]):
 		return m.argError(3, "gsub", "string/function/table expected")
 	case x.anchored:
 		limit = min(limit, 1)
@@ -104,6 +104,9 @@ func stringGsub(m *Machine, args []Value) error {
 	m.ret = append(m.ret[:0], Str(out), Num(float64(count)))
 	return x.err
 }
+
+// isReplacement reports whether gsub accepts a value as its third argument.
+func isReplacement(v *Value) bool { return joins(v) || v.Kind == KindTable || v.Kind == KindFunction }
 
 // appendText charges for text before it copies it.
 func (x *matcher) appendText(out, text []byte) []byte {

@@ -25,7 +25,8 @@ func (s *sorter) sort(low, high int) {
 	if low >= high || s.err != nil {
 		return
 	}
-	if s.order(low, high); high-low == 1 {
+	s.order(low, high)
+	if high-low == 1 {
 		return
 	}
 	middle := (low + high) / 2

@@ -6,7 +6,10 @@ import "redlock-proxy/internal/descriptor"
 // at EXEC, and a blocking pop on its own goroutine. following is how many more commands have been
 // read. admit reports whether the connection is usable.
 func (s *session) admit(d *descriptor.Descriptor, args [][]byte, following int) bool {
-	if !s.Authed || s.srv.isSentinel() || s.forwards() && !s.data.Local() {
+	if !s.Authed || s.srv.isSentinel() {
+		return true
+	}
+	if s.forwards() && !s.data.Local() {
 		return true
 	}
 	if d.Route == descriptor.Keys {

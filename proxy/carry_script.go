@@ -22,7 +22,8 @@ func (s *session) discoverKeys(slot *pipeline.Slot, cmd redcon.Command, followin
 		if repeat, usable := s.data.Discover(slot, *s.env, run); !repeat {
 			return usable
 		}
-		if s.locks.Served(); !s.routeAndAdmit(descriptor.For(cmd.Args), cmd, following) {
+		s.locks.Served()
+		if !s.routeAndAdmit(descriptor.For(cmd.Args), cmd, following) {
 			return false
 		}
 		slot = s.pipeline.Append(pipeline.SizeOf(cmd.Args), s.Proto)

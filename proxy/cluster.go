@@ -70,8 +70,13 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 
 func (s *session) position(name []byte) cluster.Position {
 	watching, isWatch := s.locks.Watching() || s.data.Watching(), bytes.EqualFold(name, []byte("watch"))
+	// A write that arrives in the same batch as its WATCH counts as a part of the transaction.
+	afterWatch := false
+	if watching {
+		afterWatch = !s.blindWatch || isWatch || descriptor.Named(name).In("read")
+	}
 	switch {
-	case watching && (!s.blindWatch || isWatch || descriptor.Named(name).In("read")):
+	case afterWatch:
 		return cluster.AfterWatch
 	case watching || s.tx.Local() || s.tx.Remote():
 		return cluster.InTransaction

@@ -61,7 +61,8 @@ func (s *session) awaitWindow(window context.Context, args [][]byte) bool {
 				ahead.urgent = count
 			}
 		}
-		if s.pipeline.Serving(size); size > maxHeldBytes || !s.srv.hasRoom(size) || s.pipeline.Draining() {
+		s.pipeline.Serving(size)
+		if size > maxHeldBytes || !s.srv.hasRoom(size) || s.pipeline.Draining() {
 			ahead.hurry()
 		}
 		if ahead.urgent > 0 || s.isTakenOver(args) {

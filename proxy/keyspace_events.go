@@ -14,13 +14,21 @@ func (s *Server) expectsLockEvents(topic pubsub.Topic) bool {
 		literal, wild = literal[:i], true
 	}
 	names := func(prefix string) bool {
-		return strings.HasPrefix(literal, prefix) || wild && len(literal) >= len("__key") && strings.HasPrefix(prefix, literal)
+		if strings.HasPrefix(literal, prefix) {
+			return true
+		}
+		// A wildcard may complete the prefix, but a general pattern such as "*" does not count.
+		return wild && len(literal) >= len("__key") && strings.HasPrefix(prefix, literal)
 	}
 	if !names("__keyspace@") || names("__keyevent@") {
 		return names("__keyevent@") // an event channel covers all keys
 	}
 	_, key, found := strings.Cut(topic.Name, ":")
-	return s.data == nil || !found || s.data.IsLock([]byte(key)) || wild && strings.IndexAny(key, "*?[") == 0
+	if s.data == nil || !found { // every key is a lock key, or the topic names no key
+		return true
+	}
+	// A pattern that begins with a wildcard may match lock keys too.
+	return s.data.IsLock([]byte(key)) || wild && strings.IndexAny(key, "*?[") == 0
 }
 
 // isEventChannel reports whether a channel, or every channel of a pattern, is for keyspace notifications.

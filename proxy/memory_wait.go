@@ -104,7 +104,7 @@ func (m *memory) awaitRoom(more int, since time.Time, cancel <-chan struct{}, ta
 }
 
 // reserveInput implements [resp.Guard.Reserve]. While memory is plentiful, a buffer grows with what
-// arrives, so announcing a size costs nothing. Otherwise commands take their announced size in turn,
+// arrives, so announcing a size costs nothing. Otherwise commands take their announced size in FIFO order,
 // so that those that read on can finish.
 func (s *session) reserveInput(step, whole int, take func(size int)) error {
 	m, own := &s.srv.memory, s.conn.Held()
@@ -140,7 +140,7 @@ func (s *session) awaitCopy(cmd redcon.Command) bool {
 	return s.pipeline.Commit() && s.pipeline.AwaitEviction()
 }
 
-// queueInput takes whole in its turn. If it gives up, it takes step, which may cause an eviction.
+// queueInput takes whole when the command is first in the queue. If it gives up, it takes step, which may cause an eviction.
 func (s *session) queueInput(step, whole int, take func(size int)) {
 	if s.queuedSince.IsZero() {
 		s.queuedSince = time.Now()

@@ -18,7 +18,7 @@ type allTopics struct {
 	srv *Server
 }
 
-// sideAnswer is what the masters or the data backend said.
+// sideAnswer is the reply of the masters or of the data backend.
 type sideAnswer[T any] struct {
 	value T
 	err   error
@@ -58,19 +58,20 @@ func (a sideAnswer[T]) failure() *fault.Error {
 	return fault.Undecided(fmt.Errorf("PUBSUB: too few masters answered; %w", a.err))
 }
 
-// AllSubscribers needs the answer of the side that carries a channel's messages, because only an
+// AllSubscribers needs the answer of the side that delivers a channel's messages, because only an
 // outage of that side is certain to disconnect its subscribers. The other side stands in if
 // permissions are missing. Clients probe with SHARDNUMSUB, so that falls back to the local count.
 func (t allTopics) AllSubscribers(channels []string, shard bool) ([]int64, *fault.Error) {
 	masters, backend := askSides(t.hub, shard, func(b *pubsub.Bus) (map[string]int64, error) { return b.Subscribers(channels, shard) })
 	counts, onMasters := make([]int64, len(channels)), t.srv.topicsOnMasters()
 	for i, name := range channels {
-		topic, carrier, other := pubsub.Topic{Name: name, Shard: shard}, backend, masters
+		topic := pubsub.Topic{Name: name, Shard: shard}
+		delivering, other := backend, masters
 		if onMasters(topic) {
-			carrier, other = masters, backend
+			delivering, other = masters, backend
 		}
-		if excused := carrier.unable() && (other.err == nil || shard); carrier.err != nil && !excused {
-			return nil, carrier.failure()
+		if excused := delivering.unable() && (other.err == nil || shard); delivering.err != nil && !excused {
+			return nil, delivering.failure()
 		}
 		counts[i] = max(int64(t.count(topic)), masters.value[name], backend.value[name])
 	}
@@ -80,8 +81,9 @@ func (t allTopics) AllSubscribers(channels []string, shard bool) ([]int64, *faul
 // AllChannels needs the answer of one side. It lists only local channels if neither is permitted to answer.
 func (t allTopics) AllChannels(pattern string, shard bool) ([]string, *fault.Error) {
 	masters, backend := askSides(t.hub, shard, func(b *pubsub.Bus) ([]string, error) { return b.Channels(pattern, shard) })
+	neitherAnswered := masters.err != nil && backend.err != nil
 	for _, side := range []sideAnswer[[]string]{masters, backend} {
-		if errors.Is(side.err, seats.ErrTooLarge) || masters.err != nil && backend.err != nil && !side.unable() {
+		if errors.Is(side.err, seats.ErrTooLarge) || neitherAnswered && !side.unable() {
 			return nil, side.failure()
 		}
 	}

@@ -17,7 +17,7 @@ func (s *Server) dropDataSubscribers(affects func(pubsub.Topic) bool) {
 	}
 }
 
-// topicsOnMasters returns a test for the topics whose messages the masters carry at present.
+// topicsOnMasters returns a test for the topics whose messages the masters deliver at present.
 func (s *Server) topicsOnMasters() func(pubsub.Topic) bool {
 	if s.data == nil {
 		return func(pubsub.Topic) bool { return true }

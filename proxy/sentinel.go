@@ -113,5 +113,8 @@ func (s *Server) isSentinel() bool { return s.sentinel != nil && s.sentinel.serv
 // isProtected reports whether protected mode applies. The Sentinel port only gives out
 // addresses, so a password on the client port opens it too.
 func (s *Server) isProtected() bool {
-	return s.cfg.ProtectedMode && s.admin.IsOpen() && (!s.isSentinel() || s.sentinel.clients.isProtected())
+	if !s.cfg.ProtectedMode || !s.admin.IsOpen() {
+		return false
+	}
+	return !s.isSentinel() || s.sentinel.clients.isProtected()
 }

@@ -45,7 +45,7 @@ func (s *session) serveSentinel(slot *pipeline.Slot, args [][]byte) bool {
 }
 
 // hintClientMode records a Sentinel or Cluster client on the client port. The reply
-// cannot carry the hint: clients detect a standalone server by its exact text.
+// cannot include the hint: clients detect a standalone server by its exact text.
 func (s *session) hintClientMode(command []byte) {
 	const harmless = " (harmless if the client only probes for the server's mode)"
 	is := func(name string) bool { return len(command) == len(name) && bytes.EqualFold(command, []byte(name)) }

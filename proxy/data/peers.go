@@ -48,7 +48,9 @@ func (r *Redis) ConflictingPeer(ctx context.Context) (address string, err error)
 // proxies with another routing to differing. That works without the masters.
 func (r *Redis) WatchPeers(ctx context.Context, differing func(addresses []string)) error {
 	return withConn(ctx, r.openTracked, func(c *dial.Conn) error {
-		self, due, warned := r.self(), time.Now(), false
+		self := r.self()
+		due := time.Now()
+		warned := false
 		for ; ctx.Err() == nil; dial.Pause(ctx, peerInterval) {
 			// Repeating the name keeps the connection from looking idle between rare listings.
 			if _, err := require(c, "CLIENT", "SETNAME", self.Name()); err != nil {
@@ -63,7 +65,8 @@ func (r *Redis) WatchPeers(ctx context.Context, differing func(addresses []strin
 				return err
 			}
 			peers := self.Compare(list.Text)
-			if differing(peers.Differing); peers.Ambiguous != "" && !warned {
+			differing(peers.Differing)
+			if peers.Ambiguous != "" && !warned {
 				r.warnOfAmbiguous(peers.Ambiguous)
 			}
 			due, warned = time.Now().Add(peerPace*time.Since(begun)), peers.Ambiguous != ""

@@ -45,7 +45,7 @@ func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, unt
 	}
 }
 
-// lockTTLs calls note with the remaining time of each key that is a lock; without an end it
+// lockTTLs calls note with the remaining time of each key that is a lock; without an expiry it
 // is negative.
 func lockTTLs(c *dial.Conn, keys []dial.Reply, isLock func(key string) bool, note func(key string, ttl time.Duration)) error {
 	var asked [][]string

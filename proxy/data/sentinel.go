@@ -29,7 +29,7 @@ type discovery struct {
 // followInterval is how often the primary is read from rueidis, which has no callback.
 const followInterval = 50 * time.Millisecond
 
-// follow keeps r.primary up to date. rueidis only discovers the primary. It never carries
+// follow keeps r.primary up to date. rueidis only discovers the primary. It never handles
 // a client's command, so it cannot resend one.
 func (r *Redis) follow(ctx context.Context) {
 	dial.Again(ctx, func() time.Duration {

@@ -72,7 +72,8 @@ func (m *Map) newUntil(addr string, now uint64) uint64 {
 func members(v *discovery.View) []discovery.Peer {
 	list, taken := []discovery.Peer{{Heartbeat: v.Self}}, map[string]bool{v.Self.Cluster: true, "": true}
 	for _, p := range v.Peers {
-		if !taken[p.Cluster] && p.ClusterName == v.Self.ClusterName && !p.Down() && !p.Starting {
+		candidate := !taken[p.Cluster] && p.ClusterName == v.Self.ClusterName
+		if candidate && !p.Down() && !p.Starting {
 			list = append(list, p)
 		}
 		taken[p.Cluster] = true

@@ -69,7 +69,8 @@ func (e *election) tick(serves Service) {
 	if !leads {
 		e.self.Epoch = 0
 	}
-	if e.self.Epoch == 0 && (leads || e.ahead >= takeOverAfter) && e.mayClaim() {
+	shouldLead := leads || e.ahead >= takeOverAfter
+	if e.self.Epoch == 0 && shouldLead && e.mayClaim() {
 		e.epoch++
 		e.self.Epoch = e.epoch
 	}
@@ -77,7 +78,9 @@ func (e *election) tick(serves Service) {
 
 // mayClaim is false for an isolated proxy, which would depose the leader on its return.
 func (e *election) mayClaim() bool {
-	return e.self.Sentinel != "" && e.settled && !e.self.Draining && e.self.Seq-e.heardAt < probeAfter
+	eligible := e.self.Sentinel != "" && e.settled && !e.self.Draining
+	isolated := e.self.Seq-e.heardAt >= probeAfter
+	return eligible && !isolated
 }
 
 // agePeers forgets down peers that were replaced at their address, and the oldest of too many.

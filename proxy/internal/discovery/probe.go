@@ -18,8 +18,8 @@ import (
 
 // IsProbe reports whether a command is a peer's probe, which needs no other authentication.
 func (m *Monitor) IsProbe(args [][]byte) bool {
-	return len(args) == 3 && bytes.EqualFold(args[0], []byte("sentinel")) && bytes.EqualFold(args[1], []byte("heartbeat")) &&
-		subtle.ConstantTimeCompare(args[2], []byte(m.view.Load().Self.Token)) == 1
+	isHeartbeat := len(args) == 3 && bytes.EqualFold(args[0], []byte("sentinel")) && bytes.EqualFold(args[1], []byte("heartbeat"))
+	return isHeartbeat && subtle.ConstantTimeCompare(args[2], []byte(m.view.Load().Self.Token)) == 1
 }
 
 // ProbeReply is the string with which to answer a probe.

@@ -42,7 +42,7 @@ func (c *Conn) fetch(args [][]byte) {
 	err := fetch(c.client.DB, keys, prefixes, func() { c.pipe.Commit() })
 	_, stuck := errors.AsType[*carry.StuckError](err)
 	switch {
-	case stuck && len(args) == 2 && (is(args, "del") || is(args, "unlink")) && !c.queueing():
+	case stuck && deletesOneKey(args) && !c.queueing():
 		c.mode = deleteStuck
 	case err != nil:
 		c.err = c.notCarried(err)
@@ -51,15 +51,29 @@ func (c *Conn) fetch(args [][]byte) {
 	}
 }
 
+// deletesOneKey reports whether a command is DEL or UNLINK with a single key.
+func deletesOneKey(args [][]byte) bool {
+	return len(args) == 2 && (is(args, "del") || is(args, "unlink"))
+}
+
 // lacksText reports whether the routed command calls a script whose text is unknown.
 func (c *Conn) lacksText(args [][]byte) bool {
-	return isScriptCall(args) && (c.script == nil || c.script.onlyMarked) && !does(args, descriptor.ScriptText)
+	if !isScriptCall(args) {
+		return false
+	}
+	textCached := c.script != nil && !c.script.onlyMarked
+	return !textCached && !does(args, descriptor.ScriptText)
 }
 
 // leavesDatabase reports whether a command may use another database than the connection's.
 func (c *Conn) leavesDatabase(args [][]byte) bool {
-	return c.queueing() && c.txDB != nil || c.script != nil && c.script.Selects() ||
-		does(args, descriptor.OtherDatabase|descriptor.Function)
+	if c.queueing() && c.txDB != nil { // the transaction has queued a SELECT
+		return true
+	}
+	if c.script != nil && c.script.Selects() {
+		return true
+	}
+	return does(args, descriptor.OtherDatabase|descriptor.Function)
 }
 
 // reach returns the lock keys that a command may use, and the prefixes of those whose names a

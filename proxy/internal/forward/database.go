@@ -27,7 +27,7 @@ func selected(args [][]byte) int {
 // selectsOnBackend reports whether a command is a SELECT that only the data backend can serve.
 func (c *Conn) selectsOnBackend(args [][]byte) bool {
 	if c.queueing() {
-		return is(args, "select") && (c.tx.Remote() || c.tx.Key() == nil && !c.locks.Watching())
+		return is(args, "select") && (c.tx.Remote() || !c.txBoundToMasters())
 	}
 	return selected(args) >= membership.MaxDatabases
 }

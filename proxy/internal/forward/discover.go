@@ -29,7 +29,11 @@ type discovery struct {
 
 // mayDiscover reports whether the routed command could find its keys by running on the masters.
 func (c *Conn) mayDiscover() bool {
-	return c.script != nil && !c.script.Lists() && !c.script.Selects() && !c.queueing()
+	if c.script == nil {
+		return false
+	}
+	// The keys of a script that calls KEYS or SELECT, or is inside MULTI, are found by a scan instead.
+	return !c.script.Lists() && !c.script.Selects() && !c.queueing()
 }
 
 // runGuard confines one run to the fetched keys. The register may evaluate the run on any goroutine.
@@ -100,7 +104,8 @@ func (c *Conn) Discover(slot *pipeline.Slot, env commands.Env, run func(*command
 			refused, s.Reply = true, nil
 		}
 	}
-	if run(&env); !c.pipe.AwaitEmpty() {
+	run(&env)
+	if !c.pipe.AwaitEmpty() {
 		return false, false
 	}
 	if refused {

@@ -94,14 +94,14 @@ func (p pong) Cut() { p <- false }
 // pingGate keeps a feed's PING out of a sequence of the client's commands. Inside MULTI, it would add
 // an element to the reply of EXEC. After CLIENT CACHING, it would take the place of the command to track.
 type pingGate struct {
-	turn   chan struct{} // full while a PING or such a sequence is being sent; nil before the first feed
-	closed bool          // the reader has the turn
+	mutex  chan struct{} // full while a PING or such a sequence is being sent; nil before the first feed
+	closed bool          // the reader holds the mutex
 }
 
 // holdPings begins such a sequence.
 func (c *Conn) holdPings() {
-	if g := &c.pings; g.turn != nil && !g.closed {
-		g.turn <- struct{}{}
+	if g := &c.pings; g.mutex != nil && !g.closed {
+		g.mutex <- struct{}{}
 		g.closed = true
 	}
 }
@@ -110,6 +110,6 @@ func (c *Conn) holdPings() {
 func (c *Conn) releasePings() {
 	if g := &c.pings; g.closed && !c.tx.Remote() {
 		g.closed = false
-		<-g.turn
+		<-g.mutex
 	}
 }

@@ -48,7 +48,8 @@ func (all *sinks) join(f *feed) *fault.Error {
 	if err != nil {
 		return err
 	}
-	if all.add(f, opened); f.sink != opened { // another client was quicker
+	all.add(f, opened)
+	if f.sink != opened { // another client was quicker
 		opened.close()
 	}
 	return nil
@@ -78,7 +79,8 @@ func (all *sinks) leave(f *feed) {
 	s := f.sink
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if delete(s.sources, f); len(s.sources) > 0 {
+	delete(s.sources, f)
+	if len(s.sources) > 0 {
 		return
 	}
 	if all.byTarget[s.target] == s { // a lost sink may have a successor
@@ -106,7 +108,8 @@ func (all *sinks) openSink(cfg *Config, target tracking.Target) (*sink, *fault.E
 		release()
 	})
 	conn.OnPush(func(push []byte, ended bool) {
-		if s.relay(push); ended {
+		s.relay(push)
+		if ended {
 			end()
 		}
 	})

@@ -68,9 +68,13 @@ func (c *Conn) planListing(args [][]byte) listing {
 		return listing{backend: true}
 	}
 	optional, quorum := !c.overlapsLocks(prefix), term != nil && !c.cfg.Moves.IsOver(term)
+	// The backend is skipped only if the locks are known to be on the masters, and the pattern matches
+	// nothing else. --data-keys could exempt keys that have a lock's prefix.
+	locksOnMasters := quorum && term.Place() == membership.OnMasters
+	skipsBackend := locksOnMasters && c.onlyLocks(prefix) && len(c.cfg.Redis.DataKeys()) == 0
 	return listing{
 		masters:  quorum || !optional,
-		backend:  !quorum || term.Place() != membership.OnMasters || !c.onlyLocks(prefix) || len(c.cfg.Redis.DataKeys()) > 0,
+		backend:  !skipsBackend,
 		optional: optional,
 	}
 }

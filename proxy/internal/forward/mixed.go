@@ -48,7 +48,9 @@ func (c *Conn) allowMixed() {
 	case term == nil:
 		c.err = err
 	case term.Place() == membership.OnData && (c.txTerm == nil || homeOf(c.txTerm) == data.Data):
-		c.term, c.mixed, c.err = term, c.err.Text, nil
+		c.term = term
+		c.mixed = c.err.Text
+		c.err = nil
 	}
 }
 

@@ -27,7 +27,7 @@ func (s *splicer) Receive(fragment []byte, last, others bool) {
 	s.out = s.out[:0]
 	for len(fragment) > 0 && len(s.positions) > 0 {
 		fragment = fragment[s.consume(fragment):]
-		for s.inArray && s.payload == 0 && len(s.positions) > 0 && s.positions[0] == s.next {
+		for s.betweenElements() && len(s.positions) > 0 && s.positions[0] == s.next {
 			s.insert()
 		}
 	}
@@ -35,6 +35,9 @@ func (s *splicer) Receive(fragment []byte, last, others bool) {
 		s.Receiver.Receive(s.out, last, others)
 	}
 }
+
+// betweenElements reports whether the output has passed the array's header, and does not end inside a string.
+func (s *splicer) betweenElements() bool { return s.inArray && s.payload == 0 }
 
 // consume takes up to one line or payload, and returns its length.
 func (s *splicer) consume(b []byte) int {

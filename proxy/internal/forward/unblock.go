@@ -22,7 +22,7 @@ type blockers struct {
 type backendID struct {
 	conn  *data.Conn
 	known chan struct{}
-	id    int // 0 if the backend did not tell
+	id    int // 0 if the backend did not report it
 }
 
 func (b *backendID) Receive(reply []byte, last, _ bool) {

@@ -114,7 +114,10 @@ func (c *Conn) mayReplicate(args [][]byte) bool {
 // noteWrite precedes a write to the data backend. conn is nil if it is unknown.
 func (c *Conn) noteWrite(conn *data.Conn) {
 	s := &c.writes
-	if s.scattered, s.conn, s.confirmed = !s.allOn(conn), conn, nil; s.server == nil {
+	s.scattered = !s.allOn(conn)
+	s.conn = conn
+	s.confirmed = nil
+	if s.server == nil {
 		s.server = c.cfg.Redis.Server()
 		c.followServer()
 	}
@@ -152,7 +155,11 @@ func (c *Conn) knownAcks(w wait) *acks {
 		return nil
 	}
 	aof, replicas, reported := c.cfg.Redis.Server().Reported()
-	if !reported || w.aof && (w.local > aof || !c.cfg.Redis.AtLeast(7, 2, 0)) {
+	if !reported {
+		return nil
+	}
+	// Redis rejects WAITAOF before version 7.2, and rejects a local count while the AOF is disabled.
+	if w.aof && (w.local > aof || !c.cfg.Redis.AtLeast(7, 2, 0)) {
 		return nil
 	}
 	return &acks{aof, replicas}

@@ -100,7 +100,8 @@ func isRandom(letters string) bool {
 	if upper == 0 || upper == len(letters) {
 		return len(letters) >= 20 || len(letters) >= 8 && isHex(letters)
 	}
-	return len(letters) >= 8 && 3*upper > len(letters) || len(letters) >= 20 && !camelCase.MatchString(letters)
+	manyCapitals := len(letters) >= 8 && 3*upper > len(letters)
+	return manyCapitals || len(letters) >= 20 && !camelCase.MatchString(letters)
 }
 
 // camelCase matches letters in which every capital starts a word of at least two letters.
@@ -166,7 +167,11 @@ func isFragment(s string) bool {
 	if !isAlphanumeric(s[0]) {
 		return s != "." && strings.Contains(joints, s)
 	}
-	isWord := len(s) >= 3 && (countUpper(s[1:]) == 0 || countUpper(s) == len(s)) && !strings.ContainsAny(s, "0123456789")
+	if len(s) < 3 { // too short for a word
+		return true
+	}
+	casedLikeWord := countUpper(s[1:]) == 0 || countUpper(s) == len(s)
+	isWord := casedLikeWord && !strings.ContainsAny(s, "0123456789")
 	return !isWord
 }
 

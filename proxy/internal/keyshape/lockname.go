@@ -19,7 +19,7 @@ var leaderWord = regexp.MustCompile(`(?i)^(leader(ship|election)?|leases?|electi
 func hasWord(key string, matches func(word string) bool) bool {
 	start, previous := 0, ' '
 	for i, c := range key {
-		if !unicode.IsLetter(c) || !unicode.IsLetter(previous) || unicode.IsUpper(c) && unicode.IsLower(previous) {
+		if isWordBoundary(previous, c) {
 			if matches(key[start:i]) {
 				return true
 			}
@@ -30,9 +30,18 @@ func hasWord(key string, matches func(word string) bool) bool {
 	return matches(key[start:])
 }
 
+// isWordBoundary reports whether two adjacent characters cannot belong to the same word.
+func isWordBoundary(previous, c rune) bool {
+	if !unicode.IsLetter(c) || !unicode.IsLetter(previous) {
+		return true
+	}
+	return unicode.IsUpper(c) && unicode.IsLower(previous) // as in camelCase
+}
+
 // MaySoundLikeLock rules out most keys for [SoundsLikeLock], quickly and without allocating.
 func MaySoundLikeLock(key []byte) bool {
 	for i := 3; i < len(key); i++ {
+		// These are the endings of "lock" and "mutex", in either case.
 		if last, before := key[i]|0x20, key[i-1]|0x20; last == 'k' && before == 'c' || last == 'x' && before == 'e' {
 			return true
 		}

@@ -113,7 +113,9 @@ func (t *tracer) wrote(k *trace, d *descriptor.Descriptor, args [][]byte, r *key
 	case d.Does(descriptor.Expires):
 		k.expires = k.expires || done
 	case d.Does(descriptor.Deletes) && !d.Does(descriptor.Compares):
-		k.deleted, k.existed, done = true, done, true
+		k.deleted = true
+		k.existed = done
+		done = true
 	case d.Does(descriptor.Deletes):
 		t.comparedAndDeleted(k, args, done)
 	case d.Name == "hset", d.Name == "hincrby":
@@ -137,7 +139,9 @@ func (t *tracer) comparedAndDeleted(k *trace, args [][]byte, done bool) {
 	case len(args) == 2:
 		k.deleted, k.existed = true, done
 	case done:
-		k.owner, k.deleted, k.existed = owner, true, true
+		k.owner = owner
+		k.deleted = true
+		k.existed = true
 	default:
 		k.missing = owner
 	}
@@ -174,7 +178,7 @@ func (t *tracer) scored(k *trace, args [][]byte) {
 func (t *tracer) useOf(k *trace, changed bool) Use {
 	use := Use{Key: k.key, Owner: k.owner}
 	switch {
-	case k.deleted && !k.existed && !k.stored && k.added == nil:
+	case k.deletedWhileAbsent():
 		use.Action, use.Owner = Deleted, nil
 	case !changed:
 	case k.stored:
@@ -197,6 +201,15 @@ func (t *tracer) useOf(k *trace, changed bool) Use {
 		use.Action, use.Exists = Deleted, true
 	}
 	return use
+}
+
+// deletedWhileAbsent reports whether the run deleted a key that did not exist, and gave it neither
+// a string nor an owner.
+func (k *trace) deletedWhileAbsent() bool {
+	if !k.deleted || k.existed {
+		return false
+	}
+	return !k.stored && k.added == nil
 }
 
 func acquiredUnless(held bool) Action {

@@ -11,7 +11,7 @@ import (
 )
 
 // The key store drops the late release of a client that has departed, but must run its other writes.
-// This file decides which runs are releases. In doubt, a run is none.
+// This file decides which runs are releases. An ambiguous run does not count as one.
 
 // release is the evidence that a run has released a lock.
 type release uint8
@@ -73,7 +73,9 @@ func (t *tracer) storesData() bool {
 	}
 	for i := range t.traces {
 		k := &t.traces[i]
-		if (k.grown || k.lowered) && !keyname.IsResident(k.key) && t.releaseOf(k) != checkedRelease {
+		mayHaveStored := k.grown || k.lowered
+		// A resident key is the marker that Redisson writes on every release, so it is not data.
+		if mayHaveStored && !keyname.IsResident(k.key) && t.releaseOf(k) != checkedRelease {
 			return true
 		}
 	}

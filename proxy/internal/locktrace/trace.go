@@ -90,7 +90,10 @@ func (t *tracer) release() {
 	if cap(t.names) > maxNames {
 		t.names = nil
 	}
-	t.keys, t.args, t.traces, t.names = nil, t.args[:0], t.traces[:0], t.names[:0]
+	t.keys = nil
+	t.args = t.args[:0]
+	t.traces = t.traces[:0]
+	t.names = t.names[:0]
 	tracers.Put(t)
 }
 

@@ -143,12 +143,12 @@ func (l *link) pending(keys []string) ([]string, error) {
 	return slices.Concat(present, marked, turned), err
 }
 
-func receiptLife() string { return strconv.FormatInt(receiptTTL.Milliseconds(), 10) }
+func receiptMillis() string { return strconv.FormatInt(receiptTTL.Milliseconds(), 10) }
 
 func (l *link) read(keys []string, o *outcome) []*parcel {
 	parcels := parcelsOf(keys)
 	for _, together := range l.pipelines(keys, parcels) {
-		run(l.source, together, func(*parcel) []string { return []string{"read", receiptLife(), l.sourceName()} })
+		run(l.source, together, func(*parcel) []string { return []string{"read", receiptMillis(), l.sourceName()} })
 	}
 	parcels = o.sift(l.db, parcels)
 	for _, p := range parcels {
@@ -212,7 +212,7 @@ func (l *link) deliver(parcels []*parcel, o *outcome) error {
 		if ttl >= 0 {
 			ttl = max(ttl+ttlMargin-time.Since(read).Milliseconds(), 1)
 		}
-		return append([]string{receiptLife(), phase, p.kind, strconv.FormatInt(ttl, 10)}, p.items...)
+		return append([]string{receiptMillis(), phase, p.kind, strconv.FormatInt(ttl, 10)}, p.items...)
 	})
 	if err != nil {
 		return err

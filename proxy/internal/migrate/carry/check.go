@@ -18,17 +18,17 @@ import (
 // A key that cannot be carried is unusable in a carrying phase, so the checks in this file
 // precede that phase.
 
-// Check is a look at both sides before a migration.
+// Check is the preflight of a migration. It examines both sides.
 type Check struct {
 	t     *Transfer
 	order Order
 	keys  map[int][]string // the source's lock keys, by database
-	other *StuckError      // a key on the masters that is no lock key
+	other *StuckError      // a non-lock key on the masters
 	risk  string           // found by Obstacle, see Risks
 	sizes movable.Survey
 }
 
-// Check lists the keys that would move to a place. The result is usable until ctx or the phase ends.
+// Check lists the keys that would move to a destination. The result is usable until ctx or the phase ends.
 func (c *Carrier) Check(ctx context.Context, phase, to membership.Phase, order Order) (*Check, error) {
 	k := &Check{t: c.start(ctx, phase, to == membership.OnMasters), order: order, keys: map[int][]string{}}
 	databases, err := k.t.databases()
@@ -107,7 +107,7 @@ func (k *Check) Obstacle() error {
 	}
 	if err == nil {
 		err = k.eachBatch(func(l *link, keys []string) error {
-			if err := l.findTwin(keys); err != nil {
+			if err := l.findKeyOnBothSides(keys); err != nil {
 				return err
 			}
 			return k.measure(l, keys)
@@ -144,16 +144,17 @@ func (l *link) probeBackend() error {
 	key := keyname.ReceiptPrefix + rand.Text()
 	for kind, items := range map[string][]string{"string": {"1"}, "list": {"1"}, "set": {"1"}, "hash": {"1", "1"}, "zset": {"1", "1"}} {
 		write := func(phase, ttl string) []string {
-			return append([]string{"write", "", receiptLife(), phase, kind, ttl}, items...)
+			return append([]string{"write", "", receiptMillis(), phase, kind, ttl}, items...)
 		}
-		for _, args := range [][]string{write("1", receiptLife()), {"read", receiptLife()}, write("2", "-1"), {"delete", ""}} {
+		for _, args := range [][]string{write("1", receiptMillis()), {"read", receiptMillis()}, write("2", "-1"), {"delete", ""}} {
 			var o outcome
 			probes := parcelsOf([]string{key, key}) // for EVAL and EVALSHA
 			run(l.backend, probes, func(*parcel) []string { return args })
 			if last := probes[1].reply; last.IsError() && strings.HasPrefix(last.Text, "LOADING ") { // also a lost connection
 				return fmt.Errorf("the data backend is unavailable (%.200s). Try again when it answers", last.Text)
 			}
-			if o.sift(l.db, probes); o.failure() != nil {
+			o.sift(l.db, probes)
+			if o.failure() != nil {
 				return fmt.Errorf("the data backend refuses the script that carries keys (%.200s). Let the proxy's user run scripts and write keys that begin with %q", o.failure().Error(), keyname.ReceiptPrefix)
 			}
 		}
@@ -168,7 +169,8 @@ func (k *Check) measure(l *link, keys []string) error {
 	if err != nil {
 		return err
 	}
-	if o.sift(l.db, parcels); o.failure() != nil {
+	o.sift(l.db, parcels)
+	if o.failure() != nil {
 		return o.failure()
 	}
 	for _, p := range parcels {
@@ -199,15 +201,15 @@ func (l *link) askSizes(keys []string) ([]*parcel, error) {
 	return parcels, err
 }
 
-// findTwin reports a key that both sides have. A key may have moved since it was listed, so the
+// findKeyOnBothSides reports a key that both sides have. A key may have moved since it was listed, so the
 // source is read again.
-func (l *link) findTwin(keys []string) error {
-	twins, _, err := partition(l.target, keys, exists)
+func (l *link) findKeyOnBothSides(keys []string) error {
+	onBoth, _, err := partition(l.target, keys, exists)
 	if err == nil {
-		twins, _, err = partition(l.source, twins, exists)
+		onBoth, _, err = partition(l.source, onBoth, exists)
 	}
-	if len(twins) > 0 {
-		return &StuckError{DB: l.db, Key: twins[0], Reason: differs}
+	if len(onBoth) > 0 {
+		return &StuckError{DB: l.db, Key: onBoth[0], Reason: differs}
 	}
 	return err
 }

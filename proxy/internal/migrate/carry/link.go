@@ -118,10 +118,11 @@ func (l *link) guard() string {
 	return ""
 }
 
-// deadline waits for a lease, and returns its end on the backend's clock. The masters need none.
+// deadline waits for a lease, and returns its expiry on the backend's clock. The masters need none.
 func (l *link) deadline(side *data.Conn) (string, error) {
 	for waited := time.Duration(0); l.left() <= 0; waited += refreshInterval {
-		if time.Sleep(refreshInterval); waited > leaseWait || l.t.ctx.Err() != nil {
+		time.Sleep(refreshInterval)
+		if waited > leaseWait || l.t.ctx.Err() != nil {
 			return "", errNoLease
 		}
 	}

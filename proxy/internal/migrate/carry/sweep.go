@@ -68,13 +68,16 @@ func (t *Transfer) pass(order Order) (all outcome) {
 // inBatches calls f for all keys, and reports the progress. It retries with smaller batches,
 // because slow or busy masters may not finish a large one within an attempt.
 func (o Order) inBatches(verb string, db int, keys []string, f func(batch []string) error) error {
-	for done, size, failures := 0, batchSize/8, 0; done < len(keys); {
+	size, failures := batchSize/8, 0
+	for done := 0; done < len(keys); {
 		o.Progress(fmt.Sprintf("%s %d of %d keys of database %d", verb, done, len(keys), db))
 		batch := keys[done:min(done+size, len(keys))]
 		err := f(batch)
 		switch _, stuck := errors.AsType[*StuckError](err); {
 		case err == nil:
-			done, size, failures = done+len(batch), min(size+size/8+1, batchSize), 0
+			done += len(batch)
+			size = min(size+size/8+1, batchSize)
+			failures = 0
 		case stuck || failures == batchRetries:
 			return err
 		default:

@@ -71,7 +71,9 @@ func (s *span) add(k *key, d *descriptor.Descriptor, e effect) {
 	}
 	s.keys[k] = true
 	isCollection := d.In("hash") || d.In("list") || d.In("set") || d.In("sortedset")
-	s.structured = s.structured || e&counts != 0 || isCollection && d.Does(descriptor.Writes)
+	if !s.structured {
+		s.structured = e&counts != 0 || isCollection && d.Does(descriptor.Writes)
+	}
 }
 
 // markSpanning marks the keys of a complete unit if the masters would run it as a transaction on

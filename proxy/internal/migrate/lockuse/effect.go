@@ -121,7 +121,9 @@ type history struct {
 
 func (h *history) add(e effect) {
 	h.conditional = h.conditional || e&writes != 0 && h.effects&reads != 0
-	h.checked = h.checked || e&compares != 0 || e&(deletes|expires) != 0 && e&(writes|creates) == 0 && h.effects&readsOwner != 0
+	releasesOrExtends := e&(deletes|expires) != 0 && e&(writes|creates) == 0
+	checksOwner := e&compares != 0 || releasesOrExtends && h.effects&readsOwner != 0
+	h.checked = h.checked || checksOwner
 	h.effects |= e
 }
 
@@ -145,7 +147,9 @@ func (h *history) evidence() (found evidence) {
 	if h.effects&deletes != 0 {
 		found |= released
 	}
-	if h.effects&(expires|renews) != 0 && h.effects&creates == 0 && (h.effects&writes == 0 || h.conditional && h.effects&stores != 0) {
+	extendsExisting := h.effects&(expires|renews) != 0 && h.effects&creates == 0
+	storedAfterCheck := h.conditional && h.effects&stores != 0
+	if extendsExisting && (h.effects&writes == 0 || storedAfterCheck) {
 		found |= renewed
 		if h.effects&repeats != 0 && h.effects&readsToken != 0 {
 			found |= reasserted

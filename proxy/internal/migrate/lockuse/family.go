@@ -46,8 +46,13 @@ func (f *family) isField() bool { return f.has(fieldAcquired) && !f.has(acquired
 // not be read like data, nor have fewer IDs than the lock, as a job queue with a lock for each job does.
 func (f *family) isPrivateTo(lock *family) bool {
 	perLock := strings.Count(f.shape, "*") >= strings.Count(lock.shape, "*")
-	return f.inside&writes != 0 && f.outside&(writes|stores|creates|createsField) == 0 &&
-		(f.inside&counts != 0 || perLock && (f.named || f.outside == 0))
+	onlyLockWrites := f.inside&writes != 0 && f.outside&(writes|stores|creates|createsField) == 0
+	if !onlyLockWrites {
+		return false
+	}
+	isCounter := f.inside&counts != 0
+	readLikeData := !f.named && f.outside != 0
+	return isCounter || perLock && !readLikeData
 }
 
 // isCounterLock reports whether the family is named like a lock, and is incremented and later freed.
@@ -55,7 +60,16 @@ func (f *family) isCounterLock() bool {
 	const lockEffects = creates | deletes | expires
 	does := f.inside | f.outside
 	isFreed := does&lockEffects != 0 || f.has(decremented)
-	return f.named && does&counts != 0 && isFreed && !f.has(replaced)
+	isNamedCounter := f.named && does&counts != 0
+	return isNamedCounter && isFreed && !f.has(replaced)
+}
+
+// isFieldLock reports whether a field of the key is acquired, and is also released or named like a lock.
+func (f *family) isFieldLock() bool {
+	if !f.isField() {
+		return false
+	}
+	return f.has(fieldLocked) || f.has(released) && !f.has(overwritten)
 }
 
 // deservesMention reports whether a family that cannot move looks enough like a lock to be listed.
@@ -79,7 +93,7 @@ func (f *family) classify() (rank, string) {
 		return certain, "released or extended after an owner check"
 	case f.isCounterLock():
 		return certain, "a counter that is named like a lock"
-	case f.isField() && (f.has(fieldLocked) || f.has(released) && !f.has(overwritten)):
+	case f.isFieldLock():
 		return possible, "a field is acquired, but the hash may also hold data"
 	case f.has(completed):
 		return possible, "claimed and then overwritten, like an idempotency key or a session"
@@ -151,8 +165,14 @@ func (r *Recognizer) families() map[string]*family {
 		f.rank, _ = f.classify()
 	}
 	for _, shape := range slices.Sorted(maps.Keys(all)) {
-		if f, lock := all[shape], all[locks[shape]]; lock != nil && lock != f && lock.rank == certain && f.isPrivateTo(lock) {
-			f.lock, f.rank, f.evidence = lock.shape, lock.rank, f.evidence&^overwritten|accompanies
+		f, lock := all[shape], all[locks[shape]]
+		if lock == nil || lock == f {
+			continue
+		}
+		if lock.rank == certain && f.isPrivateTo(lock) {
+			f.lock = lock.shape
+			f.rank = lock.rank
+			f.evidence = f.evidence&^overwritten | accompanies
 		}
 	}
 	markStaying(all)

@@ -49,7 +49,9 @@ func (r *Recognizer) noteQueueing(u *unit, command string, args [][]byte, keys [
 		r.withdrawn[crc32.ChecksumIEEE(last)] = true
 	case "lmove", "blmove", "rpoplpush", "brpoplpush":
 		destination := keys[len(keys)-1]
-		k.queue.polled, k.queue.movesTo, destination.queue.movesIn = true, destination, true
+		k.queue.polled = true
+		k.queue.movesTo = destination
+		destination.queue.movesIn = true
 	case "lpop", "rpop", "blpop", "brpop", "lmpop", "blmpop", "zpopmin", "zpopmax", "bzpopmin", "bzpopmax", "zmpop", "bzmpop", "zrange", "zrangebyscore":
 		for _, polled := range keys {
 			polled.queue.polled = true
@@ -94,7 +96,11 @@ func (e element) names(record []byte) bool {
 func isMessage(value []byte) bool {
 	const maxToken, maxBinaryToken = 128, 32
 	isJSON := bytes.HasPrefix(value, []byte(`{"`)) && bytes.HasSuffix(value, []byte("}"))
-	return isJSON || len(value) > maxToken || len(value) > maxBinaryToken && bytes.ContainsFunc(value, unicode.IsControl)
+	if isJSON || len(value) > maxToken {
+		return true
+	}
+	// A binary token is shorter than one that is written as text.
+	return len(value) > maxBinaryToken && bytes.ContainsFunc(value, unicode.IsControl)
 }
 
 // isJobQueue reports whether clients add jobs to the family and poll it, or move jobs out of it.

@@ -302,7 +302,8 @@ func (r *Recognizer) record(u *unit) {
 	for name, h := range u.used {
 		found := h.evidence()
 		usesLock = usesLock || found&(acquired|ownerChecked) != 0
-		if u.script != "" && (found&acquired != 0 || found&released != 0 && found&tokenChecked != 0) {
+		releasedByOwner := found&released != 0 && found&tokenChecked != 0
+		if u.script != "" && (found&acquired != 0 || releasedByOwner) {
 			lock, r.lockScripts[u.script] = leastKey(lock, r.key(name)), true
 		}
 	}
@@ -310,7 +311,8 @@ func (r *Recognizer) record(u *unit) {
 	for name, h := range u.used {
 		k, found := r.key(name), h.evidence()
 		// A denied acquire may join a queue that is named after the lock.
-		if usesLock || len(u.used) > 1 && h.effects&(scripted|writes|stores) == scripted|writes && keyshape.SoundsLikeLock(k.shape) {
+		mayJoinQueue := len(u.used) > 1 && h.effects&(scripted|writes|stores) == scripted|writes
+		if usesLock || mayJoinQueue && keyshape.SoundsLikeLock(k.shape) {
 			found = found&^(overwritten|scriptWritten) | accompanies
 		} else if found&overwritten != 0 && h.effects&stores != 0 && k.evidence&acquired != 0 {
 			found |= completed

@@ -145,7 +145,10 @@ func (o *offerer) closureOf(seed *family) *closure {
 
 // block keeps the first obstacle, but prefers a job queue, which no change of the keys would make movable.
 func (c *closure) block(f *family, obstacle string) {
-	if obstacle != "" && (c.blocker == nil || c.blocker.stays == "" && f.stays != "") {
+	if obstacle == "" {
+		return
+	}
+	if c.blocker == nil || c.blocker.stays == "" && f.stays != "" {
 		c.blocker, c.obstacle = f, obstacle
 	}
 }
@@ -210,7 +213,13 @@ func (o *offerer) describe(c *closure) (set Set) {
 		f := c.patterns[pattern]
 		_, reason := f.classify()
 		reason = cmp.Or(reason, f.tie()) + f.caveat()
-		isNotable := func(other *family) bool { return other != f && (!c.bound[other] || !other.named || !f.named) }
+		isNotable := func(other *family) bool {
+			if other == f {
+				return false
+			}
+			partOfSameLock := c.bound[other] && other.named && f.named
+			return !partOfSameLock
+		}
 		if shapes := o.quoteShapes(pattern, isNotable); shapes != "" {
 			reason += "; it also moves " + shapes
 		}

@@ -113,7 +113,9 @@ func (s *Survey) addToGroup(db int, name string, size int64) int64 {
 		return size
 	}
 	if s.sizes == nil {
-		s.seed, s.sizes, s.counted = maphash.MakeSeed(), map[uint64]int64{}, map[uint64]bool{}
+		s.seed = maphash.MakeSeed()
+		s.sizes = map[uint64]int64{}
+		s.counted = map[uint64]bool{}
 	}
 	groupID, keyID := s.hash(db, group), s.hash(db, name)
 	if s.sizes[groupID] == 0 {

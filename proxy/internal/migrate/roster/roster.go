@@ -48,7 +48,9 @@ type Peers struct {
 
 // Compare compares the proxy with those of its quorum in a reply to CLIENT LIST.
 func (p Proxy) Compare(clients string) (peers Peers) {
-	prefix, own, matched := p.prefix(), url.QueryEscape(p.Application), false
+	prefix := p.prefix()
+	own := url.QueryEscape(p.Application)
+	matched := false
 	for line := range strings.Lines(clients) {
 		rest, ok := strings.CutPrefix(clientlist.Field(line, "name"), prefix)
 		if !ok {

@@ -22,7 +22,9 @@ func (t *Transaction) Begin(seq uint64) { *t = Transaction{local: true, seq: seq
 // Add queues a command of size bytes, unless the transaction has failed.
 func (t *Transaction) Add(args [][]byte, size int) {
 	if !t.failed {
-		t.queue, t.size, t.args = append(t.queue, args), t.size+size, t.args+len(args)
+		t.queue = append(t.queue, args)
+		t.size += size
+		t.args += len(args)
 	}
 }
 
@@ -30,12 +32,17 @@ func (t *Transaction) Add(args [][]byte, size int) {
 func (t *Transaction) Pin(key []byte) { t.key = key }
 
 // Forward makes the transaction remote because of a non-lock key.
-func (t *Transaction) Forward(key []byte) { t.local, t.remote, t.key = false, true, key }
+func (t *Transaction) Forward(key []byte) {
+	t.local, t.remote = false, true
+	t.key = key
+}
 
 // Fail makes EXEC abort. Outside a transaction it does nothing.
 func (t *Transaction) Fail(cause fault.Cause) {
 	if !t.failed {
-		t.failed, t.cause, t.queue = t.local || t.remote, cause, nil
+		t.failed = t.local || t.remote
+		t.cause = cause
+		t.queue = nil
 	}
 }
 

@@ -75,7 +75,7 @@ func Parse(args [][]byte, current *Request) (_ *Request, errText string) {
 		return nil, errBroadcastOpt
 	case r.OptIn && r.OptOut:
 		return nil, errBothOpts
-	case current != nil && (r.OptIn && current.OptOut || r.OptOut && current.OptIn):
+	case current != nil && r.reversesOptMode(current):
 		return nil, "ERR You can't switch OPTIN/OPTOUT mode" + switchAdvice
 	case r.Broadcast && r.Prefixes == nil:
 		r.Prefixes = []string{""}
@@ -86,6 +86,11 @@ func Parse(args [][]byte, current *Request) (_ *Request, errText string) {
 	slices.Sort(r.Prefixes)
 	r.Prefixes = slices.Compact(r.Prefixes)
 	return r, ""
+}
+
+// reversesOptMode reports whether a request changes OPTIN to OPTOUT, or OPTOUT to OPTIN.
+func (r *Request) reversesOptMode(current *Request) bool {
+	return r.OptIn && current.OptOut || r.OptOut && current.OptIn
 }
 
 func (r *Request) parseOptions(args [][]byte) (errText string) {
@@ -136,5 +141,12 @@ func (s *State) Set(r *Request) {
 // It ignores CLIENT CACHING NO, which costs only an unneeded invalidation.
 func (s *State) WillCache(proto int) bool {
 	r := s.Request()
-	return r != nil && (!r.OptIn || s.Caching == "yes") && (proto == 3 || r.Redirect != 0)
+	if r == nil {
+		return false
+	}
+	if r.OptIn && s.Caching != "yes" {
+		return false
+	}
+	// RESP2 has no push messages, so its invalidations need a REDIRECT target.
+	return proto == 3 || r.Redirect != 0
 }

@@ -76,7 +76,7 @@ func (m *Moves) UseCarrier(carrier any) {
 	m.coordinator = &coordinator{Carrier: c, ctx: c.Attach(leases{m})}
 }
 
-// Carry is [Moves.Move], but moves the keys instead of waiting for their end. The caller vouches
+// Carry is [Moves.Move], but moves the keys instead of waiting for their expiry. The caller vouches
 // that no proxy of release 0.4.0 or earlier starts meanwhile. force accepts the obstacles whose
 // error says so. After some seconds it returns the progress as an error, and continues.
 func (m *Moves) Carry(ctx context.Context, to membership.Phase, force bool) ([]string, error) {
@@ -112,7 +112,8 @@ func (m *Moves) jobFor(to membership.Phase, force bool) *job {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if j := c.job; j != nil {
-		if j.to == to && (j.force || !force) && (j.running() || j.failedIn(m.Present())) {
+		coversRequest := j.to == to && (j.force || !force)
+		if coversRequest && (j.running() || j.failedIn(m.Present())) {
 			return j
 		}
 		j.cancel()
@@ -127,7 +128,9 @@ func (m *Moves) jobFor(to membership.Phase, force bool) *job {
 		before := m.Present()
 		j.err = m.carryTo(ctx, j)
 		// Another coordinator may have begun or completed the same migration.
-		if t := m.Present(); j.err != nil && t != before && (t.Place() == to || t.Phase == carry.Toward(to, t.Phase)) {
+		t := m.Present()
+		failedAcrossTerms := j.err != nil && t != before
+		if failedAcrossTerms && (t.Place() == to || t.Phase == carry.Toward(to, t.Phase)) {
 			j.err = m.carryTo(ctx, j)
 		}
 		j.endedIn = m.Present()

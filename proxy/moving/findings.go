@@ -68,7 +68,9 @@ func (m *Moves) migrationFinding(t *Term) health.Finding {
 	} else if _, up := m.Redis.State(); !up {
 		f.Problem, f.Action = "Locks depend on the data backend until their migration is complete.", finding.RestoreBackend
 	} else {
-		f.Severity, f.Problem, f.Action = health.Warning, report.problem, report.action
+		f.Severity = health.Warning
+		f.Problem = report.problem
+		f.Action = report.action
 	}
 	return f
 }

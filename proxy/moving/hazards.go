@@ -29,7 +29,7 @@ const (
 
 var errPatternsDiffer = errors.New("proxies have different --lock-keys or --data-keys; restart them with the same patterns first, or give each application its own --application")
 
-// Hazard is a state in which a lock can have two holders. The zero value is none.
+// Hazard is a state in which a lock can have two holders. The zero value means no hazard.
 type Hazard struct {
 	Problem, Action string // complete sentences
 }
@@ -114,7 +114,13 @@ func (m *Moves) watchBackend(ctx context.Context, log *slog.Logger) {
 	var warning sync.Once
 	for ; ctx.Err() == nil && len(m.LockKeys()) > 0; dial.Pause(ctx, lease/2) {
 		t, begun := m.Present(), time.Now()
-		if _, up := m.Redis.State(); !up || t == nil || t.Place() != membership.OnMasters || t == scanned && begun.Before(due) {
+		if _, up := m.Redis.State(); !up {
+			continue
+		}
+		if t == nil || t.Place() != membership.OnMasters {
+			continue
+		}
+		if t == scanned && begun.Before(due) { // a new term is scanned at once
 			continue
 		}
 		left, err := m.Locks(ctx)

@@ -22,17 +22,20 @@ type largestGroup struct {
 	until time.Time // at most a minute after its last use, because another proxy may have emptied it
 }
 
-// NoteGroup records the size of a group that a command has used. life returns the milliseconds
+// NoteGroup records the size of a group that a command has used. ttl returns the milliseconds
 // until its last key expires. It is for use within this module.
-func (j *Journal) NoteGroup(db int, name []byte, size int, life func() int64) {
+func (j *Journal) NoteGroup(db int, name []byte, size int, ttl func() int64) {
 	g := &j.largest
 	if size <= largeGroupSize && g.size.Load() <= largeGroupSize {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if db == g.db && string(name) == g.name || time.Now().After(g.until) || int64(size) > g.size.Load() {
-		g.name, g.db, g.until = string(name), db, time.Now().Add(time.Duration(min(life(), 60_000))*time.Millisecond)
+	sameGroup := db == g.db && string(name) == g.name // its size is updated even if it has shrunk
+	if sameGroup || time.Now().After(g.until) || int64(size) > g.size.Load() {
+		g.name = string(name)
+		g.db = db
+		g.until = time.Now().Add(time.Duration(min(ttl(), 60_000)) * time.Millisecond)
 		g.size.Store(int64(size))
 	}
 }

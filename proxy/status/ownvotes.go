@@ -65,7 +65,7 @@ func (o *ownVotes) miss(v ownVote) bool {
 	return v.at.Sub(oldest) < ownVoteWindow
 }
 
-// noteOwnVote looks at one operation of a command.
+// noteOwnVote examines one operation of a command.
 func (j *Journal) noteOwnVote(c *Command, swap *redlock.Swap, out *redlock.Outcome, now time.Time) {
 	if out.Applied || out.Err != nil {
 		return

@@ -43,7 +43,7 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 }
 
 // restarted forgets an expired grant whose owner is acquiring again. Redisson's owner is a
-// thread, whose check after a denied acquire is no overrun.
+// thread, whose check after a denied acquire is not an overrun.
 func (j *Journal) restarted(c *Command, u *locktrace.Use) {
 	j.grants.Update(grants.LockOf(c.DB, u.Key, u.Owner), func(g *grants.Grant) {
 		if g.Expiry < j.grants.Time(c.Read) {

@@ -99,7 +99,7 @@ func (c *Conn) followAcquire(cmds [][][]byte, tokens []uint64) bool {
 	select {
 	case <-acquire.started:
 		return true
-	case <-c.reservation.alive.Done():
+	case <-c.pipe.Context().Done():
 		return false
 	}
 }

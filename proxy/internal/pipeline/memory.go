@@ -69,12 +69,9 @@ func (p *Pipeline) Serving(size int) {
 // connections to end, which depends on no client. It reports whether this connection has survived.
 func (p *Pipeline) AwaitEviction() bool {
 	for excess := p.cfg.Excess(); excess != nil; excess = p.cfg.Excess() { // other waiters may have taken the room
-		p.mu.Lock()
-		died := p.died.done()
-		p.mu.Unlock()
 		select {
 		case <-excess:
-		case <-died:
+		case <-p.alive.Done():
 			return false
 		}
 	}

@@ -23,14 +23,14 @@ type heldAcquire struct {
 
 // holdAcquire sends an acquire of lock:a, and returns once it waits.
 func holdAcquire(t *testing.T, acquire string) *heldAcquire {
-	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, ConsensusKeys: []string{"*"}, Logger: slog.New(slog.DiscardHandler)})
+	locks, err := masters.Open(masters.Config{Embedded: 3, ConsensusKeys: []string{"*"}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(locks.Close)
 	h := &heldAcquire{release: make(chan struct{})}
 	var addr string
-	h.s, addr, h.begin = runPlaced(t, func(c *Config) { c.Locks = locks })
+	h.s, addr, h.begin = runPlaced(t, func(c *Config) { c.Locks, c.OpTimeout = locks, 0 })
 	if h.r, err = locks.Register(0); err != nil {
 		t.Fatal(err)
 	}

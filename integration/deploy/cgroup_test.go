@@ -17,15 +17,25 @@ const chartMemoryLimit = 512 << 20
 // memoryCgroup is the directory of a cgroup (v1) whose memory limit the kernel enforces.
 type memoryCgroup string
 
+// ownCgroup returns the directory of this process's cgroup in the hierarchy that is mounted at a path.
+// controller names a hierarchy of cgroup v1, and is empty for v2.
+func ownCgroup(mount, controller string) (dir string, found bool) {
+	membership, _ := os.ReadFile("/proc/self/cgroup") // other systems have none
+	own := regexp.MustCompile(`(?m)^\d+:` + controller + `:(.*)$`).FindSubmatch(membership)
+	if _, err := os.Stat(mount + "/cgroup.procs"); err != nil || own == nil {
+		return "", false
+	}
+	return filepath.Join(mount, string(own[1])), true
+}
+
 // newMemoryCgroup creates a child of the test's own cgroup.
 func newMemoryCgroup(t testing.TB, limit int) memoryCgroup {
 	t.Helper()
-	own, _ := os.ReadFile("/proc/self/cgroup") // other systems have none
-	parent := regexp.MustCompile(`:memory:(.*)`).FindSubmatch(own)
-	if parent == nil || os.Geteuid() != 0 {
+	parent, found := ownCgroup("/sys/fs/cgroup/memory", "memory")
+	if !found || os.Geteuid() != 0 {
 		lacks(t, "root and the memory controller of cgroup v1")
 	}
-	dir, err := os.MkdirTemp(filepath.Join("/sys/fs/cgroup/memory", string(parent[1])), "proxy-")
+	dir, err := os.MkdirTemp(parent, "proxy-")
 	must(t, err)
 	t.Cleanup(func() { must(t, os.Remove(dir)) })
 	writeFile(t, dir, "memory.limit_in_bytes", strconv.Itoa(limit))

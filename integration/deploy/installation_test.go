@@ -102,13 +102,7 @@ func (r *installation) pods(match func(corev1.Pod) bool) []corev1.Pod {
 // await is harness.Eventually with pauses that spare the API server.
 func (r *installation) await(within time.Duration, check func() error) {
 	r.t.Helper()
-	deadline := time.Now().Add(within)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("still after %v: %v", within, err)
-		}
-		time.Sleep(500 * time.Millisecond)
-	}
+	must(r.t, harness.Poll(within, 500*time.Millisecond, check))
 }
 
 func (r *installation) awaitNoPod(problem string, match func(corev1.Pod) bool) {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -75,14 +74,14 @@ func bootSystemd(t *testing.T, dist string) *systemdHost {
 // A host with cgroup v1 can have two, and systemd-nspawn expects the same path in both.
 func newSystemdCgroups(t *testing.T) (cgroups []string) {
 	t.Helper()
-	const v1, v2 = `(?m)^\d+:name=systemd:(.*)$`, `(?m)^0::(.*)$`
-	name, membership := "redlock-"+rand.Text(), readFile(t, "/proc/self/cgroup")
-	for hierarchy, line := range map[string]string{"/sys/fs/cgroup/systemd": v1, "/sys/fs/cgroup/unified": v2, "/sys/fs/cgroup": v2} {
-		own := regexp.MustCompile(line).FindStringSubmatch(membership)
-		if _, err := os.Stat(hierarchy + "/cgroup.procs"); err != nil || own == nil {
+	const v1, v2 = "name=systemd", ""
+	name := "redlock-" + rand.Text()
+	for mount, controller := range map[string]string{"/sys/fs/cgroup/systemd": v1, "/sys/fs/cgroup/unified": v2, "/sys/fs/cgroup": v2} {
+		parent, found := ownCgroup(mount, controller)
+		if !found {
 			continue
 		}
-		cgroup := filepath.Join(hierarchy, own[1], name)
+		cgroup := filepath.Join(parent, name)
 		must(t, os.Mkdir(cgroup, 0o755))
 		t.Cleanup(func() {
 			must(t, harness.Eventually(time.Minute, func() error { // a cgroup is busy until its processes have ended

@@ -133,14 +133,22 @@ func surviveFailedZone(t *testing.T) {
 	}
 }
 
-func TestConsensusKeysStayUsableOnFullMasters(t *testing.T) {
-	t.Parallel()
+// holdOnFullMasters acquires the consensus key "held" with the token "mine", and then leaves the masters
+// no memory. It returns another proxy than the granting one.
+func holdOnFullMasters(t *testing.T) *harness.Proxy {
+	t.Helper()
 	m := startMasters(t, 3)
 	a, b := startConsensusPair(t, m)
 	expect(t, dial(t, a.Addr), "+OK", acquire("held", "mine", lockTTL)...)
 	for _, r := range m {
 		do(t, r.Addr(), "CONFIG", "SET", "maxmemory", "1")
 	}
+	return b
+}
+
+func TestConsensusKeysStayUsableOnFullMasters(t *testing.T) {
+	t.Parallel()
+	b := holdOnFullMasters(t)
 	awaitReplyParts(t, b, "REDLOCK STATUS", "Held locks can be extended and released.")
 	c := dial(t, b.Addr)
 	expect(t, c, ":1", extend("held", "mine", lockTTL)...)

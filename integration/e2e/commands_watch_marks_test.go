@@ -10,12 +10,7 @@ import (
 
 func TestWatchOfConsensusKeysWorksOnFullMasters(t *testing.T) {
 	t.Parallel()
-	m := startMasters(t, 3)
-	a, b := startConsensusPair(t, m)
-	expect(t, dial(t, a.Addr), "+OK", acquire("held", "mine", lockTTL)...)
-	for _, r := range m {
-		do(t, r.Addr(), "CONFIG", "SET", "maxmemory", "1")
-	}
+	b := holdOnFullMasters(t)
 	c := dial(t, b.Addr)
 	expect(t, c, "+OK", "WATCH", "held", "absent", "{tag}absent", "{held}absent")
 	expect(t, c, "+OK", "UNWATCH")

@@ -23,8 +23,11 @@ func (s *reconciler) noteAbsences(views []membership.View, plan *membership.Plan
 	for i := range views {
 		status, a := &plan.Statuses[i], s.absences[i]
 		admitted := status.Serial > 0 || status.Cause == membership.Waits
-		// Repair needs every member to remove a leftover.
-		a.returned = !complete && (a.returned || admitted && a.outage && a.present[i] != views[i].Generation)
+		if complete {
+			a.returned = false // only now, because repair needs every member to remove a leftover
+		} else if !a.returned {
+			a.returned = admitted && a.outage && a.present[i] != views[i].Generation
+		}
 		if admitted && !a.returned {
 			present[i] = views[i].Generation
 		}
@@ -42,7 +45,13 @@ func (s *reconciler) trust(r *restoration, to peer, sources []peer) (intact bool
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.absences[to.u.number]
-	if s.off.Doubt || !a.outage && !s.off.Outage || !s.restartedIntact(r, to) {
+	if s.off.Doubt {
+		return false, 0
+	}
+	if !a.outage && !s.off.Outage {
+		return false, 0
+	}
+	if !s.restartedIntact(r, to) {
 		return false, 0
 	}
 	for i, p := range sources {
@@ -60,7 +69,12 @@ func (s *reconciler) restartedIntact(r *restoration, p peer) bool {
 	f, v := p.conn.facts, p.u.view()
 	member := slices.Index(s.config.Voters.Masters, p.u.number)
 	loaded, err := s.config.Parse(f.end.record)
-	if member < 0 || err != nil || (!f.durable || v.Stepped != "") && !s.off.Survived {
+	if member < 0 || err != nil {
+		return false
+	}
+	// The disk is trusted only if the master could also be readmitted by persistence.
+	survived := f.durable && v.Stepped == ""
+	if !survived && !s.off.Survived {
 		return false
 	}
 	if _, ok := stamp.Renumber(s.set, member, loaded.SetName()); !ok {
@@ -68,6 +82,13 @@ func (s *reconciler) restartedIntact(r *restoration, p peer) bool {
 	}
 	known := s.stamps.list().Of(s.set, member)
 	last := known.Admission
-	return s.off.Matches || last.Admits() && last.Identity != f.id.String() && r.loss.By.Serial == last.Serial+1 &&
-		f.stamp.Admission == last && !f.stamp.Before(known)
+	if s.off.Matches {
+		return true
+	}
+	restartedOnce := last.Admits() && last.Identity != f.id.String() && r.loss.By.Serial == last.Serial+1
+	if !restartedOnce {
+		return false
+	}
+	// An old disk image has the stamp of another admission, or an earlier stamp of this one.
+	return f.stamp.Admission == last && !f.stamp.Before(known)
 }

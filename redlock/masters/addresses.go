@@ -36,9 +36,17 @@ func (c *Cluster) watchAddresses(root *reconciler) {
 // at each address, or "". The addresses may be wrong right now, so a working connection is kept
 // unless its server and its address would each still serve one master.
 func isMisdirected(runs []string, i int, run string, cause membership.Cause) bool {
-	failing, elsewhere := cause != membership.NoCause && cause != membership.RefusesLocks, slices.Contains(runs, run)
+	failing := cause != membership.NoCause && cause != membership.RefusesLocks
+	elsewhere := slices.Contains(runs, run)
 	unique := runs[i] != "" && slices.Index(runs, runs[i]) == i && !slices.Contains(runs[i+1:], runs[i])
-	return runs[i] != run && (failing && elsewhere || unique && (failing || elsewhere))
+	if runs[i] == run {
+		return false
+	}
+	if failing && elsewhere {
+		return true // its server belongs to another master's address
+	}
+	// Otherwise it leaves only for a server that no other address leads to.
+	return unique && (failing || elsewhere)
 }
 
 // memberOf names the member that has a record, or is empty.
@@ -56,7 +64,9 @@ func (u *upstream) inheritClock(record []byte) {
 	defer u.mu.Unlock()
 	was, is := u.memberOf(u.raw), u.memberOf(record)
 	stored, _ := u.lastChecks.LoadAndDelete(is)
-	if last, ok := stored.(voteCheck); ok && was != "" && is != "" && was != is {
+	last, ok := stored.(voteCheck)
+	memberChanged := was != "" && is != "" && was != is
+	if ok && memberChanged {
 		last.generation, last.steps = u.check.generation, u.check.steps
 		*u.check = last
 	}

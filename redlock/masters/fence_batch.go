@@ -74,12 +74,14 @@ func (f *fenceBatcher) close(b *fenceBatch) {
 // disk every third copy would cost an fsync.
 func (b *fenceBatch) exchange(conn *masterConn) (replies []dial.Reply, end suffix, err error) {
 	replies = make([]dial.Reply, len(b.answers))
-	commands, n, raw := b.commands, len(replies), ""
+	commands, n := b.commands, len(replies)
+	var raw string
 	if conn.fenceLoaded.Swap(true) {
 		if raw, end, err = conn.exchange(commands, n, true); err != nil {
 			return nil, end, err
 		}
-		if fillReplies(replies, raw); !slices.ContainsFunc(replies, didNotRun) {
+		fillReplies(replies, raw)
+		if !slices.ContainsFunc(replies, didNotRun) {
 			return replies, end, nil
 		}
 		commands, n = b.remaining(replies)

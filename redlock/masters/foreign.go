@@ -11,7 +11,7 @@ import (
 )
 
 // In record format 4 a proxy gives every string a grant ID, unless its key has unique tokens.
-// Any other string is foreign: a direct client's lock, or an application's data. It is no
+// Any other string is foreign: a direct client's lock, or an application's data. It is not an
 // orphan, and is removed only where a proxy has stored something under its name.
 //
 // With two masters, a direct client holds its lock with one copy, which must never be taken
@@ -39,12 +39,22 @@ func (r *keyRules) twoMasters() bool {
 
 // omitsID is [redlock.Config.UniqueTokens]. The proxy's own leases have random tokens.
 func (r *keyRules) omitsID(key []byte) bool {
-	return r.unique.match(key) && (r.size == nil || !r.twoMasters()) || strings.HasPrefix(codec.Share(key), membership.OwnKeys)
+	// On two real masters, even a lock with a unique token needs an ID: see above.
+	if r.unique.match(key) && (r.size == nil || !r.twoMasters()) {
+		return true
+	}
+	return strings.HasPrefix(codec.Share(key), membership.OwnKeys)
 }
 
 // isForeign is [redlock.Config.Foreign].
 func (s *reconciler) isForeign(key []byte) bool {
-	return !s.off.Foreign && !s.keyRules.omitsID(key) && (s.keyRules.twoMasters() || s.hasFormat4())
+	if s.off.Foreign {
+		return false
+	}
+	if s.keyRules.omitsID(key) {
+		return false // a proxy's own string has no grant ID at this key either
+	}
+	return s.keyRules.twoMasters() || s.hasFormat4()
 }
 
 // hasFormat4 reports whether any master has that format. Unlike [reconciler.stage], it tells the

@@ -30,11 +30,17 @@ func (l *latency) observe(calls []*redlock.Call, answers []redlock.Answer, sent,
 	for i := range answers {
 		a, step := &answers[i], calls[i].Step
 		timedOut := a.Status == redlock.Lost && took > dial.AnswerTimeout
-		if timedOut || a.Applied && (step == nil || step.Kind != acceptor.Read) {
+		if timedOut || isAppliedWrite(a, step) {
 			l.writes.add(sent, received, took)
 			return
 		}
 	}
+}
+
+// isAppliedWrite reports whether a call has written to the master. step is nil for a string lock.
+// A register's Read can count as applied too, but writes nothing.
+func isAppliedWrite(a *redlock.Answer, step *acceptor.Step) bool {
+	return a.Applied && (step == nil || step.Kind != acceptor.Read)
 }
 
 // sustained returns how long writes keep taking, or 0 if that is unknown.
@@ -61,7 +67,9 @@ func (p *peaks) add(sent, received, took time.Duration) {
 	}
 	if p.last = received; sent >= p.end {
 		copy(p.slowest[1:], p.slowest[:])
-		p.slowest[0], p.periods, p.end = 0, min(p.periods+1, latencyPeriods), sent+latencyPeriod
+		p.slowest[0] = 0
+		p.periods = min(p.periods+1, latencyPeriods)
+		p.end = sent + latencyPeriod
 	}
 	if took > p.slowest[0] {
 		p.slowest[0], p.end = took, max(p.end, received)

@@ -10,7 +10,7 @@ import (
 	"redlock-proxy/redlock/masters/internal/replica"
 )
 
-// errListing answers those for whom there was no room in Cluster.listing.
+// errListing is returned when Cluster.listing has no room for another caller.
 var errListing = errors.New("other clients are listing keys; try again")
 
 // listingWait outlasts a burst of short listings. Without a limit, clients that give up on long
@@ -25,7 +25,7 @@ var errPattern = fmt.Errorf("%w: the pattern exceeds %d bytes", keyscan.ErrTooMa
 //
 // A master that takes more than twice as long to connect as a quorum is left out. A lock
 // that a quorum may hold, because masters that were not read could have it, is listed too:
-// a list without it would call a lock free that may be held. An error that is no
+// a list without it would call a lock free that may be held. An error other than
 // [ErrTooManyKeys] says that fewer than a quorum were read.
 func (c *Cluster) Keys(ctx context.Context, db int, f KeyFilter) (keys []string, err error) {
 	err = c.listIn(ctx, c.listing, db, f, func(ctx context.Context, d *keyscan.Directory) (err error) {
@@ -94,7 +94,7 @@ func (d *database) directory() *keyscan.Directory {
 // kept; it is called from several goroutines.
 //
 // The masters are read one moment after the other, so a lock that changes hands
-// meanwhile may be shown with less copies than it had at any time. A master that
+// meanwhile may be shown with fewer copies than it had at any time. A master that
 // takes more than twice as long as a quorum is left out. Masters that do not vote
 // are not read, unless there is no quorum of those that do. The error says that
 // none was read, or that the filter is too long.

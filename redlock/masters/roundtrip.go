@@ -34,9 +34,11 @@ func (r *roundTrip) observe(sent, received time.Duration, calls int) {
 	sample := min(max(r.get(), took-time.Duration(calls)*callCost), took)
 	switch {
 	case r.periodEnd == 0:
-		r.previous, r.current, r.periodEnd = sample, sample, received+roundTripPeriod
+		r.previous, r.current = sample, sample
+		r.periodEnd = received + roundTripPeriod
 	case received >= r.periodEnd:
-		r.previous, r.current, r.periodEnd = r.current, sample, received+roundTripPeriod
+		r.previous, r.current = r.current, sample
+		r.periodEnd = received + roundTripPeriod
 	case sample < r.current:
 		r.current = sample
 	default:

@@ -23,8 +23,11 @@ type foreignTally struct {
 // key counts only when it is read again, because a Redlock library's write may have been under way.
 func (s *scrubber) takeForeign(name string, copies []replica.Copy, differ, again bool) (done bool) {
 	origin, t := replica.OriginOf(name, copies, s.reconciler.isForeign), &s.foreign
+	needsSecondRead := differ && !again
 	switch {
-	case origin == replica.Proxy, origin == replica.Shared && (differ && !again || !s.reconciler.hasFormat4()):
+	case origin == replica.Proxy:
+		return false
+	case origin == replica.Shared && (needsSecondRead || !s.reconciler.hasFormat4()):
 		return false
 	case s.reconciler.keyRules.ignored.match([]byte(name)):
 	case slices.IndexFunc(copies, func(c replica.Copy) bool { return c.Kind != redlock.Absent }) != t.master: // counted there
@@ -41,7 +44,8 @@ func (s *scrubber) takeForeign(name string, copies []replica.Copy, differ, again
 
 // reportForeign shares the count with all proxies if that is due. The next report repeats failed writes.
 func (s *scrubber) reportForeign(ctx context.Context) {
-	r, t, n := s.reconciler, &s.foreign, s.foreign.complete
+	r, t := s.reconciler, &s.foreign
+	n := t.complete
 	if t.found.Keys >= n.Keys {
 		n = t.found
 	}

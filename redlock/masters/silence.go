@@ -12,7 +12,7 @@ import (
 
 // Closing a silent connection only speeds up recovery. No safety bound can rest on it, because
 // the master may still execute what it has received. Instead, a round counts no vote after its
-// deadline, a release carries its deadline to the master, and a copy has an absolute expiry.
+// deadline, a release sends its deadline to the master, and a copy has an absolute expiry.
 
 // longestLag is how far a master may fall behind while its replies keep arriving.
 const longestLag = 5 * dial.AnswerTimeout

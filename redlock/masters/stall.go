@@ -30,7 +30,9 @@ func (w *stallWatch) advance(now time.Duration, pages int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if pages > w.pages {
-		w.pages, w.since, w.failure = pages, now, ""
+		w.pages = pages
+		w.since = now
+		w.failure = ""
 	}
 }
 
@@ -48,9 +50,13 @@ func (w *stallWatch) note(err error) {
 func (w *stallWatch) check(r *health.Master, now, timeout time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	inRecovery := r.Cause == membership.Resynchronises || r.Cause == membership.Pending
+	waitsAfterError := r.Cause == membership.Waits && w.failure != ""
 	switch {
-	case r.Cause != membership.Resynchronises && r.Cause != membership.Pending && (r.Cause != membership.Waits || w.failure == ""):
-		w.recovering, w.pages, w.failure = false, 0, ""
+	case !inRecovery && !waitsAfterError:
+		w.recovering = false
+		w.pages = 0
+		w.failure = ""
 	case !w.recovering:
 		w.recovering, w.since = true, now
 	case now-w.since > timeout:

@@ -98,5 +98,8 @@ func (c *Cluster) suspects() (names []string) {
 
 func (v *verifier) suspects(master int) bool {
 	state, last := v.reconciler.ups[master].snapshot(), v.finding.Load()
-	return last.used && state.member && (!state.votes || !last.steady.Has(master))
+	if !last.used || !state.member {
+		return false
+	}
+	return !state.votes || !last.steady.Has(master)
 }

@@ -19,7 +19,7 @@ const (
 	uncountedKept    = 10 * time.Second
 )
 
-// uncounted is the run of an admitted master's replies that were no votes, whatever the reason.
+// uncounted is the run of an admitted master's replies that were not votes, whatever the reason.
 type uncounted struct {
 	replies     int
 	first, last time.Duration // Clock time
@@ -42,16 +42,24 @@ func (n *uncounted) observe(c *redlock.Call, a *redlock.Answer, received, timeou
 		if n.replies == 0 || received-n.last > uncountedKept {
 			n.replies, n.first = 0, received
 		}
-		n.replies, n.last, n.reason, n.took = n.replies+1, received, a.Reason, received-began
+		n.replies++
+		n.last = received
+		n.reason = a.Reason
+		n.took = received - began
 	}
 }
 
 // check corrects the report of a master that seems to be well.
 func (n *uncounted) check(r *health.Master, now time.Duration) {
-	if r.Cause != membership.NoCause || n.replies < uncountedReplies || n.last-n.first < uncountedTime || now-n.last > uncountedKept {
+	sustained := n.replies >= uncountedReplies && n.last-n.first >= uncountedTime
+	stale := now-n.last > uncountedKept
+	if r.Cause != membership.NoCause || !sustained || stale {
 		return
 	}
-	r.Votes, r.State, r.Cause, r.Reason = false, "does not vote", membership.Uncounted, "its replies do not count: "+n.reason
+	r.Votes = false
+	r.State = "does not vote"
+	r.Cause = membership.Uncounted
+	r.Reason = "its replies do not count: " + n.reason
 	if n.reason == "" {
 		r.Reason += fmt.Sprintf("they take %v, longer than --op-timeout", n.took.Round(10*time.Millisecond))
 	}

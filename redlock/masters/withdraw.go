@@ -20,7 +20,9 @@ const leastAbsence = 5 * time.Second
 
 // withdrawAbsent withdraws members whose absence fills the others, until ctx ends.
 func (d *database) withdrawAbsent(ctx context.Context) {
-	s, baseline, since := d.reconciler, map[*upstream]int64{}, d.reconciler.clock.Now()
+	s := d.reconciler
+	baseline := map[*upstream]int64{}
+	since := s.clock.Now()
 	for s.tasks.Sleep(ctx, time.Second) == nil {
 		r := s.roster()
 		absent, pressed := s.withdrawable(r), r.halfUsed(baseline) || s.off.Pressure
@@ -49,7 +51,13 @@ func (s *reconciler) withdrawable(r roster) (admissions []membership.Admission) 
 	for member, a := range r.admitted {
 		k := r.voters.Masters[member]
 		absent := k == membership.Nobody || !s.ups[k].Connected()
-		if absent && a.Identity != "" && !a.Leaves() && len(r.peers) >= r.voters.Need() && s.stage() != stage.Split {
+		if !absent {
+			continue
+		}
+		if a.Identity == "" || a.Leaves() {
+			continue // its admission has already ended
+		}
+		if len(r.peers) >= r.voters.Need() && s.stage() != stage.Split {
 			admissions = append(admissions, a)
 		}
 	}
@@ -90,8 +98,11 @@ func (s *reconciler) withdrawn() (members membership.Bitset, version uint64) {
 	for _, u := range s.ups {
 		if state := u.snapshot(); state.conn != nil && state.member {
 			r, err := u.config.Parse(state.record)
-			if err != nil || connected != 0 && (!r.SameSet(common) || !slices.Equal(r.Admitted, common.Admitted)) {
+			if err != nil {
 				return 0, 0
+			}
+			if connected != 0 && (!r.SameSet(common) || !slices.Equal(r.Admitted, common.Admitted)) {
+				return 0, 0 // the connected members' records disagree
 			}
 			common, connected = r, connected|1<<(r.Place-1)
 		}

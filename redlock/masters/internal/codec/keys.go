@@ -7,15 +7,15 @@ import (
 // CompanionKey is where a master stores the [Tag] of a lock.
 func CompanionKey(quorum, key string) string { return membership.OwnKey(quorum, "g:"+key) }
 
-// FenceKeys are the KEYS of fenceScript behind the lock.
+// FenceKeys are the KEYS of [FenceScript] after the lock.
 func FenceKeys(quorum string, key []byte) [3]string {
 	return [...]string{membership.OwnKey(quorum, "fence:"+string(key)), membership.OwnKey(quorum, "fence"), membership.OwnKey(quorum, "fence floor")}
 }
 
-// HorizonKey lives as long as any lock may, see above.
+// HorizonKey is the max-expiry watermark, which outlives every lock: see horizon.go.
 func HorizonKey(quorum string) string { return membership.OwnKey(quorum, "horizon") }
 
-// MeasuredKey is there while horizons are measured, see measure.go.
+// MeasuredKey exists while the watermarks are measured: see measure.go.
 func MeasuredKey(quorum string) string { return membership.OwnKey(quorum, "measured") }
 
 // OffsetsKey holds the masters' clock offsets. It has no TTL, which a step could end, and is separate

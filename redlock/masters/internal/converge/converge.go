@@ -66,7 +66,9 @@ type Progress struct {
 }
 
 func (p *Progress) awaits(suspects []suspect) {
-	p.Waiting, p.Example, p.Stranded = len(suspects), suspects[0].name, nil
+	p.Waiting = len(suspects)
+	p.Example = suspects[0].name
+	p.Stranded = nil
 	for _, s := range suspects {
 		if !s.stranded {
 			continue

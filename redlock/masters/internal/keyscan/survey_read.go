@@ -16,10 +16,10 @@ import (
 // was read.
 type source func(ctx context.Context, read func(replica.Reader) error) error
 
-// readAll reads all masters at the same time, and returns by place why what one of
-// them has said does not count. When enough have answered, the others have as long
-// again, and a little more.
-func readAll(ctx context.Context, masters []source, enough int, read func(place int, r replica.Reader) error) []error {
+// readAll reads all masters concurrently, and returns one error per member index. What was read
+// from a master with an error does not count. Once enough masters have answered, the others get
+// the same time again, plus readPatience.
+func readAll(ctx context.Context, masters []source, enough int, read func(member int, r replica.Reader) error) []error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var (
@@ -27,15 +27,15 @@ func readAll(ctx context.Context, masters []source, enough int, read func(place 
 		why      = make([]error, len(masters))
 		answered atomic.Int32
 	)
-	task.Goroutines{}.All(len(masters), func(place int) {
-		err := masters[place](ctx, func(r replica.Reader) error { return read(place, r) })
+	task.Goroutines{}.All(len(masters), func(member int) {
+		err := masters[member](ctx, func(r replica.Reader) error { return read(member, r) })
 		switch {
 		case err == nil && int(answered.Add(1)) == enough:
 			time.AfterFunc(time.Since(began)+readPatience, cancel)
 		case err != nil && ctx.Err() != nil:
 			err = errors.New("no answer in time")
 		}
-		why[place] = err
+		why[member] = err
 	})
 	return why
 }
@@ -43,7 +43,7 @@ func readAll(ctx context.Context, masters []source, enough int, read func(place 
 // readPatience is how long a master may take more than twice the time of the others.
 const readPatience = 100 * time.Millisecond
 
-// sources are the masters of a quorum by place: those that vote, or all.
+// sources are the masters of a quorum by member index: those that vote, or all.
 func (d *Directory) sources(v *membership.Voters, votes bool) (all []source) {
 	for _, k := range v.Masters {
 		all = append(all, func(ctx context.Context, read func(replica.Reader) error) error {
@@ -56,12 +56,12 @@ func (d *Directory) sources(v *membership.Voters, votes bool) (all []source) {
 	return all
 }
 
-// errEnough ends the reading of names. It is no fault.
+// errEnough ends the reading of names. It does not indicate a failure.
 var errEnough = errors.New("enough names")
 
 // firstNames returns the first n names of a master that match, in alphabetical order and
 // each once, and whether there are more. If more than most match, only as many are
-// looked at: reading all of a million takes seconds of a processor.
+// read, because a million names take seconds of CPU time.
 func firstNames(r replica.Reader, f replica.KeyFilter, n, most int) (names []string, more bool, err error) {
 	taken, size := 0, 0
 	cut := func() error {
@@ -76,7 +76,9 @@ func firstNames(r replica.Reader, f replica.KeyFilter, n, most int) (names []str
 	}
 	err = r.Names(f, func(page []string) error {
 		page = slices.DeleteFunc(page, keyname.IsReceipt)
-		names, taken, size = append(names, page...), taken+len(page), size+replica.SizeOf(page)
+		names = append(names, page...)
+		taken += len(page)
+		size += replica.SizeOf(page)
 		switch {
 		case taken > most:
 			more = true

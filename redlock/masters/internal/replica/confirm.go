@@ -64,9 +64,13 @@ func (c *ScanConn) confirm(expected []Merged, batch []Copy) error {
 		return err
 	}
 	for k, f := range locks {
-		value, companion, ttl := cutReply(&values), cutReply(&values), cutReply(&ttls)
+		value := cutReply(&values)
+		companion := cutReply(&values)
+		ttl := cutReply(&ttls)
 		left := ttl.Int()
-		if f.hasValue(value) && tagIn(companion) == f.Tag && ttl.Kind == ':' && left >= 0 && max(left-f.LockTTL, f.LockTTL-left) <= confirmSlack {
+		sameGrant := f.hasValue(value) && tagIn(companion) == f.Tag
+		hasTTL := ttl.Kind == ':' && left >= 0 // PTTL is negative for a key that is gone or never expires
+		if sameGrant && hasTTL && max(left-f.LockTTL, f.LockTTL-left) <= confirmSlack {
 			batch[indexes[k]] = Copy{Key: f.Key, Kind: redlock.Text, Value: f.Value, Tag: f.Tag, TTL: left}
 		}
 	}
@@ -106,7 +110,8 @@ func cutReply(replies *string) (first dial.Reply) {
 // getLocks returns the encoded value of each lock, followed by its companion's if it has an ID.
 // If full is set, it reads all companions, and then the TTLs.
 func (c *ScanConn) getLocks(locks []*Merged, full bool) (values, ttls string, err error) {
-	companion, n, size := codec.CompanionKey(c.quorum, ""), len(locks), 0
+	companion := codec.CompanionKey(c.quorum, "")
+	n, size := len(locks), 0
 	for _, f := range locks {
 		if size += len(f.Key) + 16; full || f.Tag.ID != 0 {
 			n, size = n+1, size+len(companion)+2*len(f.Key)+24

@@ -61,11 +61,11 @@ type Reader interface {
 	// Copies gives take what the master holds at each of these keys, in their order
 	// and a batch at a time, with as many bytes of each value as are wanted.
 	Copies(keys []string, bytes int, take func(batch []Copy)) error
-	// Numbers returns the fencing number of each of a batch of locks, 0 for none.
+	// Numbers returns the fencing token of each of a batch of locks, 0 for none.
 	Numbers(locks []Copy) ([]int64, error)
 }
 
-// Scanner reads keys without delaying locks. Its methods, except numbers, may be called concurrently.
+// Scanner reads keys without delaying locks. Its methods, except Numbers, may be called concurrently.
 type Scanner interface {
 	Reader
 	// NextPage continues a scan of all client keys that its callers share.

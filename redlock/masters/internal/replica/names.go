@@ -31,7 +31,8 @@ func (f *KeyFilter) Accepts(key, typ string) bool {
 	if keyname.IsReceipt(key) && !keyname.IsReceipt(f.Pattern) {
 		return false
 	}
-	return (f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)) && (f.Type == "" || strings.EqualFold(f.Type, typ))
+	nameMatches := f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)
+	return nameMatches && (f.Type == "" || strings.EqualFold(f.Type, typ))
 }
 
 // Matches reports whether an embedded master lists a string at this key.

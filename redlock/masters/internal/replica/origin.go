@@ -27,7 +27,9 @@ func (c *Copy) IsAnonymous() bool {
 }
 
 func (c *Copy) isData() bool {
-	return c.Kind == redlock.WrongType && c.Record == nil || c.Kind == redlock.Text && c.TTL == redlock.NoTTL
+	foreignType := c.Kind == redlock.WrongType && c.Record == nil
+	stringWithoutTTL := c.Kind == redlock.Text && c.TTL == redlock.NoTTL
+	return foreignType || stringWithoutTTL
 }
 
 // OriginOf classifies a key by the copies of all masters. foreign is [redlock.Config.Foreign].

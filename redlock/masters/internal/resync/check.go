@@ -95,7 +95,8 @@ func (x *resyncer) check(ctx context.Context, q *checkQueue, c pendingCheck) err
 	}
 	// A Redlock library counts a master that has no vote. Its copies have no grant ID.
 	guard := x.guard()
-	if !c.last && !guard.Bare() && !x.Off.Library && slices.ContainsFunc(locks, func(f replica.Merged) bool { return f.Tag.ID == 0 }) {
+	mayDefer := !c.last && !guard.Bare() && !x.Off.Library // only once, and only on a master that kept its record
+	if mayDefer && slices.ContainsFunc(locks, func(f replica.Merged) bool { return f.Tag.ID == 0 }) {
 		q.add(pendingCheck{locks: locks, source: c.source, due: x.Clock.Now() + x.Times.TwoRounds(), last: true})
 		return nil
 	}
@@ -148,7 +149,10 @@ func (x *resyncer) orphans(first int, keys []replica.Merged) ([]replica.Merged, 
 // supports reports whether a source's copy is a reason to keep what the target holds. A source's
 // placeholder may stand for the target's lock, and the target's placeholder for a source's lock.
 func (x *resyncer) supports(c *replica.Copy, own *replica.Merged) bool {
-	if l := c.Lock(); l != nil && own.Record == nil && (l.Tag.IsPlaceholder() || own.Tag.IsPlaceholder()) && !x.Off.Stands {
+	l := c.Lock()
+	bothLocks := l != nil && own.Record == nil
+	eitherPlaceholder := bothLocks && (l.Tag.IsPlaceholder() || own.Tag.IsPlaceholder())
+	if eitherPlaceholder && !x.Off.Stands {
 		return true
 	}
 	return own.Matches(c)

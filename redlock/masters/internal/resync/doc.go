@@ -19,7 +19,7 @@
 //  5. All of it happens in one generation of the target's connection.
 //  6. A lock is removed only if no source holds it or a placeholder. The target's placeholder is
 //     removed only if no source holds any lock at its key.
-//  7. Every write carries a [replica.Guard]: the target's membership record is unchanged, and the
+//  7. Every write checks a [replica.Guard]: the target's membership record is unchanged, and the
 //     attempt's marker exists.
 //  8. While an Accept may outlast rule 1, a record with an unused promise is unresolved unless all
 //     sources show the same ballots. A lower ballot could otherwise look chosen (outcome.pml).

@@ -16,11 +16,16 @@ func (x *resyncer) withoutForeign(locks []replica.Merged, own []replica.Copy) ([
 	spared, single := map[string]bool{}, len(x.Sources) == 1
 	for i := range own {
 		c := &own[i]
-		if (c.IsAnonymous() || single && c.Frozen != nil && c.Frozen.IsAnonymous()) && x.Foreign != nil && x.Foreign([]byte(c.Key)) {
+		anonymous := c.IsAnonymous()
+		if !anonymous && single && c.Frozen != nil {
+			anonymous = c.Frozen.IsAnonymous()
+		}
+		if anonymous && x.Foreign != nil && x.Foreign([]byte(c.Key)) {
 			names, spared[c.Key] = append(names, c.Key), true
 		}
 	}
-	for i := 0; i < len(x.scanners) && len(names) > 0 && !single && !x.Off.Displaced; i++ {
+	askSources := len(names) > 0 && !single && !x.Off.Displaced
+	for i := 0; i < len(x.scanners) && askSources; i++ {
 		err := x.scanners[i].Copies(names, 1, func(batch []replica.Copy) {
 			for k := range batch {
 				if batch[k].IsLock() {

@@ -56,8 +56,11 @@ func (x *resyncer) noteFreezes(merged []replica.Merged) {
 func (x *resyncer) write(ctx context.Context, mode replica.CopyMode, keys []replica.Merged) ([]string, error) {
 	guard := x.guard()
 	conflicts, err := x.To.IO().Store(ctx, guard, mode, keys)
-	if err != nil || len(conflicts) == 0 || guard.Bare() || !keys[0].Freezes {
+	if err != nil || len(conflicts) == 0 {
 		return conflicts, err
+	}
+	if guard.Bare() || !keys[0].Freezes { // noteFreezes sets Freezes on all keys, or in format 3 on none
+		return conflicts, nil
 	}
 	var again []replica.Merged
 	for _, f := range keys {

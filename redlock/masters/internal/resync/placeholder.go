@@ -45,7 +45,10 @@ func (x *resyncer) abstain(ctx context.Context, p pass, names []string, kept map
 // placeholderFor replaces the lock of a key. The token must be new, or a decision about an
 // earlier placeholder would void this one.
 func placeholderFor(f replica.Merged, token string) replica.Merged {
-	f.Value, f.Tag, f.Record, f.Freezes = token, codec.PlaceholderTag, cmp.Or(f.Record, replica.BareFreeze), true
+	f.Value = token
+	f.Tag = codec.PlaceholderTag
+	f.Record = cmp.Or(f.Record, replica.BareFreeze)
+	f.Freezes = true
 	return f
 }
 

@@ -22,7 +22,7 @@ type Offset struct {
 }
 
 // Observe takes the offset that a TIME has shown at a moment, and reports whether
-// it fits. One that does not begins anew.
+// it fits. If it does not, it replaces the interval.
 func (c *Offset) Observe(lo, hi, at time.Duration, ppm int64) (fits bool) {
 	fresh := Offset{Known: true, At: at, Lo: lo - ClockTolerance, Hi: hi + ClockTolerance}
 	c.Advance(at, ppm)
@@ -34,7 +34,7 @@ func (c *Offset) Observe(lo, hi, at time.Duration, ppm int64) (fits bool) {
 	return fits
 }
 
-// Narrow takes in what else is known of the same offset.
+// Narrow intersects the interval with another one for the same offset.
 func (c *Offset) Narrow(o *Offset) { c.Lo, c.Hi = max(c.Lo, o.Lo), min(c.Hi, o.Hi) }
 
 // Advance widens the interval up to a later moment. Batches overlap, so the
@@ -42,7 +42,9 @@ func (c *Offset) Narrow(o *Offset) { c.Lo, c.Hi = max(c.Lo, o.Lo), min(c.Hi, o.H
 func (c *Offset) Advance(to time.Duration, ppm int64) {
 	if elapsed := to - c.At; elapsed > 0 {
 		widen := time.Duration(DriftOver(elapsed, ppm))
-		c.Lo, c.Hi, c.At = c.Lo-widen, c.Hi+widen, to
+		c.Lo -= widen
+		c.Hi += widen
+		c.At = to
 	}
 }
 
@@ -63,7 +65,7 @@ func DriftOver(d time.Duration, ppm int64) int64 {
 	return int64(d/time.Microsecond+1) * ppm / 1000
 }
 
-// Shift takes in that our clock has stood still.
+// Shift accounts for a pause of the proxy's clock.
 func (c *Offset) Shift(least, most time.Duration) { c.Lo, c.Hi = c.Lo+least, c.Hi+most }
 
 // AheadOf is how far a master's clock is ahead of ours, which shows wall at the

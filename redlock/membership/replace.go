@@ -10,8 +10,10 @@ const replacing = "-replacing"
 func (r *Record) Replacing(add string, i int, names []string) *Record {
 	next, _ := r.Changed(add, Nobody, names) // a fourth can always join
 	next.Change += replacing
-	next.From[i], next.Masters[i], next.Admitted[i] = 3, names[2], r.Admitted[2]
-	next.From[2], next.Masters[2], next.Admitted[2] = i+1, names[i], r.Admitted[i]
+	// The leaver and the third member exchange their indexes. From counts from 1.
+	next.From[i], next.From[2] = 3, i+1
+	next.Masters[i], next.Masters[2] = names[2], names[i]
+	next.Admitted[i], next.Admitted[2] = r.Admitted[2], r.Admitted[i]
 	return next
 }
 

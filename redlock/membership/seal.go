@@ -30,18 +30,40 @@ func (r *Record) anchor(old *Record) string {
 // awaitsFirst reports whether this proxy's proposal must not be written to master i yet.
 func (m *evaluation) awaitsFirst(i int) bool {
 	set := &m.merged
-	return !m.Off.Order && m.Proposal != nil && set.leavesFour() && i != set.firstStayer() && countOf(m.records, set.SameSet) == 0
+	if m.Off.Order || m.Proposal == nil || !set.leavesFour() {
+		return false
+	}
+	// Until some master has the change, only the first remaining one may get it.
+	return i != set.firstStayer() && countOf(m.records, set.SameSet) == 0
 }
 
 // seal returns the record that seals master k, which is no member, or nil.
 func (m *evaluation) seal(k int) []byte {
 	set, old := &m.merged, m.found[k]
-	if m.Off.Seal || set.Decided || !set.leavesFour() || stayersWith(m.records, set) < 2 || old == nil || !set.follows(old) ||
-		old.Place-1 != set.leaver() || old.Own().Identity != m.all[k].ID.String() || !strings.HasSuffix(set.Change, set.anchor(old)) {
+	if m.Off.Seal || set.Decided || !set.leavesFour() {
+		return nil
+	}
+	// The leaver can stand in for only one of the three masters that stay.
+	if stayersWith(m.records, set) < 2 {
+		return nil
+	}
+	// The master must still have the record from before the change, and not that of a rival.
+	if old == nil || !set.follows(old) {
+		return nil
+	}
+	// It must be the leaver, in the incarnation that its record admits.
+	if old.Place-1 != set.leaver() || old.Own().Identity != m.all[k].ID.String() {
+		return nil
+	}
+	// Without a matching anchor, the change may have been written in any order, or the first
+	// remaining master may have forgotten it.
+	if !strings.HasSuffix(set.Change, set.anchor(old)) {
 		return nil
 	}
 	sealed := *old // a set of its own, which is nobody's rival
-	sealed.Change, sealed.From, sealed.Decided = "left-"+set.Change, nil, false
+	sealed.Change = "left-" + set.Change
+	sealed.From = nil
+	sealed.Decided = false
 	return sealed.at(old.Place - 1)
 }
 

@@ -37,7 +37,8 @@ func (b *Bus) unlockAndReport(all bool) {
 		some, b.gaps = b.gaps, map[Topic]bool{}
 	}
 	b.mu.Unlock()
-	if f := b.onGap.Load(); (all || some != nil) && f != nil && b.ctx.Err() == nil {
+	hasGap := all || some != nil
+	if f := b.onGap.Load(); hasGap && f != nil && b.ctx.Err() == nil {
 		(*f)(func(t Topic) bool { return all || some[t] })
 	}
 }

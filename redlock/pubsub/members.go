@@ -18,7 +18,7 @@ func (m members) most(meets func(*link) bool) bool {
 }
 
 // SetMembers sets the quorum's members by their index in [Open], or -1 for one that is not listed.
-// At first, all masters are members. The others carry messages too, for proxies that count them.
+// At first, all masters are members. The others relay messages too, for proxies that count them.
 func (b *Bus) SetMembers(masters []int) {
 	m := slices.Repeat(members{{down: true, continuity: continuity{resumedAt: never}}}, len(masters))
 	for i, master := range masters {

@@ -17,7 +17,7 @@ type waiter struct {
 }
 
 // WhenReady calls ready once: at once if a quorum of masters has the subscription
-// with its present subscribers; when it has; or when that cannot be had at present, because too
+// with its present subscribers; when it has; or when no quorum is available, because too
 // many masters are down, or after two seconds unless they are working through earlier subscriptions.
 func (s *Subscription) WhenReady(ready func()) { s.WhenSettled(func(string) { ready() }) }
 
@@ -47,7 +47,8 @@ func (b *Bus) startTimer(w *waiter) {
 
 // settled reports whether waiting for a quorum is over. The lock is held.
 func (b *Bus) settled(w *waiter) bool {
-	has, may, need := 0, 0, b.members.need()
+	has, may := 0, 0
+	need := b.members.need()
 	for _, l := range b.members {
 		switch {
 		case l.down:

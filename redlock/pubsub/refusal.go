@@ -31,7 +31,9 @@ func (b *Bus) Refusals() (all []string) {
 
 // refuse records an error reply, and schedules a retry. The lock is held.
 func (l *link) refuse(q question, text string) {
-	code, pause, isPresence := dial.ErrorCode(text), retryPause, q.topic == l.bus.presenceTopic()
+	code := dial.ErrorCode(text)
+	isPresence := q.topic == l.bus.presenceTopic()
+	pause := retryPause
 	if code == "NOPERM" || code == "ERR" {
 		pause = deniedPause
 	}

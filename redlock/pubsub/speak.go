@@ -21,7 +21,7 @@ type batch struct {
 	total    int
 }
 
-// speak publishes until the connection is gone, and sees whether the master lives.
+// speak publishes until the connection is lost, and checks that the master responds.
 func (l *link) speak(c *conns, batches chan<- batch) {
 	const usualSize = 128 // of a lock's message with its command
 	defer close(batches)

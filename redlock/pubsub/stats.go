@@ -1,7 +1,7 @@
 package pubsub
 
 // Stats counts the messages and subscriptions of clients. It excludes shard channels, which
-// carry the traffic between proxies.
+// serve the traffic between proxies.
 type Stats struct {
 	Published   uint64 // messages that a quorum of masters accepted
 	Unpublished uint64 // messages that reached no quorum

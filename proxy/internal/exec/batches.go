@@ -43,19 +43,26 @@ func (c *Conn) runBatches(cmd *Command) {
 		return
 	}
 	term, onClaim := slot.Term, slot.OnClaim
-	merged, count, done := resp.AppendArray(nil, len(keys)), int64(0), 0
+	merged := resp.AppendArray(nil, len(keys))
+	count := int64(0)
+	done := 0
 	var reply []byte
 	for batch := range slices.Chunk(keys, descriptor.MaxKeys) {
-		slot.Args, slot.Term, slot.OnClaim = slices.Concat(cmd.Args[:1], batch), term, explainBatch(done)
+		slot.Args = slices.Concat(cmd.Args[:1], batch)
+		slot.Term = term
+		slot.OnClaim = explainBatch(done)
 		if reply = slot.Intercept(func() { c.Run(&Command{slot, slot.Args, cmd.Env, time.Now()}) }); reply == nil {
 			return
 		}
 		header, values, _ := bytes.Cut(reply[1:], []byte("\r\n"))
 		n, _ := strconv.ParseInt(string(header), 10, 64)
-		merged, count, done = append(merged, values...), count+n, done+len(batch)
+		merged = append(merged, values...)
+		count += n
+		done += len(batch)
 		slot = c.pipe.Append(0, c.client.Proto)
 		c.pipe.Serving(pipeline.SizeOf(cmd.Args) + len(merged))
-		if slot.Args = cmd.Args; cmd.Env.ReplyRoom != nil && 2*len(merged) > cmd.Env.ReplyRoom() { // writing copies it
+		slot.Args = cmd.Args
+		if cmd.Env.ReplyRoom != nil && 2*len(merged) > cmd.Env.ReplyRoom() { // writing copies it
 			slot.Reject(errBatchedReply)
 			return
 		}

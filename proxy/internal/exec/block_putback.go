@@ -31,7 +31,14 @@ type element struct {
 // of it has been written yet.
 func (p *popper) mustPutBack() bool {
 	state := p.conn.pipe.State()
-	return p.taken != nil && (state.Dead || state.Gone && (p.blocked || p.stayed.Load()))
+	if p.taken == nil {
+		return false
+	}
+	if state.Dead {
+		return true
+	}
+	// A client that has ended its output right after the command may still read; see halfCloseTime.
+	return state.Gone && (p.blocked || p.stayed.Load())
 }
 
 // putBack returns the element to its key. It is not repeated, because a write that has failed may

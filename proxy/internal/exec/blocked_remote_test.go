@@ -43,7 +43,7 @@ func TestYieldingToOtherProxies(t *testing.T) {
 		"it takes nothing":   {func(s remoteScene) { s.findsElement(0); time.Sleep(remotePatience) }, false, false},
 		"masters are slow":   {func(s remoteScene) { s.findsElement(remotePatience); time.Sleep(4 * remotePatience) }, true, false},
 		"LPOP overtakes it":  {func(s remoteScene) { s.findsElement(0); s.foundEmpty(s.p, s.p.keys[0]); time.Sleep(time.Second) }, true, false},
-		"its proxy vanishes": {func(remoteScene) { time.Sleep(announcementLife) }, false, false},
+		"its proxy vanishes": {func(remoteScene) { time.Sleep(announcementTTL) }, false, false},
 		"a younger is next":  {func(s remoteScene) { time.Sleep(time.Second); s.says("a", time.Millisecond) }, false, false},
 		"proxy b is next":    {func(s remoteScene) { s.says("b", time.Second); s.findsElement(0); time.Sleep(remotePatience) }, true, false},
 		"own announcement":   {func(s remoteScene) { s.says("a", 0); s.says(s.proxy, time.Hour) }, false, false},
@@ -65,7 +65,7 @@ func TestAnnouncementsAreRepeatedAndForgotten(t *testing.T) {
 	runRemoteScene(t, func(t *testing.T, s remoteScene) {
 		s.says("dead", time.Minute)
 		sent := map[time.Time]bool{}
-		for range announcementLife / pollInterval {
+		for range announcementTTL / pollInterval {
 			s.markBlocked(s.p)
 			sent[s.announced[s.p.queue(s.p.keys[0])].at] = true
 			time.Sleep(pollInterval)

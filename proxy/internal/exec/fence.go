@@ -31,7 +31,8 @@ func (j *job) fence() bool {
 
 func (j *job) requestFence(token []byte) {
 	op := &j.ops[0]
-	key, granted := op.Swap.Key, op.Swap.Absent.Effect == redlock.Set
+	key := op.Swap.Key
+	granted := op.Swap.Absent.Effect == redlock.Set
 	switch s, err := j.engine.store(j.cmd.DB); {
 	case j.stored == nil && !op.Unified:
 		j.q.Fence(key, token, granted, j.fenced)

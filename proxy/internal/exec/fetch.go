@@ -34,7 +34,8 @@ func (j *job) mayHold(size int) bool { return j.replyRoom == nil || size <= j.re
 // has left during a wait. overwrites says that the job may replace a value.
 func (j *job) takeRoom(f *pipeline.Fetch, size int, overwrites bool) (free func()) {
 	if free = j.engine.downloads.Try(size); free == nil {
-		free, f.Waited = j.engine.downloads.Wait(j.conn.pipe.Context(), size), true
+		free = j.engine.downloads.Wait(j.conn.pipe.Context(), size)
+		f.Waited = true
 	}
 	if free != nil && f.Waited && j.isStale(overwrites) {
 		free()

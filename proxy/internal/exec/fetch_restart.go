@@ -149,7 +149,10 @@ func (j *job) mayRunApart() bool { return len(j.cmd.Swaps) > 1 && j.cmd.Name() !
 // runApart runs a command key by key that has proved too large for a transaction.
 func (j *job) runApart() {
 	n := len(j.cmd.Swaps)
-	j.state, j.group, j.stored, j.unsent = voting, nil, nil, true
+	j.state = voting
+	j.group = nil
+	j.stored = nil
+	j.unsent = true
 	j.ops, j.outs = make([]redlock.Op, n), make([]redlock.Outcome, n)
 	for i, swap := range j.cmd.Swaps {
 		j.ops[i].Swap, j.outs[i].Handover = swap, new(redlock.Handover)

@@ -87,7 +87,9 @@ func swapEach(q Quorum, from absence.Origin, keys []string, swap redlock.Swap, u
 	ops = make([]redlock.Op, len(keys))
 	for i, key := range keys {
 		swap.Key = []byte(key)
-		ops[i].Swap, ops[i].Unified, ops[i].Done = swap, unified, func(*redlock.Op) { undecided.Done() }
+		ops[i].Swap = swap
+		ops[i].Unified = unified
+		ops[i].Done = func(*redlock.Op) { undecided.Done() }
 		ops[i].Bulk, ops[i].Origin = true, from
 		q.Start(&ops[i], 0)
 	}

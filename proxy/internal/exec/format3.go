@@ -26,8 +26,12 @@ var (
 func (j *job) missedRegister(i int) bool {
 	out := &j.outs[i]
 	switch {
-	case j.stage == stage.Unified, j.state != voting, j.routed, j.stored != nil:
+	case j.stage == stage.Unified:
+		return false // Redlock hands such an operation over
+	case j.state != voting:
 		return false
+	case j.routed, j.stored != nil:
+		return false // the register has already been consulted
 	case out.Case == redlock.CaseAbsent && j.mayBeInGroup(&j.ops[i].Swap):
 		_, errText := j.cmd.Group()
 		return errText == "" || len(j.ops) > 1
@@ -78,6 +82,8 @@ func (j *job) inspected() {
 		j.slot.Fail(errLockAndMore)
 		return
 	}
-	j.slot.Reply, j.slot.Cause, j.slot.Queued = append(j.slot.Reply[:0], ran.Reply...), ran.Cause, ran.QueuedErrors
+	j.slot.Reply = append(j.slot.Reply[:0], ran.Reply...)
+	j.slot.Cause = ran.Cause
+	j.slot.Queued = ran.QueuedErrors
 	j.slot.Complete()
 }

@@ -15,7 +15,10 @@ var errHungUp = errors.New("the vote was split and this connection closed before
 // repeatInterrupted repeats an acquire or a read whose outcome is an effect of pipelining, and
 // reports whether the job goes on.
 func (j *job) repeatInterrupted() bool {
-	if len(j.ops) != 1 || j.stored != nil || !j.interrupted() && !j.mayHaveReadSplit() {
+	if !j.isSingleVote() {
+		return false
+	}
+	if !j.interrupted() && !j.mayHaveReadSplit() {
 		return false
 	}
 	j.limitRepeats()

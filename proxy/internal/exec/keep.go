@@ -50,7 +50,8 @@ func (c *Conn) Keep(cmd *Command) {
 	j.state, j.slot.Renews = renewing, true
 	j.lease = &lease{ttl: ttl, renewal: j.cmd.Swaps[0], sent: j.q.Now()}
 	// A renewal in the register may outlast the command's buffers.
-	j.lease.renewal.Key, j.lease.renewal.Token = bytes.Clone(j.lease.renewal.Key), bytes.Clone(j.lease.renewal.Token)
+	j.lease.renewal.Key = bytes.Clone(j.lease.renewal.Key)
+	j.lease.renewal.Token = bytes.Clone(j.lease.renewal.Token)
 	if timeout > 0 {
 		j.lease.until = j.lease.sent + timeout
 	}
@@ -89,7 +90,8 @@ func (j *job) continueLease(out *redlock.Outcome) {
 	l := j.lease
 	switch first := l.safe == 0; {
 	case out.Applied:
-		if l.safe = l.sent + 2*l.ttl/3; first {
+		l.safe = l.sent + 2*l.ttl/3
+		if first {
 			l.counted.Store(true)
 			j.engine.countKeeps(1)
 		}
@@ -104,7 +106,7 @@ func (j *job) continueLease(out *redlock.Outcome) {
 		j.slot.Fail(errNotHeld)
 	case out.Err != nil:
 		j.renewAt(j.q.Now() + min(l.ttl/30, maxRetryPause))
-	case out.Case == redlock.CaseAbsent && !j.mayHaveMoved():
+	case out.Case == redlock.CaseAbsent && !j.mayHaveBeenCarried():
 		j.finishKeep(keepReleased)
 	default:
 		j.finishKeep(keepLost)
@@ -126,7 +128,9 @@ func (j *job) renew() {
 		j.stopRenewing()
 		return
 	}
-	l.sent, j.read, j.deadline = now, time.Now(), min(now+j.engine.Times.Command(), l.safe)
+	l.sent = now
+	j.read = time.Now()
+	j.deadline = min(now+j.engine.Times.Command(), l.safe)
 	j.run(renewing, &l.renewal)
 }
 
@@ -152,13 +156,14 @@ func (j *job) endLease() {
 }
 
 func (e *Engine) countKeeps(delta int) {
-	if e.Journal.Keeps(delta); e.Carrier != nil {
+	e.Journal.Keeps(delta)
+	if e.Carrier != nil {
 		e.Carrier.Keeps.Add(int64(delta))
 	}
 }
 
-// mayHaveMoved reports whether the lock may have been carried to the data backend.
-func (j *job) mayHaveMoved() bool {
+// mayHaveBeenCarried reports whether the lock may have been carried to the data backend.
+func (j *job) mayHaveBeenCarried() bool {
 	if j.slot.Term == nil {
 		return false
 	}

@@ -31,6 +31,7 @@ func (q *serialQueue) drain() {
 func (q *serialQueue) take() (tasks []func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	tasks, q.tasks, q.running = q.tasks, nil, q.tasks != nil
+	tasks, q.tasks = q.tasks, nil
+	q.running = tasks != nil
 	return tasks
 }

@@ -11,7 +11,7 @@ import (
 // the connection is still usable.
 
 // AwaitRoom waits until the pipeline is within its limits. It also waits for late grants
-// that are being retried, because a new grant would become late behind them.
+// that are being retried, because a new grant would become late while it waited for them.
 func (p *Pipeline) AwaitRoom() bool {
 	for p.isFull() {
 		if !p.awaitHead(p.seenHead + 1) {
@@ -74,7 +74,8 @@ func (s *Slot) Intercept(run func()) []byte {
 			reply, s.Reply = s.Reply, nil
 		}
 	}
-	if run(); !p.AwaitEmpty() {
+	run()
+	if !p.AwaitEmpty() {
 		return nil
 	}
 	return reply

@@ -28,7 +28,8 @@ func (p *Pipeline) writeBlocking() {
 	for !p.out.Empty() {
 		now := p.announce()
 		err := p.awaitSocket(&p.out, p.claimAgain)
-		if p.settle(now); err == errRenewing {
+		p.settle(now)
+		if err == errRenewing {
 			err = p.awaitRenewals()
 		}
 		if err != nil {
@@ -56,7 +57,8 @@ func (p *Pipeline) awaitSocket(out *wire.Writer, check func() error) (err error)
 // give the same reply, because the client may have its beginning.
 func (p *Pipeline) claimAgain() (err error) {
 	for _, s := range p.batch[p.settled:] {
-		if s.renewing = s.job != nil && !s.job.Claim(); s.renewing {
+		s.renewing = s.job != nil && !s.job.Claim()
+		if s.renewing {
 			err = errRenewing
 		} else if s.job != nil && !p.out.Has(s.start, s.Reply) {
 			return wire.ErrLate
@@ -87,7 +89,7 @@ func (p *Pipeline) awaitRenewals() error {
 	}
 	p.mu.Unlock()
 	for _, s := range p.batch[p.settled:] {
-		if lapsed, outlived := s.outlivedTerm(); outlived && (lapsed == nil || !p.cfg.Moves.Confirm(lapsed)) {
+		if unconfirmed, outlived := s.outlivedTerm(); outlived && (unconfirmed == nil || !p.cfg.Moves.Confirm(unconfirmed)) {
 			return wire.ErrLate
 		}
 	}

@@ -38,14 +38,19 @@ func (s *Slot) Followers(list []*Slot) []*Slot {
 func (s *Slot) appendFollowers(list []*Slot) []*Slot {
 	for _, w := range s.waiters {
 		f := w.slot
-		if f.listedBlockers++; f.listedBlockers == f.blockers && !f.listed && len(list) < maxFollowers && f.job.Shares() && !f.overtakes() {
+		f.listedBlockers++
+		waitsOnlyForListed := f.listedBlockers == f.blockers
+		if !waitsOnlyForListed || f.listed || len(list) >= maxFollowers {
+			continue
+		}
+		if f.job.Shares() && !f.overtakes() {
 			f.listed, list = true, append(list, f)
 		}
 	}
 	return list
 }
 
-// overtakes reports whether s relies on the masters to keep it behind an unlisted job. The
+// overtakes reports whether s relies on the masters to order it after an unlisted job. The
 // register would not. The mutex is held.
 func (s *Slot) overtakes() bool {
 	return slices.ContainsFunc(s.keys, func(key slotKey) bool {
@@ -71,7 +76,9 @@ func (s *Slot) Executed(followers []*Slot) {
 	defer s.p.mu.Unlock()
 	for _, f := range followers {
 		f.blockers, f.resume = 0, nil
-		f.launched, f.barrier, f.inRegister = true, true, true
+		f.launched = true
+		f.barrier = true
+		f.inRegister = true
 	}
 	started := func(w waiter) bool { return w.slot.blockers == 0 }
 	s.waiters = slices.DeleteFunc(s.waiters, started)

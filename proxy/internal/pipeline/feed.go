@@ -52,7 +52,8 @@ func (p *Pipeline) RemoveFeed(f tracking.Feed) {
 func (s *Slot) AwaitInvalidations() {
 	var all []tracking.Feed
 	s.p.mu.Lock()
-	if s.synced = true; s.p.feeds != nil {
+	s.synced = true
+	if s.p.feeds != nil {
 		all = s.p.feeds.all
 	}
 	s.p.mu.Unlock()
@@ -86,18 +87,22 @@ func (p *Pipeline) syncWaiting() {
 	defer p.mu.Unlock()
 	f := p.feeds
 	for len(f.slots)+len(f.messages) > 0 {
-		all, slots, messages := f.all, f.slots, f.messages
+		all := f.all
+		slots := f.slots
+		messages := f.messages
 		f.slots, f.messages = nil, nil
 		p.mu.Unlock()
 		syncAll(all)
-		if p.mu.Lock(); p.dead {
+		p.mu.Lock()
+		if p.dead {
 			return
 		}
 		for _, s := range slots {
 			s.syncs--
 			s.follows = p.lastInvalidation
 		}
-		if p.pushes = append(p.pushes, messages...); p.tryWriteLock() {
+		p.pushes = append(p.pushes, messages...)
+		if p.tryWriteLock() {
 			go p.write(allBatches)
 		}
 	}
@@ -125,7 +130,9 @@ func (s *Slot) followInvalidations() {
 	p := s.p
 	s.follows = p.lastInvalidation
 	switch {
-	case p.feeds == nil, s.synced, s.job != nil && !s.job.HasNews():
+	case p.feeds == nil: // the client caches no data
+	case s.synced: // see AwaitInvalidations
+	case s.job != nil && !s.job.HasNews(): // the reply reveals no further progress of other clients
 	case s.Renews: // a holder must learn of its loss at once
 		s.clearsCache = true
 	case s.offered: // its lock expired before the claim, and another wait could do that again
@@ -142,7 +149,8 @@ func (s *Slot) followInvalidations() {
 func (s *Slot) followReceived(whole bool) {
 	f := s.p.feeds
 	redirected := f != nil && slices.ContainsFunc(f.all, tracking.Feed.Redirected)
-	if s.follows = s.p.lastInvalidation; redirected && whole && s.usesLocks() {
+	s.follows = s.p.lastInvalidation
+	if redirected && whole && s.usesLocks() {
 		s.followInvalidations()
 	}
 }

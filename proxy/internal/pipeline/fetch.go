@@ -15,7 +15,7 @@ const (
 	fetchWindow = 4 << 20
 )
 
-// Fetch is a job's place in the queue.
+// Fetch is a job's position in the queue.
 type Fetch struct {
 	// Waited says that the client or a budget has delayed this fetch. The job sets it if it blocks.
 	Waited bool

@@ -18,8 +18,11 @@ func (s *Slot) Pause(d time.Duration, elapsed, interrupted func()) *Pause {
 	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.dead || p.ended || p.pause != nil || !p.isLast(s.seq) {
+	if p.dead || p.ended {
 		return nil
+	}
+	if p.pause != nil || !p.isLast(s.seq) {
+		return nil // there is only one pause at a time, that of the last slot
 	}
 	w := &Pause{p: p, seq: s.seq, interrupted: interrupted}
 	expire := func() {

@@ -28,13 +28,20 @@ func (s *Slot) HoldLater() (followed bool) {
 
 func (s *Slot) undecided() bool { return !s.ready && !s.taken }
 
+// isRedlockRead reports whether the job is a read that has not been rerouted to the register.
+func (s *Slot) isRedlockRead() bool { return s.Role == Read && !s.inRegister }
+
 // startAfter records that s need not wait for the outcome of operation op of an earlier slot.
 func (s *Slot) startAfter(earlier *Slot, op int) {
 	if op < earlier.ops() {
 		earlier.followed = true
 		earlier.job.Follow(op)
 	}
-	if s.Role == Read && !s.inRegister && (earlier.speculative || earlier.Role == Acquire && earlier.undecided()) {
+	if !s.isRedlockRead() {
+		return
+	}
+	// The read may follow an undecided acquire directly, or through other reads.
+	if earlier.speculative || earlier.Role == Acquire && earlier.undecided() {
 		s.speculative = true
 	}
 }
@@ -51,8 +58,11 @@ func (s *Slot) needsOutcomeOf(earlier *Slot) bool {
 // awaitUndecided makes an unblocked job wait for the earlier outcomes that it needs. Jobs complete
 // in any order, so its direct predecessor is not enough.
 func (s *Slot) awaitUndecided() {
-	if s.blockers > 0 || s.launched || s.Role == Read && !s.inRegister {
+	if s.blockers > 0 || s.launched {
 		return
+	}
+	if s.isRedlockRead() {
+		return // it needs no outcome, because it can be rewound
 	}
 	for _, key := range s.keys {
 		if earlier := s.undecidedBefore(key); earlier != nil && s.needsOutcomeOf(earlier) {
@@ -68,8 +78,10 @@ func (s *Slot) undecidedBefore(key slotKey) *Slot {
 		switch {
 		case earlier.Role != Other && earlier.undecided():
 			return earlier
-		case earlier.Role == Other, earlier.inRegister, earlier.Role == Acquire && s.Role == Acquire && !s.inRegister:
-			return nil // it has waited for all that s needs
+		case earlier.Role == Other, earlier.inRegister:
+			return nil // it has waited for all reads and acquires before it
+		case earlier.Role == Acquire && s.Role == Acquire && !s.inRegister:
+			return nil // it has waited for the same reads that s needs
 		}
 		seq = earlier.previousOn(key.hash)
 	}

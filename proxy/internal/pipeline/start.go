@@ -54,7 +54,9 @@ func (s *Slot) deferRestart(resume func(), allKeys bool) bool {
 	if p.dead { // sequence numbers may have been reused
 		return false
 	}
-	s.resume, s.inRegister, s.barrier = resume, true, true
+	s.resume = resume
+	s.inRegister = true
+	s.barrier = true
 	s.wake()
 	for i := range s.keys {
 		if key := &s.keys[i]; allKeys || !key.ahead {

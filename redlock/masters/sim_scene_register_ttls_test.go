@@ -71,7 +71,7 @@ func (e *episode) setWatched(ttl int64) {
 }
 
 // expiriesInBusyGroup returns a schedule that sets TTLs beside a running one. The answers to
-// the writer are often late, so that the masters carry as much as they may.
+// the writer are often late, so that age inheritance adds as much as it may.
 func expiriesInBusyGroup(faults func(*keyspaceSim)) keyspaceSchedule {
 	return func(seed uint64, off rules.Off) *sim {
 		const window, writes = 9000, 30
@@ -272,8 +272,8 @@ func (b busyGroup) pace(seed uint64, off rules.Off) *sim {
 	lost := ended + after - (began + before)
 	switch allowed := length * 3 / 100; {
 	case lost <= allowed:
-	case b.zones && lost-allowed <= time.Duration(e.missedCarries)*millis(b.roundTrip)/2:
-		e.count.failures.add(expected.MissedCarry, 1)
+	case b.zones && lost-allowed <= time.Duration(e.missedInheritances)*millis(b.roundTrip)/2:
+		e.count.failures.add(expected.MissedInheritance, 1)
 	default:
 		e.fault("the TTL stood still for %v of %v", lost, length)
 	}
@@ -314,12 +314,12 @@ func TestSimulatedTransactionsKeepTTLsAtPaceBetweenZones(t *testing.T) {
 	}
 }
 
-func TestSimulatedMissedCarryStillSlowsATTL(t *testing.T) {
+func TestSimulatedMissedInheritanceStillSlowsATTL(t *testing.T) {
 	b := busyTraffic["short TTL"]
 	b.proxies, b.zones, b.roundTrip = 2, true, 30
 	s := b.pace(3, rules.Off{})
-	if report(t, 3, s); s.count.failures[expected.MissedCarry] == 0 {
-		t.Errorf("the TTL kept its pace; if %q is fixed, delete it", expected.MissedCarry)
+	if report(t, 3, s); s.count.failures[expected.MissedInheritance] == 0 {
+		t.Errorf("the TTL kept its pace; if %q is fixed, delete it", expected.MissedInheritance)
 	}
 }
 

@@ -122,9 +122,9 @@ const (
 	// were slow, so a correct reply took seconds. Queueing them on the masters would halve a hot lock's rate.
 	DuelingProxies Failure = "dueling proxies"
 
-	// MissedCarry: proxies near different masters contended for a group, so that masters often lacked
+	// MissedInheritance: proxies near different masters contended for a group, so that masters often lacked
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
-	MissedCarry Failure = "missed carry"
+	MissedInheritance Failure = "missed inheritance"
 )
 
 // Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.

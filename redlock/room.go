@@ -34,7 +34,7 @@ func (o *operation) shouldMakeRoom(r *round, now, pause time.Duration) bool {
 	case o.op == nil:
 		return false // there is no reply to hold back
 	case o.followed.Load() && !o.mayRemain():
-		return false // a later command has been sent, and the rollback has already ruled out a quorum
+		return false // a later command has been sent, and no quorum of the attempt's copies can remain
 	case r.countVotes(r.created) == 0:
 		return false // no master has reported a copy that could keep an offer out
 	case now+2*pause >= o.limit:

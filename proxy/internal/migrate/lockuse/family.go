@@ -64,7 +64,8 @@ func (f *family) isCounterLock() bool {
 	return isNamedCounter && isFreed && !f.has(replaced)
 }
 
-// isFieldLock reports whether a field of the key is acquired, and is also released or named like a lock.
+// isFieldLock reports whether a field of the key is acquired, and either that field is released or named
+// like a lock, or the key is deleted and never overwritten.
 func (f *family) isFieldLock() bool {
 	if !f.isField() {
 		return false

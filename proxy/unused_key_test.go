@@ -42,12 +42,16 @@ func (q delayedVotes) Start(op *redlock.Op, deadline time.Duration) {
 	q.quorum.Start(op, deadline)
 }
 
-// delayVotes must precede the first command.
 func (c roundCounter) delayVotes(delay func() time.Duration) {
+	c.wrapQuorum(func(q quorum) quorum { return delayedVotes{q, delay} })
+}
+
+// wrapQuorum must precede the first command.
+func (c roundCounter) wrapQuorum(wrap func(quorum) quorum) {
 	open := c.s.engine.Quorum
 	c.s.engine.Quorum = func(db int) (quorum, error) {
 		q, err := open(db)
-		return delayedVotes{q, delay}, err
+		return wrap(q), err
 	}
 }
 
@@ -123,6 +127,52 @@ func TestSignalDoesNotOvertakeAnEarlierCommandOnItsList(t *testing.T) {
 			time.Sleep(10 * time.Millisecond) // the signal follows the reply
 			if got := c.a.pipe("LLEN signal")[0]; got != ":1" {
 				t.Errorf("%s: got %s signals, want 1", name, got)
+			}
+		})
+	}
+}
+
+// A read of a large value is repeated. The last script waits for that key by then, but has not used it.
+func TestWaitingScriptLetsAnEarlierReadBeRepeated(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		c.delayVotes(func() time.Duration { return time.Millisecond })
+		c.a.pipe("SET common "+strings.Repeat("v", 40<<10)+" NX EX 60", "SET s0 9 NX EX 60", "SET s1 9 NX EX 60")
+		scripts := numbered(2, readThen("redis.call('exists','common')", "0"))
+		for i, reply := range c.pipe(append([]string{"GET common", "GET common"}, scripts...)...) {
+			if reply[0] == '-' {
+				t.Errorf("command %d: %s", i, reply)
+			}
+		}
+	})
+}
+
+// slowKey keeps the operations on one key undecided for a millisecond.
+type slowKey struct {
+	quorum
+	key string
+}
+
+func (q slowKey) Start(op *redlock.Op, deadline time.Duration) {
+	if string(op.Swap.Key) == q.key {
+		time.AfterFunc(time.Millisecond, func() { q.quorum.Start(op, deadline) })
+	} else {
+		q.quorum.Start(op, deadline)
+	}
+}
+
+// The release is handed over to the register late. The script could complete before that, because it
+// does not use the key, and the INCR waits only for the script.
+func TestUnusedKeyKeepsTheOrderOfTheCommandsAroundAScript(t *testing.T) {
+	for name, script := range map[string]string{
+		"derived":  readThen(countDenial, "0"),
+		"declared": strings.Replace(readThen("redis.call('incr',KEYS[2])", "0"), " 1 s#", " 2 s# denied", 1),
+	} {
+		countRounds(t, func(c roundCounter) {
+			c.wrapQuorum(func(q quorum) quorum { return slowKey{q, "denied"} })
+			c.a.say("INCR denied", ":1")
+			got := c.pipe(releasing+" denied 1", script, "INCR denied")
+			if want := []string{":1", ":0", ":1"}; !slices.Equal(got, want) {
+				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
 		})
 	}

@@ -20,6 +20,16 @@ func (j *job) declareLater(current stage.Stage) {
 	j.cmd.VisitLater(j.declare, func(key []byte) { j.slot.AddTentativeKey(j.cmd.DB, key) })
 }
 
+// declareAfterVote is declareLater for a job that has declared the keys of its first swap.
+func (j *job) declareAfterVote() {
+	voted := j.slot.KeyCount()
+	for _, list := range j.cmd.Signals() { // never tentative, because the first swap may already cause a signal
+		j.declare(list)
+	}
+	j.declareLater(j.stage)
+	j.slot.MarkOptionalFrom(voted)
+}
+
 func (j *job) runsAheadOn(key []byte) bool { return j.slot.RunsAheadOn(j.cmd.DB, key) }
 
 // isTooEarly reports whether a swap has a key on which the job runs ahead.

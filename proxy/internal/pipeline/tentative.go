@@ -15,8 +15,8 @@ import (
 // maxTentative is how many of a slot's first keys can be tentative. They are searched under the mutex.
 const maxTentative = 32
 
-// AddTentativeKey declares a key that a job may use. Call it after [Slot.AddKey], and before Submit.
-// The job must be a barrier, and must ask [Slot.RunsAheadOn] before it uses any other key than those.
+// AddTentativeKey declares a key that a job may use. Call it after the keys of the job's first step have been
+// added, and before Submit. The job must be a barrier, and must ask [Slot.RunsAheadOn] before it uses any further key.
 func (s *Slot) AddTentativeKey(db int, key []byte) {
 	s.keys = append(s.keys, slotKey{hash: hashOf(db, key), tentative: len(s.keys) < maxTentative})
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/internal/keyshape"
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/redlock/dial"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/redlock/dial"
 )

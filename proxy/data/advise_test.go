@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/redlock/dial"
 )
 

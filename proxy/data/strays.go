@@ -12,7 +12,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/proxy/internal/keyshape"
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 )
 
 const (

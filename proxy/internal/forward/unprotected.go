@@ -2,7 +2,7 @@ package forward
 
 import (
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/resp/commands"
 )
 

@@ -9,7 +9,7 @@ import (
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/migrate/lockuse"
+	"redlock-proxy/proxy/internal/lockuse"
 )
 
 // listed takes and releases a lock whose scripts keep a list of each worker's locks, and one of the workers.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/redlock"
 )
 
 // acquireOr is a script that acquires the hash lock k#, and makes a call if that is held.
@@ -26,34 +25,6 @@ func readThen(large, small string) string {
 }
 
 const countDenial = "redis.call('incr','denied')"
-
-// delayedVotes delays the outcome of each Redlock operation.
-type delayedVotes struct {
-	quorum
-	delay func() time.Duration
-}
-
-func (q delayedVotes) Start(op *redlock.Op, deadline time.Duration) {
-	done := op.Done
-	op.Done = func(op *redlock.Op) {
-		op.Done = done
-		time.AfterFunc(q.delay(), func() { done(op) })
-	}
-	q.quorum.Start(op, deadline)
-}
-
-func (c roundCounter) delayVotes(delay func() time.Duration) {
-	c.wrapQuorum(func(q quorum) quorum { return delayedVotes{q, delay} })
-}
-
-// wrapQuorum must precede the first command.
-func (c roundCounter) wrapQuorum(wrap func(quorum) quorum) {
-	open := c.s.engine.Quorum
-	c.s.engine.Quorum = func(db int) (quorum, error) {
-		q, err := open(db)
-		return wrap(q), err
-	}
-}
 
 // sequentialSteps returns how many steps a pipeline waits for, one after the other. A step is a Redlock
 // operation, or a round of the register that is followed by a run of its commands.
@@ -146,20 +117,6 @@ func TestWaitingScriptLetsAnEarlierReadBeRepeated(t *testing.T) {
 	})
 }
 
-// slowKey keeps the operations on one key undecided for a millisecond.
-type slowKey struct {
-	quorum
-	key string
-}
-
-func (q slowKey) Start(op *redlock.Op, deadline time.Duration) {
-	if string(op.Swap.Key) == q.key {
-		time.AfterFunc(time.Millisecond, func() { q.quorum.Start(op, deadline) })
-	} else {
-		q.quorum.Start(op, deadline)
-	}
-}
-
 // The release is handed over to the register late. The script could complete before that, because it
 // does not use the key, and the INCR waits only for the script.
 func TestUnusedKeyKeepsTheOrderOfTheCommandsAroundAScript(t *testing.T) {
@@ -168,7 +125,7 @@ func TestUnusedKeyKeepsTheOrderOfTheCommandsAroundAScript(t *testing.T) {
 		"declared": strings.Replace(readThen("redis.call('incr',KEYS[2])", "0"), " 1 s#", " 2 s# denied", 1),
 	} {
 		countRounds(t, func(c roundCounter) {
-			c.wrapQuorum(func(q quorum) quorum { return slowKey{q, "denied"} })
+			c.delayReleases()
 			c.a.say("INCR denied", ":1")
 			got := c.pipe(releasing+" denied 1", script, "INCR denied")
 			if want := []string{":1", ":0", ":1"}; !slices.Equal(got, want) {

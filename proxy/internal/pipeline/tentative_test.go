@@ -47,3 +47,22 @@ func TestJobThatRunsAheadHasNotStartedOnItsKey(t *testing.T) {
 		t.Errorf("got %d later jobs, want only the waiting one", len(got))
 	}
 }
+
+// votingJob is a job with one Redlock operation.
+type votingJob struct {
+	registerJob
+	followed bool
+}
+
+func (*votingJob) Ops() int     { return 1 }
+func (j *votingJob) Follow(int) { j.followed = true }
+
+// The first job may have acquired the common key. If that grant is late, it must not be sent again.
+func TestRestartInOrderFollowsACompletedJob(t *testing.T) {
+	p, job := newPipeline(), new(votingJob)
+	first, ahead := submitOn(p, "a", true), submitOn(p, "b", true)
+	first.job, first.ready = job, true
+	if deferred := ahead.deferRestart(func() {}, true); deferred || !job.followed {
+		t.Errorf("got deferred %v, followed %v; want false, true", deferred, job.followed)
+	}
+}

@@ -272,7 +272,7 @@ func (b busyGroup) pace(seed uint64, off rules.Off) *sim {
 	lost := ended + after - (began + before)
 	switch allowed := length * 3 / 100; {
 	case lost <= allowed:
-	case b.zones && lost-allowed <= time.Duration(e.missedInheritances)*millis(b.roundTrip)/2:
+	case b.zones && lost-allowed <= time.Duration(e.uninheritable)*millis(b.roundTrip)/2:
 		e.count.failures.add(expected.MissedInheritance, 1)
 	default:
 		e.fault("the TTL stood still for %v of %v", lost, length)

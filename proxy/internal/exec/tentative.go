@@ -54,7 +54,7 @@ func (j *job) foundSignalTooEarly() bool {
 // restartInOrder is restart for an operation that may use all of the job's keys.
 func (j *job) restartInOrder(start func()) {
 	j.prepareDeferredRestart()
-	j.slot.RestartInOrder(j.waiter.leaveIfKilledBefore(start))
+	j.slot.RestartInOrder(start)
 }
 
 // voteInOrder runs a script's next swap after the earlier jobs on its keys. None of them may execute

@@ -1,5 +1,7 @@
 package pipeline
 
+import "slices"
+
 // Submit attaches a job to the last slot and starts it as soon as key order allows. A job
 // that may need a second round must set barrier, which makes later jobs on its keys wait
 // until it completes. Reader only.
@@ -108,8 +110,10 @@ func (p *Pipeline) startAll(runnable []*Slot) {
 func (p *Pipeline) endStart(s *Slot, runnable []*Slot) []*Slot {
 	p.mu.Lock()
 	if p.dead {
+		// abort skips slots that are starting.
+		lost := slices.DeleteFunc(append(runnable, s), func(s *Slot) bool { return !s.hasStarted() })
 		p.mu.Unlock()
-		abandon(append(runnable, s)) // abort skips slots that are starting
+		abandon(lost)
 		return nil
 	}
 	s.starting = false

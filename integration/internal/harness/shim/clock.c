@@ -1,10 +1,10 @@
 /*
  * The wall clock as a file says it is: preloaded into a server, this shim adds
  * an offset, and a rate, to what the kernel tells. Monotonic clocks are left
- * alone. The kernel is asked without libc: looking libc's functions up would
- * allocate memory, and the server's allocator asks for the time itself.
+ * alone.
  */
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -34,9 +34,24 @@ __attribute__((constructor)) static void map_control(void) {
 		control = p;
 }
 
+static int kernel_clock(clockid_t id, struct timespec *t) {
+	return syscall(SYS_clock_gettime, id, t);
+}
+
+/* Redis reads the clock several times per command, and libc needs no system
+ * call for that. The lookup cannot wait for the first read: it allocates memory,
+ * and the server's allocator asks for the time itself. */
+static int (*real_clock)(clockid_t, struct timespec *) = kernel_clock;
+
+__attribute__((constructor)) static void find_libc_clock(void) {
+	void *libc_clock = dlsym(RTLD_NEXT, "clock_gettime");
+	if (libc_clock)
+		real_clock = libc_clock;
+}
+
 static int64_t wall(clockid_t id) {
 	struct timespec t;
-	syscall(SYS_clock_gettime, id, &t);
+	real_clock(id, &t);
 	int64_t now = (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 	if (!control)
 		return now;
@@ -54,7 +69,7 @@ static int64_t wall(clockid_t id) {
 
 int clock_gettime(clockid_t id, struct timespec *t) {
 	if (id != CLOCK_REALTIME && id != CLOCK_REALTIME_COARSE)
-		return syscall(SYS_clock_gettime, id, t);
+		return real_clock(id, t);
 	int64_t now = wall(id);
 	t->tv_sec = now / 1000000000;
 	t->tv_nsec = now % 1000000000;

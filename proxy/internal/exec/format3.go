@@ -82,8 +82,6 @@ func (j *job) inspected() {
 		j.slot.Fail(errLockAndMore)
 		return
 	}
-	j.slot.Reply = append(j.slot.Reply[:0], ran.Reply...)
-	j.slot.Cause = ran.Cause
-	j.slot.Queued = ran.QueuedErrors
+	j.slot.SetReply(append(j.slot.Reply[:0], ran.Reply...), ran.Cause, ran.QueuedErrors)
 	j.slot.Complete()
 }

@@ -78,7 +78,7 @@ func (s *Slot) Executed(followers []*Slot) {
 		f.blockers, f.resume = 0, nil
 		f.launched = true
 		f.barrier = true
-		f.inRegister = true
+		f.requeued = true
 	}
 	started := func(w waiter) bool { return w.slot.blockers == 0 }
 	s.waiters = slices.DeleteFunc(s.waiters, started)

@@ -29,7 +29,7 @@ func (s *Slot) HoldLater() (followed bool) {
 func (s *Slot) undecided() bool { return !s.ready && !s.taken }
 
 // isRedlockRead reports whether the job is a read that has not been rerouted to the register.
-func (s *Slot) isRedlockRead() bool { return s.Role == Read && !s.inRegister }
+func (s *Slot) isRedlockRead() bool { return s.Role == Read && !s.requeued }
 
 // startAfter records that s need not wait for the outcome of operation op of an earlier slot.
 func (s *Slot) startAfter(earlier *Slot, op int) {
@@ -49,7 +49,7 @@ func (s *Slot) startAfter(earlier *Slot, op int) {
 // needsOutcomeOf reports whether starting s could keep an earlier job from being repeated. Acquires
 // do not wait for speculative reads, or pollers that share a connection would take a round each.
 func (s *Slot) needsOutcomeOf(earlier *Slot) bool {
-	if s.Role == Other || s.inRegister {
+	if s.Role == Other || s.requeued {
 		return earlier.Role != Other
 	}
 	return s.Role == Acquire && earlier.Role == Read && !earlier.speculative
@@ -78,9 +78,9 @@ func (s *Slot) undecidedBefore(key slotKey) *Slot {
 		switch {
 		case earlier.Role != Other && earlier.undecided():
 			return earlier
-		case earlier.Role == Other, earlier.inRegister:
+		case earlier.Role == Other, earlier.requeued:
 			return nil // it has waited for all reads and acquires before it
-		case earlier.Role == Acquire && s.Role == Acquire && !s.inRegister:
+		case earlier.Role == Acquire && s.Role == Acquire && !s.requeued:
 			return nil // it has waited for the same reads that s needs
 		}
 		seq = earlier.previousOn(key.hash)

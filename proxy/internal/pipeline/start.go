@@ -57,7 +57,7 @@ func (s *Slot) deferRestart(resume func(), allKeys bool) bool {
 		return false
 	}
 	s.resume = resume
-	s.inRegister = true
+	s.requeued = true
 	s.barrier = true
 	s.wake()
 	for i := range s.keys {
@@ -84,7 +84,7 @@ func (s *Slot) awaitAllBefore(key *slotKey) {
 		} else if key.ahead && earlierKey.tentative {
 			s.startAfter(earlier, 0) // it may have a grant on the key, which must no longer be repeated
 		}
-		if earlier.inRegister && !earlierKey.ahead { // it follows all before it
+		if earlier.requeued && !earlierKey.ahead { // it follows all before it
 			return
 		}
 		seq = earlier.previousOn(key.hash)

@@ -103,6 +103,23 @@ func TestSignalDoesNotOvertakeAnEarlierCommandOnItsList(t *testing.T) {
 	}
 }
 
+// python-redis-lock's release needs only one vote, which does not include its list.
+func TestPipelinedReleaseSignalsInOrder(t *testing.T) {
+	const lateRead = `EVAL "redis.call('incr',KEYS[1]) return redis.call('llen',KEYS[2])" 2 other signal` // it waits for the SET
+	for name, tc := range map[string]struct{ commands, want []string }{
+		"after a read":  {[]string{"SET other 1 NX EX 60", lateRead, signalingRelease}, []string{"+OK", ":0", ":0"}},
+		"before a read": {[]string{signalingRelease, "LLEN signal"}, []string{":0", ":1"}},
+	} {
+		countRounds(t, func(c roundCounter) {
+			c.delayVotes(func() time.Duration { return time.Millisecond })
+			c.a.say("SET lock token NX EX 600", "+OK")
+			if got := c.pipe(tc.commands...); !slices.Equal(got, tc.want) {
+				t.Errorf("%s: got %q, want %q", name, got, tc.want)
+			}
+		})
+	}
+}
+
 // A read of a large value is repeated. The last script waits for that key by then, but has not used it.
 func TestWaitingScriptLetsAnEarlierReadBeRepeated(t *testing.T) {
 	countRounds(t, func(c roundCounter) {

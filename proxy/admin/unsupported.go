@@ -47,13 +47,14 @@ func refusals() map[string]refusal {
 			zrandmember zrangebylex zrangestore zremrangebylex zrevrangebylex zunion
 			xadd xack xackdel xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
 			geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
-			pfadd pfcount pfmerge pfdebug pfselftest setbit getbit bitcount bitfield bitfield_ro bitop bitpos setrange sort sort_ro lcs`},
+			pfadd pfcount pfmerge pfdebug pfselftest setbit getbit bitcount bitfield bitfield_ro bitop bitpos setrange sort sort_ro lcs
+			dump restore`},
 		{refusal{why: whyBlocking, data: true}, `blmpop bzmpop`},
 		{refusal{why: whyFlush}, `flushdb flushall`},
 		{refusal{why: whyMany}, `msetex copy move swapdb`},
 		{refusal{why: whySharded}, `ssubscribe sunsubscribe spublish`},
 		{refusal{why: whyFunctions}, `fcall fcall_ro function`},
-		{refusal{why: whyOperator}, `shutdown save bgsave bgrewriteaof lastsave migrate restore restore-asking dump`},
+		{refusal{why: whyOperator}, `shutdown save bgsave bgrewriteaof lastsave migrate restore-asking`},
 		{refusal{why: whyInspect}, `debug lolwut hotkeys`},
 		{refusal{why: whyReplicas}, `replicaof slaveof sync psync replconf failover`},
 	} {

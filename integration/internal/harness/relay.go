@@ -119,11 +119,12 @@ func (r *Relay) accept() {
 		if err != nil {
 			return
 		}
-		go r.serve(client)
+		go r.Serve(client)
 	}
 }
 
-func (r *Relay) serve(client net.Conn) {
+// Serve carries a connection that another listener may have accepted.
+func (r *Relay) Serve(client net.Conn) {
 	server, err := net.Dial("tcp", *r.target.Load())
 	if err != nil {
 		client.Close()

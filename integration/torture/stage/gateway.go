@@ -15,7 +15,7 @@ import (
 )
 
 // Gateway gives a master the same address for all proxies, which membership changes need.
-// It recognizes a proxy by its password, and forwards the connection to that proxy's network.
+// It recognizes a proxy by its password, and hands the connection to that proxy's network.
 // Its methods are for one goroutine at a time.
 type Gateway struct {
 	Addr string
@@ -26,8 +26,8 @@ type Gateway struct {
 
 // route is the way from one proxy to the master.
 type route struct {
-	target string
-	held   sync.RWMutex // locked while the link is cut
+	network *harness.Relay
+	held    sync.RWMutex // locked while the link is cut
 }
 
 // password identifies a proxy. A master without a password accepts any for the default user.
@@ -42,8 +42,8 @@ func newGateway() (*Gateway, error) {
 	return g, g.Listen()
 }
 
-func (g *Gateway) addRoute(proxy int, target string) {
-	g.routes.Store(password(proxy), &route{target: target})
+func (g *Gateway) addRoute(proxy int, network *harness.Relay) {
+	g.routes.Store(password(proxy), &route{network: network})
 }
 
 // Listen accepts connections again after Refuse.
@@ -78,18 +78,13 @@ func (g *Gateway) accept(listener net.Listener) {
 }
 
 func (g *Gateway) serve(client net.Conn) {
-	defer func() { _ = client.Close() }()
 	var handshake bytes.Buffer
 	r := g.identify(io.TeeReader(client, &handshake))
 	if r == nil {
+		_ = client.Close()
 		return
 	}
-	server, err := net.Dial("tcp", r.target)
-	if err != nil {
-		return
-	}
-	go r.forward(server, io.MultiReader(&handshake, client))
-	r.forward(client, server)
+	r.network.Serve(&routedConn{Conn: client, input: io.MultiReader(&handshake, client), route: r})
 }
 
 // identify reads up to a proxy's password. It returns nil if the connection ends first.
@@ -102,19 +97,33 @@ func (g *Gateway) identify(client io.Reader) *route {
 	return nil
 }
 
-func (r *route) forward(to net.Conn, from io.Reader) {
-	defer func() { _ = to.Close() }()
-	buffer := make([]byte, 16<<10)
-	for {
-		n, readErr := from.Read(buffer)
-		r.awaitLink()
-		if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
-			return
-		}
-	}
-}
-
 func (r *route) awaitLink() {
 	r.held.RLock()
 	defer r.held.RUnlock()
+}
+
+// routedConn is a proxy's connection, on which nothing passes while its route is held.
+type routedConn struct {
+	net.Conn
+	input io.Reader // begins with the bytes that identified the proxy
+	route *route
+}
+
+func (c *routedConn) Read(p []byte) (int, error) {
+	defer c.route.awaitLink()
+	return c.input.Read(p)
+}
+
+func (c *routedConn) Write(p []byte) (int, error) {
+	c.route.awaitLink()
+	return c.Conn.Write(p)
+}
+
+// Close returns at once, but the proxy sees it only when the link is up.
+func (c *routedConn) Close() error {
+	go func() {
+		c.route.awaitLink()
+		_ = c.Conn.Close()
+	}()
+	return nil
 }

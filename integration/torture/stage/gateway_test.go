@@ -37,7 +37,12 @@ func startGateway(t *testing.T) *Gateway {
 	}
 	t.Cleanup(g.Refuse)
 	for proxy := range 2 {
-		g.addRoute(proxy, answer(t, password(proxy)))
+		network, err := harness.StartRelay(answer(t, password(proxy)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(network.Close)
+		g.addRoute(proxy, network)
 	}
 	return g
 }

@@ -12,7 +12,7 @@ import (
 func (s *Stage) enterZone(p *Proxy) (addrs, flags []string) {
 	for i, m := range s.Masters {
 		p.Networks[i].Delay(s.cfg.RoundTrips[p.Number][i] / 2)
-		m.Gateway.addRoute(p.Number, p.Networks[i].Addr())
+		m.Gateway.addRoute(p.Number, p.Networks[i])
 		addrs = append(addrs, m.Gateway.Addr)
 	}
 	return addrs, []string{"--masters-username", "default", "--masters-password", password(p.Number)}

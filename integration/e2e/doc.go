@@ -3,7 +3,10 @@
 //
 //	cd integration/e2e && go test
 //
-// It needs redis-server and redis-cli in the PATH and is a module of its own,
+// That runs this package's tests of the gate. integration/run.sh runs the whole
+// gate, and integration/run.sh --long runs the long tier.
+//
+// The package needs redis-server and redis-cli in the PATH. It is in a separate module,
 // so that the clients it tests with are no dependencies of the product. A few
 // tests also need root, ip, iptables, a C compiler or Python; they are skipped
 // where that is missing, and fail if CI is set. What a

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // files is a readFile over a map.
@@ -376,26 +377,7 @@ func TestHelpShowsTheDefaultTimeoutAsAutomatic(t *testing.T) {
 // rewrite it.
 func TestReadmeListsEveryFlag(t *testing.T) {
 	const path, start, end = "../docs/configuration.md", "<!-- flags: made by go test ./conf -->\n", "<!-- end of flags -->"
-	readme, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, ok1 := strings.Cut(string(readme), start)
-	got, after, ok2 := strings.Cut(rest, end)
-	if !ok1 || !ok2 {
-		t.Fatalf("docs/configuration.md has no %q … %q", start, end)
-	}
-	want := readmeTable()
-	if got == want {
-		return
-	}
-	if os.Getenv("UPDATE_README") != "" {
-		if err := os.WriteFile(path, []byte(before+start+want+end+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	t.Errorf("docs/configuration.md is not what the flags are; UPDATE_README=1 go test ./conf rewrites it. Want:\n%s", want)
+	testenv.CheckGenerated(t, path, start, end, readmeTable())
 }
 
 func readmeTable() string {

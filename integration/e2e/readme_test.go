@@ -22,6 +22,7 @@ var notRun = map[string]string{
 	"$ ssh redis-1":                     "run by TestFailureDrill",
 	"for host in":                       "needs remote hosts; TestOKToStopCarriesIdleDatabasesThroughARollingRestart runs the loop",
 	"./check.sh":                        "run by integration/run.sh",
+	"worker=":                           "run by TestManualFreesAPulpWorkersLocks",
 	"user redlock on":                   "run by TestDocumentedMasterACL",
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",
 	"docker build":                      "run by integration/run.sh artifacts",

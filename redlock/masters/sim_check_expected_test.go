@@ -289,7 +289,7 @@ func TestSimulatedReplacedSource(t *testing.T) {
 	}
 }
 
-// These scenes show open bugs that no check recognizes, so a search reports each recurrence.
+// These scenes show accepted costs that no check recognizes, so a search reports each recurrence.
 // Each passes the outcome of the failing command to done.
 
 // restartBesideBareMajority grants a lock after the comparison's first read, while m0 has a leftover.
@@ -344,7 +344,7 @@ func TestSimulatedLateReleaseOfAHashLock(t *testing.T) {
 }
 
 // Delete a scene, and its rows in redlock/README.md and docs/limits.md, once its bug is fixed.
-func TestSimulatedOpenBugs(t *testing.T) {
+func TestSimulatedUnrecognizedLimits(t *testing.T) {
 	for name, tt := range map[string]struct {
 		scene    func(*sim, func(redlock.Outcome))
 		timeouts simTimeouts

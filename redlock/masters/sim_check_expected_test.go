@@ -343,7 +343,7 @@ func TestSimulatedLateReleaseOfAHashLock(t *testing.T) {
 	}))
 }
 
-// Delete a scene, and its rows in redlock/README.md and docs/limits.md, once its bug is fixed.
+// Delete a scene, and its rows in redlock/README.md and docs/limits.md, once it no longer fails.
 func TestSimulatedUnrecognizedLimits(t *testing.T) {
 	for name, tt := range map[string]struct {
 		scene    func(*sim, func(redlock.Outcome))

@@ -60,7 +60,6 @@ const (
 
 // Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
 // A second holder or a lost write with at most one fault is never an accepted cost.
-// A wrong reply can be, if docs/limits.md gives its harm and a remedy.
 // redlock/README.md has the reason for each entry under "Accepted costs".
 const (
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,7 +56,7 @@ func (b *bench) runOverload() (s section, err error) {
 		s.tables = append(s.tables, b.print(c.table()))
 		s.targets = append(s.targets, c.target())
 		for _, each := range curves {
-			s.notes = append(s.notes, each.failure(w.name)...)
+			each.logFailure(w.name)
 		}
 	}
 	s.plot = overloadPlot(charts)
@@ -170,12 +171,11 @@ func (c curve) failed() (n int, first string) {
 	return all.failed()
 }
 
-// failure returns a note on the first error, if there is one.
-func (c curve) failure(workload string) []string {
+// logFailure prints the first error, if there is one. The table only counts them.
+func (c curve) logFailure(workload string) {
 	if n, first := c.failed(); n > 0 {
-		return []string{fmt.Sprintf("%s, %s: the first error was %.100q.", workload, c.capacity.Contestant, first)}
+		fmt.Fprintf(os.Stderr, "%s, %s: the first error was %.100q\n", workload, c.capacity.Contestant, first)
 	}
-	return nil
 }
 
 // retained is the throughput at the highest load as a share of the best, in either kind of loop.

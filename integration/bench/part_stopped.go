@@ -49,12 +49,25 @@ func (f *field) withAndWithout(all []contestant) (entries []entry) {
 			s, err := f.sample(c, distinctKeys, stoppedCallers, length, victim.Freeze)
 			victim.Thaw()
 			if err == nil {
-				err = f.waitAllVote()
+				err = f.awaitRepair()
 			}
 			return s, err
 		}})
 	}
 	return entries
+}
+
+// awaitRepair waits until all masters vote, have no repair backlog and have been compared.
+// That work would slow down the next measurement.
+func (f *field) awaitRepair() error {
+	return harness.Eventually(resyncWithin, func() error {
+		info, err := harness.Do(f.proxy.Addr, "INFO", "redlock")
+		repaired := strings.Count(info, ",owed=0,") == len(f.masters) && strings.Contains(info, "ok_to_stop:1")
+		if err == nil && !repaired {
+			err = fmt.Errorf("the masters are still being repaired: %s", info)
+		}
+		return err
+	})
 }
 
 // waitAllVote waits until all masters vote at the proxy.

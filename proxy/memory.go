@@ -92,10 +92,16 @@ func (s *Server) evict(limit int64) {
 
 // replyRoom is the size of the largest reply that may be built now. A single one may take the whole
 // limit. Several share half of it, because writing copies them, or what the connections leave.
+// The reservations of fetches already include their copies, so they count against the whole limit.
 func (s *Server) replyRoom() int {
-	limit, building := cmp.Or(s.cfg.MaxMemory, math.MaxInt), s.engine.Building()
-	if building == 0 {
-		return limit
+	building, fetching := s.engine.Building(), s.engine.Fetching()
+	unreserved := cmp.Or(s.cfg.MaxMemory, math.MaxInt) - fetching
+	unused := unreserved - int(s.memory.held.Load())
+	switch {
+	case building > 0:
+		return min(unreserved/2, unused) - building
+	case fetching > 0:
+		return unused
 	}
-	return min(limit/2, limit-int(s.memory.held.Load())) - building
+	return unreserved
 }

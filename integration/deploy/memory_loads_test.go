@@ -24,6 +24,8 @@ const (
 	idleTime = 6 * time.Second
 	// afterLoad is how long the proxy is watched afterwards. The commands of closed connections still run.
 	afterLoad = 2 * time.Second
+	// mostLocks is how many values of 1 MiB an MGET may fetch: a third of --maxmemory-clients.
+	mostLocks = memoryLimit / 2 / 3 / mib
 )
 
 // A load may be delayed or disconnected. It returns how many of its clients were served.
@@ -53,6 +55,9 @@ func TestClientsCannotExceedTheMemoryLimit(t *testing.T) {
 		{name: "unread data", before: store(set("cache", mib)), load: unread(1000, 4, "GET", "cache")},
 		{name: "unread locks", before: store(set("lock:big", mib)), load: unread(1000, 4, "GET", "lock:big")},
 		{name: "unread largest locks", before: store(set("lock:big", 16e6)), load: unread(60, 1, "GET", "lock:big")},
+		{name: "unread MGETs", before: storeLocks(10), load: unread(200, 4, mget(10)...)},
+		{name: "largest MGETs", before: storeLocks(mostLocks), load: writes(20, ping, 4, harness.Command(mget(mostLocks)...))},
+		{name: "unread largest MGETs", before: storeLocks(mostLocks), load: unreadInTurn(8, mget(mostLocks)...)},
 		{name: "unread hashes", before: store(harness.Command("HSET", "lock:big", "f", filler(900_000))), load: unread(1000, 4, "HGETALL", "lock:big")},
 		{name: "unread script replies", load: unread(1000, 4, "EVAL", "redis.call('exists',KEYS[1]) return string.rep('x',1000000)", "1", "lock:big")},
 		{name: "unread echoes", load: unread(1000, 4, "ECHO", filler(mib))},
@@ -103,6 +108,24 @@ func store(command []byte) func(*testing.T, limitedProxy) {
 	}
 }
 
+// mget reads the keys of storeLocks.
+func mget(locks int) []string {
+	command := []string{"MGET"}
+	for i := range locks {
+		command = append(command, fmt.Sprint("lock:", i))
+	}
+	return command
+}
+
+// storeLocks acquires locks with tokens of 1 MiB.
+func storeLocks(locks int) func(*testing.T, limitedProxy) {
+	return func(t *testing.T, p limitedProxy) {
+		for _, key := range mget(locks)[1:] {
+			expectEach(t, p.Addr, "+OK", []string{"SET", key, filler(mib), "NX", "PX", "100000"})
+		}
+	}
+}
+
 // writes is a load in which each client pipelines a command, and reads the replies.
 func writes(clients int, first []byte, each int, command []byte) load {
 	return func(t *testing.T, p limitedProxy) int {
@@ -113,6 +136,21 @@ func writes(clients int, first []byte, each int, command []byte) load {
 // unread is a load in which each client pipelines a command, and reads nothing.
 func unread(clients, each int, command ...string) load {
 	return unanswered(clients, bytes.Repeat(harness.Command(command...), each))
+}
+
+// unreadInTurn is a load in which one client after another sends a command, and reads only the start of the reply.
+func unreadInTurn(clients int, command ...string) load {
+	return func(t *testing.T, p limitedProxy) (served int) {
+		for _, c := range connect(t, p.Addr, clients, ping) {
+			must(t, c.SetDeadline(time.Now().Add(loadTime)))
+			_, _ = c.Write(harness.Command(command...)) // a failure shows in the reply
+			var kind [1]byte
+			if _, err := c.Conn.Read(kind[:]); err == nil && kind[0] != '-' {
+				served++
+			}
+		}
+		return served
+	}
 }
 
 func unanswered(clients int, input []byte) load {

@@ -59,43 +59,53 @@ func (j *job) restartSwap(f *pipeline.Fetch, size int) {
 	}
 }
 
-// restartEachSwap replaces the outcomes of independent keys, which are only read or deleted. It uses
-// separate operations, because a finished one keeps every master's copy of the value.
+// restartEachSwap replaces the outcomes of independent keys, which are only read or deleted.
 func (j *job) restartEachSwap(f *pipeline.Fetch, size int) {
-	e, shows := j.engine, j.ops[0].Swap.Shows
-	if memory := valueCopies * int64(size); shows {
+	var reserved int64
+	if j.ops[0].Swap.Shows {
 		if !j.mayHold(size) {
 			j.slot.Fail(errOversize)
 			return
 		}
-		e.building.Add(memory)
-		defer e.building.Add(-memory)
+		reserved = valueCopies * int64(size)
 	}
+	j.restart(func() {
+		j.engine.fetching.Add(reserved)
+		j.fetchEach(f)
+		j.engine.fetching.Add(-reserved) // first, because the job's own reply needs that room
+		j.finishOne()
+	})
+}
+
+// Fetching returns the bytes that are reserved for all copies of the large values that are being fetched.
+func (e *Engine) Fetching() int { return int(e.fetching.Load()) }
+
+// fetchEach repeats the swaps that lacked a value, and waits for their outcomes. It uses separate
+// operations, because a finished one keeps every master's copy of the value.
+func (j *job) fetchEach(f *pipeline.Fetch) {
+	shows := j.ops[0].Swap.Shows
 	var arrived sync.WaitGroup
 	defer arrived.Wait()
-	j.restart(func() {
-		defer j.finishOne()
-		for i := range j.ops {
-			if op := &j.ops[i]; op.Outcome.Withheld > 0 {
-				free := j.takeRoom(f, op.Outcome.Withheld, false)
-				if free == nil {
-					return
-				}
-				j.pending.Add(1)
-				arrived.Add(1)
-				j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
-					defer arrived.Done()
-					j.q.Settle(whole)
-					if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
-						value := op.Outcome.State.Value
-						op.Outcome.State.Value = bytes.Clone(value[:min(len(value), maxWatchedSize+1)])
-					}
-					free()
-					j.finishOne()
-				}}, 0)
-			}
+	for i := range j.ops {
+		op := &j.ops[i]
+		if op.Outcome.Withheld == 0 {
+			continue
 		}
-	})
+		free := j.takeRoom(f, op.Outcome.Withheld, false)
+		if free == nil {
+			return
+		}
+		arrived.Add(1)
+		j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
+			defer arrived.Done()
+			j.q.Settle(whole)
+			if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
+				value := op.Outcome.State.Value
+				op.Outcome.State.Value = bytes.Clone(value[:min(len(value), maxWatchedSize+1)])
+			}
+			free()
+		}}, 0)
+	}
 }
 
 // maxSize returns how many bytes of large values each of the job's tasks may use without waiting.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"net"
 
+	"github.com/tidwall/redcon"
+
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/cluster"
@@ -66,6 +68,14 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 		return s.srv.data.FirstKey(args)
 	}
 	return descriptor.FirstKey(args)
+}
+
+// isAlone reports whether a batch can be redirected as a single command. When Redisson finds a proxy left
+// out, it closes its connections and resends the unanswered scripts. Such a proxy therefore also redirects
+// a script that must not run twice if WAIT follows it.
+func (s *session) isAlone(cmds []redcon.Command) bool {
+	single := len(cmds) == 1 || s.Cluster.IsLeftOut() && s.isUnsafeToResend(cmds)
+	return single && s.pipeline.State().Pending == 0
 }
 
 func (s *session) position(name []byte) cluster.Position {

@@ -51,10 +51,12 @@ func (s *session) awaitHandOver(cmds []redcon.Command) bool {
 
 // mustOutlastPoll reports whether Redisson's Sentinel client would do harm by resending the batch.
 func (s *session) mustOutlastPoll(cmds []redcon.Command) bool {
-	if s.Cluster != nil || !redisson.MayBeLibrary(s.Library()) {
-		return false
-	}
-	return redisson.UnsafeToRepeat(cmds, s.srv.env.Scripts.Text) && s.hostUsesSentinel()
+	return s.Cluster == nil && s.isUnsafeToResend(cmds) && s.hostUsesSentinel()
+}
+
+// isUnsafeToResend reports whether the batch is a script of Redisson that must not run twice.
+func (s *session) isUnsafeToResend(cmds []redcon.Command) bool {
+	return redisson.MayBeLibrary(s.Library()) && redisson.UnsafeToRepeat(cmds, s.srv.env.Scripts.Text)
 }
 
 // hostUsesSentinel reports whether the client's host is also connected to the Sentinel port.

@@ -171,6 +171,30 @@ func TestClusterDrainAndKill(t *testing.T) {
 	expect(t, last, ":1", "DELEX", "a", "IFEQ", "token")
 }
 
+// Redisson resends its unanswered acquires when it drops a node. It sends them with WAIT if it has seen replicas.
+func TestDrainingClusterNodeRunsNoAcquireOfRedisson(t *testing.T) {
+	t.Parallel()
+	const acquire = "redis.call('hincrby', KEYS[1], ARGV[2], 1); redis.call('pexpire', KEYS[1], ARGV[1]); return nil;"
+	all := startClusterProxies(t, 2, startMasters(t, 1).addrs(), "--drain-time", "1h")
+	drains, stays := all[0], all[1]
+	c := dial(t, drains.cluster)
+	awaitNodes(t, c, drains.cluster, stays.cluster)
+	drains.Signal(syscall.SIGTERM)
+	awaitNodes(t, c, stays.cluster)
+
+	tries := 0
+	eventually(t, soon, func() error { // nothing is redirected to a proxy that is new or late
+		tries++
+		key, client := fmt.Sprint("lock", tries), dial(t, drains.cluster)
+		client.Queue("EVAL", acquire, "1", key, "600000", "c7e3808d-83d5-4c74-a499-d1af99bb6cfa:1")
+		if got := on(t, client, "WAIT", "0", "0"); !strings.HasPrefix(got, "-MOVED") {
+			return fmt.Errorf("the acquire got %s, want MOVED", got)
+		}
+		expect(t, dial(t, stays.Addr), ":0", "EXISTS", key)
+		return nil
+	})
+}
+
 // The proxies can reach each other only through their Cluster ports, which require client
 // certificates and a password.
 func TestClusterProxyCutOffFromMasters(t *testing.T) {

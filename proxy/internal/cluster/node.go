@@ -37,3 +37,9 @@ func (n *Node) Map() *Map {
 	<-n.ready
 	return n.current.Load()
 }
+
+// IsLeftOut reports whether the map gives this proxy no slots.
+func (n *Node) IsLeftOut() bool {
+	m := n.current.Load()
+	return m != nil && m.own == Range{}
+}

@@ -45,6 +45,28 @@ func (o *operation) isHeld(now time.Duration) bool {
 	return o.actsOnRead() && o.op.Origin.Held(now)
 }
 
+// mayReadNextLock reports whether the next round of a release could find a lock that its client has
+// acquired through another proxy. After an absence, the other proxies' denial covers only earlier reads.
+// o.mu must not be held, because the client's connection has a mutex that is locked first.
+func (o *operation) mayReadNextLock() bool {
+	o.mu.Lock()
+	if o.op == nil || !o.isLateUnnamedRelease() {
+		o.mu.Unlock()
+		return false
+	}
+	origin, began := o.op.Origin, o.began
+	o.mu.Unlock()
+	waitingSince, departed := origin.Departed(began)
+	metAbsence := waitingSince > began
+	return departed && metAbsence
+}
+
+// isLateUnnamedRelease reports whether a release has outlasted a client's patience without finding its grant.
+func (o *operation) isLateUnnamedRelease() bool {
+	namesGrant := o.retry != nil || o.actsOnRead()
+	return !namesGrant && o.q.clock.Now() > o.began+absence.ShortestPatience && classify(o.swap()) == classDelete
+}
+
 // actsOnRead reports whether the next round changes a grant that an earlier one has shown. Any other
 // round only repeats the first.
 func (o *operation) actsOnRead() bool {

@@ -2,6 +2,10 @@ package absence
 
 import "time"
 
+// ShortestPatience is how long a client is assumed to wait for a reply. A shorter pause of the
+// proxy must not cost a release.
+const ShortestPatience = time.Second
+
 // Origin is the connection and the database of a command that has started. It is safe for concurrent
 // use, and may outlive the connection. The zero value is for the proxy's own work, which never waits.
 type Origin struct {

@@ -24,14 +24,9 @@ import (
 // finds no lock, but outbids the acquire. After a failed round, the acquire of a departed client is
 // therefore not granted, as under Redlock. An earlier attempt that proves to have happened still counts.
 
-const (
-	// shortestPatience is how long a client is assumed to wait for a reply. A shorter pause of the
-	// proxy must not cost a release.
-	shortestPatience = time.Second
-	// stallEndSpread is by how much the proxies' first writes after a common stall may differ in
-	// time. It covers the register's pause after a lost ballot on nearby masters.
-	stallEndSpread = 350 * time.Millisecond
-)
+// stallEndSpread is by how much the proxies' first writes after a common stall may differ in
+// time. It covers the register's pause after a lost ballot on nearby masters.
+const stallEndSpread = 350 * time.Millisecond
 
 var (
 	errHeld     = errors.New("the proxy was paused or cut off, and has not heard from the other proxies since; the outcome is unknown")
@@ -93,7 +88,7 @@ func (w *workspace) onlyGrants(r *run) bool {
 // checkLateRelease voids a run that has released a lock which its client may have acquired after it departed.
 func (w *workspace) checkLateRelease(r *run, t *Task) error {
 	now := w.s.now()
-	if now <= t.Arrived+shortestPatience {
+	if now <= t.Arrived+absence.ShortestPatience {
 		return nil
 	}
 	t.firstLateRun = cmp.Or(t.firstLateRun, now)
@@ -101,6 +96,9 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 	if !departed {
 		return nil
 	}
+	// The client's timeout also runs during an absence, so it can give up as soon as that has ended.
+	earliestRelock := max(t.Arrived+absence.ShortestPatience, waitingSince)
+	metAbsence := waitingSince > t.Arrived
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
 		if !a.Written || !w.releases(r, a) {
@@ -110,7 +108,9 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 		if w.peerChanged(a.Key) <= waitingSince {
 			continue
 		}
-		if at, ok := w.renewed(a); ok && at > waitingSince+shortestPatience && !t.sharedStallUntil(at) {
+		at, known := w.renewed(a)
+		endedShortStall := !metAbsence && t.sharedStallUntil(at)
+		if known && at > earliestRelock && !endedShortStall {
 			return errStale
 		}
 	}

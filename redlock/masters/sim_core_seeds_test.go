@@ -194,6 +194,10 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfAbandonedReleases/slow_masters":  {96828707, 1000000000096828567},
 	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},
 	"TestSimulationOfOKToStopAfterFaults":             {152977379},
+
+	"TestSimulationOfAbandonedReleases/masters_cut":      {237, 6481},
+	"TestSimulationOfReleasesAbandonedAfterAnAbsence":    {17, 272, 353},
+	"TestSimulationOfReleasesBesideRenewals/short_stall": {6465},
 }
 
 // regressionSeeds select their schedules only with -sim.older, and with the register workload

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	presence "redlock-proxy/internal/absence"
 	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
@@ -90,6 +91,8 @@ type movingClient struct {
 	conn    *simConn
 	holds   bool
 	gaveUp  time.Duration // when a release last timed out
+	called  time.Duration // when the latest call began
+	giveUp  func()        // makes that call time out, unless it has ended
 }
 
 var errTimeout = errors.New("the client has timed out")
@@ -109,7 +112,8 @@ func (c *movingClient) call(command simCommand, then func(ok bool, err error)) {
 		}
 		then(ok, err)
 	}
-	c.AfterFunc(c.timeout, func() { finish(false, errTimeout) })
+	c.called, c.giveUp = c.now, func() { finish(false, errTimeout) }
+	c.AfterFunc(c.timeout, c.giveUp)
 	conn.send(command, finish)
 }
 
@@ -312,6 +316,31 @@ func TestSimulatedLateRelease(t *testing.T) {
 		f.cutMasters()
 		f.proxies[0].front.blocked = f.now + 3*time.Second
 	}), expected.LateRelease)
+}
+
+// The proxy returns from a cut, and the others deny that they have served. Its clients give up just
+// afterwards, while their releases still pause between two attempts.
+func TestSimulationOfReleasesAbandonedAfterAnAbsence(t *testing.T) {
+	runSchedules(t, max(*simSchedules/4, 5), func(seed uint64) *sim {
+		f := newProxyFault(seed, 2+int(seed%7)/5, skips{})
+		f.length = f.between(1400, 2000)
+		f.keepBusy(f.proxies[0]) // so that it notices the cut at once
+		f.clientsOf(12, lockForms, func(c *movingClient) {
+			c.timeout = time.Minute
+			c.relockAt(f.begins + f.between(0, 400))
+			f.AfterFunc(f.begins+f.length-f.now, c.giveUpAfterInquiry)
+		})
+		return f.run((*proxyFault).cutMasters)
+	})
+}
+
+// giveUpAfterInquiry makes a pending call time out as soon as its proxy lets commands continue.
+func (c *movingClient) giveUpAfterInquiry() {
+	if c.conn.client.In(0).Held(c.conn.front.proxy.Now()) {
+		c.at(1, c.giveUpAfterInquiry)
+	} else if c.now-c.called > presence.ShortestPatience {
+		c.giveUp()
+	}
 }
 
 // outbidRelease has a release meet slow masters and a watchdog that renews the lock through the other proxy.

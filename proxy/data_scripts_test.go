@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"redlock-proxy/internal/testenv"
@@ -140,7 +139,7 @@ func TestLockScriptDoesNotWaitForTheBackend(t *testing.T) {
 	_, addr := serveBackend(t, backend.Addr, 10*patience)
 	c, script := dial(t, addr), "return redis.call('exists',KEYS[1])"
 	c.exchange(evalOf(script, "1 n"), ":0")
-	backend.Signal(syscall.SIGSTOP)
+	testenv.Suspend(t, backend)
 	c.exchange(evalSHAOf(script, "1 lock:a"), ":0")
 }
 

@@ -186,6 +186,7 @@ func TestDrainingClusterNodeRunsNoAcquireOfRedisson(t *testing.T) {
 	eventually(t, soon, func() error { // nothing is redirected to a proxy that is new or late
 		tries++
 		key, client := fmt.Sprint("lock", tries), dial(t, drains.cluster)
+		expect(t, client, "+PONG", "PING") // a connection's first command is always a batch of its own
 		client.Queue("EVAL", acquire, "1", key, "600000", "c7e3808d-83d5-4c74-a499-d1af99bb6cfa:1")
 		if got := on(t, client, "WAIT", "0", "0"); !strings.HasPrefix(got, "-MOVED") {
 			return fmt.Errorf("the acquire got %s, want MOVED", got)

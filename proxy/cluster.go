@@ -74,7 +74,7 @@ func (s *session) firstKey(args [][]byte) (key []byte, ok bool) {
 // out, it closes its connections and resends the unanswered scripts. Such a proxy therefore also redirects
 // a script that must not run twice if WAIT follows it.
 func (s *session) isAlone(cmds []redcon.Command) bool {
-	single := len(cmds) == 1 || s.Cluster.IsLeftOut() && s.isUnsafeToResend(cmds)
+	single := len(cmds) == 1 || cluster.IsLeftOut(s.Cluster) && s.isUnsafeToResend(cmds)
 	return single && s.pipeline.State().Pending == 0
 }
 

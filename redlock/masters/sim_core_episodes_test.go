@@ -254,7 +254,8 @@ func startRaces(seed uint64, off rules.Off, workload func(*episode), faults func
 	spacing := 100 * int(s.cfg.stretch())
 	s.cfg.length = millis(spacing * episodes)
 	if faults != nil {
-		s.healthyFrom = s.cfg.length + s.calmDown() + millis(s.roundsMs(6)) // a resync may be taken over, and meet a dispute
+		// A resync may be taken over, and meet a dispute. Both waits follow the longest timeout of any proxy.
+		s.healthyFrom = s.cfg.length + s.calmDown() + millis(s.longestRoundsMs(6))
 	}
 	for i := range episodes {
 		s.at(i*spacing, func() {

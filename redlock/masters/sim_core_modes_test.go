@@ -218,6 +218,15 @@ func (s *sim) roundsMs(n int) int {
 	return n * int(s.proxies[0].reconciler.roundsEnd().Microseconds()) / 1000
 }
 
+// longestRoundsMs is roundsMs for a schedule with mixed timeouts, whose proxies have not yet learned each other's.
+func (s *sim) longestRoundsMs(n int) int {
+	var longest time.Duration
+	for _, p := range s.proxies {
+		longest = max(longest, p.reconciler.roundsEnd())
+	}
+	return n * int(longest.Microseconds()) / 1000
+}
+
 // stretch is the factor for the durations of random schedules, which are written for shortTimeout.
 // It follows the pace, up to the default one. A schedule thus has about the same number of commands
 // and faults at every timeout, and the longer faults outlast the default timeout.

@@ -411,6 +411,13 @@ func TestReleasesAtTheEndOfAnOutageDoNotWaitForAHungStandby(t *testing.T) {
 // The proxy is never absent. Its commands are late because they are outbid on slow links.
 func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
 	tier.Set(t, tier.Timing) // must outbid a command between its rounds
+	t.Run("alone", func(t *testing.T) { departWithARelease(t) })
+	t.Run("after a renewal", func(t *testing.T) { departWithARelease(t, []string{"PEXPIRE", "lock", abandonedTTL}) })
+}
+
+// departWithARelease sends some commands, a release and an increment, and locks again through another proxy.
+func departWithARelease(t *testing.T, before ...[]string) {
+	t.Helper()
 	const slidingCount = `local n = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], 600000) return n`
 	m := startMasters(t, 3)
 	slow, delay := startDelayedProxy(t, m)
@@ -421,7 +428,7 @@ func TestDepartedClientSparesANewerLockButStillCounts(t *testing.T) {
 	expect(t, departing, ":1", count...)
 
 	delay(400 * time.Millisecond)
-	sendOnly(t, departing, lock.release("lock"), count)
+	sendOnly(t, departing, append(before, lock.release("lock"), count)...)
 	_ = departing.Close()
 	counted := 2
 	for began := time.Now(); time.Since(began) < 1100*time.Millisecond; time.Sleep(50 * time.Millisecond) {

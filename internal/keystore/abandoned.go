@@ -105,7 +105,7 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 			continue
 		}
 		// A key does not record who has set its TTL, but its group records who has written it.
-		if w.peerChanged(a.Key) <= waitingSince {
+		if w.history.peerChanged(a.Key) <= waitingSince {
 			continue
 		}
 		at, known := w.renewed(a)
@@ -124,16 +124,17 @@ func (t *Task) sharedStallUntil(write time.Duration) bool {
 	return tooShortForAbsence && (write-t.firstLateRun).Abs() <= stallEndSpread
 }
 
-// renewed returns the Clock time at which a key's TTL was set, if that is known.
+// renewed returns the Clock time at which a key's stored TTL was set, if that is known. The workspace
+// cannot tell, because an earlier task of this attempt may have renewed another proxy's grant.
 func (w *workspace) renewed(a *Access) (at time.Duration, ok bool) {
-	age := time.Duration(a.ttl-a.left) * time.Millisecond
-	if age <= 0 { // it has no TTL, or an earlier task of this attempt has set it
+	ttl, left := w.history.storedLifetime(a.Key)
+	if ttl == 0 { // it has no TTL, or this attempt has created it
 		return 0, false
 	}
 	if findNote(w.notes, redlock.Grant{Key: a.Key, Token: a.Lock.Token, ID: a.Lock.ID}) != nil { // an adoption hides the age
 		return 0, false
 	}
-	return w.s.now() - age, true
+	return w.s.now() - time.Duration(ttl-left)*time.Millisecond, true
 }
 
 // releases reports whether a run has ended the lock at a written key, or made it end earlier. Other
@@ -153,11 +154,39 @@ func (w *workspace) releases(r *run, a *Access) bool {
 	return false
 }
 
+// history is what had happened to the keys of a workspace before its tasks ran.
+type history interface {
+	// peerChanged returns [register.View.PeerChanged] of a key's group.
+	peerChanged(key []byte) time.Duration
+	// storedLifetime returns [keyspace.Keys.Lifetime] of a key as it was loaded. It decodes the key
+	// again, so that only late releases pay for it.
+	storedLifetime(key []byte) (ttl, left int64)
+}
+
 func (g *group) peerChanged([]byte) time.Duration { return g.view.PeerChanged }
 
-func (all snapshots) peerChanged(key []byte) time.Duration {
-	if snap := all[string(keyspace.Group(key))]; snap != nil {
+func (g *group) storedLifetime(key []byte) (ttl, left int64) {
+	stored, _ := Inspect(g.stored, g.storedAge, g.s.grace) // it has been decoded before
+	return stored.Keys.Lifetime(key)
+}
+
+// snapshotHistory is the history of keys that were loaded from snapshots.
+type snapshotHistory struct {
+	s   *Store
+	all snapshots
+}
+
+func (h snapshotHistory) peerChanged(key []byte) time.Duration {
+	if snap := h.all[string(keyspace.Group(key))]; snap != nil {
 		return snap.peerChanged
 	}
 	return 0
+}
+
+func (h snapshotHistory) storedLifetime(key []byte) (ttl, left int64) {
+	if !h.all.has(key) {
+		return 0, 0
+	}
+	group := string(keyspace.Group(key))
+	return h.s.load(snapshots{group: h.all[group]}).keys.Lifetime(key)
 }

@@ -197,7 +197,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfOKToStopAfterFaults":             {152977379},
 
 	"TestSimulationOfAbandonedReleases/masters_cut":      {237, 6481},
-	"TestSimulationOfReleasesAbandonedAfterAnAbsence":    {17, 272, 353},
+	"TestSimulationOfReleasesAbandonedAfterAnAbsence":    {17, 272, 353, 50161197, 50161277, 50161572, 50161617},
 	"TestSimulationOfReleasesBesideRenewals/short_stall": {6465},
 }
 

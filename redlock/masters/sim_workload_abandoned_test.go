@@ -381,6 +381,47 @@ func TestSimulationOfReleasesBehindOtherWrites(t *testing.T) {
 	})
 }
 
+// outbidBatch has the slow proxy run a hash lock's release in one attempt with an earlier command. The
+// other proxy outbids both with writes to the same group, until after the client has given up.
+func outbidBatch(seed uint64, start func(*proxyFault, *movingClient)) *sim {
+	f := newProxyFault(seed, 2, skips{})
+	f.length = 4 * time.Second
+	f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
+		c.key, c.timeout = "{tag}lock", 2*time.Second
+		start(f, c)
+	})
+	for ms := 50; ms < 2500; ms += 200 {
+		f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask("INCR {tag}counter")) })
+	}
+	return f.run((*proxyFault).slowMasters)
+}
+
+// The watchdog's renewal resets the age of the client's next lock just before the old release runs.
+func TestSimulationOfAbandonedReleasesBehindRenewals(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+		return outbidBatch(seed, func(f *proxyFault, c *movingClient) {
+			f.AfterFunc(f.begins+99*time.Millisecond-f.now, func() { f.proxies[0].keys.Do(scriptTask("PEXPIRE " + c.key + " 90000")) })
+			c.relockAt(f.begins + 100*time.Millisecond)
+		})
+	})
+}
+
+// A lock that the release's own attempt has granted cannot be one of another proxy.
+func TestSimulationOfAbandonedReleasesBehindAcquires(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+		return outbidBatch(seed, func(f *proxyFault, c *movingClient) {
+			f.AfterFunc(f.begins+100*time.Millisecond-f.now, func() {
+				for _, command := range []simCommand{c.form.acquire(c.key, "me"), c.form.release(c.key, "me")} {
+					conn := f.proxies[0].front.dial()
+					conn.send(command, func(bool, error) {})
+					f.AfterFunc(c.timeout, conn.close)
+				}
+			})
+			c.verify = c.wantFree
+		})
+	})
+}
+
 func TestSimulationCatchesAbandonedReleases(t *testing.T) {
 	for name, run := range map[string]schedule{
 		"without any check":              abandonedReleases((*proxyFault).pause, skips{heldStarts: true}),
@@ -483,11 +524,13 @@ func (c *movingClient) releasesPatientlyAt(at time.Duration) {
 			}
 		})
 	})
-	c.verify = func() {
-		c.form.acquire(c.key, "next")(c.proxies[0], simCaller{}, func(granted bool, err error) {
-			if !granted {
-				c.fault("%s: the released lock is not free: %v", c.key, err)
-			}
-		})
-	}
+	c.verify = c.wantFree
+}
+
+func (c *movingClient) wantFree() {
+	c.form.acquire(c.key, "next")(c.proxies[0], simCaller{}, func(granted bool, err error) {
+		if !granted {
+			c.fault("%s: the released lock is not free: %v", c.key, err)
+		}
+	})
 }

@@ -255,7 +255,7 @@ func startRaces(seed uint64, off rules.Off, workload func(*episode), faults func
 	s.cfg.length = millis(spacing * episodes)
 	if faults != nil {
 		// A resync may be taken over, and meet a dispute. Both waits follow the longest timeout of any proxy.
-		s.healthyFrom = s.cfg.length + s.calmDown() + millis(s.longestRoundsMs(6))
+		s.healthyFrom = s.cfg.length + s.calmDown() + millis(s.roundsMs(6))
 	}
 	for i := range episodes {
 		s.at(i*spacing, func() {

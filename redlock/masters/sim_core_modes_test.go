@@ -214,12 +214,8 @@ func (s *sim) lateMs() int { return int((s.timeout() + s.cfg.times().Aftermath()
 func (s *sim) lasts(ms int) { s.cfg.length = max(s.cfg.length, millis(ms)) }
 
 // roundsMs is n timeouts in milliseconds, with the margin that proxies add when they wait for a round.
+// With mixed timeouts, it takes the longest.
 func (s *sim) roundsMs(n int) int {
-	return n * int(s.proxies[0].reconciler.roundsEnd().Microseconds()) / 1000
-}
-
-// longestRoundsMs is roundsMs for a schedule with mixed timeouts, whose proxies have not yet learned each other's.
-func (s *sim) longestRoundsMs(n int) int {
 	var longest time.Duration
 	for _, p := range s.proxies {
 		longest = max(longest, p.reconciler.roundsEnd())

@@ -178,10 +178,11 @@ var failureRates = failureCounts{
 	expected.LateRelease: 25,
 }
 
-// higherFailureRates are for tests whose workloads all meet a failure. One long cut affects about
+// higherFailureRates are for tests whose workloads aim at a failure. One long cut affects about
 // seven keys, so the rate leaves room for more variance than ceilingOf assumes.
 var higherFailureRates = map[string]failureCounts{
 	"TestSimulationOfOneFaultWithSimpleLocks/zones_cut": {expected.DividedZones: 1800},
+	"TestSimulationOfAbandonedReleasesBehindAcquires":   {expected.DroppedRelease: 300}, // with large values
 }
 
 // overCeiling describes the failures that n schedules of a test found too often.
@@ -197,7 +198,7 @@ func (c *failureCounts) overCeiling(test string, n int) (excess []string) {
 // expectFailure counts a finding whose cause the caller has established.
 func (s *sim) expectFailure(f expected.Failure, key string) {
 	s.note("EXPECTED FAILURE, %s: %s", f, key)
-	consensusAvoidsIt := f != expected.LateRelease
+	consensusAvoidsIt := f != expected.LateRelease && f != expected.DroppedRelease
 	if s.count.failures.add(f, 1); *simStrict || s.cfg.consensus == consensusOnAll && consensusAvoidsIt {
 		s.fault("%s: %s", f, key)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,7 +55,10 @@ var _ keystore.Releaser = scriptReply{}
 
 func (r scriptReply) Releases([]byte, bool) bool { return r.releases }
 
-func scriptCommand(key string, script func(*keyspace.Keys) scriptReply) simCommand {
+// lockScript is a client's script on one key.
+type lockScript func(*keyspace.Keys) scriptReply
+
+func scriptCommand(key string, script lockScript) simCommand {
 	return func(p *simProxy, caller simCaller, done func(bool, error)) {
 		t := &keystore.Task{Keys: [][]byte{[]byte(key)}, Renews: true, Run: func(keys *keyspace.Keys) any { return script(keys) }}
 		p.deliver(caller.owns(t), func(r keystore.Result, err error) {
@@ -64,22 +68,25 @@ func scriptCommand(key string, script func(*keyspace.Keys) scriptReply) simComma
 	}
 }
 
-func acquireHash(key, owner string) simCommand {
-	return scriptCommand(key, func(keys *keyspace.Keys) scriptReply {
+func acquireHash(key, owner string) simCommand { return scriptCommand(key, acquireScript(key, owner)) }
+func releaseHash(key, owner string) simCommand { return scriptCommand(key, releaseScript(key, owner)) }
+
+func acquireScript(key, owner string) lockScript {
+	return func(keys *keyspace.Keys) scriptReply {
 		if callOn(keys, "EXISTS", key).Int != 0 {
 			return scriptReply{}
 		}
 		callOn(keys, "HSET", key, owner, 1)
 		callOn(keys, "PEXPIRE", key, movingTTL)
 		return scriptReply{ok: true}
-	})
+	}
 }
 
-func releaseHash(key, owner string) simCommand {
-	return scriptCommand(key, func(keys *keyspace.Keys) scriptReply {
+func releaseScript(key, owner string) lockScript {
+	return func(keys *keyspace.Keys) scriptReply {
 		released := callOn(keys, "HDEL", key, owner).Int == 1
 		return scriptReply{ok: released, releases: released}
-	})
+	}
 }
 
 // movingClient locks one key.
@@ -351,7 +358,7 @@ func outbidRelease(skip skips) schedule {
 		f.clientsOf(4, []lockForm{hashForm}, func(c *movingClient) {
 			c.relockAt(f.begins + time.Millisecond)
 			for ms := 100; ms < 2000; ms += 300 {
-				f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask("PEXPIRE " + c.key + " 90000")) })
+				f.scriptAt(ms, 1, "PEXPIRE "+c.key+" 90000")
 			}
 		})
 		return f.run((*proxyFault).slowMasters)
@@ -362,64 +369,107 @@ func TestSimulationOfOutbidReleases(t *testing.T) {
 	runSchedules(t, max(*simSchedules/10, 5), outbidRelease(skips{}))
 }
 
-// A release waits behind an outbid write to another key of its group. The slow proxy completes that
-// write after the client has locked again, so it is the group's last writer when the release runs.
-func TestSimulationOfReleasesBehindOtherWrites(t *testing.T) {
-	const sibling = "INCR {tag}counter"
-	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
-		f := newProxyFault(seed, 2, skips{})
-		f.length = 4 * time.Second
-		f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
-			c.key, c.timeout = "{tag}lock", 2*time.Second
-			c.relockAt(f.begins + 100*time.Millisecond)
-		})
-		f.AfterFunc(f.begins+time.Millisecond-f.now, func() { f.proxies[0].keys.Do(scriptTask(sibling)) })
-		for ms := 50; ms < 2000; ms += 200 {
-			f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask(sibling)) })
-		}
-		return f.run((*proxyFault).slowMasters)
-	})
-}
-
-// outbidBatch has the slow proxy run a hash lock's release in one attempt with an earlier command. The
-// other proxy outbids both with writes to the same group, until after the client has given up.
-func outbidBatch(seed uint64, start func(*proxyFault, *movingClient)) *sim {
+// outbidGroup has the other proxy outbid the slow one for the group of a hash lock. It writes to another
+// key of the group until a time in milliseconds, at which the lock's client has given up or is about to.
+func outbidGroup(seed uint64, until int, start func(*proxyFault, *movingClient)) *sim {
 	f := newProxyFault(seed, 2, skips{})
 	f.length = 4 * time.Second
 	f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
 		c.key, c.timeout = "{tag}lock", 2*time.Second
 		start(f, c)
 	})
-	for ms := 50; ms < 2500; ms += 200 {
-		f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[1].keys.Do(scriptTask("INCR {tag}counter")) })
+	for ms := 50; ms < until; ms += 200 {
+		f.scriptAt(ms, 1, writeSibling)
 	}
 	return f.run((*proxyFault).slowMasters)
+}
+
+const writeSibling = "INCR {tag}counter"
+
+// scriptAt has a proxy run a script some milliseconds after the fault has begun.
+func (f *proxyFault) scriptAt(ms, proxy int, script string) {
+	f.AfterFunc(f.begins+millis(ms)-f.now, func() { f.proxies[proxy].keys.Do(scriptTask(script)) })
+}
+
+// A release waits behind an outbid write to another key of its group. The slow proxy completes that
+// write after the client has locked again, so it is the group's last writer when the release runs.
+func TestSimulationOfReleasesBehindOtherWrites(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+		return outbidGroup(seed, 2000, func(f *proxyFault, c *movingClient) {
+			c.relockAt(f.begins + 100*time.Millisecond)
+			f.scriptAt(1, 0, writeSibling)
+		})
+	})
 }
 
 // The watchdog's renewal resets the age of the client's next lock just before the old release runs.
 func TestSimulationOfAbandonedReleasesBehindRenewals(t *testing.T) {
 	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
-		return outbidBatch(seed, func(f *proxyFault, c *movingClient) {
-			f.AfterFunc(f.begins+99*time.Millisecond-f.now, func() { f.proxies[0].keys.Do(scriptTask("PEXPIRE " + c.key + " 90000")) })
+		return outbidGroup(seed, 2500, func(f *proxyFault, c *movingClient) {
+			f.scriptAt(99, 0, "PEXPIRE "+c.key+" 90000")
 			c.relockAt(f.begins + 100*time.Millisecond)
 		})
 	})
 }
 
-// A lock that the release's own attempt has granted cannot be one of another proxy.
-func TestSimulationOfAbandonedReleasesBehindAcquires(t *testing.T) {
-	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
-		return outbidBatch(seed, func(f *proxyFault, c *movingClient) {
-			f.AfterFunc(f.begins+100*time.Millisecond-f.now, func() {
-				for _, command := range []simCommand{c.form.acquire(c.key, "me"), c.form.release(c.key, "me")} {
-					conn := f.proxies[0].front.dial()
-					conn.send(command, func(bool, error) {})
-					f.AfterFunc(c.timeout, conn.close)
+// abandonedPair has a client send an acquire and its release to the slow proxy, and give up on both.
+func abandonedPair(seed uint64) *sim {
+	return outbidGroup(seed, 2500, func(f *proxyFault, c *movingClient) {
+		var acquire, release abandonedScript
+		f.AfterFunc(f.begins+100*time.Millisecond-f.now, func() {
+			acquire.send(c, acquireScript(c.key, "me"))
+			release.send(c, releaseScript(c.key, "me"))
+		})
+		c.verify = func() {
+			c.form.acquire(c.key, "next")(f.proxies[0], simCaller{}, func(granted bool, err error) {
+				if !granted && err == nil && release.wasDroppedAfter(&acquire) {
+					f.expectFailure(expected.DroppedRelease, c.key)
+				} else if !granted {
+					c.fault("%s: the released lock is not free: %v", c.key, err)
 				}
 			})
-			c.verify = c.wantFree
-		})
+		}
 	})
+}
+
+// abandonedScript is what has become of a script whose client has given up.
+type abandonedScript struct {
+	lastRun time.Duration // the scripts of one attempt run at the same time
+	ok      bool
+	err     error
+}
+
+// send uses a new connection to the slow proxy, and closes it after the client's timeout.
+func (a *abandonedScript) send(c *movingClient, script lockScript) {
+	command := scriptCommand(c.key, func(keys *keyspace.Keys) scriptReply {
+		a.lastRun = c.now
+		return script(keys)
+	})
+	conn := c.proxies[0].front.dial()
+	conn.send(func(p *simProxy, caller simCaller, done func(bool, error)) {
+		command(p, caller, func(ok bool, err error) {
+			a.ok, a.err = ok, err
+			done(ok, err)
+		})
+	}, func(bool, error) {})
+	c.AfterFunc(c.timeout, conn.close)
+}
+
+// wasDroppedAfter reports whether the proxy dropped this release as late, after it had granted an
+// acquire in an earlier attempt.
+func (a *abandonedScript) wasDroppedAfter(acquire *abandonedScript) bool {
+	dropped := a.err != nil && strings.Contains(a.err.Error(), "its lock may have a new holder")
+	return dropped && acquire.ok && acquire.lastRun < a.lastRun
+}
+
+// A lock that the release's own attempt has granted cannot be one of another proxy.
+func TestSimulationOfAbandonedReleasesBehindAcquires(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), abandonedPair)
+}
+
+// With large values, the release can miss the attempt of its acquire.
+func TestSimulatedDroppedRelease(t *testing.T) {
+	wantOnlyFailure(t, abandonedPair(largeSeeds+50161172), expected.DroppedRelease)
 }
 
 func TestSimulationCatchesAbandonedReleases(t *testing.T) {

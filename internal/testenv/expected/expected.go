@@ -171,5 +171,11 @@ const (
 	SummedAttempts Failure = "summed attempts" // avoided by consensus: reasoned
 )
 
-// Open bugs are the failures that we intend to fix. No check excuses one at present, so this group
-// is empty. docs/limits.md lists the known ones under "Open bugs".
+// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
+// together with those that no check excuses.
+const (
+	// DroppedRelease: a client gave up on the acquire of a hash lock and on its release, while another
+	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
+	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
+	DroppedRelease Failure = "dropped release"
+)

@@ -20,7 +20,9 @@ var (
 )
 
 const (
-	installLastRelease = "dpkg --install /dist/last-release.deb"
+	installLastRelease = "dpkg --install /dist/" + harness.LastRelease + ".deb"
+	// The service of release 0.8.0 has a dynamic user, which postinst must not take for the package's user.
+	installDynamicUser = "dpkg --install /dist/" + harness.NoHandoverRelease + ".deb"
 	serviceLog         = "journalctl --unit redlock-proxy --output cat"
 	// cli is a client of the service's plaintext port, with the password that the package has generated.
 	cli = "REDISCLI_AUTH=$(</etc/redlock-proxy/password) redis-cli "
@@ -33,13 +35,17 @@ const (
 func TestPackageUnderSystemd(t *testing.T) {
 	tier.Set(t, tier.Package)
 	dist := release(t)
-	packageLastRelease(t, dist)
+	packageRelease(t, dist, harness.LastRelease, harness.LastVersion)
+	packageRelease(t, dist, harness.NoHandoverRelease, "0.8.0")
 	for name, scenario := range map[string]func(*systemdHost){
 		"Debian package":  func(h *systemdHost) { h.followChecklist(debianPackage) },
 		"RPM":             func(h *systemdHost) { h.followChecklist(rpmPackage) },
-		"upgrade":         (*systemdHost).upgradeAndPurge,
 		"unresolved name": (*systemdHost).startBeforeNamesResolve,
 		"taken port":      (*systemdHost).startOnTakenPort,
+		"dynamic user":    func(h *systemdHost) { h.upgradeAndPurge(installDynamicUser, debianPackage.install) },
+		"upgrade": func(h *systemdHost) {
+			h.upgradeAndPurge(installLastRelease, debianPackage.install, installLastRelease, debianPackage.install)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -50,13 +56,13 @@ func TestPackageUnderSystemd(t *testing.T) {
 	}
 }
 
-// packageLastRelease writes last-release.deb, with that release's program, unit and scripts.
+// packageRelease writes COMMIT.deb, with that release's program, unit and scripts.
 // Its own release.sh would compile every Go package again, for the profile.
-func packageLastRelease(t *testing.T, dist string) {
+func packageRelease(t *testing.T, dist, commit, version string) {
 	t.Helper()
-	source, err := harness.ReleaseSource("../..", harness.LastRelease)
+	source, err := harness.ReleaseSource("../..", commit)
 	must(t, err)
-	program, err := harness.BuildRelease("../..", harness.LastRelease)
+	program, err := harness.BuildRelease("../..", commit)
 	must(t, err)
 	runIn(t, t.TempDir(), "bash", "-euc", `
 		deploy=$1/integration/deploy
@@ -65,8 +71,8 @@ func packageLastRelease(t *testing.T, dist string) {
 		install -D "$deploy"/release/{postinst,prerm,postrm} -t DEBIAN
 		sed "s/@PACKAGE_VERSION@/$3/; s/@ARCH@/$4/; s/@SIZE@/1/" "$deploy/release/control" >DEBIAN/control
 		chmod 755 .
-		dpkg-deb --root-owner-group -Znone --build . "$5/last-release.deb"`,
-		"bash", source, program, harness.LastVersion, runtime.GOARCH, dist)
+		dpkg-deb --root-owner-group -Znone --build . "$5/$6.deb"`,
+		"bash", source, program, version, runtime.GOARCH, dist, commit)
 }
 
 // startDurableMasters starts three masters with the password "old". Their names do not resolve yet.
@@ -182,10 +188,10 @@ func (h *systemdHost) checkSecretsArePrivate() {
 	h.expect(fmt.Sprintf(readable, "redlock-proxy"), "masters-password tls.crt tls.key users.acl")
 }
 
-// upgradeAndPurge upgrades a running installation of the last release that holds a lock. Its settings
+// upgradeAndPurge installs the later packages over a running first one that holds a lock. Its settings
 // predate the metrics port of new installations, and it gets a secret by LoadCredential.
-func (h *systemdHost) upgradeAndPurge() {
-	h.run(installLastRelease)
+func (h *systemdHost) upgradeAndPurge(first string, later ...string) {
+	h.run(first)
 	h.resolveMasters()
 	h.run(`cd /etc/redlock-proxy
 		: >env
@@ -202,7 +208,7 @@ func (h *systemdHost) upgradeAndPurge() {
 	const files = "cd /etc/redlock-proxy; stat --format '%n %a %U:%G' *; sha256sum *"
 	before := h.run(files)
 
-	for i, install := range []string{debianPackage.install, installLastRelease, debianPackage.install} {
+	for i, install := range later {
 		const invocation = "systemctl show --value --property InvocationID redlock-proxy"
 		previous := h.run(invocation)
 		h.run(install)

@@ -22,16 +22,21 @@ func TestWatchOfConsensusKeysWorksOnFullMasters(t *testing.T) {
 	}
 }
 
-func TestLastReleaseKeepsAndIgnoresMarks(t *testing.T) {
+func TestUpgradeAndRollbackKeepWatchMarks(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
+	forUpgradeAndRollback(t, harness.LastRelease, keepWatchMarks)
+}
+
+// keepWatchMarks requires the reader to hide the writer's marks, and to remove one only when it writes that key.
+func keepWatchMarks(t *testing.T, writer, reader string) {
 	m := startMasters(t, 3)
-	old := startReady(t, releasedBinary(t, harness.LastRelease), m)
-	current := startReady(t, binary, m, harness.ConsensusFlags()...)
-	watcher, c := dial(t, current.Addr), dial(t, old.Addr)
+	other := startReady(t, reader, m)
+	marking := startReady(t, writer, m, harness.ConsensusFlags()...)
+	watcher, c := dial(t, marking.Addr), dial(t, other.Addr)
 	expect(t, watcher, "+OK", "WATCH", "k", "{k}a")
-	expect(t, dial(t, current.Addr), "+OK", "WATCH", "lock", "{tag}lock")
-	for _, p := range []*harness.Proxy{old, current} {
+	expect(t, dial(t, marking.Addr), "+OK", "WATCH", "lock", "{tag}lock")
+	for _, p := range []*harness.Proxy{other, marking} {
 		c := dial(t, p.Addr)
 		expect(t, c, ":0", "EXISTS", "k", "{k}a", "lock", "{tag}lock")
 		expect(t, c, ":0", "DBSIZE")
@@ -39,12 +44,18 @@ func TestLastReleaseKeepsAndIgnoresMarks(t *testing.T) {
 	}
 	for _, key := range []string{"lock", "{tag}lock", "{k}neighbor"} {
 		expect(t, c, "+OK", acquire(key, "mine", lockTTL)...)
-		expect(t, dial(t, current.Addr), "$-1", acquire(key, "rival", lockTTL)...)
+		expect(t, dial(t, marking.Addr), "$-1", acquire(key, "rival", lockTTL)...)
 		expect(t, c, "+OK", "SET", key, "next", "PX", lockTTL) // an adoption, which is tidied
 		expect(t, c, ":1", release(key, "next")...)
 	}
 	expect(t, watcher, "+OK", "MULTI")
 	expect(t, watcher, "[]", "EXEC")
+
+	expect(t, watcher, "+OK", "WATCH", "k")
+	expect(t, c, "+OK", acquire("k", "mine", lockTTL)...)
+	expect(t, c, ":1", release("k", "mine")...) // only the missing mark shows these writes
+	expect(t, watcher, "+OK", "MULTI")
+	expect(t, watcher, "*-1", "EXEC")
 }
 
 func TestMarksAreResyncedAndExpire(t *testing.T) {

@@ -25,6 +25,7 @@ func deploymentsByRelease() map[string]deployment {
 		slices.Concat(format4.flags, []string{"--consensus-keys", "consensus:*"}),
 		slices.Concat(format4.kinds, []storedState{storedLock("consensus:lock", 0, "mine")}),
 	}
+	watched := deployment{consensus.flags, slices.Concat(consensus.kinds, []storedState{storedWatchedLock()})}
 	firstFlags := []string{
 		"--max-in-flight=512", "--write-timeout=20s", "--client-query-buffer-limit=64mb",
 		"--client-output-buffer-limit=2mb", "--pubsub-output-buffer-limit=4mb",
@@ -37,7 +38,8 @@ func deploymentsByRelease() map[string]deployment {
 		harness.UnsealedRelease:    format4,
 		harness.UnpinnedRelease:    format4,
 		harness.NoConsensusRelease: format4,
-		harness.LastRelease:        consensus,
+		harness.NoHandoverRelease:  consensus,
+		harness.LastRelease:        watched,
 	}
 }
 

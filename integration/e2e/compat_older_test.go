@@ -76,10 +76,10 @@ func TestBookkeepingOfTheLastReleaseOpens(t *testing.T) {
 
 func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
 	t.Parallel()
-	openBookkeepingOf(t, harness.NoConsensusRelease)
+	openBookkeepingOf(t, harness.NoHandoverRelease)
 }
 
-// TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.7.0, each with
+// TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.8.0, each with
 // the kinds of state that it can store.
 func TestBookkeepingOfEarlierReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
@@ -88,13 +88,20 @@ func TestBookkeepingOfEarlierReleasesOpens(t *testing.T) {
 	bookkeepingTests().upgradeFrom(t, harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease)
 	markerTests().upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease)
 	membershipTests().upgradeFrom(t, harness.UnpinnedRelease)
+	openBookkeepingOf(t, harness.NoConsensusRelease)
+}
+
+func TestConsensusKeysOfOlderReleasesOpen(t *testing.T) {
+	tier.Set(t, tier.Slow)
+	t.Parallel()
+	stateTests{"fenced locks": keepConsensusKeys, "leases of a withdrawal": keepLeasesOfAWithdrawal}.upgradeFrom(t, harness.NoHandoverRelease)
 }
 
 func TestMigrationOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
 	stateTests{"migration": finishMigration}.upgradeFrom(t, harness.Format3Release, harness.Format4Release,
-		harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
+		harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease)
 }
 
 // finishMigration stops the writer while one lock is held on the data backend and one on the
@@ -117,7 +124,7 @@ func finishMigration(t *testing.T, writer, reader string) {
 func TestMembershipChangeOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	stateTests{"add": finishAdd}.upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease)
+	stateTests{"add": finishAdd}.upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease)
 }
 
 // finishAdd kills the writer once it has stored a set with a fourth master.

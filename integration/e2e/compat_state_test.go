@@ -97,6 +97,13 @@ func format4State() []storedState {
 	return append(append(format3State(), adoptedState()...), token, claimed)
 }
 
+// storedWatchedLock is a lock with a mark of WATCH. It needs --consensus-keys 'consensus:*'.
+func storedWatchedLock() storedState {
+	s := storedLock("consensus:watched", 0, "mine")
+	s.store = append(s.store, "WATCH @ -> +OK")
+	return s
+}
+
 // run sends steps to a proxy. Each generation has its own key.
 func (s storedState) run(t *testing.T, p *harness.Proxy, generation int, steps ...string) {
 	t.Helper()

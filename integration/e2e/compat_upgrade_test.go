@@ -163,8 +163,8 @@ func (v *inventory) removeLast(t *testing.T, p *harness.Proxy) {
 func TestUpgradeAndRollback(t *testing.T) {
 	t.Parallel()
 	old := releasedBinary(t, harness.LastRelease)
-	f := startFleet(t, old)
-	stored, fenced := inventory{kinds: format4State()}, regrantedLock{key: "fenced"}
+	f := startFleet(t, old, "--consensus-keys", "consensus:*")
+	stored, fenced := inventory{kinds: append(format4State(), storedWatchedLock())}, regrantedLock{key: "fenced"}
 	for i, program := range []string{binary, old, binary} {
 		t.Logf("rolling to %s", program)
 		stored.store(t, f.proxies[0]) // stays until the end

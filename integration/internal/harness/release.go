@@ -20,11 +20,12 @@ const (
 	UnsealedRelease    = "392c36d"  // 0.5.0, the last without seals, withdrawals, marked horizons and seats
 	UnpinnedRelease    = "33685571" // 0.6.0, the last without pins, slots of run and reports for other proxies
 	NoConsensusRelease = "86a39d82" // 0.7.0, the last without --consensus-keys and marks on finite horizons
-	LastRelease        = "f2613775"
+	NoHandoverRelease  = "f2613775" // 0.8.0, the last without script handover, marks of WATCH and the check for a replaced proxy
+	LastRelease        = "319f5fa7"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.8.0"
+const LastVersion = "0.9.0"
 
 // Profile is the file at the repository's root that releases use for profile-guided optimization.
 // Under the name default.pgo, Go would apply it to every build, and tests would compile

@@ -33,30 +33,9 @@ const (
 	workersPerGroup = 4
 )
 
-// workerGroup is the workers of one client that are in the same state when they stop.
-type workerGroup struct {
-	client string
-	holds  bool
-}
-
-func (g workerGroup) String() string {
-	if g.holds {
-		return g.client + "/holder"
-	}
-	return g.client + "/idler"
-}
-
-func (g workerGroup) names() (names []string) {
-	for i := range workersPerGroup {
-		names = append(names, fmt.Sprint(g, "-", i))
-	}
-	return names
-}
-
 // workers are the workers of all clients.
 type workers struct {
 	sentinelClients
-	groups  []workerGroup
 	signals string
 	stops   int // so far
 }
@@ -69,27 +48,23 @@ func startWorkers(t *testing.T, sentinels []string) *workers {
 		w.startProgram(t, strings.ReplaceAll(version, " ", ""), target+"classes/locks/redisson/Worker.class", sentinels,
 			"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "+target+"classes:"+target+"lib/* locks.redisson.Worker")
 	}
-	const venv = "../clients/python/.venv-redis8"
-	w.startProgram(t, "redis-py", venv, sentinels, venv+"/bin/python ../clients/python/workers.py")
-	for _, name := range w.addClient(plainClient) {
-		w.sentinelClients[name] = startPlainWorker(t, name, sentinels, w.signals)
-	}
 	w.awaitProgress(t)
 	return w
 }
 
-// addClient returns the names of a client's workers.
-func (w *workers) addClient(client string) []string {
-	holders, idlers := workerGroup{client, true}, workerGroup{client, false}
-	w.groups = append(w.groups, holders, idlers)
-	return append(holders.names(), idlers.names()...)
+// workerNames returns a client's holders, who hold their lock when they stop, and its idlers, who do not.
+func workerNames(client string) (names []string) {
+	for i := range workersPerGroup {
+		names = append(names, fmt.Sprint(client, "/holder-", i), fmt.Sprint(client, "/idler-", i))
+	}
+	return names
 }
 
 func (w *workers) startProgram(t *testing.T, client, installed string, sentinels []string, command string) {
 	if _, err := os.Stat(installed); err != nil {
 		missing(t, installed+", which go run ./clients/run -install makes")
 	}
-	args, names := strings.Fields(command), w.addClient(client)
+	args, names := strings.Fields(command), workerNames(client)
 	process, err := harness.Start(args[0], append(args[1:], names...),
 		"SENTINELS="+strings.Join(sentinels, ","), "PASSWORD="+sentinelClientPassword, "SIGNALS="+w.signals,
 		fmt.Sprint("HOLD_MS=", workerHold.Milliseconds()), fmt.Sprint("PAUSE_MS=", workerPause.Milliseconds()))

@@ -28,14 +28,13 @@ func (s system) String() string { return [...]string{"build", "baseline", "redis
 type lab struct {
 	options
 	builds  builds
-	dir     string
 	network *harness.Network
 	agents  *agents
 }
 
 // openLab must run in the namespaces that [isolate] creates.
 func openLab(o options, b builds) (l *lab, err error) {
-	l = &lab{options: o, builds: b, dir: memoryDir}
+	l = &lab{options: o, builds: b}
 	if l.traces == "" {
 		l.traces, err = os.MkdirTemp("", "redlock-compare-")
 	} else {
@@ -47,7 +46,7 @@ func openLab(o options, b builds) (l *lab, err error) {
 	if l.network, err = harness.StartNetwork(linkDelay); err != nil {
 		return nil, err
 	}
-	l.agents, err = startAgents(l.dir)
+	l.agents, err = startAgents(memoryDir)
 	return l, err
 }
 

@@ -39,11 +39,20 @@ func formatRow(r row, b builds) string {
 }
 
 func formatDifferences(rows []row) string {
-	var parts []string
+	largest := largestExcesses(rows)
+	return fmt.Sprintf("The largest excess of either build over the other is %.1f for keys, %.1f for errors, and %.1f in masked faults.",
+		largest[keyLimit], largest[errorLimit], largest[maskedLimit])
+}
+
+// moreThanRedis names the counts in which the build's total is higher than Redis's, by any amount.
+func moreThanRedis(r row) string {
+	var names []string
 	for h := range harmCount {
-		parts = append(parts, fmt.Sprintf("%s %.1f (limit %.1f)", h, largestDifference(rows, h), excessLimits[h]))
+		if r.results[buildSystem].counts[h] > r.results[redisSystem].counts[h] {
+			names = append(names, h.String())
+		}
 	}
-	return "The largest excess of either build over the other: " + strings.Join(parts, ", ") + "."
+	return strings.Join(names, ", ")
 }
 
 func writeResults(l *lab, rows []row, took time.Duration) error {
@@ -64,7 +73,7 @@ The run used seed %d and Redis %s. It took %.0f minutes on one Linux %s machine 
 
 Each entry shows **%s**.
 
-| Cell | Faults | %s | %s | %s | Clearly worse than Redis | Verdict |
+| Cell | Faults | %s | %s | %s | More than on Redis | Verdict |
 |---|--:|--:|--:|--:|---|---|
 `, len(libraries), detectionTime, linkDelay,
 		l.seed, regexp.MustCompile(`[\d.]+`).Find(version), took.Minutes(), runtime.GOARCH, runtime.NumCPU(), l.parallel,
@@ -73,13 +82,9 @@ Each entry shows **%s**.
 		if r.err != nil {
 			return fmt.Errorf("%s is unchanged, because %s is incomplete", resultsFile, r.cell)
 		}
-		var worse []string
-		for _, h := range r.clearlyWorseThan(redisSystem) {
-			worse = append(worse, h.String())
-		}
 		fmt.Fprintf(&page, "| `%s` | %d | %s | %s | %s | %s | %s |\n", r.cell, r.cell.faults(l.rounds),
 			r.results[buildSystem], r.results[baselineSystem], r.results[redisSystem],
-			strings.Join(worse, ", "), cmp.Or(strings.Join(r.problems(), "; "), "passed"))
+			moreThanRedis(r), cmp.Or(strings.Join(r.problems(), "; "), "passed"))
 	}
 	fmt.Fprintf(&page, "\n%s\n", formatDifferences(rows))
 	return os.WriteFile(resultsFile, []byte(page.String()), 0o644)

@@ -161,7 +161,7 @@ func (s *site) close() {
 	for _, server := range s.servers {
 		server.host.Remove()
 	}
-	_ = os.RemoveAll(s.dir) // its parent is removed at the end
+	_ = os.RemoveAll(s.dir) // its file system ends with this process
 }
 
 func (s *server) addr() string { return s.host.Addr(s.port) }

@@ -43,7 +43,7 @@ func (t *trial) String() string { return fmt.Sprintf("%s.%s.%d", t.cell, t.syste
 
 // deploy starts the servers.
 func (t *trial) deploy(l *lab) (err error) {
-	if t.site, err = newSite(l.network, l.dir); err != nil {
+	if t.site, err = newSite(l.network, memoryDir); err != nil {
 		return err
 	}
 	if t.system == redisSystem {

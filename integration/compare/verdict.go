@@ -5,14 +5,33 @@ import (
 	"math"
 )
 
-// excessLimits say when a count is clearly higher than another. README.md derives them from a run of
-// one build against itself.
-var excessLimits = [harmCount]float64{secondHolders: 3, leftHeld: 3, lostLocks: 3, failedCalls: 5}
+// A count is clearly higher than another if its [excess] is above a limit. README.md derives these
+// figures from a run of one build against itself.
+const (
+	keyLimit    = 4.0
+	errorLimit  = 5.5
+	maskedLimit = 2.5 // for all counts of a fault that clients should not notice
+	// leastRatio matters for counts in the thousands, which follow the length of an outage.
+	leastRatio = 1.25
+)
 
-// excess is the difference of two counts, in units of its standard deviation if all events were independent.
+// excess is by how many standard deviations a count exceeds another, if all events were independent.
 func excess(count, other int) float64 {
-	return float64(count-other) / math.Sqrt(float64(max(count+other, 1)))
+	if float64(count) <= leastRatio*float64(other) {
+		return 0
+	}
+	return float64(count-other) / math.Sqrt(float64(count+other))
 }
+
+// comparison is one count of two systems.
+type comparison struct {
+	harm         harm
+	libraries    string
+	count, other int
+	limit        float64
+}
+
+func (c comparison) isClearlyWorse() bool { return excess(c.count, c.other) > c.limit }
 
 // row is the results of a cell.
 type row struct {
@@ -21,41 +40,57 @@ type row struct {
 	err     error // of the trials that could not be completed
 }
 
-// excessOver compares a count of the build with that of another system.
-func (r row) excessOver(other system, h harm) float64 {
-	return excess(r.results[buildSystem].counts[h], r.results[other].counts[h])
-}
-
-// clearlyWorseThan returns the counts in which the build is clearly worse than another system.
-func (r row) clearlyWorseThan(other system) (worse []harm) {
+// compare sets each count of the build beside that of another system. It also compares each library,
+// because the others' noise can hide its harm in the total.
+func (r row) compare(with system) (all []comparison) {
+	build, other := r.results[buildSystem], r.results[with]
 	for h := range harmCount {
-		if r.excessOver(other, h) > excessLimits[h] {
-			worse = append(worse, h)
+		limit := r.cell.fault.limit(h)
+		all = append(all, comparison{h, "all libraries", build.counts[h], other.counts[h], limit})
+		for _, lib := range libraries {
+			all = append(all, comparison{h, lib.name, build.byLibrary[lib.name].counts[h], other.byLibrary[lib.name].counts[h], limit})
 		}
-	}
-	return worse
-}
-
-// problems returns the reasons for which the cell fails.
-func (r row) problems() (all []string) {
-	build, baseline := r.results[buildSystem], r.results[baselineSystem]
-	if build.unexplained > 0 {
-		all = append(all, fmt.Sprintf("second holders without a listed cause: %d", build.unexplained))
-	}
-	if r.err != nil {
-		return append(all, r.err.Error()) // the counts are not comparable
-	}
-	for _, h := range r.clearlyWorseThan(baselineSystem) {
-		all = append(all, fmt.Sprintf("%s: %d, against the baseline's %d", h, build.counts[h], baseline.counts[h]))
 	}
 	return all
 }
 
-// largestDifference returns the largest excess of either build over the other. If they are the same
-// build, that is the noise.
-func largestDifference(rows []row, h harm) (largest float64) {
+func (f *fault) limit(h harm) float64 {
+	switch {
+	case f.onMaster, f == proxyRestart:
+		return maskedLimit
+	case h == failedCalls:
+		return errorLimit
+	}
+	return keyLimit
+}
+
+// problems returns the reasons for which the cell fails.
+func (r row) problems() (all []string) {
+	if n := r.results[buildSystem].unexplained; n > 0 {
+		all = append(all, fmt.Sprintf("second holders without a listed cause: %d", n))
+	}
+	if r.err != nil {
+		return append(all, r.err.Error()) // the counts are not comparable
+	}
+	if r.cell.fault == masterEmpty && r.results[redisSystem].counts[secondHolders] == 0 {
+		all = append(all, "the observer has missed the second holders that an empty Redis must cause")
+	}
+	for _, c := range r.compare(baselineSystem) {
+		if c.isClearlyWorse() {
+			all = append(all, fmt.Sprintf("%s for %s: %d, against the baseline's %d", c.harm, c.libraries, c.count, c.other))
+		}
+	}
+	return all
+}
+
+// largestExcesses returns the largest excess of either build over the other, by its limit. If they are
+// the same build, that is the noise.
+func largestExcesses(rows []row) map[float64]float64 {
+	largest := map[float64]float64{}
 	for _, r := range rows {
-		largest = max(largest, math.Abs(r.excessOver(baselineSystem, h)))
+		for _, c := range r.compare(baselineSystem) {
+			largest[c.limit] = max(largest[c.limit], excess(c.count, c.other), excess(c.other, c.count))
+		}
 	}
 	return largest
 }

@@ -19,39 +19,38 @@ type Fault struct {
 // HasUnexplainedHolder reports whether the key had a second holder without evidence of a cause that
 // docs/guarantees.md lists. The only cause that it recognizes is a repeated DEL.
 func (k *Key) HasUnexplainedHolder(fault Fault) bool {
-	freed := k.freedByRepeatedDelete(fault)
-	// A delayed reply can reverse the order of two grants, so either hold may be the freed one.
+	strays := k.strayDeletes(fault)
 	return slices.ContainsFunc(k.overlaps(), func(o overlap) bool {
-		return !freed.before(o.first, o.second) && !freed.before(o.second, o.first)
+		// A delayed reply can reverse the order of two grants, so either hold may be the victim.
+		return !k.mayBeFreed(o.first, strays, o.second.acquire.Ended) && !k.mayBeFreed(o.second, strays, o.first.acquire.Ended)
 	})
 }
 
-// strayDeletes are DELs that have removed a lock although their sender no longer had one.
-type strayDeletes []strayDelete
-
+// strayDelete is a DEL that has removed a lock although its sender no longer had one.
 type strayDelete struct {
 	wire.Command
 	sender string
 }
 
-// mayHaveFreed reports whether one of the DELs can have removed a hold's lock before a time.
-func (s strayDeletes) mayHaveFreed(h hold, before time.Time) bool {
-	return slices.ContainsFunc(s, func(d strayDelete) bool {
-		return d.sender != h.acquire.Client && d.Answered.After(h.acquire.Began) && d.Sent.Before(before)
-	})
+// mayBeFreed reports whether one of the DELs can have run after a hold's SET, and before a time.
+func (k *Key) mayBeFreed(h hold, strays []strayDelete, before time.Time) bool {
+	for _, set := range k.commandsDuring(h.acquire) {
+		if set.Reply == "+OK" && h.acquire.received(set) {
+			return slices.ContainsFunc(strays, func(del strayDelete) bool {
+				return del.sender != h.acquire.Client && del.Answered.After(set.Sent) && del.Sent.Before(before)
+			})
+		}
+	}
+	return false
 }
 
-func (s strayDeletes) before(victim, next hold) bool {
-	return s.mayHaveFreed(victim, next.acquire.Ended)
-}
-
-// freedByRepeatedDelete returns the repeated DELs and their consequences: a holder whose lock was
+// strayDeletes returns the repeated DELs and their consequences: a holder whose lock was
 // removed still sends its own DEL, which removes the lock after that.
-func (k *Key) freedByRepeatedDelete(fault Fault) (strays strayDeletes) {
+func (k *Key) strayDeletes(fault Fault) (strays []strayDelete) {
 	holds := k.holds()
 	slices.SortFunc(holds, func(a, b hold) int { return a.release.Began.Compare(b.release.Began) })
 	for _, h := range holds {
-		lockIsGone := strays.mayHaveFreed(h, h.release.Ended)
+		lockIsGone := k.mayBeFreed(h, strays, h.release.Ended)
 		for _, c := range k.commandsDuring(h.release) {
 			if !strings.EqualFold(c.Args[0], "DEL") {
 				continue
@@ -70,5 +69,5 @@ func (k *Key) freedByRepeatedDelete(fault Fault) (strays strayDeletes) {
 func (f Fault) lostReplyOf(c wire.Command, call Call) bool {
 	mayHaveRun := c.Server.Addr() == f.Server && !c.Arrived.IsZero() && c.Arrived.Before(f.Began)
 	connectionEnded := f.Killed || c.ClosedByClientBefore(call.Ended)
-	return mayHaveRun && c.Answered.IsZero() && connectionEnded
+	return mayHaveRun && !call.received(c) && connectionEnded
 }

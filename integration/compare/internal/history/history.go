@@ -43,11 +43,16 @@ func (c Call) Failed() bool { return c.Answer != Yes && c.Answer != No }
 // Granted reports whether the call has acquired the lock.
 func (c Call) Granted() bool { return c.Op == Acquire && c.Answer == Yes }
 
+// received reports whether a command's reply has arrived before the call ended.
+func (c Call) received(command wire.Command) bool {
+	return !command.Answered.IsZero() && command.Answered.Before(c.Ended)
+}
+
 // Key is the history of a key.
 type Key struct {
 	Library  string
 	Calls    []Call         // every grant has a later release
-	Commands []wire.Command // in the order in which they were sent
+	Commands []wire.Command // those of a call are in the order in which they were sent
 }
 
 // hold is the time in which a worker believed that it held the lock.
@@ -118,7 +123,9 @@ func (k *Key) Errors() (n int) {
 // mayHaveRunTwice reports whether a call had a command with an unknown outcome. If the library has
 // repeated a release, then its own first command may have removed the lock.
 func (k *Key) mayHaveRunTwice(call Call) bool {
-	return slices.ContainsFunc(k.commandsDuring(call), hasUnknownOutcome)
+	return slices.ContainsFunc(k.commandsDuring(call), func(c wire.Command) bool {
+		return !c.Arrived.IsZero() && !call.received(c) || strings.HasPrefix(c.Reply, "-NOQUORUM")
+	})
 }
 
 func (k *Key) commandsDuring(call Call) (commands []wire.Command) {
@@ -128,8 +135,4 @@ func (k *Key) commandsDuring(call Call) (commands []wire.Command) {
 		}
 	}
 	return commands
-}
-
-func hasUnknownOutcome(c wire.Command) bool {
-	return !c.Arrived.IsZero() && c.Answered.IsZero() || strings.HasPrefix(c.Reply, "-NOQUORUM")
 }

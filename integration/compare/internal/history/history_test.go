@@ -31,12 +31,20 @@ func del(sent int64, reply string) wire.Command {
 	return c
 }
 
+func set(sent int64) wire.Command {
+	c := del(sent, "+OK")
+	c.Args[0] = "SET"
+	return c
+}
+
 func TestHarmInAHistory(t *testing.T) {
 	type harm struct {
 		second, left, lost bool
 		errors             int
 	}
 	grant, notHeld := call("a", Acquire, 0, 10, Yes), call("a", Release, 50, 90, No)
+	answeredLate := del(51, ":1")
+	answeredLate.Answered = at(200)
 	for _, tt := range []struct {
 		name     string
 		calls    [][]Call
@@ -53,6 +61,7 @@ func TestHarmInAHistory(t *testing.T) {
 		{"a holder has no key", [][]Call{grant, call("a", Exists, 20, 25, No), call("a", Release, 50, 55, Yes)}, nil, harm{lost: true}},
 		{"a release finds no lock", [][]Call{grant, notHeld}, []wire.Command{del(51, ":0")}, harm{lost: true, errors: 1}},
 		{"a repeated release finds no lock", [][]Call{grant, notHeld}, []wire.Command{del(51, ""), del(80, ":0")}, harm{errors: 1}},
+		{"its first reply arrives after the call", [][]Call{grant, notHeld}, []wire.Command{answeredLate, del(80, ":0")}, harm{errors: 1}},
 	} {
 		k := &Key{Calls: slices.Concat(tt.calls...), Commands: tt.commands}
 		if got := (harm{k.HadSecondHolder(), k.IsLeftHeld(), k.WasLost(), k.Errors()}); got != tt.want {
@@ -68,7 +77,7 @@ func repeatedDelete() (*Key, Fault) {
 	first.Closed = at(200)
 	return &Key{
 		Calls:    slices.Concat(call("a", Acquire, 0, 10, Yes), call("a", Release, 50, 305, Yes), held("b", 100, 500), held("a", 400, 600)),
-		Commands: []wire.Command{first, del(300, ":1"), del(501, ":1"), del(601, ":0")},
+		Commands: []wire.Command{first, del(300, ":1"), del(501, ":1"), del(601, ":0"), set(96), set(396)},
 	}, Fault{Server: failing.Addr(), Began: at(52)}
 }
 
@@ -89,7 +98,7 @@ func TestOnlyARepeatedDeleteExplainsASecondHolder(t *testing.T) {
 		{"another server has failed", func(_ *Key, f *Fault) { f.Server = f.Server.Next() }, false},
 		{"the repetition has removed nothing", func(k *Key, _ *Fault) { k.Commands[1].Reply = ":0" }, false},
 		{"the release compares its token", func(k *Key, _ *Fault) { k.Commands[0].Args[0], k.Commands[1].Args[0] = "DELEX", "DELEX" }, false},
-		{"the victim's grant follows the repetition", func(k *Key, _ *Fault) { copy(k.Calls[2:], held("b", 350, 500)) }, false},
+		{"the victim's SET follows the repetition", func(k *Key, _ *Fault) { k.Calls[2].Ended, k.Commands[4] = at(350), set(345) }, false},
 		{"a later second holder has no cause", func(k *Key, _ *Fault) { k.Calls = slices.Concat(k.Calls, held("a", 700, 800), held("b", 750, 850)) }, false},
 	} {
 		k, fault := repeatedDelete()

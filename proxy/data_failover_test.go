@@ -42,22 +42,23 @@ func serveBackend(t *testing.T, address string, timeout time.Duration, change ..
 
 // movableAddress relays each new connection to the current target, as a DNS name does.
 func movableAddress(t *testing.T, target *atomic.Pointer[realredis.Server]) string {
+	return relayWith(t, func() string { return target.Load().Addr }, func(to io.Writer, from io.Reader) { _, _ = io.Copy(to, from) })
+}
+
+// relayWith relays each new connection to a target. It ends the connection when copyReplies returns.
+func relayWith(t *testing.T, target func() string, copyReplies func(to io.Writer, from io.Reader)) string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ln.Close() })
-	relay := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
 	go func() {
 		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
-			if out, err := net.Dial("tcp", target.Load().Addr); err != nil {
+			if out, err := net.Dial("tcp", target()); err != nil {
 				_ = in.Close()
 			} else {
-				go relay(in, out)
-				go relay(out, in)
+				go func() { copyReplies(in, out); _ = in.Close() }()
+				go func() { _, _ = io.Copy(out, in); _ = out.Close() }()
 			}
 		}
 	}()

@@ -35,11 +35,10 @@ func (l *lookahead) advance(rest []redcon.Command) {
 // hurry exempts all commands that have been read from waiting.
 func (l *lookahead) hurry() { l.urgent = 1 + len(l.batch) + len(l.later) }
 
-// Hold implements [forward.Owner]. The outage can cut a client off, for example because it has missed
-// messages. Such a client gets no errors for its unsent commands, so that it can send them again.
+// Hold implements [forward.Owner].
 func (s *session) Hold(window context.Context, args [][]byte) (elapsed, usable bool) {
 	elapsed = s.awaitWindow(window, args)
-	return elapsed, !s.pipeline.State().Dead && (elapsed || !s.isCutOff.Load())
+	return elapsed, !s.pipeline.State().Dead
 }
 
 // awaitWindow reports whether it has waited until the end of the window.

@@ -30,6 +30,7 @@ func TestScriptListingIsWithheldAfterAMigration(t *testing.T) {
 	locks.meanwhile <- func() { locks.begin(s, membership.OnData) }
 	c := dial(t, addr)
 	c.send(`EVAL "return redis.call('keys',KEYS[1])" 1 lock:*`)
+	c.want(closingError) // the script could also have written
 	if got, err := c.r.ReadString('\n'); !errors.Is(err, io.EOF) {
 		t.Errorf("got %q, %v; want a disconnect", got, err)
 	}

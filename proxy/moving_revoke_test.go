@@ -18,7 +18,7 @@ type heldAcquire struct {
 	s       *Server
 	r       *register.Register
 	begin   func(membership.Phase)
-	release chan struct{} // closing it lets the acquire continue
+	release func() // lets the acquire continue
 }
 
 // holdAcquire sends an acquire of lock:a, and returns once it waits.
@@ -28,7 +28,7 @@ func holdAcquire(t *testing.T, acquire string) *heldAcquire {
 		t.Fatal(err)
 	}
 	t.Cleanup(locks.Close)
-	h := &heldAcquire{release: make(chan struct{})}
+	h := new(heldAcquire)
 	var addr string
 	h.s, addr, h.begin = runPlaced(t, func(c *Config) { c.Locks, c.OpTimeout = locks, 0 })
 	if h.r, err = locks.Register(0); err != nil {
@@ -37,12 +37,23 @@ func holdAcquire(t *testing.T, acquire string) *heldAcquire {
 	h.testConn = dial(t, addr)
 	h.send("EXISTS lock:a")
 	h.want(":0")
-	wait := func([]byte, time.Duration) register.Result { <-h.release; return register.Result{} }
-	h.r.Do(&register.Op{Group: []byte("lock:a"), ReadOnly: true, Run: wait, Done: func(register.Result, error) {}})
+	h.release = holdGroup(t, locks, "lock:a")
 	before := h.r.Stats.Operations.Load()
 	h.send(acquire)
 	eventually(t, "the acquire waits", func() bool { return h.r.Stats.Operations.Load() > before })
 	return h
+}
+
+// holdGroup makes the commands on a group wait in the register, until resume is called.
+func holdGroup(t *testing.T, locks *masters.Cluster, group string) (resume func()) {
+	r, err := locks.Register(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resumed := make(chan struct{})
+	wait := func([]byte, time.Duration) register.Result { <-resumed; return register.Result{} }
+	r.Do(&register.Op{Group: []byte(group), ReadOnly: true, Run: wait, Done: func(register.Result, error) {}})
+	return func() { close(resumed) }
 }
 
 // isFree reads a key on the masters, wherever locks are served. It waits behind the acquire.
@@ -60,7 +71,7 @@ func (h *heldAcquire) isFree(key string) bool {
 func TestAcquireInTheRegisterOutlivesItsConnectionWithoutAMigration(t *testing.T) {
 	h := holdAcquire(t, "SET lock:a mine NX PX 600000")
 	h.s.list()[0].pipeline.Kill()
-	close(h.release)
+	h.release()
 	for range 3 { // a revocation would follow the first read
 		if h.isFree("lock:a") {
 			t.Fatal("the lock is free")
@@ -88,7 +99,10 @@ func TestAcquireInTheRegisterIsRevokedByAMigration(t *testing.T) {
 			if tt.closesFirst {
 				h.s.list()[0].pipeline.Kill()
 			}
-			close(h.release)
+			h.release()
+			if tt.acquire == two { // its client must not repeat a script that may do more than acquire
+				h.want(closingError)
+			}
 			h.wantEnd()
 			eventually(t, "the masters have no lock", func() bool { return h.isFree("lock:a") && h.isFree("lock:b") })
 		})

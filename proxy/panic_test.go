@@ -73,6 +73,7 @@ func TestPanicOfAHandler(t *testing.T) {
 	c.send("SET earlier v NX PX 1000")
 	ops := q.take(1)
 	sendBatch(c, "SET at-once v NX PX 1000", "SELECT 1", "SET k v NX PX 1000", "SET later v NX PX 1000")
+	c.want(closingError, closingError)
 	c.wantEnd()
 	ops = append(ops, q.take(1)...)
 	q.await(t, 1, 2)
@@ -113,6 +114,7 @@ func TestPanicOfAReply(t *testing.T) {
 	done(ops[2])
 	ops[1].Outcome = redlock.Outcome{Case: 200} // there is no such
 	ops[1].Done(ops[1])
+	c.want(closingError, closingError, closingError)
 	c.wantEnd()
 	q.await(t, 0, 3)
 	wantContained(t, s, log, addr, "Reply")

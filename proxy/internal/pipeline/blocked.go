@@ -14,13 +14,15 @@ import (
 var errRenewing = errors.New("a grant is being renewed")
 
 // countOutput counts a batch that the socket has not accepted. It must not be left to a new goroutine,
-// because thousands of other connections may copy their output before that runs.
-func (p *Pipeline) countOutput() {
+// because thousands of other connections may copy their output before that runs. It reports whether the
+// connection is alive.
+func (p *Pipeline) countOutput() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.outgoing = p.out.Len()
 	p.account()
 	p.progress.Broadcast()
+	return !p.dead
 }
 
 // writeBlocking waits until the client has accepted the batch, then continues with write.

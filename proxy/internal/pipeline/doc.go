@@ -13,7 +13,8 @@
 //   - Cache order. A client that caches data gets the invalidations of all earlier writes before
 //     a reply or message that can reveal another client's progress (feed.go).
 //   - Completion. Jobs finish even if the client closes or resets the connection. If the proxy
-//     kills it, every started job with an undelivered reply is abandoned, exactly once.
+//     kills it, every started job with an undelivered reply is abandoned, exactly once. Those
+//     that may have had an effect still get a reply or an error, unless the socket is full (final.go).
 //   - Backpressure. The reader waits while too many commands or bytes are in flight.
 //     Finished replies that wait in memory for a full socket are not in flight (backlog.go).
 //

@@ -8,6 +8,10 @@ import "slices"
 func (s *Slot) Submit(job Job, barrier bool) {
 	p := s.p
 	s.job, s.barrier = job, barrier
+	p.lastJob.Store(max(s.seq, p.lastJob.Load())) // a dead pipeline reuses sequence numbers
+	if p.alive.Err() != nil {
+		return // the final replies may not cover this job
+	}
 	if p.sequence(s) {
 		p.critical, s.launched = true, true
 		job.Start(false)

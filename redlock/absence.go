@@ -36,8 +36,11 @@ func (q *Quorum) Silence() time.Duration {
 	return silences[half-1]
 }
 
-// isHeld reports whether the next round must wait until the proxy knows that it was not replaced.
+// isHeld reports whether the next round must wait until the proxy knows that the command is not dropped.
 func (o *operation) isHeld(now time.Duration) bool {
+	if o.retry != nil && o.began < o.resumed() {
+		return o.op.Origin.Held(now) // its token may have been used again during the pause
+	}
 	if o.retry != nil {
 		// Every try names the grant that the first one knew, and a release has no time to spare (retry.go).
 		return o.retry.namedByVotes && o.op.Origin.Held(o.began)
@@ -59,6 +62,12 @@ func (o *operation) mayReadNextLock() bool {
 	waitingSince, departed := origin.Departed(began)
 	metAbsence := waitingSince > began
 	return departed && metAbsence
+}
+
+// isOvertakenRelease reports whether a release has waited through a cut in which the proxy was replaced.
+// What it has read may be its client's next lock. That needs an op timeout above the default.
+func (o *operation) isOvertakenRelease() bool {
+	return classify(o.swap()) == classDelete && absence.MayLackClose(o.op.Origin, o.began)
 }
 
 // isLateUnnamedRelease reports whether a release has outlasted a client's patience without finding its grant.

@@ -187,7 +187,6 @@ func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
 	expect(t, c, "+OK", "SET", "lock", "1", "NX", "EX", "600")
 	s.release(releaseWithSignal)
 	time.Sleep(2 * time.Second)
-	s.holder.Kill() // or the stalled proxy would learn that it was replaced, and disconnect its waiter
 	s.waiters.Thaw()
 	s.expectElement(waiter)
 }
@@ -204,26 +203,10 @@ func (s *wakeupSite) stallPastASignal() (waiters []*harness.Conn) {
 	return waiters
 }
 
-func TestWaitersOfAReplacedProxyAreDisconnected(t *testing.T) {
-	tier.Set(t, tier.Variants)
-	s := startWakeupSite(t)
-	waiters := s.stallPastASignal()
-	s.waiters.Thaw()
-	for _, c := range waiters {
-		// The pop may notice the stall before the proxy learns that it was replaced.
-		if got, err := c.Read(); err == nil && !strings.HasPrefix(got, errStalled) {
-			t.Errorf("got %s, want an error or no reply", got)
-		}
-		wantClosed(t, "a waiter", c)
-	}
-}
-
-// The holder's proxy has ended, so the stalled proxy cannot learn that it was replaced.
 func TestWaitersGetAnErrorAfterALongStall(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	s := startWakeupSite(t)
 	waiters := s.stallPastASignal()
-	s.holder.Kill()
 	s.waiters.Thaw()
 	for _, c := range waiters {
 		if got := nextReply(t, c); !strings.HasPrefix(got, errStalled) {

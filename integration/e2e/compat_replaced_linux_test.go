@@ -22,11 +22,12 @@ func dropAbandonedRelease(t *testing.T, replaced, successor string) {
 
 	suspendProxy(t, paused)
 	sendOnly(t, abandoned, lock.release("job"))
+	_ = abandoned.Close()
 	lock.lockAgain(t, next, "job")
 	serveInPlace(t, other)
 	paused.Thaw()
 
-	wantClosed(t, "the abandoned connection", abandoned)
+	awaitReplacedConnections(t, paused, 1)
 	lock.wantHeld(t, next, "job")
 	waitLog(t, paused, replacedLog)
 }

@@ -130,15 +130,18 @@ func (p *proxy) keepBusy() {
 	send()
 }
 
-type staying struct{}
+// connection is open until a test closes it.
+type connection struct{ closed bool }
 
-func (staying) Departed() bool { return false }
+func (c *connection) Departed() bool      { return c.closed }
+func (c *connection) MayHaveClosed() bool { return c.closed }
 
-type departed struct{}
+func (*connection) InputAge() time.Duration { return 0 }
 
-func (departed) Departed() bool { return true }
+func (p *proxy) connect() *absence.Client { return p.Accept(new(connection)) }
 
-func (p *proxy) connect() *absence.Client { return p.Accept(staying{}) }
+// connectAndClose returns a client whose commands are dropped as soon as they can date from an absence.
+func (p *proxy) connectAndClose() *absence.Client { return p.Accept(&connection{closed: true}) }
 
 // lockCommand reads a batch with one lock command.
 func lockCommand(c *absence.Client) absence.Verdict {
@@ -195,7 +198,7 @@ func TestWhenAProxyIsReplaced(t *testing.T) {
 			s, p := newSite(2)
 			p[0].Watch(1, p[0].contact(1))
 			s.run(200 * ms)
-			c := p[0].connect()
+			c := p[0].connectAndClose()
 			lockCommand(c)
 			tt.fault(p[0], p[1])
 			s.run(20 * time.Second)
@@ -267,7 +270,7 @@ func TestSinceWhenADepartedClientMayHaveMoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, p := newSite(tt.proxies)
-			c, arrived := p[0].Accept(departed{}), s.now
+			c, arrived := p[0].connectAndClose(), s.now
 			tt.fault(s)
 			p[0].pause(3 * time.Second)
 			s.run(10 * time.Second)
@@ -327,7 +330,7 @@ func TestPauseJustAfterTheFirstContactIsAnAbsence(t *testing.T) {
 
 func TestAnswersDoNotCoverASecondPause(t *testing.T) {
 	s, p := newSite(2)
-	c := p[0].connect()
+	c := p[0].connectAndClose()
 	lockCommand(c)
 	p[0].pause(2 * time.Second)
 	s.run(2*time.Second + ms) // the other proxy has just denied
@@ -350,11 +353,14 @@ func TestConnectionsInTheAcceptQueueAreOld(t *testing.T) {
 	var last *absence.Client
 	for range 20 {
 		s.run(10 * ms)
-		last = p[0].connect()
+		last = p[0].connectAndClose()
 	}
 	s.run(100 * ms)
-	if old, fresh := lockCommand(last), lockCommand(p[0].connect()); old != absence.Drop || fresh != absence.Start {
-		t.Errorf("got the verdicts %d and %d, want Drop and Start", old, fresh)
+	starved, open := p[0].connectAndClose(), p[0].connect() // after a gap in which the proxy got no CPU
+	s.run(time.Second)
+	got := []absence.Verdict{lockCommand(last), lockCommand(starved), lockCommand(open), lockCommand(p[0].connectAndClose())}
+	if want := []absence.Verdict{absence.Drop, absence.Drop, absence.Start, absence.Start}; !slices.Equal(got, want) {
+		t.Errorf("got the verdicts %v, want %v", got, want)
 	}
 }
 
@@ -375,7 +381,7 @@ func TestFirstLockCommandOfAnOldConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, p := newSite(2)
-			c := p[0].connect()
+			c := p[0].connectAndClose()
 			dataCommand(c)
 			p[1].keepBusy()
 			p[0].pause(3 * time.Second)
@@ -400,16 +406,96 @@ func upload(s *site, c *absence.Client, length time.Duration) {
 	}
 }
 
-func TestConnectionThatHasUsedLocksStaysOutdated(t *testing.T) {
+func TestDroppedConnectionStaysDropped(t *testing.T) {
 	s, p := newSite(2)
-	c := p[0].connect()
+	c := p[0].connectAndClose()
 	lockCommand(c)
 	inner := c.Share()
 	p[1].keepBusy()
 	p[0].pause(3 * time.Second)
+	s.run(4 * time.Second)
+	if !c.MustClose() {
+		t.Error("the connection may stay open")
+	}
 	s.run(time.Hour)
 	if outer, shared := lockCommand(c), lockCommand(inner); outer != absence.Drop || shared != absence.Drop {
 		t.Errorf("got the verdicts %d and %d, want Drop", outer, shared)
+	}
+}
+
+func TestWhichOpenConnectionsAreDropped(t *testing.T) {
+	for name, tt := range map[string]struct {
+		pause                       time.Duration
+		hashLock, redisson, deposed bool
+		want                        bool
+	}{
+		"a string lock":                    {pause: time.Minute},
+		"a string lock on an old leader":   {pause: time.Minute, deposed: true},
+		"a hash lock":                      {pause: time.Minute, hashLock: true},
+		"a hash lock on an old leader":     {pause: 2 * time.Second, hashLock: true, deposed: true, want: true},
+		"Redisson before it has timed out": {pause: 2700 * ms, hashLock: true, redisson: true},
+		"Redisson after it has timed out":  {pause: 3 * time.Second, hashLock: true, redisson: true, want: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, p := newSite(2)
+			p[0].NoteDeposed() // long before the pause
+			s.run(time.Second)
+			c := p[0].connect()
+			command := c.In(0)
+			lockCommand(c)
+			if tt.hashLock {
+				command = c.OnHashLock(0)
+			}
+			if tt.redisson {
+				c.NoteRedisson()
+			}
+			p[1].keepBusy()
+			p[0].pause(tt.pause)
+			s.run(tt.pause + 100*ms)
+			if tt.deposed {
+				p[0].NoteDeposed()
+			}
+			if got := command.Dropped(); p[0].replaced != 1 || got != tt.want || command.Held(s.now) != tt.want {
+				t.Errorf("got %d replacements and Dropped %v, want 1 and %v", p[0].replaced, got, tt.want)
+			}
+		})
+	}
+}
+
+// After a cut, TCP can deliver a command one round trip before the close that follows it.
+func TestRetransmittedCommandWaitsForItsClose(t *testing.T) {
+	for closes, want := range map[bool]absence.Verdict{true: absence.Drop, false: absence.Start} {
+		s, p := newSite(2)
+		conn := new(connection)
+		c := p[0].Accept(conn)
+		p[1].keepBusy()
+		p[0].cut(0, 3*time.Second)
+		s.run(5 * time.Second)
+		got := lockCommand(c)
+		if got != absence.Wait {
+			t.Fatalf("got the verdict %d at first, want Wait", got)
+		}
+		c.Await(0, time.Hour, func() { got = c.Admit(0) })
+		s.run(20 * ms)
+		conn.closed = closes
+		if s.run(100 * ms); got != want {
+			t.Errorf("closes %t: got the verdict %d, want %d", closes, got, want)
+		}
+	}
+}
+
+// A client may close its connection without reading the reply, as on Redis.
+func TestLaterCloseDropsNothing(t *testing.T) {
+	s, p := newSite(2)
+	conn := new(connection)
+	c := p[0].Accept(conn)
+	lockCommand(c)
+	p[1].keepBusy()
+	p[0].pause(2 * time.Second)
+	s.run(time.Minute)
+	conn.closed = true
+	if got := lockCommand(c); got != absence.Start || c.In(0).Dropped() {
+		t.Errorf("got the verdict %d, want Start", got)
 	}
 }
 

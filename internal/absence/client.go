@@ -5,52 +5,50 @@ import (
 	"time"
 )
 
-// A command that was sent during a cut arrives with TCP's next retransmission. The pauses between
-// retransmissions double, so that can take as long again as the cut has lasted.
+// After a cut, TCP retransmits one segment, and sends the others once that is acknowledged.
 const (
-	// longestRetransmission is the limit of those pauses in Linux and Windows.
-	longestRetransmission = 2 * time.Minute
-	// retransmissionMargin covers the first pause, and the part of the cut that the proxy did not notice.
-	retransmissionMargin = time.Second
-	// catchUpTime is how long TCP may take to deliver the remaining bytes, once some have arrived.
+	// catchUpTime is how long the remaining bytes may take, once some have arrived.
 	catchUpTime = 250 * time.Millisecond
+	// closeLag is how long a lock command waits for the close that may follow it.
+	closeLag = 50 * time.Millisecond
 )
 
-// replacement is the finding that another proxy has served during an absence. Times are on the Clock.
-type replacement struct {
-	found     time.Duration
-	delivered time.Duration // by then, everything that was sent during the absence has arrived
-}
-
-func newReplacement(since, now time.Duration, previous *replacement) *replacement {
-	r := &replacement{found: now, delivered: now + min(now-since, longestRetransmission) + retransmissionMargin}
-	if previous != nil {
-		r.delivered = max(r.delivered, previous.delivered)
-	}
-	return r
-}
-
-// Connection is the proxy's side of a client's connection.
+// Connection is the proxy's side of a client's connection. Its methods must not block.
 type Connection interface {
-	// Departed reports whether the client can no longer be waiting for a reply. It must not block.
+	// Departed reports whether the client can no longer be waiting for a reply.
 	Departed() bool
+	// MayHaveClosed reports whether the client may have closed the connection, even if its input is
+	// still unread. It must take no mutex.
+	MayHaveClosed() bool
+	// InputAge returns how long ago the latest input reached the proxy's machine, or 0 if that is unknown.
+	InputAge() time.Duration
 }
 
 // Client says which commands of one connection can date from an absence. A nil Client has none.
 type Client struct {
-	monitor   *Monitor
-	conn      Connection
-	usesLocks atomic.Bool
+	*standing
+	isInner bool // see [Client.Share]
+
+	// Only the connection's reader uses these.
+	read       time.Duration // when it read the present batch
+	arrived    time.Duration // when that batch may have arrived, at the earliest
+	backlog    time.Duration // how long the next batch may have waited for the reader
+	receiving  *replacement  // since which input has arrived
+	firstInput time.Duration // when it read the first of that input
+}
+
+// standing is the part of a [Client] that any goroutine may use.
+type standing struct {
+	monitor    *Monitor
+	conn       Connection
+	usesLocks  atomic.Bool
+	isRedisson atomic.Bool
+	dropped    atomic.Bool // see [Client.isDropped]
+	// unreadFor is how long the present batch has waited in the socket. It is measured only after an absence.
+	unreadFor atomic.Int64
 	// follows is the latest replacement that the connection's input is known to follow. The
 	// connection is outdated while the monitor has a later one.
 	follows atomic.Pointer[replacement]
-
-	// Only the connection's reader uses these.
-	read      time.Duration // when it read the present batch
-	arrived   time.Duration // when that batch may have arrived, at the earliest
-	backlog   time.Duration // how long the next batch may have waited for the reader
-	receiving *replacement  // since which input has arrived
-	caughtUp  time.Duration // by then, the rest of that input has arrived too
 }
 
 // Accept returns the client of a new connection.
@@ -58,8 +56,11 @@ func (m *Monitor) Accept(conn Connection) *Client {
 	if m == nil {
 		return nil
 	}
-	c := &Client{monitor: m, conn: conn}
-	c.follows.Store(m.replaced.Load())
+	c := &Client{standing: &standing{monitor: m, conn: conn}}
+	r := m.replaced.Load()
+	c.follows.Store(r)
+	mayHaveQueued := r != nil && m.cfg.Clock.Now() < r.found+slowestAccept
+	c.dropped.Store(mayHaveQueued && conn.MayHaveClosed())
 	m.accepted.Add(1)
 	return c
 }
@@ -69,33 +70,63 @@ func (c *Client) Share() *Client {
 	if c == nil {
 		return nil
 	}
-	inner := &Client{monitor: c.monitor, conn: c.conn}
-	inner.follows.Store(c.follows.Load())
-	inner.usesLocks.Store(true)
-	return inner
+	return &Client{standing: c.standing, isInner: true}
 }
 
-func (c *Client) isOutdated() bool { return c.follows.Load() != c.monitor.replaced.Load() }
+// IsOutdated reports whether the connection's commands can date from an absence in which the proxy
+// was replaced.
+func (c *Client) IsOutdated() bool { return c != nil && c.follows.Load() != c.monitor.replaced.Load() }
 
-// MustClose reports whether the connection has used locks before the proxy was replaced.
-func (c *Client) MustClose() bool { return c != nil && c.usesLocks.Load() && c.isOutdated() }
+// NoteRedisson notes that the client is Redisson, which gives up on a command without closing its connection.
+func (c *Client) NoteRedisson() {
+	if c != nil && !c.isRedisson.Load() {
+		c.isRedisson.Store(true)
+	}
+}
 
-// Received notes that the reader has read a batch of commands. An outdated connection that has not
-// used locks becomes current with the first batch that cannot date from the absence.
+// isDropped reports whether the client may have given up on commands that can date from an absence,
+// and continued through another proxy. Once it is true, it stays so.
+func (c *Client) isDropped() bool {
+	if c.dropped.Load() {
+		return true
+	}
+	if !c.IsOutdated() {
+		return false
+	}
+	timedOut := c.isRedisson.Load() && c.monitor.replaced.Load().timedOut
+	if timedOut || c.conn.MayHaveClosed() {
+		c.dropped.Store(true)
+	}
+	return c.dropped.Load()
+}
+
+// MustClose reports whether the connection has used locks, and its commands are dropped.
+func (c *Client) MustClose() bool { return c != nil && c.usesLocks.Load() && c.isDropped() }
+
+// Received notes that the reader has read a batch of commands. An outdated connection becomes
+// current with the first batch that cannot date from the absence.
 func (c *Client) Received() {
 	if c == nil {
 		return
 	}
 	c.read = c.monitor.cfg.Clock.Now()
 	c.arrived = c.read - c.backlog
+	if c.isInner {
+		return
+	}
+	if c.monitor.holds(0, c.read) {
+		c.unreadFor.Store(int64(c.conn.InputAge()))
+	} else if c.unreadFor.Load() != 0 {
+		c.unreadFor.Store(0)
+	}
 	r := c.monitor.replaced.Load()
-	if r == c.follows.Load() || c.usesLocks.Load() || c.arrived < r.found {
+	if r == c.follows.Load() || c.arrived < r.found {
 		return
 	}
 	if c.receiving != r {
-		c.receiving, c.caughtUp = r, min(c.read+catchUpTime, r.delivered)
+		c.receiving, c.firstInput = r, c.read
 	}
-	if c.arrived >= c.caughtUp {
+	if c.arrived >= min(c.firstInput+catchUpTime, r.delivered) {
 		c.follows.Store(r)
 	}
 }
@@ -113,7 +144,7 @@ func (c *Client) ReadAt() time.Duration {
 func (c *Client) Served(more bool) {
 	switch {
 	case c == nil:
-	case !c.isOutdated():
+	case !c.IsOutdated():
 		c.backlog = 0
 	case more:
 		c.backlog = c.monitor.cfg.Clock.Now() - c.arrived
@@ -128,26 +159,49 @@ type Verdict uint8
 // The verdicts.
 const (
 	Start Verdict = iota
-	Wait          // call [Origin.Await], and ask again
-	Drop          // close the connection
+	Wait          // call [Client.Await], and ask again
+	Drop          // start nothing further, and close the connection after the replies of earlier commands
 )
 
-// Admit decides about a command on the lock keys of a database.
+// Admit decides about a command on the lock keys of a database. Reader only.
 func (c *Client) Admit(db int) Verdict {
 	if c == nil {
 		return Start
 	}
-	m := c.monitor
+	m, now := c.monitor, c.monitor.cfg.Clock.Now()
 	if !c.usesLocks.Load() {
 		c.usesLocks.Store(true)
 	}
-	// In an outage the command fails as usual, or its [Origin] holds it after its first read.
-	if now := m.cfg.Clock.Now(); m.holds(db, now) && !m.isInOutage(db, now) {
+	switch {
+	case m.holds(db, now) && !m.isInOutage(db, now): // in an outage it fails as usual, or its [Origin] holds it
 		return Wait
-	}
-	if c.isOutdated() {
+	case c.isDropped():
 		return Drop
+	case c.closeLagLeft(now) > 0:
+		return Wait
 	}
 	m.NoteService()
 	return Start
+}
+
+// closeLagLeft returns how long the present batch must still wait for its client's close.
+func (c *Client) closeLagLeft(now time.Duration) time.Duration {
+	switch {
+	case !c.IsOutdated():
+		return 0
+	case c.receiving == c.monitor.replaced.Load():
+		return c.firstInput + closeLag - now
+	default:
+		return c.arrived + closeLag - now
+	}
+}
+
+// Await is [Origin.Await] for a command that has not been admitted. Reader only.
+func (c *Client) Await(db int, timeout time.Duration, resume func()) {
+	clock := c.monitor.cfg.Clock
+	if left := c.closeLagLeft(clock.Now()); left > 0 {
+		clock.AfterFunc(left, resume)
+		return
+	}
+	c.In(db).Await(timeout, resume)
 }

@@ -3,19 +3,19 @@
 //
 // While a proxy is paused or cut off, its clients time out and continue through another proxy. What
 // they have sent can still arrive or run afterwards, and a release would then delete a newer lock
-// with the same token. A Redis primary that was replaced discards such writes and closes its
-// clients. This package gives a proxy the same behavior:
+// with the same token. But clients that still wait must only see a delay, as on a paused Redis.
 //
 //  1. A proxy is absent once it has not been running and in contact with a quorum for [Limit]
 //     (monitor.go).
 //  2. When it is back, lock commands wait while it asks the other proxies (inquiry.go).
 //  3. It was replaced if one of them has served meanwhile, unless that proxy had only just
 //     recovered from the same stall (service.go). A proxy that does not answer has not served.
-//  4. A replaced proxy closes the connections that have used locks. It closes any other old
-//     connection at a lock command that can date from the absence (client.go).
+//  4. A replaced proxy drops the lock commands that can date from the absence if their client has
+//     closed the connection (client.go). Redisson gives up without a close, so its commands are also
+//     dropped after its timeout, or after a Sentinel failover (replacement.go). The others continue.
 //  5. A command is checked before it starts, and again whenever it has read a lock and is about to
-//     change it, in Redlock or in the register. It thus never acts on a lock that it first saw after
-//     the absence (origin.go).
+//     change it, in Redlock or in the register. A dropped command thus never acts on a lock that it
+//     first saw after the absence (origin.go).
 //
 // A lone proxy is therefore never replaced, nor is one beside an idle standby, nor any in a common
 // outage. The package stores nothing on the masters, and sends nothing without an absence.

@@ -17,6 +17,8 @@ const (
 	acceptQuiet = 50 * time.Millisecond
 	// maxAcceptWaits ends that wait if clients connect all the time.
 	maxAcceptWaits = 10
+	// slowestAccept is how long after that wait a starved proxy may still accept from the old queue.
+	slowestAccept = time.Second
 )
 
 // message is a question or an answer. Proxies of different releases exchange it.
@@ -176,7 +178,7 @@ func (m *Monitor) awaitAcceptQueue(q *inquiry, waits int) {
 func (m *Monitor) replace(q *inquiry) {
 	m.mu.Lock()
 	now := m.cfg.Clock.Now()
-	m.replaced.Store(newReplacement(q.since, now, m.replaced.Load()))
+	m.replaced.Store(newReplacement(q.since, now, m.silentAt > q.since, m.replaced.Load()))
 	m.mu.Unlock()
 
 	m.cfg.Replaced(now - q.since)

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"redlock-proxy/internal/timing"
 )
 
 const (
@@ -38,7 +40,7 @@ type Config struct {
 	// Publish sends a message to [Monitor.Hear] of every proxy, including this one. It must not block.
 	// It calls done with their number, or with an error if the message has reached no quorum.
 	Publish func(message string, done func(receivers int64, err error))
-	// Replaced must close each connection for which [Client.MustClose] is true. Lock commands wait
+	// Replaced must end each connection for which [Client.MustClose] is true. Lock commands wait
 	// until it returns.
 	Replaced func(absent time.Duration)
 }
@@ -61,13 +63,14 @@ type Monitor struct {
 	databases []atomic.Pointer[database]
 	heldFrom  atomic.Int64 // Clock time at which the absence under inquiry reached Limit, or never
 	replaced  atomic.Pointer[replacement]
-	serving   atomic.Bool // see [Monitor.NoteService]
+	deposedAt atomic.Int64 // Clock time; see [Monitor.NoteDeposed]
+	serving   atomic.Bool  // see [Monitor.NoteService]
 	accepted  atomic.Int64
 	stopped   atomic.Bool
+	pauses    timing.Pauses
 
 	mu        sync.Mutex    // guards the fields below, and the writes of lastPresent and heldFrom
-	ticked    time.Duration // Clock time of the last tick
-	resumed   time.Duration // Clock time at which the last pause ended
+	silentAt  time.Duration // Clock time at which a tick last found the masters of a database stalled
 	service   service
 	inquiry   *inquiry // nil if there is none
 	inquiries int
@@ -98,8 +101,10 @@ func (d *database) isCutOff() bool { return d != nil && d.Silence() >= Limit }
 // New returns a monitor, which runs until [Monitor.Stop]. first is the contact with database 0.
 func New(cfg Config, first Contact) *Monitor {
 	m := &Monitor{cfg: cfg, databases: make([]atomic.Pointer[database], cfg.Databases), service: newService(cfg.Redial)}
-	m.ticked, m.resumed = cfg.Clock.Now(), longAgo
+	m.silentAt = longAgo
+	m.pauses.Start(cfg.Clock.Now())
 	m.heldFrom.Store(int64(never))
+	m.deposedAt.Store(int64(longAgo))
 	m.Watch(0, first)
 	m.tick()
 	return m
@@ -154,9 +159,7 @@ func (m *Monitor) isInOutage(db int, now time.Duration) bool {
 	if !m.database(0).isCutOff() && !m.database(db).isCutOff() {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	justResumed := now-m.ticked >= shortestStall || now-m.resumed < Limit
+	justResumed := now-m.pauses.Resumed(now) < Limit
 	return !justResumed
 }
 
@@ -176,10 +179,7 @@ func (m *Monitor) notePresence() (begun *inquiry) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.cfg.Clock.Now()
-	if now-m.ticked >= shortestStall {
-		m.resumed = now
-	}
-	m.ticked = now
+	m.pauses.Tick(now)
 	m.updateService(now)
 	m.forgetWoken()
 	for db := range m.databases {
@@ -188,6 +188,9 @@ func (m *Monitor) notePresence() (begun *inquiry) {
 			continue
 		}
 		paused, silence := d.Paused(), d.Silence() // a pause that is found later must stay in the gap
+		if d.contacted && silence >= shortestStall {
+			m.silentAt = now
+		}
 		switch {
 		case silence < Limit:
 			d.contacted = true

@@ -13,10 +13,12 @@ import (
 )
 
 // A client that gives up on a release can lock again through another proxy, with the same token.
-// Two rules keep its first release from ending the new lock:
+// Three rules keep its first release from ending the new lock:
 //
 //   - After an absence of this proxy, no task runs until package absence has found that the proxy
-//     was not replaced.
+//     was not replaced, or that the client still waits.
+//   - A client can also give up without closing its connection. After a replacement, a task that has
+//     waited does not release a lock that another proxy has granted or extended long after it arrived.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -28,9 +30,11 @@ import (
 // time. It covers the register's pause after a lost ballot on nearby masters.
 const stallEndSpread = 350 * time.Millisecond
 
+// ErrReplaced says that a task was not run, because its [Task.Origin] is dropped.
+var ErrReplaced = errors.New("another proxy has served while this one was paused or cut off; the outcome is unknown")
+
 var (
 	errHeld     = errors.New("the proxy was paused or cut off, and has not heard from the other proxies since; the outcome is unknown")
-	errReplaced = errors.New("another proxy has served while this one was paused or cut off; the outcome is unknown")
 	errDeparted = errors.New("this connection closed before the acquire could be repeated; the outcome is unknown")
 )
 
@@ -47,7 +51,7 @@ func (s *Store) checkOrigin(t *Task) error {
 	case !t.Origin.Held(s.now()):
 		return nil
 	case t.Origin.Dropped():
-		return errReplaced
+		return ErrReplaced
 	}
 	return errHeld
 }
@@ -100,21 +104,41 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 	earliestRelock := max(t.Arrived+absence.ShortestPatience, waitingSince)
 	metAbsence := waitingSince > t.Arrived
 	for i := range r.Accessed {
-		a := &r.Accessed[i]
-		if !a.Written || !w.releases(r, a) {
-			continue
-		}
-		// A key does not record who has set its TTL, but its group records who has written it.
-		if w.history.peerChanged(a.Key) <= waitingSince {
-			continue
-		}
-		at, known := w.renewed(a)
+		at, known := w.releasesPeersLock(r, &r.Accessed[i], waitingSince)
 		endedShortStall := !metAbsence && t.sharedStallUntil(at)
 		if known && at > earliestRelock && !endedShortStall {
 			return errStale
 		}
 	}
 	return nil
+}
+
+// checkOvertakenRelease voids a run that has released a lock which its client may have acquired while
+// the proxy was replaced.
+func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
+	earliestRelock, waited := absence.EarliestRelock(t.Origin, t.Arrived)
+	if !waited {
+		return nil
+	}
+	for i := range r.Accessed {
+		if at, ok := w.releasesPeersLock(r, &r.Accessed[i], t.Arrived); ok && at > earliestRelock {
+			return errStale
+		}
+	}
+	return nil
+}
+
+// releasesPeersLock reports whether a run has released a lock whose group another proxy has written after
+// a Clock time. It returns when the lock was granted or extended, and false if that is unknown.
+func (w *workspace) releasesPeersLock(r *run, a *Access, since time.Duration) (renewed time.Duration, ok bool) {
+	if !a.Written || !w.releases(r, a) {
+		return 0, false
+	}
+	// A key does not record who has set its TTL, but its group records who has written it.
+	if w.history.peerChanged(a.Key) <= since {
+		return 0, false
+	}
+	return w.renewed(a)
 }
 
 // sharedStallUntil reports whether another proxy's write at a Clock time ended the same short stall

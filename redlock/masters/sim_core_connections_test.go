@@ -26,6 +26,8 @@ type simFront struct {
 	heard   map[string]bool // as the bus does, it passes on only the first copy of a message
 	blocked time.Duration   // nothing passes between the proxy and its clients before this time
 
+	closeDelay time.Duration // by how much TCP then delivers a close after the commands before it
+
 	firstCommand time.Duration // when it arrived
 }
 
@@ -108,8 +110,13 @@ type simCommand func(p *simProxy, caller simCaller, done func(ok bool, err error
 type simConn struct {
 	front  *simFront
 	client *presence.Client // nil until the proxy has accepted it
-	gone   bool             // the proxy has seen the client close it
-	dead   bool             // the proxy has closed it
+
+	isRedisson bool
+	received   time.Duration // when its latest command reached the proxy's kernel
+	applied    time.Duration // when a command last took effect
+	closed     bool          // the client's close has reached the proxy's kernel
+	gone       bool          // the proxy has seen the client close it
+	dead       bool          // the proxy has closed it
 
 	reply func(ok bool, err error) // nil unless the client waits
 }
@@ -125,10 +132,29 @@ func (f *simFront) dial() *simConn {
 // Departed implements absence.Connection.
 func (c *simConn) Departed() bool { return (c.gone || c.dead) && !c.front.proxy.s.cfg.skip.departures }
 
+// MayHaveClosed implements absence.Connection.
+func (c *simConn) MayHaveClosed() bool {
+	return (c.closed || c.dead) && !c.front.proxy.s.cfg.skip.closes
+}
+
+// InputAge implements absence.Connection. A paused machine receives nothing.
+func (c *simConn) InputAge() time.Duration {
+	if p := c.front.proxy; p.behind == 0 {
+		return p.s.now - c.received
+	}
+	return 0
+}
+
 // close is the client's. What it has sent still arrives.
 func (c *simConn) close() {
 	c.reply = nil
-	c.front.reach(func() { c.gone = true })
+	s := c.front.proxy.s
+	arrival := max(c.front.blocked-s.now, 0)
+	if arrival > 0 {
+		arrival += c.front.closeDelay
+	}
+	s.AfterFunc(arrival, func() { c.closed = true })
+	c.front.proxy.AfterFunc(arrival, func() { c.gone = true })
 }
 
 func (c *simConn) cutOff() {
@@ -147,7 +173,7 @@ func (c *simConn) answer(ok bool, err error) {
 }
 
 func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
-	c.reply = reply
+	c.reply, c.received = reply, max(c.front.proxy.s.now, c.front.blocked)
 	c.front.reach(func() {
 		c.front.firstCommand = min(c.front.firstCommand, c.front.proxy.s.now)
 		c.client.Received()
@@ -159,6 +185,9 @@ func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
 func (c *simConn) admit(command simCommand, arrived time.Duration) {
 	p, skip := c.front.proxy, &c.front.proxy.s.cfg.skip
 	caller := simCaller{ofRounds: c.client.In(0), ofRuns: c.client.In(0), arrived: arrived}
+	if c.isRedisson && !skip.redisson {
+		c.client.NoteRedisson()
+	}
 	if skip.heldRounds {
 		caller.ofRounds = presence.Origin{}
 	}
@@ -169,7 +198,7 @@ func (c *simConn) admit(command simCommand, arrived time.Duration) {
 	case skip.heldStarts:
 		caller = simCaller{}
 	case verdict == presence.Wait:
-		c.client.In(0).Await(watchPeriod, func() { c.admit(command, arrived) })
+		c.client.Await(0, watchPeriod, func() { c.admit(command, arrived) })
 		return
 	case verdict == presence.Drop:
 		c.cutOff()
@@ -177,6 +206,9 @@ func (c *simConn) admit(command simCommand, arrived time.Duration) {
 	}
 	c.client.Served(false)
 	command(p, caller, func(ok bool, err error) {
+		if ok {
+			c.applied = p.s.now
+		}
 		if !c.dead {
 			c.answer(ok, err)
 		}

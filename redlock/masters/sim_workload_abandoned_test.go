@@ -15,8 +15,8 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// The clients in this file behave like real ones. After a timeout or an error they close their
-// connection, move to another proxy, repeat their release, and lock again with the same token.
+// The clients in this file behave like real ones. After a timeout or an error they move to another
+// proxy, repeat their release, and lock again with the same token. Most close their connection.
 // The fault always hits proxy 0.
 
 const movingTTL = 90_000
@@ -24,14 +24,15 @@ const movingTTL = 90_000
 // lockForm is a way to lock whose release does not identify its grant.
 type lockForm struct {
 	acquire, release func(key, token string) simCommand
+	isHash           bool
 }
 
 var (
-	constantTokenForm = lockForm{acquireString, func(key, token string) simCommand { return swapCommand(unlockSwap(key, token)) }}
+	constantTokenForm = lockForm{acquireString, func(key, token string) simCommand { return swapCommand(unlockSwap(key, token)) }, false}
 	plainDeleteForm   = lockForm{acquireString, func(key, _ string) simCommand {
 		return swapCommand(redlock.Swap{Key: []byte(key), Other: redlock.Leaf{Effect: redlock.Delete}})
-	}}
-	hashForm = lockForm{acquireHash, releaseHash}
+	}, false}
+	hashForm = lockForm{acquireHash, releaseHash, true}
 
 	lockForms = []lockForm{constantTokenForm, plainDeleteForm, hashForm}
 )
@@ -92,14 +93,16 @@ func releaseScript(key, owner string) lockScript {
 // movingClient locks one key.
 type movingClient struct {
 	*episode
-	site    *proxyFault
-	form    lockForm
-	timeout time.Duration
-	conn    *simConn
-	holds   bool
-	gaveUp  time.Duration // when a release last timed out
-	called  time.Duration // when the latest call began
-	giveUp  func()        // makes that call time out, unless it has ended
+	site     *proxyFault
+	form     lockForm
+	timeout  time.Duration
+	conn     *simConn
+	holds    bool
+	lingers  bool          // it leaves its connection open after a timeout
+	unclosed *simConn      // on which it has given up a release
+	gaveUp   time.Duration // when a release last timed out
+	called   time.Duration // when the latest call began
+	giveUp   func()        // makes that call time out, unless it has ended
 }
 
 var errTimeout = errors.New("the client has timed out")
@@ -114,7 +117,9 @@ func (c *movingClient) call(command simCommand, then func(ok bool, err error)) {
 		over = true
 		c.note("the client of %s got %v, %v from p%d", c.key, ok, err, conn.front.proxy.slot)
 		if err != nil {
-			conn.close()
+			if !c.lingers || !errors.Is(err, errTimeout) {
+				conn.close()
+			}
 			c.conn = c.proxies[(conn.front.proxy.slot+1)%len(c.proxies)].front.dial()
 		}
 		then(ok, err)
@@ -139,6 +144,7 @@ func (c *movingClient) lock(then func()) {
 // unlock repeats the release until a proxy has answered it.
 func (c *movingClient) unlock(then func()) {
 	c.holds = false
+	conn := c.conn
 	c.call(c.form.release(c.key, "me"), func(_ bool, err error) {
 		if err == nil {
 			then()
@@ -147,6 +153,9 @@ func (c *movingClient) unlock(then func()) {
 		if errors.Is(err, errTimeout) {
 			c.count.abandoned++
 			c.gaveUp = c.now
+			if c.lingers {
+				c.unclosed = conn
+			}
 		}
 		c.at(1, func() { c.unlock(then) })
 	})
@@ -162,7 +171,9 @@ func (c *movingClient) relockAt(at time.Duration) {
 		}
 		c.form.acquire(c.key, "rival")(c.proxies[1], simCaller{}, func(granted bool, err error) {
 			if granted && c.metLateRelease() {
-				c.site.countLateRelease(c.key)
+				c.site.countOnce(expected.LateRelease, c.key)
+			} else if granted && c.metUnclosedRelease() {
+				c.site.countOnce(expected.UnclosedRelease, c.key)
 			} else if granted || err != nil {
 				c.fault("%s: a rival for a held lock got %v, %v", c.key, granted, err)
 			}
@@ -178,16 +189,28 @@ func (c *movingClient) metLateRelease() bool {
 	return c.gaveUp != 0 && c.gaveUp < f.proxies[0].front.blocked && othersWereIdle
 }
 
+// metUnclosedRelease reports whether a release took effect after its client had given up on it, and had
+// left the connection open. The register spares a lock if it can tell how long that release has waited.
+func (c *movingClient) metUnclosedRelease() bool {
+	conn := c.unclosed
+	if conn == nil || conn.isRedisson || conn.applied <= c.gaveUp {
+		return false
+	}
+	inRegister := c.form.isHash || c.cfg.consensus == consensusOnAll
+	arrivedLate := conn.front.blocked > 0 || conn.front.proxy.behind > 0 // after a cut, or a pause of the machine
+	return !inRegister || arrivedLate
+}
+
 // proxyFault is a schedule with a fault of proxy 0.
 type proxyFault struct {
 	*keyspaceSim
 	begins, length time.Duration
 }
 
-// countLateRelease counts a schedule once, because one cut affects all of its clients.
-func (f *proxyFault) countLateRelease(key string) {
-	if f.count.failures[expected.LateRelease] == 0 {
-		f.expectFailure(expected.LateRelease, key)
+// countOnce counts a schedule once, because one fault affects all of its clients.
+func (f *proxyFault) countOnce(failure expected.Failure, key string) {
+	if f.count.failures[failure] == 0 {
+		f.expectFailure(failure, key)
 	}
 }
 
@@ -254,6 +277,7 @@ func (f *proxyFault) pauseHost() {
 func (f *proxyFault) cutHost() {
 	f.cutMasters()
 	f.proxies[0].front.blocked = f.now + f.length
+	f.proxies[0].front.closeDelay = f.length % (40 * time.Millisecond)
 	if f.length >= 2*time.Second {
 		f.proxies[0].front.blocked += time.Duration(f.rand.Int64N(int64(f.length)))
 	}
@@ -279,10 +303,25 @@ var proxyFaults = map[string]func(*proxyFault){
 
 // abandonedReleases returns a schedule whose clients release their locks just before or during a fault.
 func abandonedReleases(fault func(*proxyFault), skip skips) schedule {
+	return releasesOf(func(*movingClient) {}, fault, skip)
+}
+
+// unclosedReleases is abandonedReleases with clients that leave their connections open.
+func unclosedReleases(fault func(*proxyFault), skip skips) schedule {
+	return releasesOf(func(c *movingClient) {
+		c.lingers = true
+		if c.form.isHash && c.chance(0.5) {
+			c.conn.isRedisson, c.timeout = true, presence.RedissonTimeout+time.Second // it pauses before it repeats
+		}
+	}, fault, skip)
+}
+
+func releasesOf(prepare func(*movingClient), fault func(*proxyFault), skip skips) schedule {
 	return func(seed uint64) *sim {
 		f := newProxyFault(seed, 2+int(seed%7)/5, skip)
 		f.length = f.between(100, 7000)
 		f.clientsOf(12, lockForms, func(c *movingClient) {
+			prepare(c)
 			if f.chance(0.5) {
 				c.relockAt(f.begins + f.between(-1.5, 1.5)) // it is in flight
 			} else {
@@ -308,6 +347,28 @@ func TestSimulationOfAbandonedReleases(t *testing.T) {
 	if *simSeed == 0 && !t.Failed() && total.grants > 0 && (total.replaced == 0 || total.abandoned < n) {
 		t.Errorf("too little happened in %d schedules: %+v", n, total)
 	}
+}
+
+// Slow masters are left out, because they make no proxy absent.
+func TestSimulationOfUnclosedReleases(t *testing.T) {
+	for _, name := range slices.Sorted(maps.Keys(proxyFaults)) {
+		if name != "slow masters" {
+			t.Run(name, func(t *testing.T) {
+				runSchedules(t, max(*simSchedules/20, 5), unclosedReleases(proxyFaults[name], skips{}))
+			})
+		}
+	}
+}
+
+// The client gives up on a release that waits in a paused proxy, and leaves its connection open.
+func TestSimulatedUnclosedRelease(t *testing.T) {
+	f := newProxyFault(6, 2, skips{})
+	f.length = 4 * time.Second
+	f.clientsOf(1, []lockForm{constantTokenForm}, func(c *movingClient) {
+		c.lingers = true
+		c.relockAt(f.begins + time.Millisecond)
+	})
+	wantOnlyFailure(t, f.run((*proxyFault).pause), expected.UnclosedRelease)
 }
 
 // The host of the only active proxy is cut off. It returns before its client times out, but TCP
@@ -477,6 +538,8 @@ func TestSimulationCatchesAbandonedReleases(t *testing.T) {
 		"without any check":              abandonedReleases((*proxyFault).pause, skips{heldStarts: true}),
 		"without the check of rounds":    abandonedReleases((*proxyFault).pauseHost, skips{heldRounds: true}),
 		"without the check of runs":      abandonedReleases((*proxyFault).pause, skips{heldRuns: true}),
+		"without the check of closes":    abandonedReleases((*proxyFault).pause, skips{closes: true}),
+		"without the rule for Redisson":  unclosedReleases((*proxyFault).cutHost, skips{redisson: true}),
 		"without the check of departure": outbidRelease(skips{departures: true}),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -528,6 +591,46 @@ func TestSimulationOfPatientClients(t *testing.T) {
 				}
 				return s
 			})
+		})
+	}
+}
+
+// The clients use their locks without a break, so the pause meets every step of a command. They never
+// time out, and must get the replies of a paused Redis, whether or not the proxy is replaced.
+func TestSimulationOfCommandsInAPause(t *testing.T) {
+	runSchedules(t, max(*simSchedules/10, 5), func(seed uint64) *sim {
+		f := newProxyFault(seed, 2, skips{})
+		// After five op timeouts, the register cannot tell whether an interrupted write has happened.
+		forms := lockForms
+		if f.length = f.between(500, 4900); f.cfg.consensus != consensusOnAll && f.chance(0.5) {
+			forms, f.length = []lockForm{constantTokenForm, plainDeleteForm}, f.between(4900, 12000)
+		}
+		f.clientsOf(12, forms, func(c *movingClient) {
+			f.AfterFunc(f.begins-f.between(20, 40)-f.now, func() { c.cycleUntil(f.begins + f.length) })
+			c.verify = c.wantFree
+		})
+		if f.chance(0.5) {
+			f.keepBusy(f.proxies[1])
+		}
+		return f.run((*proxyFault).pause)
+	})
+}
+
+// cycleUntil acquires and releases the lock until a time. It waits for every reply.
+func (c *movingClient) cycleUntil(end time.Duration) {
+	succeed := func(what string, command simCommand, then func()) {
+		c.conn.send(command, func(ok bool, err error) {
+			if !ok {
+				c.fault("%s: the %s failed: %v", c.key, what, err)
+				return
+			}
+			then()
+		})
+	}
+	if c.now < end {
+		succeed("acquire", c.form.acquire(c.key, "me"), func() {
+			c.count.grants++
+			succeed("release", c.form.release(c.key, "me"), func() { c.cycleUntil(end) })
 		})
 	}
 }

@@ -57,7 +57,7 @@ func (t *turn) progressed(now time.Duration) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.queue.progress = now
+	t.queue.progress = max(t.queue.progress, now)
 	r.postpone(t.ops[t.told:], now)
 }
 

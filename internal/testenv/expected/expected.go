@@ -53,6 +53,10 @@ const (
 	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
 	LateRelease Failure = "late release"
 
+	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
+	// same token through another proxy. The replaced proxy could not tell it from a client that still waited.
+	UnclosedRelease Failure = "unclosed release"
+
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned

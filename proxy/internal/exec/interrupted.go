@@ -3,6 +3,7 @@ package exec
 import (
 	"errors"
 
+	"redlock-proxy/internal/absence"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
 )
@@ -47,7 +48,11 @@ func (j *job) limitRepeats() {
 	}
 }
 
-func (j *job) hasTimeToRepeat() bool { return j.q.Now()+j.engine.Times.UndoReserve() < j.repeatBy }
+func (j *job) hasTimeToRepeat() bool {
+	times := j.engine.Times
+	end := max(j.repeatBy, absence.Resumed(j.absenceOrigin())+times.Command())
+	return j.q.Now()+times.UndoReserve() < end
+}
 
 func (j *job) repeatInTime() {
 	if !j.hasTimeToRepeat() {

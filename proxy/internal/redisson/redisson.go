@@ -1,11 +1,11 @@
-// Package redisson recognizes the lock scripts of Redisson that must not run twice.
+// Package redisson recognizes the lock scripts of Redisson, and those that must not run twice.
 //
 // Redisson's Sentinel client polls for the master's address. When the address changes, it closes
 // its connections and resends the unanswered scripts. A repeated acquire raises the hold count,
 // so the lock stays held after its release. A repeated release of a semaphore adds a permit.
 //
-// Renewals, reads and releases that leave a marker are safe to repeat, and are not recognized.
-// Neither is a latch's countDown, which Redisson never resends.
+// Renewals, reads and releases that leave a marker are safe to repeat. Redisson never resends a
+// latch's countDown.
 package redisson
 
 import (
@@ -25,6 +25,7 @@ import (
 const SwitchTime = 2 * time.Second
 
 const (
+	namePrefix       = "redisson_" // of its channels and of the keys beside a lock
 	unlockMarker     = "redisson_unlock_latch:"
 	semaphoreChannel = "redisson_sc:"
 	// semaphoreAcquire identifies the only script whose arguments have nothing of Redisson's.
@@ -48,17 +49,42 @@ func MayBeLibrary(name string) bool {
 // UnsafeToRepeat reports whether a batch is one such script, followed at most by waits for replicas.
 // The batch must not be empty. textOf returns the script with a SHA1, or "".
 func UnsafeToRepeat(batch []redcon.Command, textOf func(sha []byte) string) bool {
-	args := batch[0].Args
-	if len(args) < 4 || slices.ContainsFunc(batch[1:], isNotWait) {
-		return false
+	script, keysAndArgs := scriptOf(batch[0].Args, textOf)
+	return !slices.ContainsFunc(batch[1:], isNotWait) && changesCount(script, keysAndArgs)
+}
+
+// Recognize reports whether a command is a script on one of Redisson's locks or semaphores, or on
+// another hash lock, which checks its owner with HEXISTS as Redisson's do.
+func Recognize(args [][]byte, textOf func(sha []byte) string) (isLock, isRedisson bool) {
+	script, keysAndArgs := scriptOf(args, textOf)
+	checksOwner := strings.Contains(script, "hexists") || strings.Contains(script, "HEXISTS")
+	isRedisson = names(keysAndArgs, namePrefix) || strings.Contains(script, semaphoreAcquire) ||
+		checksOwner && slices.ContainsFunc(keysAndArgs, isHolder)
+	return checksOwner || isRedisson, isRedisson
+}
+
+// isHolder tests the position of the colon first, because the pattern is too slow for every argument.
+func isHolder(arg []byte) bool {
+	const uuidLength = 36
+	return len(arg) > uuidLength && arg[uuidLength] == ':' && holder.Match(arg)
+}
+
+// scriptOf returns nothing for a command that is not a script with a key or an argument.
+func scriptOf(args [][]byte, textOf func(sha []byte) string) (script string, keysAndArgs [][]byte) {
+	if len(args) < 4 {
+		return "", nil
 	}
 	switch descriptor.For(args).Name {
 	case "eval":
-		return changesCount(string(args[1]), args[3:])
+		return string(args[1]), args[3:]
 	case "evalsha":
-		return changesCount(textOf(args[1]), args[3:])
+		return textOf(args[1]), args[3:]
 	}
-	return false
+	return "", nil
+}
+
+func names(keysAndArgs [][]byte, part string) bool {
+	return slices.ContainsFunc(keysAndArgs, func(arg []byte) bool { return bytes.Contains(arg, []byte(part)) })
 }
 
 func isNotWait(cmd redcon.Command) bool {
@@ -67,15 +93,12 @@ func isNotWait(cmd redcon.Command) bool {
 
 // changesCount reports whether each run of a script changes a number of holds or permits.
 func changesCount(script string, keysAndArgs [][]byte) bool {
-	names := func(part string) bool {
-		return slices.ContainsFunc(keysAndArgs, func(arg []byte) bool { return bytes.Contains(arg, []byte(part)) })
-	}
 	switch {
-	case names(unlockMarker):
+	case names(keysAndArgs, unlockMarker):
 		return false
-	case names(semaphoreChannel):
+	case names(keysAndArgs, semaphoreChannel):
 		return countsPermits.MatchString(script)
-	case slices.ContainsFunc(keysAndArgs, holder.Match):
+	case slices.ContainsFunc(keysAndArgs, isHolder):
 		return countsHolds.MatchString(script)
 	}
 	return strings.Contains(script, semaphoreAcquire)

@@ -64,3 +64,23 @@ func TestBatchesThatAreUnsafeToRepeat(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptsOnHashLocks(t *testing.T) {
+	const checkOwner = "redis.call('hexists', KEYS[1], ARGV[2])"
+	for name, test := range map[string]struct {
+		script, args       string
+		isLock, isRedisson bool
+	}{
+		"acquire":                {checkOwner + addHold, "1 job 30000 " + thread, true, true},
+		"forced unlock":          {"redis.call('del', KEYS[1])", "2 job redisson_lock__channel:{job} 0", true, true},
+		"semaphore acquire":      {"if free " + semaphoreAcquire, "1 pool 1", true, true},
+		"another library's lock": {"redis.call('HEXISTS', KEYS[1], ARGV[2])", "1 job 30000 me", true, false},
+		"string lock":            {"redis.call('get', KEYS[1]) == ARGV[1]", "1 job " + thread, false, false},
+		"counter":                {addHold, "1 hits 30000 me", false, false},
+	} {
+		isLock, isRedisson := Recognize(command("EVALSHA sha "+test.args).Args, func([]byte) string { return test.script })
+		if isLock != test.isLock || isRedisson != test.isRedisson {
+			t.Errorf("%s: got %v, %v; want %v, %v", name, isLock, isRedisson, test.isLock, test.isRedisson)
+		}
+	}
+}

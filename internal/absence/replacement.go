@@ -1,0 +1,57 @@
+package absence
+
+import "time"
+
+// A command that was sent during a cut arrives with TCP's next retransmission. The pauses between
+// retransmissions double, so that can take as long again as the cut has lasted.
+const (
+	// longestRetransmission is the limit of those pauses in Linux and Windows.
+	longestRetransmission = 2 * time.Minute
+	// retransmissionMargin covers the first pause, and the part of the cut that the proxy did not notice.
+	retransmissionMargin = time.Second
+)
+
+// RedissonTimeout is how long Redisson waits for a reply by default. It then sends the command again
+// on another connection, and leaves the first one open.
+const RedissonTimeout = 3 * time.Second
+
+// replacement is the finding that another proxy has served during an absence. Times are on the Clock.
+type replacement struct {
+	since     time.Duration // when the absence began
+	found     time.Duration
+	delivered time.Duration // by then, everything that was sent during the absence has arrived
+	cutOff    bool          // the masters were silent, so the clients' closes may not have arrived either
+	timedOut  bool          // a command from this absence or an overlapping one can be delayed by RedissonTimeout
+}
+
+func newReplacement(since, now time.Duration, cutOff bool, previous *replacement) *replacement {
+	absent := now - since
+	retransmission := min(absent, longestRetransmission)
+	longestWait := absent
+	if cutOff {
+		longestWait += retransmission
+	}
+	r := &replacement{
+		since: since, found: now, delivered: now + retransmission + retransmissionMargin,
+		cutOff: cutOff, timedOut: longestWait >= RedissonTimeout,
+	}
+	if previous != nil && previous.delivered > since {
+		r.delivered = max(r.delivered, previous.delivered)
+		r.timedOut = r.timedOut || previous.timedOut
+	}
+	return r
+}
+
+// NoteDeposed notes that another proxy has taken over the lead of the Sentinel port from this one.
+func (m *Monitor) NoteDeposed() {
+	if m != nil {
+		m.deposedAt.Store(int64(m.cfg.Clock.Now()))
+	}
+}
+
+// wasDeposed reports whether the proxy lost that lead in the absence of its latest replacement. It can
+// learn of that after the inquiry.
+func (m *Monitor) wasDeposed() bool {
+	r, at := m.replaced.Load(), time.Duration(m.deposedAt.Load())
+	return r.since <= at && at <= r.delivered
+}

@@ -38,19 +38,19 @@ func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) a
 	return a
 }
 
-// explain returns the expected failure that caused a finding. A strict run has none, except duels and
-// lost wake-ups: a proxy wakes waiters after its write, whichever protocol stores the lock.
+// explain returns the expected failure that caused a finding. A strict run has none, except duels,
+// lost wake-ups and unclosed releases, which do not depend on the protocol that stores the lock.
 // Only a run on consensus keys expects duels.
 func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expected.Failure, bool) {
 	if t.consensus && f.Kind == ledger.Slow {
 		return expected.DuelingProxies, cause.IsDuel(f, evidence())
 	}
-	if t.strict && f.Kind != ledger.Asleep {
+	if t.strict && f.Kind != ledger.Asleep && f.Kind != ledger.Second {
 		return "", false
 	}
 	failure, ok := cause.Of(f, evidence())
 	lostWakeUp := failure == expected.UnansweredRelease || failure == expected.UnannouncedWaiter
-	return failure, ok && (lostWakeUp || !t.strict)
+	return failure, ok && (lostWakeUp || failure == expected.UnclosedRelease || !t.strict)
 }
 
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {

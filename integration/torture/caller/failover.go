@@ -125,9 +125,6 @@ func (f *Failover) Drain(int) {
 // Restore notes that the fault is over. The clients stay on the second proxy.
 func (f *Failover) Restore(int) { f.back.Store(true) }
 
-// Resume is Restore.
-func (f *Failover) Resume(proxy int, _ func() bool) { f.Restore(proxy) }
-
 func (f *Failover) count(op ledger.Op) {
 	f.update(func() {
 		f.totals.Commands++

@@ -175,14 +175,14 @@ func (m *mover) release() ledger.Op {
 	return op
 }
 
-// keep holds the lock until the run ends, while a rival tries to take it. The ledger reports a second holder.
+// keep holds the lock until the run ends, while a rival tries to take it.
 func (m *mover) keep(ctx context.Context) {
 	for ended := false; !ended; {
 		time.Sleep(rivalInterval)
 		ended = ctx.Err() != nil
 		rival := m.token()
 		if op := m.callThrough(m.second, m.form.acquire(m.key, rival)); op.Reply == m.form.granted {
-			m.crew.Ledger.Grant("rival of "+m.name, m.key, rival, failoverTTL, op.Sent, op.Arrived)
+			m.find(ledger.Second, op, "a rival gets the held lock")
 			return
 		}
 	}

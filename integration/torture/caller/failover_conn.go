@@ -3,7 +3,9 @@
 package caller
 
 import (
+	"errors"
 	"net"
+	"os"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
@@ -44,6 +46,8 @@ func (c hastyConn) SetReadDeadline(time.Time) error {
 	return c.Conn.SetReadDeadline(time.Now().Add(c.timeout))
 }
 
+const timedOut = "-IOERR timeout"
+
 // do returns the reply to a command. It shows an I/O error as an error reply.
 func (r *route) do(args []string) string {
 	if r.conn == nil {
@@ -54,6 +58,9 @@ func (r *route) do(args []string) string {
 		r.conn = harness.NewConn(hastyConn{socket, r.timeout})
 	}
 	reply, err := r.conn.Do(args...)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return timedOut
+	}
 	if err != nil {
 		return "-IOERR " + err.Error()
 	}
@@ -80,6 +87,7 @@ func (m *mover) callThrough(r *route, args []string) ledger.Op {
 	op := ledger.Op{Client: m.name, Proxy: r.proxy, Command: brief(args), Sent: m.crew.Ledger.Now()}
 	op.Reply, op.Arrived = r.do(args), m.crew.Ledger.Now()
 	if op.Failed() && r.proxy == failingProxy && m.load.failed.Load() {
+		op.Unclosed = m.habit == lingers && op.Reply == timedOut
 		op.Reply = ledger.Interrupted
 	}
 	m.crew.Ledger.Note(m.key, op)

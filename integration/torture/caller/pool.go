@@ -3,7 +3,6 @@
 package caller
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -16,7 +15,6 @@ import (
 type pool struct {
 	mu        sync.Mutex
 	endpoints []*endpoint // by proxy
-	retired   []*endpoint // of replaced proxies; their connections stay open until the end
 	paused    bool        // the proxy that is out of service will continue
 }
 
@@ -28,9 +26,6 @@ type endpoint struct {
 	busy      sync.WaitGroup // the connections between get and put
 	draining  bool           // guarded by pool.mu
 	all, idle []*pooled      // guarded by pool.mu
-
-	// settled is nil unless the proxy has resumed. It is closed once failed shows whether it was replaced.
-	settled chan struct{}
 }
 
 // pooled is a connection of the pool, or a failed attempt to open one.
@@ -124,36 +119,17 @@ func (p *pool) Drain(proxy int) {
 }
 
 // Restore lets clients use a proxy again.
-func (p *pool) Restore(proxy int) { p.renew(proxy, nil) }
-
-// Resume is Restore after Pause. Clients use the proxy at once, while wasReplaced waits for its
-// decision. A replaced proxy closes the connections that were opened until then, as a killed one does.
-func (p *pool) Resume(proxy int, wasReplaced func() bool) {
-	early := p.renew(proxy, make(chan struct{}))
-	defer close(early.settled)
-	if !wasReplaced() {
-		return
-	}
-	p.renew(proxy, nil)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	early.failed.Store(true)
-	p.retired = append(p.retired, early)
-}
-
-// renew gives a proxy a new endpoint.
-func (p *pool) renew(proxy int, settled chan struct{}) *endpoint {
+func (p *pool) Restore(proxy int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.paused = false
-	p.endpoints[proxy] = &endpoint{proxy: proxy, addr: p.endpoints[proxy].addr, settled: settled}
-	return p.endpoints[proxy]
+	p.endpoints[proxy] = &endpoint{proxy: proxy, addr: p.endpoints[proxy].addr}
 }
 
 func (p *pool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, e := range slices.Concat(p.endpoints, p.retired) {
+	for _, e := range p.endpoints {
 		e.close()
 	}
 }
@@ -164,14 +140,6 @@ func (e *endpoint) dial() *pooled {
 		e.all = append(e.all, c)
 	}
 	return c
-}
-
-// hasFailed waits until it is known whether a resumed proxy was replaced.
-func (e *endpoint) hasFailed() bool {
-	if e.settled != nil {
-		<-e.settled
-	}
-	return e.failed.Load()
 }
 
 func (e *endpoint) close() {
@@ -201,7 +169,7 @@ func (c *pooled) receive() (text string) {
 	switch {
 	case c.err == nil:
 		return text
-	case c.to.hasFailed():
+	case c.to.failed.Load():
 		return ledger.Interrupted
 	}
 	return "-IOERR " + c.err.Error()

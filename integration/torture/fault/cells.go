@@ -196,7 +196,8 @@ func isolateZone(s *Site) error {
 	s.Clients.Pause(0, func() { rejoin = s.divide(0, 1, 2) })
 	time.Sleep(outageLength)
 	rejoin()
-	return errors.Join(s.Stage.AwaitVotes(len(s.Stage.Masters)), s.resumeProxy())
+	defer s.resumeProxy()
+	return s.Stage.AwaitVotes(len(s.Stage.Masters))
 }
 
 func killProxyFor(downtime time.Duration) func(*Site) error {
@@ -214,7 +215,8 @@ func pauseProxyFor(length time.Duration) func(*Site) error {
 		s.failProxy(syscall.SIGSTOP)
 		time.Sleep(length)
 		s.Stage.Proxies[0].Thaw()
-		return s.resumeProxy()
+		s.resumeProxy()
+		return nil
 	}
 }
 

@@ -28,9 +28,6 @@ type Clients interface {
 	Drain(proxy int)
 	// Restore lets clients use the proxy again.
 	Restore(proxy int)
-	// Resume is Restore after Pause. wasReplaced waits until the proxy serves again, and reports
-	// whether it has closed its connections because another one served in its place.
-	Resume(proxy int, wasReplaced func() bool)
 }
 
 // Site is the deployment in which a [Cell] runs.
@@ -121,15 +118,9 @@ func (s *Site) restartProxy() error {
 }
 
 // resumeProxy lets clients use the first proxy again after a pause or a cut.
-func (s *Site) resumeProxy() (err error) {
+func (s *Site) resumeProxy() {
 	s.Events("proxy 1 resumes")
-	s.Clients.Resume(0, func() (replaced bool) {
-		if replaced, err = s.Stage.Proxies[0].WasReplaced(); replaced {
-			s.Events("proxy 1 was replaced")
-		}
-		return replaced
-	})
-	return err
+	s.Clients.Restore(0)
 }
 
 // cut interrupts the links between some proxies and the victim.

@@ -15,6 +15,7 @@ type Op struct {
 	Command       string
 	Sent, Arrived time.Duration
 	Reply         string
+	Unclosed      bool // its client has timed out, and left the connection open
 }
 
 // kept is how many operations of a key are remembered.

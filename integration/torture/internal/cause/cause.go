@@ -24,6 +24,7 @@ var recognizers = []struct {
 	{expected.OrphanedAttempt, bareMajority},
 	{expected.OrphanedAttempt, outwaitedBareMajority},
 	{expected.YieldedGrant, yieldedGrant},
+	{expected.UnclosedRelease, unclosedRelease},
 	{expected.UnansweredRelease, unansweredRelease},
 	{expected.UnannouncedWaiter, unannouncedWaiter},
 }

@@ -14,6 +14,7 @@ import (
 //
 //	proxy NUMBER SENT ARRIVED COMMAND -> REPLY
 //	found NUMBER SENT ARRIVED COMMAND -> REPLY   (the command of the finding)
+//	unclosed NUMBER SENT ARRIVED COMMAND -> REPLY
 //	master NUMBER TIME stores TOKEN [ID] | refuses TOKEN | COMMAND
 //	absent|failed NUMBER FROM TO                 (a master, or a proxy)
 //	killed NUMBER TIME 0                         (a proxy)
@@ -45,7 +46,7 @@ func (s scene) parse() (ledger.Finding, Evidence) {
 		case "killed":
 			e.Deaths = append(e.Deaths, ledger.Death{Proxy: index, At: from})
 		default:
-			op := ledger.Op{Proxy: index, Sent: from, Arrived: to}
+			op := ledger.Op{Proxy: index, Sent: from, Arrived: to, Unclosed: words[0] == "unclosed"}
 			op.Command, op.Reply, _ = strings.Cut(strings.Join(words[4:], " "), " -> ")
 			if e.Ops = append(e.Ops, op); words[0] == "found" {
 				f.Op = op

@@ -74,6 +74,22 @@ func TestCommandsInFlightOutlastAPause(t *testing.T) {
 	}
 }
 
+// Redisson's waiters depend on their subscriptions, and each of its releases publishes a message.
+func TestMessagesInFlightOutlastAPause(t *testing.T) {
+	tier.Set(t, tier.Timing) // the masters must not stall meanwhile
+	paused, delay := startDelayedProxy(t, startMasters(t, 3))
+	subscriber, publisher := dial(t, paused.Addr), dial(t, paused.Addr)
+	on(t, subscriber, "SUBSCRIBE", "released")
+	delay(100 * time.Millisecond)
+	for range 4 {
+		sendOnly(t, publisher, []string{"PUBLISH", "released", "m"})
+		time.Sleep(100 * time.Millisecond) // half the way to the reply
+		stopping(t, 3500*time.Millisecond, paused.Process)(func() {})
+		wantReply(t, "the publisher", publisher, ":1")
+		wantReply(t, "the subscriber", subscriber, `["message" "released" "m"]`)
+	}
+}
+
 func cycleWithoutErrors(t *testing.T, c *harness.Conn, lock reusedLock, key string, done *atomic.Bool) {
 	for cycle := 1; !done.Load(); cycle++ {
 		for _, step := range []struct {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	presence "redlock-proxy/internal/absence"
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/optional"
 )
@@ -39,20 +40,16 @@ func (u *upstream) Silence() time.Duration {
 	return time.Duration(u.silence.Load())
 }
 
-// progressSteps is how many timers make up the period of expectProgress. A pause of the proxy uses up
-// only one of them, so the answers that wait in the socket are read in time.
-const progressSteps = 8
-
 // expectProgress gives the connection up if a period passes in which no request is answered.
 func (c *masterConn) expectProgress(period time.Duration, until <-chan struct{}) {
 	for {
 		answered := c.sequence.Load()
-		for range progressSteps {
-			select {
-			case <-until:
-				return
-			case <-time.After(period / progressSteps):
-			}
+		expired, timeout := wait.Expired(period)
+		select {
+		case <-until:
+			timeout.Stop()
+			return
+		case <-expired:
 		}
 		if c.sequence.Load() == answered {
 			c.lose("no answer in time")

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"time"
 
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -82,7 +83,8 @@ func (l *link) collect(c *conns, batches <-chan batch) {
 
 // receive reads the answers to n commands and a PING.
 func (l *link) receive(c *conns, n int) (string, error) {
-	_ = c.speaker.SetReadDeadline(time.Now().Add(l.timeout))
+	_ = c.speaker.SetReadDeadline(time.Time{}) // the last timeout may have expired just too late
+	defer wait.AfterTimeout(l.timeout, func() { _ = c.speaker.SetReadDeadline(time.Now()) }).Stop()
 	replies, err := c.speaker.Receive(n + 1)
 	if pong, _ := dial.Cut(dial.Skip(replies, n)); err == nil && pong.Text != "PONG" && !pong.IsError() {
 		err = dial.ErrOutOfStep

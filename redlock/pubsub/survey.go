@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/seats"
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/redlock/dial"
 )
 
@@ -137,7 +138,8 @@ func (l *link) refusal(text string) error {
 
 // collect returns the tallies of at least a quorum, or the error that ruled a quorum out.
 func (s *survey) collect(masters, need int) (tallies []seats.Tally, _ error) {
-	late := time.After(publishTimeout)
+	late, timeout := wait.Expired(publishTimeout)
+	defer timeout.Stop()
 	for failed := 0; failed+len(tallies) < masters; {
 		select {
 		case <-late:
@@ -154,7 +156,7 @@ func (s *survey) collect(masters, need int) (tallies []seats.Tally, _ error) {
 				if !slices.ContainsFunc(tallies[1:], func(t seats.Tally) bool { return !maps.Equal(t, tallies[0]) }) {
 					return tallies, nil
 				}
-				late = time.After(tiePatience)
+				late, _ = wait.Expired(tiePatience) // it is too short to be worth stopping
 			}
 		}
 	}

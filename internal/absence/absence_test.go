@@ -476,7 +476,7 @@ func TestRetransmittedCommandWaitsForItsClose(t *testing.T) {
 			t.Fatalf("got the verdict %d at first, want Wait", got)
 		}
 		c.Await(0, time.Hour, func() { got = c.Admit(0) })
-		s.run(20 * ms)
+		s.run(210 * ms) // the longest delayed acknowledgement, and a round trip
 		conn.closed = closes
 		if s.run(100 * ms); got != want {
 			t.Errorf("closes %t: got the verdict %d, want %d", closes, got, want)

@@ -7,9 +7,10 @@ import (
 
 // After a cut, TCP retransmits one segment, and sends the others once that is acknowledged.
 const (
-	// catchUpTime is how long the remaining bytes may take, once some have arrived.
+	// catchUpTime is how long the remaining bytes and the close may take, once some bytes have arrived.
+	// It includes a delayed acknowledgement, which takes 40 to 200 ms.
 	catchUpTime = 250 * time.Millisecond
-	// closeLag is how long a lock command waits for the close that may follow it.
+	// closeLag is how long a lock command waits for the close that may follow it, if there was no cut.
 	closeLag = 50 * time.Millisecond
 )
 
@@ -186,14 +187,17 @@ func (c *Client) Admit(db int) Verdict {
 
 // closeLagLeft returns how long the present batch must still wait for its client's close.
 func (c *Client) closeLagLeft(now time.Duration) time.Duration {
-	switch {
-	case !c.IsOutdated():
+	if !c.IsOutdated() {
 		return 0
-	case c.receiving == c.monitor.replaced.Load():
-		return c.firstInput + closeLag - now
-	default:
-		return c.arrived + closeLag - now
 	}
+	r, since, lag := c.monitor.replaced.Load(), c.arrived, closeLag
+	if c.receiving == r {
+		since = c.firstInput
+	}
+	if r.cutOff {
+		lag = catchUpTime
+	}
+	return since + lag - now
 }
 
 // Await is [Origin.Await] for a command that has not been admitted. Reader only.

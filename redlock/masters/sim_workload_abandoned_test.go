@@ -277,7 +277,7 @@ func (f *proxyFault) pauseHost() {
 func (f *proxyFault) cutHost() {
 	f.cutMasters()
 	f.proxies[0].front.blocked = f.now + f.length
-	f.proxies[0].front.closeDelay = f.length % (40 * time.Millisecond)
+	f.proxies[0].front.closeDelay = f.length % (210 * time.Millisecond)
 	if f.length >= 2*time.Second {
 		f.proxies[0].front.blocked += time.Duration(f.rand.Int64N(int64(f.length)))
 	}

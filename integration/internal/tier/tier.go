@@ -36,6 +36,7 @@ const (
 // These steps of the long tier are for tests that need more programs than the gate installs.
 const (
 	Apps           Step = "apps"
+	Arm64          Step = "arm64"
 	Artifacts      Step = "artifacts"
 	Carry          Step = "carry"
 	Cluster        Step = "cluster"
@@ -43,7 +44,9 @@ const (
 	Controllers    Step = "controllers"
 	Frameworks     Step = "frameworks"
 	Package        Step = "package"
+	Power          Step = "power"
 	Sentinel       Step = "sentinel"
+	VM             Step = "vm"
 )
 
 // Set assigns a top-level test to a step. It skips a test of the long tier unless -run is given.

@@ -92,6 +92,9 @@ func TestMastersThatSkippedPartOfTheirAOFAreNotDurable(t *testing.T) {
 	}, "REDLOCK ADMIT ALL FORCE")
 	admit(t, p.Addr, "ALL", "FORCE")
 	awaitFinding(t, p, wantedFinding{"aof_replay", "warning", "could not replay", "default user"})
+	if status := do(t, p.Addr, "REDLOCK", "STATUS"); strings.Contains(status, "appendfsync") {
+		t.Errorf("status advises settings that the masters have: %s", status)
+	}
 }
 
 // startClosedMasters starts masters with the guide's whole ACL file, and further rules for the proxies' user.

@@ -56,3 +56,13 @@ func TestSystemdUnit(t *testing.T) {
 	checkDrainFits(t, env["REDLOCK_DRAIN_TIME"], grace)
 	checkSettings(t, env)
 }
+
+// systemd ignores a line with a specifier that it does not know, and starts the service without that
+// setting. It knows %d, the directory of credentials, only since version 251.
+func TestUnitHasOnlySpecifiersOfEverySystemd(t *testing.T) {
+	for line := range strings.Lines(readFile(t, "redlock-proxy.service")) {
+		if !strings.HasPrefix(line, "#") && strings.Contains(strings.ReplaceAll(line, "%n", ""), "%") {
+			t.Errorf("got a specifier other than %%n: %s", line)
+		}
+	}
+}

@@ -108,7 +108,8 @@ func checkChartUpgrade(t *testing.T, release string) {
 		for _, object := range want {
 			switch o := object.(type) {
 			case *appsv1.StatefulSet:
-				o.Spec.Template.Spec.Containers[0].ReadinessProbe = masterProbe(t)
+				master, current := &o.Spec.Template.Spec.Containers[0], masterContainer(t)
+				master.StartupProbe, master.ReadinessProbe = current.StartupProbe, current.ReadinessProbe
 			case *corev1.ConfigMap:
 				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "With these a master votes at once after a restart.",
 					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)

@@ -18,20 +18,24 @@ import (
 	"redlock-proxy/integration/internal/tier"
 )
 
-func masterProbe(t *testing.T) *corev1.Probe {
+func masterContainer(t *testing.T) corev1.Container {
 	t.Helper()
-	return of[*appsv1.StatefulSet](t, manifests(t), "redlock-redis").Spec.Template.Spec.Containers[0].ReadinessProbe
+	return of[*appsv1.StatefulSet](t, manifests(t), "redlock-redis").Spec.Template.Spec.Containers[0]
+}
+
+func runProbe(master *harness.Redis, command []string) (reply string, err error) {
+	out, err := exec.Command(command[0], slices.Concat([]string{"-p", fmt.Sprint(master.Port)}, command[1:])...).CombinedOutput()
+	return strings.TrimSpace(string(out)), err
 }
 
 // probed runs the masters' readiness probe. If late is set, the wait for a proxy is over.
 func probed(t *testing.T, master *harness.Redis, late bool) (ready bool, reply string) {
 	t.Helper()
-	command := masterProbe(t).Exec.Command
+	command := masterContainer(t).ReadinessProbe.Exec.Command
 	if late {
 		command[len(command)-1] = "0"
 	}
-	out, err := exec.Command(command[0], slices.Concat([]string{"-p", fmt.Sprint(master.Port)}, command[1:])...).CombinedOutput()
-	reply = strings.TrimSpace(string(out))
+	reply, err := runProbe(master, command)
 	if err != nil && !strings.HasPrefix(reply, "UNREADY") {
 		t.Fatalf("the probe failed: %v: %s", err, reply)
 	}
@@ -136,4 +140,49 @@ func TestMasterThatRejectsWritesIsUnready(t *testing.T) {
 		run("CONFIG", "SET", setting[0], setting[2])
 		awaitProbe(t, masters[0], "^ready")
 	}
+}
+
+// A start after a torn write leaves an open MULTI in the AOF, on which every later start fails.
+func TestStartupProbeRemovesATornWrite(t *testing.T) {
+	t.Parallel()
+	requireTools(t, "redis-server", "redis-cli")
+	dir := t.TempDir()
+	master, err := harness.StartRedis(dir, "--appendonly", "yes")
+	must(t, err)
+	t.Cleanup(func() { master.Kill() })
+	master.Kill()
+	files, err := filepath.Glob(filepath.Join(dir, "appendonlydir", "*.incr.aof"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("got the AOF files %v, %v; want one", files, err)
+	}
+	must(t, os.WriteFile(files[0], []byte("*1\r\n$5\r\nMULTI\r\n*2\r\n$3\r\nDEL\r\n$1\r\na\r\n*2\r\n$3\r\nDE"), 0o600))
+	must(t, master.Start())
+
+	if reply, err := runProbe(master, masterContainer(t).StartupProbe.Exec.Command); err != nil {
+		t.Fatalf("the startup probe failed: %v: %s", err, reply)
+	}
+	conn, err := master.Dial()
+	must(t, err)
+	defer func() { _ = conn.Close() }()
+	must(t, harness.Eventually(30*time.Second, func() error { return checkAOFRewritten(conn) }))
+	_, err = conn.Do("EVAL", "redis.call('SET', 'a', 1) redis.call('SET', 'b', 1)", "0")
+	must(t, err)
+	must(t, master.Restart())
+	if stats, err := harness.Do(master.Addr(), "INFO", "stats"); err != nil || !strings.Contains(stats, "unexpected_error_replies:0") {
+		t.Errorf("the next start could not replay the AOF: %v\n%s", err, master.Log())
+	}
+}
+
+// checkAOFRewritten fails unless a master has rewritten its AOF since it started.
+func checkAOFRewritten(master *harness.Conn) error {
+	info, err := master.Do("INFO", "persistence")
+	if err != nil {
+		return err
+	}
+	began := !strings.Contains(info, "aof_rewrites:0")
+	succeeded := strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_last_bgrewrite_status:ok")
+	if !began || !succeeded {
+		return fmt.Errorf("the AOF has not been rewritten: %s", info)
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// oldRelease cannot serve beside this one. Its chart has another probe, so an upgrade restarts the masters.
+// oldRelease cannot serve beside this one. Its chart has other probes, so an upgrade restarts the masters.
 const oldRelease = harness.Format4Release
 
 const (
@@ -253,6 +253,11 @@ func (r *installation) losesAllNodes() {
 	locks := r.useLocks(10 * time.Minute) // no lock may be lost, however long the nodes need to boot
 	defer locks.finish()
 	locks.outage(func() { r.killNodes("node1", "node2", "node3")() })
+	// The power cut may have torn a write.
+	for _, pod := range []string{"redlock-redis-0", "redlock-redis-1", "redlock-redis-2"} {
+		master := r.connect(r.masterAddress(pod), "masters")
+		r.await(30*time.Second, func() error { return checkAOFRewritten(master) })
+	}
 }
 
 // leader returns the proxy that the Sentinel port announces.

@@ -128,6 +128,8 @@ masters:
     storageClass: ""
   image: # must provide redis-server and redis-cli
     repository: redis
+    # Set a minor version, such as "8.8", and never one below the version that runs. With "8", a
+    # node can have an older image in its cache, and an older Redis cannot load a newer one's files.
     tag: "8"
     digest: ""
     pullPolicy: ""

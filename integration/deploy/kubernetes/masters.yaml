@@ -71,7 +71,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: redis
-          image: redis:8
+          image: redis:8 # set a minor version: a node's older image cannot load a newer one's files
           command: ["redis-server"]
           args: ["/etc/redis/redis.conf", "--requirepass", "$(REDISCLI_AUTH)"]
           env:
@@ -80,8 +80,10 @@ spec:
                 secretKeyRef: {name: redlock, key: masters}
           ports:
             - {name: redis, containerPort: 6379}
-          startupProbe: # reading a long file takes a while
-            exec: {command: ["redis-cli", "-e", "ping"]}
+          # It fails while Redis loads the AOF, which can take a while. The rewrite removes a write
+          # that a power cut has torn, which would break the next start.
+          startupProbe:
+            exec: {command: ["redis-cli", "-e", "bgrewriteaof"]}
             periodSeconds: 2
             failureThreshold: 150
           readinessProbe: # see "Master readiness" in docs/platforms.md

@@ -80,8 +80,8 @@ spec:
                 secretKeyRef: {name: {{ include "redlock.secret" . | quote }}, key: masters}
           ports:
             - {name: redis, containerPort: 6379}
-          startupProbe:
-            exec: {command: ["redis-cli", "-e", "ping"]}
+          startupProbe: # the rewrite removes a torn write; see "Persistence" in docs/deployment.md
+            exec: {command: ["redis-cli", "-e", "bgrewriteaof"]}
             periodSeconds: 2
             failureThreshold: 150
           readinessProbe: # see "Master readiness" in docs/platforms.md

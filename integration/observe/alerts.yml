@@ -146,7 +146,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the clock of {{ $labels.master }} stepped or is drifting. The proxy resyncs its locks. Configure NTP to slew instead of step."
+          summary: "{{ $labels.instance }}: the clock of {{ $labels.master }} stepped or is drifting. The proxy resyncs its locks. Let NTP adjust it by at most 200 ppm (chrony: maxslewrate 200, and no makestep after startup)."
           runbook: "docs/monitoring.md#alerts RedlockMasterClockStepped"
 
       - alert: RedlockResyncDoesNotEnd
@@ -166,7 +166,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: if a majority of the masters restarted now, locking would stop for {{ $value | humanizeDuration }}. Set appendonly yes and appendfsync always, or --max-recovery-wait."
+          summary: "{{ $labels.instance }}: if a majority of the masters restarted now, locking would stop for {{ $value | humanizeDuration }}. Make the masters durable as REDLOCK STATUS advises, or set --max-recovery-wait."
           runbook: "docs/monitoring.md#alerts RedlockLongRecoveryWait"
 
       - alert: RedlockHealingDoesNotEnd

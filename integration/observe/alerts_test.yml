@@ -450,7 +450,7 @@ tests:
               severity: 'warning'
               master: 'm1:6379'
             exp_annotations:
-              summary: 'a: the clock of m1:6379 stepped or is drifting. The proxy resyncs its locks. Configure NTP to slew instead of step.'
+              summary: 'a: the clock of m1:6379 stepped or is drifting. The proxy resyncs its locks. Let NTP adjust it by at most 200 ppm (chrony: maxslewrate 200, and no makestep after startup).'
               runbook: 'docs/monitoring.md#alerts RedlockMasterClockStepped'
   - name: 'RedlockResyncDoesNotEnd: one whose end is known, another one whose is not'
     interval: 1m
@@ -495,7 +495,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a: if a majority of the masters restarted now, locking would stop for 1h 0m 0s. Set appendonly yes and appendfsync always, or --max-recovery-wait.'
+              summary: 'a: if a majority of the masters restarted now, locking would stop for 1h 0m 0s. Make the masters durable as REDLOCK STATUS advises, or set --max-recovery-wait.'
               runbook: 'docs/monitoring.md#alerts RedlockLongRecoveryWait'
   - name: 'RedlockHealingDoesNotEnd: one that is back, another one that is away'
     interval: 1m

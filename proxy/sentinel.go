@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/proxy/acl"
 	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/sentinel"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/proxy/reload"
@@ -60,7 +61,7 @@ func (s *Server) startSentinel(ln net.Listener, failed chan<- error) (stop func(
 		}
 	})
 	return func() {
-		ctx, cancel := context.WithTimeout(context.Background(), lingerTime)
+		ctx, cancel := context.WithTimeout(context.Background(), pipeline.LingerTime)
 		defer cancel()
 		_ = p.server.Shutdown(ctx) // a client that is cut off asks another proxy
 		running.Wait()

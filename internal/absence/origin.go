@@ -67,16 +67,23 @@ func (o Origin) Dropped() bool {
 	return c.isDropped()
 }
 
+// waitedThrough returns the latest replacement if the proxy found it after it had read a command, or nil.
+func (o Origin) waitedThrough(arrived time.Duration) *replacement {
+	if o.client == nil {
+		return nil
+	}
+	if r := o.client.monitor.replaced.Load(); r != nil && arrived < r.found {
+		return r
+	}
+	return nil
+}
+
 // EarliestRelock applies to a command that has waited through an absence in which the proxy was
 // replaced. It returns the Clock time from which its client may have locked again, without closing
 // the connection. arrived is when the proxy read the command.
 func EarliestRelock(o Origin, arrived time.Duration) (at time.Duration, waited bool) {
-	if o.client == nil {
-		return 0, false
-	}
-	r := o.client.monitor.replaced.Load()
-	switch {
-	case r == nil || arrived >= r.found:
+	switch r := o.waitedThrough(arrived); {
+	case r == nil:
 		return 0, false
 	case r.cutOff: // the client may have closed the connection
 		return arrived + ShortestPatience, true
@@ -87,11 +94,8 @@ func EarliestRelock(o Origin, arrived time.Duration) (at time.Duration, waited b
 // MayLackClose reports whether a command has outlasted a client's patience in a cut, during which the
 // proxy was replaced. Its client may have closed the connection, although that has not arrived yet.
 func MayLackClose(o Origin, arrived time.Duration) bool {
-	if o.client == nil {
-		return false
-	}
-	r := o.client.monitor.replaced.Load()
-	return r != nil && r.cutOff && arrived+ShortestPatience < r.found
+	r := o.waitedThrough(arrived + ShortestPatience)
+	return r != nil && r.cutOff
 }
 
 // Departed reports whether the client of a command has closed the connection, or was disconnected. It

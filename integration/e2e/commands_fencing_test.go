@@ -145,3 +145,28 @@ func TestFencingTokenOutlastsAStall(t *testing.T) {
 	}
 	expect(t, other, token, "REDLOCK", "FENCE", "job", "mine")
 }
+
+// A master forgets the last token of a lock that has been idle for an hour.
+func TestFencingTokensIncreaseAfterAClockCorrection(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	useServerFrom(t, "TEST_REDIS8_SERVER")
+	clocks := newClocks(t, 3)
+	m := startMastersWithClocks(t, clocks...)
+	last := map[string]int64{"plain": 0, "consensus": 0}
+	for _, step := range []time.Duration{24 * time.Hour, -24 * time.Hour, 62 * time.Minute} {
+		for _, clock := range clocks {
+			clock.Step(step)
+		}
+		p := startProxy(t, m, "--consensus-keys", "consensus")
+		for key, before := range last {
+			reply := do(t, p.Addr, "REDLOCK", "LOCK", key, "token", "10000")
+			token, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
+			if err != nil || token <= before {
+				t.Fatalf("%s, after a step of %v: got %s, want a token above %d", key, step, reply, before)
+			}
+			last[key] = token
+			expect(t, dial(t, p.Addr), ":1", release(key, "token")...)
+		}
+		p.Kill()
+	}
+}

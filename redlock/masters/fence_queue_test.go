@@ -143,3 +143,27 @@ func TestResyncNeverLowersTheFencingFloor(t *testing.T) {
 		t.Errorf("got %d, %v; want %d", got, err, high)
 	}
 }
+
+// A key's last token expires, and the clocks may have been set back since it was issued.
+func TestTokenFarBelowTheLargestIsRefused(t *testing.T) {
+	t.Parallel()
+	forEachFencedMaster(t, func(m *fencedMaster) {
+		now := time.Now().UnixMicro()
+		ahead := now + (24 * time.Hour).Microseconds()
+		m.draw("known", now)
+		m.draw("ahead", ahead)
+		if a := m.draw("idle", now+1); a.Given || a.Number != ahead {
+			m.t.Errorf("a draw: got %+v, want it refused with the floor %d", a, ahead)
+		}
+		decideOn(m.t, m.cluster, lockSwap("held", "token"))
+		if a := m.ask(redlock.Numbering{Key: []byte("held"), Token: []byte("token"), Number: now + 1}); a.Given || a.Number != ahead {
+			m.t.Errorf("a held lock: got %+v, want it refused with the floor %d", a, ahead)
+		}
+		if a := m.draw("known", now+1); !a.Given {
+			m.t.Errorf("a key whose last token is known: got %+v, want it issued", a)
+		}
+		if a := m.draw("overtaken", ahead-(900*time.Millisecond).Microseconds()); !a.Given {
+			m.t.Errorf("a request that a later one has overtaken: got %+v, want it issued", a)
+		}
+	})
+}

@@ -32,3 +32,8 @@ func ShiftKey(quorum string) string { return membership.OwnKey(quorum, "shift") 
 // locks are free. The tokens of older names become the floor for all names. A shorter queue would
 // bring that floor so close to the present that concurrent requests need a second round.
 const FenceQueueLength = 1024
+
+// FenceLag is how many microseconds a name without a last fencing token may lag behind the largest
+// token of any name. A request that is further behind comes from clocks that were set back, and must
+// exceed the largest. Without this margin, concurrent requests would succeed one per round.
+const FenceLag = 1_000_000

@@ -38,4 +38,4 @@ func luaString(s string) string {
 var fenceScript string
 
 // FenceScript issues and reads fencing tokens. It needs [WithGrants].
-var FenceScript = fmt.Sprintf("local queueLength = %d\n", FenceQueueLength) + fenceScript
+var FenceScript = fmt.Sprintf("local queueLength, lag = %d, %d\n", FenceQueueLength, FenceLag) + fenceScript

@@ -182,18 +182,12 @@ func TestDrainingClusterNodeRunsNoAcquireOfRedisson(t *testing.T) {
 	drains.Signal(syscall.SIGTERM)
 	awaitNodes(t, c, stays.cluster)
 
-	tries := 0
-	eventually(t, soon, func() error { // nothing is redirected to a proxy that is new or late
-		tries++
-		key, client := fmt.Sprint("lock", tries), dial(t, drains.cluster)
-		expect(t, client, "+PONG", "PING") // a connection's first command is always a batch of its own
-		client.Queue("EVAL", acquire, "1", key, "600000", "c7e3808d-83d5-4c74-a499-d1af99bb6cfa:1")
-		if got := on(t, client, "WAIT", "0", "0"); !strings.HasPrefix(got, "-MOVED") {
-			return fmt.Errorf("the acquire got %s, want MOVED", got)
-		}
-		expect(t, dial(t, stays.Addr), ":0", "EXISTS", key)
-		return nil
-	})
+	// The other proxy is still new, so it gets no other redirects yet.
+	client := dial(t, drains.cluster)
+	expect(t, client, "+PONG", "PING") // a connection's first command is always a batch of its own
+	client.Queue("EVAL", acquire, "1", "lock", "600000", "c7e3808d-83d5-4c74-a499-d1af99bb6cfa:1")
+	expectPart(t, on(t, client, "WAIT", "0", "0"), "-MOVED")
+	expect(t, dial(t, stays.Addr), ":0", "EXISTS", "lock")
 }
 
 // The proxies can reach each other only through their Cluster ports, which require client

@@ -137,6 +137,34 @@ func TestConnectionsWithoutTrackingSendNoPing(t *testing.T) {
 	}
 }
 
+// rueidis turns tracking on by default, even if it only locks.
+func TestLockRepliesNeedAPingOnlyOnceSomeClientCaches(t *testing.T) {
+	t.Parallel()
+	const acquires = 100
+	s := startTrackingSite(t)
+	locker := s.client("GET user; CLIENT TRACKING ON OPTIN")
+	pingsOfAcquires := func() int {
+		do(t, s.backend.Addr(), "CONFIG", "RESETSTAT")
+		for range acquires {
+			callCaching(t, locker, "SET lock:a me NX EX 600")
+		}
+		return backendCalls(t, s.backend, "ping")
+	}
+	// The margin is for the keep-alives and for the proxies' probes.
+	if pings := pingsOfAcquires(); pings > acquires/2 {
+		t.Errorf("while no client caches, %d acquires caused %d PINGs", acquires, pings)
+	}
+
+	on(t, s.writer, "HELLO", "3")
+	expectReplies(t, s.writer, "CLIENT TRACKING ON; GET user", "[^-]*")
+	eventually(t, soon, func() error {
+		if pings := pingsOfAcquires(); pings < acquires {
+			return fmt.Errorf("while a client of the other proxy caches, %d acquires caused only %d PINGs", acquires, pings)
+		}
+		return nil
+	})
+}
+
 func TestLockReplyNeedsOnePingForAnyNumberOfSources(t *testing.T) {
 	t.Parallel()
 	const sources, acquires = 20, 50

@@ -63,10 +63,12 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 	stored.store(t, killed)
 	stored.store(t, stopped)
 	read, unread := regrantedLock{key: "read before the resync"}, regrantedLock{key: "read after the resync"}
+	hasty := regrantedLock{key: "fenced right after its grant"}
 	hasFencing := commit != harness.FirstRelease
 	if hasFencing {
 		read.grantOnEveryMaster(t, killed, f.masters)
 		unread.grantOnEveryMaster(t, killed, f.masters)
+		hasty.regrant(t, killed, killed) // a master may miss its token
 	}
 	killed.Kill()
 	stopGracefully(t, stopped)
@@ -95,6 +97,8 @@ func openStoredData(t *testing.T, commit string, d deployment) {
 		}
 		read.finish(t, f)
 		unread.finish(t, f)
+		hasty.wantTokenFrom(t, p, hasty.last)
+		hasty.finish(t, f)
 	}
 	stored.removeLast(t, p)
 	expect(t, dial(t, p.Addr), "[]", "KEYS", "*")

@@ -169,10 +169,16 @@ func (l *regrantedLock) regrant(t *testing.T, granter, fencer *harness.Proxy) {
 // wantLargerToken checks that the lock's fencing token has grown, and remembers it.
 func (l *regrantedLock) wantLargerToken(t *testing.T, fencer *harness.Proxy) {
 	t.Helper()
+	l.wantTokenFrom(t, fencer, l.last+1)
+}
+
+// wantTokenFrom checks that the lock's fencing token is at least a number, and remembers it.
+func (l *regrantedLock) wantTokenFrom(t *testing.T, fencer *harness.Proxy, least int64) {
+	t.Helper()
 	reply := do(t, fencer.Addr, "REDLOCK", "FENCE", l.key, "mine")
 	next, err := strconv.ParseInt(strings.TrimPrefix(reply, ":"), 10, 64)
-	if err != nil || next <= l.last {
-		t.Fatalf("REDLOCK FENCE %s: got %s, want more than %d", l.key, reply, l.last)
+	if err != nil || next < least {
+		t.Fatalf("REDLOCK FENCE %s: got %s, want at least %d", l.key, reply, least)
 	}
 	l.last = next
 }

@@ -182,7 +182,7 @@ var failureRates = failureCounts{
 // seven keys, so the rate leaves room for more variance than ceilingOf assumes.
 var higherFailureRates = map[string]failureCounts{
 	"TestSimulationOfOneFaultWithSimpleLocks/zones_cut": {expected.DividedZones: 1800},
-	"TestSimulationOfAbandonedReleasesBehindAcquires":   {expected.DroppedRelease: 300}, // with large values
+	"TestSimulationOfAbandonedReleasesBehindAcquires":   {expected.DroppedRelease: 300}, // recognized only with large values
 }
 
 // overCeiling describes the failures that n schedules of a test found too often.

@@ -482,13 +482,8 @@ func abandonedPair(seed uint64) *sim {
 			release.send(c, releaseScript(c.key, "me"))
 		})
 		c.verify = func() {
-			c.form.acquire(c.key, "next")(f.proxies[0], simCaller{}, func(granted bool, err error) {
-				if !granted && err == nil && release.wasDroppedAfter(&acquire) {
-					f.expectFailure(expected.DroppedRelease, c.key)
-				} else if !granted {
-					c.fault("%s: the released lock is not free: %v", c.key, err)
-				}
-			})
+			// With ordinary values, the release is quick enough to join the attempt of its acquire.
+			c.wantFreeUnlessDropped(func() bool { return f.hasLargeValues() && release.wasDroppedAfter(&acquire) })
 		}
 	})
 }
@@ -680,9 +675,16 @@ func (c *movingClient) releasesPatientlyAt(at time.Duration) {
 	c.verify = c.wantFree
 }
 
-func (c *movingClient) wantFree() {
+func (c *movingClient) wantFree() { c.wantFreeUnlessDropped(func() bool { return false }) }
+
+// wantFreeUnlessDropped counts a held lock as [expected.DroppedRelease] if there is evidence of that.
+func (c *movingClient) wantFreeUnlessDropped(wasDropped func() bool) {
 	c.form.acquire(c.key, "next")(c.proxies[0], simCaller{}, func(granted bool, err error) {
-		if !granted {
+		switch {
+		case granted:
+		case err == nil && wasDropped():
+			c.expectFailure(expected.DroppedRelease, c.key)
+		default:
 			c.fault("%s: the released lock is not free: %v", c.key, err)
 		}
 	})

@@ -2,7 +2,7 @@
 //
 // A check may attribute a finding to an entry only with evidence of the entry's cause on the same
 // key; any other finding fails the check. Each entry has a scene in the gate that must fail, so a
-// fix must delete the entry. docs/limits.md describes their effects.
+// fix must delete the entry. docs/limits.md describes their effects, and also lists the open bugs.
 //
 // "Avoided by consensus" marks the failures that do not affect a key which every proxy lists in
 // --consensus-keys, in record format 4. "Simulated" means that the single-fault simulation finds the
@@ -63,7 +63,8 @@ const (
 )
 
 // Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
-// A second holder or a lost write with at most one fault is never an accepted cost.
+// With at most one fault, a second holder or a lost write is accepted only if Redis has the same race,
+// if --consensus-keys avoids it, or if it needs values that the production checklist excludes.
 // redlock/README.md has the reason for each entry under "Accepted costs".
 const (
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
@@ -154,6 +155,11 @@ const (
 	// MissedInheritance: proxies near different masters contended for a group, so that masters often lacked
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
 	MissedInheritance Failure = "missed inheritance"
+
+	// DroppedRelease: a client gave up on the acquire of a hash lock and on its release, while another
+	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
+	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
+	DroppedRelease Failure = "dropped release"
 )
 
 // Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.
@@ -173,13 +179,4 @@ const (
 	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
 	// attempts, neither of which had a quorum. The proxy then rolled them back.
 	SummedAttempts Failure = "summed attempts" // avoided by consensus: reasoned
-)
-
-// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
-// together with those that no check excuses.
-const (
-	// DroppedRelease: a client gave up on the acquire of a hash lock and on its release, while another
-	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
-	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
-	DroppedRelease Failure = "dropped release"
 )

@@ -133,3 +133,31 @@ func TestAListHasTheWholePageThatIsBeingTaken(t *testing.T) {
 		t.Errorf("got %d scripts, want %d", got, scripts)
 	}
 }
+
+func TestNoCallWaitsForTheFetchAfterAnUnconfirmedMessage(t *testing.T) {
+	for name, send := range map[string]func(*Caster){
+		"SCRIPT LOAD":  func(c *Caster) { c.Load([]byte("script"))() },
+		"SCRIPT FLUSH": func(c *Caster) { c.Flush()() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			master := realredis.Run(t)
+			c := join(t, master, 300*time.Millisecond, func([]byte) {})
+			waitsDuringFetch := make(chan bool, maxInFlight)
+			awaitSubscriber(t, master, func() { // a dead proxy, whose subscriptions remain
+				bus := openBus(t, master)
+				inquiry.Open(bus, channel, func(message) message { return message{} })
+				inquiry.Open(bus, catalogChannel, func(m catalogMessage) catalogMessage {
+					if m.Request == listRequest {
+						waitsDuringFetch <- c.Starting()
+					}
+					return catalogMessage{} // answers no question
+				})
+			})
+			send(c)
+			if <-waitsDuringFetch {
+				t.Error("the call of an unknown script waits for a proxy that has just been silent")
+			}
+		})
+	}
+}

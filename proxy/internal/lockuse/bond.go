@@ -37,22 +37,53 @@ func (b *bond) groups() int {
 	return len(groups)
 }
 
-// tagBonds returns a bond for each hash tag of a lock, with all keys that have this tag. Applications
+// maxTagData is how many non-lock keys under a hash tag can belong to its lock. That is enough for
+// a counter, a waiting list and a signal.
+const maxTagData = 8
+
+// bindTags adds a bond for each hash tag of a lock, with all keys that have this tag. Applications
 // give keys one tag in order to use them together, and that script may not have run during the window.
-func (r *Recognizer) tagBonds(all map[string]*family) (bonds []bond) {
+// A tag that is only a key prefix gets no bond, and its families are marked instead.
+func (j *judge) bindTags() {
 	byTag := map[string][]*key{}
-	for _, k := range r.keys {
+	for _, k := range j.keys {
 		if tag := keyspace.Group(k.name); len(tag) < len(k.name) {
 			byTag[string(tag)] = append(byTag[string(tag)], k)
 		}
 	}
-	mayBeLock := func(k *key) bool { return all[k.shape].rank != notLock }
+	mayBeLock := func(k *key) bool { return j.all[k.shape].rank != notLock }
 	for _, keys := range byTag {
-		if len(keys) > 1 && slices.ContainsFunc(keys, mayBeLock) {
-			bonds = append(bonds, bond{keys: keys})
+		switch {
+		case j.isKeyPrefix(keys):
+			for _, k := range keys {
+				j.all[k.shape].prefixed = true
+			}
+		case len(keys) > 1 && slices.ContainsFunc(keys, mayBeLock):
+			j.ties = append(j.ties, bond{keys: keys})
 		}
 	}
-	return bonds
+}
+
+// isKeyPrefix reports whether the keys of one hash tag include a job queue or much data. An
+// application then puts that tag before all of its keys, as Hangfire does.
+func (j *judge) isKeyPrefix(keys []*key) bool {
+	var locks, possibleLocks, data int
+	for _, k := range keys {
+		switch f := j.all[k.shape]; {
+		case f.stays != "":
+			return true
+		case f.rank == certain, f.named:
+			locks++
+		case f.rank == possible:
+			possibleLocks++
+		default:
+			data++
+		}
+	}
+	if locks > 0 { // otherwise they may be the holders of one semaphore
+		data += possibleLocks
+	}
+	return data > maxTagData
 }
 
 // span is the keys that the commands of a unit have used, without those that it only declares.

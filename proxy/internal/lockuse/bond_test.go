@@ -23,6 +23,36 @@ func TestALockBringsTheKeysOfItsHashTag(t *testing.T) {
 	}
 }
 
+func TestAHashTagThatIsAKeyPrefixTiesNothing(t *testing.T) {
+	const (
+		queue     = "LPUSH {app}:in 7; RPOPLPUSH {app}:in {app}:out;"
+		limit     = "EVALSHA l 1 {app}:rate:#; > incr {app}:rate:#"
+		semaphore = "EVALSHA s 2 {app}:slots {app}:holder:#; > zcard {app}:slots; > zadd {app}:slots 1 me; > set {app}:holder:# me"
+	)
+	times := func(n int, commands string) (trace string) { // "#" stands for an ID
+		for i := range n {
+			trace += strings.ReplaceAll(commands, "#", fmt.Sprint(i)) + ";"
+		}
+		return trace
+	}
+	data, cron := times(9, "stored {app}:user:#"), lock("{app}:cron")
+	checkAdvice(t, []adviceCase{
+		{"a job queue", queue + cron, "{app}:cron"},
+		{"idle data", data + cron, "{app}:cron"},
+		{"written data", times(9, "SET {app}:user:# v") + cron, "{app}:cron"},
+		{"data that is too large", data + "huge {app}:log;" + cron, "{app}:cron"},
+		{"possible locks", times(9, limit) + cron, "{app}:cron, possible {app}:rate:*"},
+		{"a lock that is only named", data + "stored {app}:mutex", "unverified {app}:mutex"},
+		{"a private key", data + fenced("{app}:order:7", "{app}:fence:7"), "{app}:fence:*, {app}:order:*"},
+		{"a set", data + times(1, semaphore) + "PING", "possible {app}:holder:* + {app}:slots"},
+
+		{"a few keys", times(8, "stored {app}:user:#") + cron, "possible app"},
+		{"many locks", times(9, lock("{app}:order:#")) + "stored {app}:term", "possible app"},
+		{"many holders", times(9, semaphore) + "stored {app}:term", "possible app"},
+		{"a script with the queue", queue + cron + "; EVALSHA q 2 {app}:cron {app}:in", "leave {app}:cron"},
+	})
+}
+
 func TestScriptsOnSeveralGroupsAreReported(t *testing.T) {
 	const semaphore = "EVALSHA s 2 %[1]s %[2]s; > zcard %[1]s; > incr %[2]s; > zadd %[1]s 1 me"
 	for _, tt := range []struct{ name, trace, want string }{

@@ -23,7 +23,8 @@
 //     one segment share a pattern. A part of a name is an ID if it is also an argument of the unit,
 //     or the token of its lock.
 //  5. A pattern is rejected if the advised patterns would split a unit, or if it matches data or a key
-//     that the masters cannot serve. All keys with the hash tag of a lock count as a unit.
+//     that the masters cannot serve. All keys with the hash tag of a lock count as a unit, unless
+//     the tag also covers a job queue or more than a few non-lock keys. It is then only a key prefix.
 //  6. A lock's pattern is widened to its shortest prefix that is named like a lock, holds nothing
 //     else, and shares no unit with a key outside it.
 //  7. Possible locks and rejected patterns are offered for the user to decide. Each comes in a set with

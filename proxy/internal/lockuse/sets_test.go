@@ -129,6 +129,26 @@ func TestGrowingListsAreReported(t *testing.T) {
 	}
 }
 
+func TestPermitsAreNoGrowingList(t *testing.T) {
+	turns := func(permit string) string { return strings.Repeat("; LPOP pool; LPUSH pool "+permit, 5) }
+	var jobs string
+	for i := range 9 {
+		jobs += fmt.Sprintf("; LPUSH pool %d", i)
+	}
+	for _, tt := range []struct{ name, trace, want string }{
+		{"held when the window begins", "LPUSH pool a; LPUSH pool b" + turns("b"), ""},
+		{"equal permits", "LPUSH pool a; LPUSH pool a; LPUSH pool a" + turns("a"), ""},
+		{"one is returned last", "LPUSH pool a" + turns("a") + "; LPUSH pool b", ""},
+		{"one is returned twice each time", "LPUSH pool a" + turns("a; LPUSH pool a"), "pool"},
+		{"new elements", "LPUSH pool a" + turns("a") + jobs, "pool"},
+	} {
+		advice := adviceFor(tt.trace)
+		if got := strings.Join(advice.Growing, ","); got != tt.want || !slices.Contains(advice.Offered(), "pool") {
+			t.Errorf("%s: got %+v, want the pool offered, and %q as growing", tt.name, advice, tt.want)
+		}
+	}
+}
+
 func TestDataKeysCoverALeftSetAndNoLock(t *testing.T) {
 	for trace, want := range map[string]string{
 		listed("task:7", "1") + "; huge workers":                "held:*,task:*,workers",

@@ -65,5 +65,6 @@ func (r *report) writeWait(w *strings.Builder) {
 			"None was seen, but Redis shows their names only from version 7.2 on, and only if CLIENT LIST is permitted.\n", advisedWait)
 	}
 	fmt.Fprint(w, "With that flag, commands wait during a restart or failover of the backend instead of failing with LOADING.\n"+
+		"A lock command on the same connection ends the wait, and the commands before it fail. Give locks their own connection.\n"+
 		"A client that blocks on such a command cannot renew its locks, so it needs leases of three times that wait: 30 s or more.\n")
 }

@@ -41,6 +41,11 @@ func StartRedisWith(env []string, dir string, extra ...string) (*Redis, error) {
 	return startServer("redis-server", env, dir, extra)
 }
 
+// StartRedisProgram is StartRedisWith for another program than the redis-server on PATH.
+func StartRedisProgram(program string, env []string, dir string, extra ...string) (*Redis, error) {
+	return startServer(program, env, dir, extra)
+}
+
 // StartBackend is StartRedis for a data backend, which may be older than a master can be.
 // TEST_BACKEND_SERVER selects its program.
 func StartBackend(dir string, extra ...string) (*Redis, error) {

@@ -1,0 +1,29 @@
+package hosts
+
+import "testing"
+
+// scene is a cluster under traffic.
+type scene struct {
+	*cluster
+	ledger  *ledger
+	traffic *traffic
+}
+
+// startScene returns once every workload has entries in the ledger.
+func startScene(t *testing.T, server string, serverArgs ...string) *scene {
+	t.Helper()
+	s := &scene{cluster: startCluster(t, server, serverArgs...), ledger: &ledger{}}
+	s.traffic = startTraffic(t, s.ledger, s.proxies...)
+	s.traffic.awaitProgress(t)
+	return s
+}
+
+// wantRecovery checks that locking resumes with every lock, and that all masters vote again.
+func (s *scene) wantRecovery(t *testing.T) {
+	t.Helper()
+	s.traffic.awaitProgress(t)
+	awaitVotes(t, len(s.masters), s.proxies...)
+	for _, p := range s.proxies {
+		s.ledger.audit(t, p)
+	}
+}

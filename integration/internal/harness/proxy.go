@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,9 +55,14 @@ func BuildWith(root, dir string, texts map[string]string) (binary string, err er
 // compile compiles as releases do: that is what should be tested, and packages are
 // compiled once.
 func compile(root, binary string, flags ...string) error {
+	return compileFor(root, binary, nil, flags...)
+}
+
+// compileFor is compile with variables that select another platform.
+func compileFor(root, binary string, platform []string, flags ...string) error {
 	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-o", binary}, flags...)...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"}, platform)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build in %s: %w\n%s", root, err, out)
 	}

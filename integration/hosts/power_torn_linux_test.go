@@ -50,7 +50,7 @@ func TestTornTransactionEndsDurability(t *testing.T) {
 			p.await(t, "a delayed restart", func() bool { return p.inDelayedRestart(t) })
 			p.await(t, "the finding aof_replay", func() bool { return p.hasMetric(t, `finding{name="aof_replay"`) })
 			status := p.status(t)
-			for _, want := range []string{"BGREWRITEAOF"} {
+			for _, want := range []string{"power cut", "BGREWRITEAOF"} {
 				if !strings.Contains(status, want) {
 					t.Errorf("REDLOCK STATUS lacks %q: %s", want, status)
 				}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -19,6 +20,10 @@ const slowFsync = 250 * time.Millisecond
 
 // With I/O threads, Redis 8 sends some replies before their fsync, despite appendfsync always.
 // A power cut then loses granted locks, so the proxies must not trust the restarted masters.
+//
+// Only a surviving proxy knows how long to wait. Otherwise the wait depends on the max-expiry
+// watermark on the disks, whose last raise the cut can lose too. A lost lock with a longer TTL than
+// any before it can then get a second holder after the wait.
 func TestIOThreadsGiveNoSecondHolderAfterAPowerCut(t *testing.T) {
 	tier.Set(t, tier.Power)
 	t.Run("proxies survive", func(t *testing.T) { cutAfterAnEarlyReply(t, false) })
@@ -33,6 +38,7 @@ func cutAfterAnEarlyReply(t *testing.T, proxiesDie bool) {
 	}
 	l := &ledger{}
 	must(t, c.disk.SetLatency(slowFsync))
+	earliestExpiry := time.Now().Add(lockTTL)
 	stop := startScatteredAcquires(t, l, c.proxies)
 	unsynced := c.suspendWithUnsyncedLock(t, l)
 	cutPower(t, c.masters, dying, droppedTail)
@@ -42,10 +48,26 @@ func cutAfterAnEarlyReply(t *testing.T, proxiesDie bool) {
 	must(t, c.disk.SetLatency(fsyncLatency))
 	bootAll(t, c.masters, dying)
 	for _, p := range c.proxies {
-		p.await(t, "votes or a delayed restart", func() bool { return p.votes(t) == len(c.masters) || p.inDelayedRestart(t) })
-		lost, _ := l.challenge(t, p) // errors are expected during a delayed restart
+		p.await(t, "a decision about the restarted masters", func() bool {
+			// If the max-expiry watermark was lost too, locking stops until an operator acts.
+			needsOperator := strings.Contains(p.status(t), "the expiry of the locks it may have lost is unknown")
+			return p.votes(t) == len(c.masters) || p.inDelayedRestart(t) || needsOperator
+		})
+		lost, _ := l.challenge(t, p) // errors are expected while locking has stopped
 		wantNone(t, "locks with a second holder", lost)
+		if !proxiesDie && !t.Failed() {
+			c.wantDelayedRestartUntil(t, p, earliestExpiry)
+		}
 	}
+}
+
+// wantDelayedRestartUntil checks that all masters are in a delayed restart, which on average lasts until a given time.
+func (c *cluster) wantDelayedRestartUntil(t *testing.T, p *proxy, until time.Time) {
+	t.Helper()
+	p.await(t, "a delayed restart until "+until.Format(time.RFC3339), func() bool {
+		sum, err := p.Metric("redlock_proxy_master_votes_again_timestamp_seconds") // absent until the wait begins
+		return err == nil && int64(sum)/int64(len(c.masters)) >= until.Unix()
+	})
 }
 
 // startScatteredAcquires starts clients that acquire locks at random times. An early reply needs a

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -12,10 +13,10 @@ const (
 	// consensusPrefix starts the keys that the proxies store in the register.
 	consensusPrefix = "consensus:"
 
-	// lockTTL, in milliseconds, outlasts every test.
-	lockTTL = "1200000"
-	// fencedTTL, in milliseconds, is short, because a fault can leave that lock without a holder to release it.
-	fencedTTL = "1000"
+	// lockTTL outlasts every test.
+	lockTTL = 20 * time.Minute
+	// fencedTTL is short, because a fault can leave that lock without a holder to release it.
+	fencedTTL = time.Second
 
 	// acquireHashScript takes a re-entrant lock as Redisson does.
 	acquireHashScript = `if redis.call('exists', KEYS[1]) == 0 or redis.call('hexists', KEYS[1], ARGV[2]) == 1 then
@@ -39,11 +40,15 @@ var (
 	consensusLock = &lockKind{consensusPrefix + "string", setNX, "+OK"}
 )
 
-func setNX(key, holder string) []string { return []string{"SET", key, holder, "NX", "PX", lockTTL} }
+func setNX(key, holder string) []string {
+	return []string{"SET", key, holder, "NX", "PX", millis(lockTTL)}
+}
 
 func evalAcquireHash(key, holder string) []string {
-	return []string{"EVAL", acquireHashScript, "1", key, lockTTL, holder}
+	return []string{"EVAL", acquireHashScript, "1", key, millis(lockTTL), holder}
 }
+
+func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 type lock struct {
 	kind *lockKind
@@ -87,7 +92,7 @@ func hold(kind *lockKind) workload {
 func fence(key string) workload {
 	return func(conn *harness.Conn, l *ledger) error {
 		holder := l.newName("holder")
-		token, err := integer(conn.Do("REDLOCK", "LOCK", key, holder, fencedTTL))
+		token, err := integer(conn.Do("REDLOCK", "LOCK", key, holder, millis(fencedTTL)))
 		if err != nil {
 			return err
 		}

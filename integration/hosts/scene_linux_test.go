@@ -1,6 +1,9 @@
 package hosts
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // scene is a cluster under traffic.
 type scene struct {
@@ -21,8 +24,11 @@ func startScene(t *testing.T, server string, serverArgs ...string) *scene {
 // wantRecovery checks that locking resumes with every lock, and that all masters vote again.
 func (s *scene) wantRecovery(t *testing.T) {
 	t.Helper()
+	began := time.Now()
 	s.traffic.awaitProgress(t)
+	resumed := time.Since(began)
 	awaitVotes(t, len(s.masters), s.proxies...)
+	t.Logf("all workloads ran after %.1f s, and all masters voted after %.1f s", resumed.Seconds(), time.Since(began).Seconds())
 	for _, p := range s.proxies {
 		s.ledger.audit(t, p)
 	}

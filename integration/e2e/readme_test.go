@@ -48,6 +48,7 @@ var notRun = map[string]string{
 	"Locks work: 3 of 3":                "no command: sample output",
 	"time=":                             "no command: sample output",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",
+	"maxslewrate":                       "no command: a line of chrony.conf",
 	"cd integration":                    "run by integration/run.sh",
 	`{"language":`:                      "no command: a line of results.json",
 	"lock clients ──":                   "a picture",

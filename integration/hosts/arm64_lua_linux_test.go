@@ -36,8 +36,8 @@ var nanExpressions = []string{
 	"string.format('%.3f',0/0)", "cmsgpack.pack(0/0)", "struct.pack('>d',0/0)",
 }
 
-// The results of moduloExpressions depend on the compiler. Lua defines a%b as a-floor(a/b)*b, and on
-// arm64 Go fuses the multiplication and the subtraction. That matters only if the product is inexact.
+// Lua defines a%b as a-floor(a/b)*b. The product is inexact in moduloExpressions, so they would differ
+// if the compiler fused it with the subtraction, as it may on arm64.
 var moduloExpressions = []string{
 	"5.3%0.1", "1700000000.123%0.001", "1700000000123%0.1", "1e15%0.7", "2^62%1000003",
 }
@@ -73,7 +73,7 @@ func TestLuaAgreesAcrossArchitectures(t *testing.T) {
 		{name: "portable", expressions: portableExpressions, arm64Same: true, redisSame: true},
 		{name: "unlike Redis", expressions: unlikeRedisExpressions, arm64Same: true},
 		{name: "NaN", expressions: nanExpressions, redisSame: true},
-		{name: "inexact modulo", expressions: moduloExpressions, redisSame: true},
+		{name: "inexact modulo", expressions: moduloExpressions, arm64Same: true, redisSame: true},
 	} {
 		t.Run(group.name, func(t *testing.T) {
 			for _, e := range group.expressions {

@@ -152,7 +152,7 @@ func arith(op byte, x, y float64) float64 {
 	case '/':
 		return x / y
 	case '%':
-		return x - math.Floor(x/y)*y
+		return x - float64(math.Floor(x/y)*y) // the conversion prevents a fused multiply-add, which rounds otherwise
 	}
 	return math.Pow(x, y)
 }

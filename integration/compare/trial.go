@@ -20,7 +20,7 @@ import (
 const (
 	// A fault begins after leadTime and up to a second more, so that it meets the servers' timers in any phase.
 	leadTime = 4 * beat
-	// settleTime and leadTime add up to 10 s, after which no proxy of the Cluster port is new.
+	// settleTime and leadTime add up to 10 s, after which every proxy has its share of the Cluster port's slots.
 	settleTime = 10*time.Second - leadTime
 )
 

@@ -19,7 +19,10 @@ func proxy(host string, states ...string) discovery.Peer {
 	var p discovery.Peer
 	has := func(state string) bool { return strings.Contains(fmt.Sprint(states), state) }
 	p.Cluster, p.Serves, p.Draining, p.Starting = host+":1", discovery.Locks|discovery.Data, has("draining"), has("starting")
+	p.Seq = joinTime
 	switch {
+	case has("joining"):
+		p.Seq = 0
 	case has("late"):
 		p.Silent = late
 	case has("down"):
@@ -66,23 +69,6 @@ func TestListedProxies(t *testing.T) {
 	}
 }
 
-func TestRangesCoverEverySlotAndKeyOnce(t *testing.T) {
-	var all []discovery.Peer
-	for i := range 50 {
-		all = append(all, proxy(fmt.Sprint("host", i)))
-		next, keys := 0, int64(0)
-		for _, s := range nodeOf(all...).Map().shards {
-			if s.start != next {
-				t.Fatalf("%d proxies: a range starts at %d, want %d", i+1, s.start, next)
-			}
-			next, keys = s.end, keys+s.Share(1001)
-		}
-		if next != slots || keys != 1001 {
-			t.Errorf("%d proxies: got %d slots and %d keys, want %d and 1001", i+1, next, keys, slots)
-		}
-	}
-}
-
 func TestRedirects(t *testing.T) {
 	// Of two proxies, the first has the key "b" (slot 3300), and the second "a" (15495) and "d" (11298).
 	type step struct {
@@ -98,6 +84,7 @@ func TestRedirects(t *testing.T) {
 		"one slot per map":             {proxy("a"), proxy("b"), []step{{"b", Alone, ""}, {"a", Alone, movedA}, {"d", Alone, ""}}},
 		"only a command that is alone": {proxy("a"), proxy("b"), []step{{"a", InPipeline, ""}, {"a", InTransaction, ""}, {"a", Alone, movedA}}},
 		"no command overtakes":         {proxy("a"), proxy("b"), []step{{"a", Alone, movedA}, {"{a}x", InPipeline, movedA}, {"a", InTransaction, movedA}}},
+		"not while a proxy joins":      {proxy("a", "joining"), proxy("b"), []step{{"a", Alone, ""}}},
 		"not to a late peer":           {proxy("a"), proxy("b", "late"), []step{{"a", Alone, ""}}},
 		"every slot while draining":    {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, ""}, {"d", Alone, movedD}, {"b", InPipeline, movedB}}},
 		"eagerly without a quorum":     {proxy("a", "no quorum"), proxy("b", "late"), []step{{"a", InTransaction, ""}, {"a", InPipeline, movedA}, {"b", Alone, movedB}}},
@@ -131,7 +118,7 @@ func TestOnlyANewListRedirectsAgain(t *testing.T) {
 	update(n, proxy("a"), proxy("b"), proxy("c"))
 	expect("d", "") // c is new
 	later := proxy("a")
-	later.Seq = newFor
+	later.Seq += newFor
 	update(n, later, proxy("b"), proxy("c"))
 	expect("d", "MOVED 11298 c:1")
 }

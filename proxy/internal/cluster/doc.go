@@ -3,8 +3,8 @@
 // Every proxy serves every key, so the slot map is only a routing hint. A wrong or stale
 // map cannot give a lock two holders.
 //
-//   - Every listed proxy is a master with an equal range of slots. There are no replicas,
-//     because some clients never move to one.
+//   - Every listed proxy is a master with an equal share of the slots, once it has joined
+//     (layout.go). There are no replicas, because some clients never move to one.
 //   - A proxy that is draining, or serves less than another, is left out.
 //   - MOVED only tells a client that its map is stale; see [Redirector].
 //   - Listings are limited to a proxy's own range, because clients add up those of all nodes.

@@ -54,7 +54,7 @@ func (e Events) Has(key []byte) bool {
 	if m == nil {
 		return true
 	}
-	owner := m.owner(Slot(key))
+	owner := m.shards.owner(Slot(key))
 	return owner.addr == m.self || owner.late ||
 		slices.ContainsFunc(m.former, func(f formerRange) bool { return f.version >= e.since && f.Has(key) })
 }

@@ -18,7 +18,7 @@ func TestEventsWhileTheMapChanges(t *testing.T) {
 	expect("another port", NewEvents(nil), "a", true)
 
 	later := proxy("a")
-	later.Seq = keptFor
+	later.Seq += keptFor
 	update(n, later, proxy("b"))
 	expect("a settled map", early, "a", false)
 	expect("a settled map", early, "b", true)

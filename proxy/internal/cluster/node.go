@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"redlock-proxy/proxy/internal/discovery"
@@ -26,7 +27,7 @@ func (n *Node) Update(_, v *discovery.View) {
 	case old == nil:
 		n.log.Info("serving Cluster clients", "announce", m.self, "nodes", m.addresses())
 		close(n.ready)
-	case old.version != m.version:
+	case !slices.Equal(old.addresses(), m.addresses()):
 		n.log.Info("directing Cluster clients to other proxies", "from", old.addresses(), "to", m.addresses())
 	}
 }
@@ -42,5 +43,5 @@ func (n *Node) Map() *Map {
 // package admin exposes Node, whose methods are therefore a part of the released API.
 func IsLeftOut(n *Node) bool {
 	m := n.current.Load()
-	return m != nil && m.own == Range{}
+	return m != nil && m.isLeftOut()
 }

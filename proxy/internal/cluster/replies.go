@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"redlock-proxy/proxy/internal/wire"
@@ -10,29 +11,47 @@ import (
 
 // AppendSlots appends the reply to CLUSTER SLOTS.
 func (m *Map) AppendSlots(dst []byte, proto int) []byte {
-	dst = resp.AppendArray(dst, len(m.shards))
-	for _, s := range m.shards {
+	var entries []byte
+	count := 0
+	for i := range m.shards {
+		s := &m.shards[i]
 		host, port := s.hostPort()
-		dst = s.appendBounds(resp.AppendArray(dst, 3))
-		dst = resp.AppendInt(resp.AppendBulkString(resp.AppendArray(dst, 4), host), port)
-		dst = resp.AppendMap(resp.AppendBulkString(dst, nodeID(s.addr)), proto, 0)
+		for _, span := range m.shards.spansOf(s) {
+			entries = span.appendBounds(resp.AppendArray(entries, 3))
+			entries = resp.AppendInt(resp.AppendBulkString(resp.AppendArray(entries, 4), host), port)
+			entries = resp.AppendMap(resp.AppendBulkString(entries, nodeID(s.addr)), proto, 0)
+			count++
+		}
 	}
-	return dst
+	return append(resp.AppendArray(dst, count), entries...)
 }
 
 // AppendShards appends the reply to CLUSTER SHARDS.
 func (m *Map) AppendShards(dst []byte, proto int) []byte {
 	dst = resp.AppendArray(dst, len(m.shards))
-	for _, s := range m.shards {
-		dst = resp.AppendBulkString(resp.AppendMap(dst, proto, 2), "slots")
-		dst = resp.AppendBulkString(s.appendBounds(resp.AppendArray(dst, 2)), "nodes")
+	for i := range m.shards {
+		s := &m.shards[i]
+		spans := m.shards.spansOf(s)
+		dst = resp.AppendArray(resp.AppendBulkString(resp.AppendMap(dst, proto, 2), "slots"), 2*len(spans))
+		for _, span := range spans {
+			dst = span.appendBounds(dst)
+		}
+		dst = resp.AppendBulkString(dst, "nodes")
 		dst = s.appendNode(resp.AppendArray(dst, 1), proto)
 	}
 	return dst
 }
 
-func (r Range) appendBounds(dst []byte) []byte {
-	return resp.AppendInt(resp.AppendInt(dst, int64(r.start)), int64(r.end-1))
+func (s span) appendBounds(dst []byte) []byte {
+	return resp.AppendInt(resp.AppendInt(dst, int64(s.start)), int64(s.end-1))
+}
+
+// String has the format of CLUSTER NODES.
+func (s span) String() string {
+	if s.end-s.start == 1 {
+		return strconv.Itoa(s.start)
+	}
+	return fmt.Sprintf("%d-%d", s.start, s.end-1)
 }
 
 func (s *shard) appendNode(dst []byte, proto int) []byte {
@@ -47,14 +66,18 @@ func (s *shard) appendNode(dst []byte, proto int) []byte {
 // failed and without slots, because clients expect a line with "myself".
 func (m *Map) AppendNodes(dst []byte, proto int) []byte {
 	var b strings.Builder
-	for _, s := range m.shards {
-		flags := "master"
+	for i := range m.shards {
+		s, flags := &m.shards[i], "master"
 		if s.addr == m.self {
 			flags = "myself,master"
 		}
-		fmt.Fprintf(&b, "%s %d-%d\n", s.line(flags), s.start, s.end-1)
+		b.WriteString(s.line(flags))
+		for _, span := range m.shards.spansOf(s) {
+			b.WriteString(" " + span.String())
+		}
+		b.WriteString("\n")
 	}
-	if m.own == (Range{}) {
+	if m.isLeftOut() {
 		fmt.Fprintln(&b, (&shard{addr: m.self}).line("myself,master,fail"))
 	}
 	return resp.AppendVerbatim(dst, proto, "txt", b.String())

@@ -24,19 +24,3 @@ func Slot(key []byte) int {
 	}
 	return int(crc % slots)
 }
-
-// Range is the slots from start up to, but not including, end. The zero value is empty.
-type Range struct{ start, end int }
-
-// Whole reports whether the range has every slot.
-func (r Range) Whole() bool { return r.end-r.start == slots }
-
-// Has reports whether a key belongs to the range.
-func (r Range) Has(key []byte) bool {
-	slot := Slot(key)
-	return r.start <= slot && slot < r.end
-}
-
-// Share returns the range's part of n keys whose names are unknown. The parts of all ranges
-// of a map add up to n.
-func (r Range) Share(n int64) int64 { return n*int64(r.end)/slots - n*int64(r.start)/slots }

@@ -46,11 +46,12 @@ func MayBeLibrary(name string) bool {
 	return name == "" || strings.Contains(strings.ToLower(name), "redisson")
 }
 
-// UnsafeToRepeat reports whether a batch is one such script, followed at most by waits for replicas.
-// The batch must not be empty. textOf returns the script with a SHA1, or "".
+// UnsafeToRepeat reports whether a batch is one such script, with at most waits for replicas and
+// Redisson's periodic PING. The batch must not be empty. textOf returns the script with a SHA1, or "".
 func UnsafeToRepeat(batch []redcon.Command, textOf func(sha []byte) string) bool {
-	script, keysAndArgs := scriptOf(batch[0].Args, textOf)
-	return !slices.ContainsFunc(batch[1:], isNotWait) && changesCount(script, keysAndArgs)
+	first := max(slices.IndexFunc(batch, doesWork), 0)
+	script, keysAndArgs := scriptOf(batch[first].Args, textOf)
+	return !slices.ContainsFunc(batch[first+1:], doesWork) && changesCount(script, keysAndArgs)
 }
 
 // Recognize reports whether a command is a script on one of Redisson's locks or semaphores, or on
@@ -87,8 +88,9 @@ func names(keysAndArgs [][]byte, part string) bool {
 	return slices.ContainsFunc(keysAndArgs, func(arg []byte) bool { return bytes.Contains(arg, []byte(part)) })
 }
 
-func isNotWait(cmd redcon.Command) bool {
-	return !bytes.EqualFold(cmd.Args[0], []byte("wait")) && !bytes.EqualFold(cmd.Args[0], []byte("waitaof"))
+func doesWork(cmd redcon.Command) bool {
+	is := func(name string) bool { return bytes.EqualFold(cmd.Args[0], []byte(name)) }
+	return !is("wait") && !is("waitaof") && !is("ping")
 }
 
 // changesCount reports whether each run of a script changes a number of holds or permits.

@@ -54,6 +54,8 @@ func TestBatchesThatAreUnsafeToRepeat(t *testing.T) {
 	for lines, want := range map[[2]string]bool{
 		{acquire, "WAIT 1 1000"}:        true,
 		{acquire, "WAITAOF 1 0 1000"}:   true,
+		{"PING", acquire}:               true,
+		{"PING", "PING"}:                false,
 		{acquire, "PEXPIRE other 2000"}: false,
 		{"PEXPIRE other 2000", acquire}: false,
 		{"EVALSHA", "WAIT 1 1000"}:      false,

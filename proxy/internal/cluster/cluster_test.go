@@ -101,6 +101,16 @@ func TestRedirects(t *testing.T) {
 	}
 }
 
+// redis-py learns only the proxy that a MOVED names, and needs one that outlives those it knows.
+func TestEachOtherProxyIsNamedOnce(t *testing.T) {
+	n, r := nodeOf(proxy("a"), proxy("b"), proxy("c")), new(Redirector)
+	for _, step := range [][2]string{{"a", "MOVED 15495 c:1"}, {"d", ""}, {"c", "MOVED 7365 b:1"}, {"g", ""}} {
+		if got := r.Moved(n, []byte(step[0]), Alone); got != step[1] {
+			t.Errorf("%s in slot %d: got %q, want %q", step[0], Slot([]byte(step[0])), got, step[1])
+		}
+	}
+}
+
 func TestOnlyANewListRedirectsAgain(t *testing.T) {
 	n, r := NewNode(slog.New(slog.DiscardHandler)), new(Redirector)
 	expect := func(key, want string) {

@@ -24,6 +24,8 @@ type memory struct {
 	fall     atomic.Pointer[chan struct{}]
 	turn     chan struct{} // full while a command is the first in the queue; guards admitted
 	admitted time.Time     // when the latest command left the queue with room
+
+	socketsFillLimit func() bool // nil without a limit in cgroup v2; see memory_sockets.go
 }
 
 func newMemory(limit int) memory {

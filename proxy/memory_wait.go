@@ -107,6 +107,9 @@ func (m *memory) awaitRoom(more int, since time.Time, cancel <-chan struct{}, ta
 // arrives, so announcing a size costs nothing. Otherwise commands take their announced size in FIFO order,
 // so that those that read on can finish.
 func (s *session) reserveInput(step, whole int, take func(size int)) error {
+	if err := s.relieveSockets(whole); err != nil {
+		return err
+	}
 	m, own := &s.srv.memory, s.conn.Held()
 	queued := false
 	switch {
@@ -128,7 +131,10 @@ func (s *session) reserveInput(step, whole int, take func(size int)) error {
 	} else if !queued {
 		return nil
 	}
-	return s.resumeInput()
+	if err := s.resumeInput(); err != nil {
+		return err
+	}
+	return s.relieveSockets(whole)
 }
 
 // awaitCopy holds a large command back while the limit is exceeded, because serving it may copy it, as

@@ -1,0 +1,127 @@
+// Package cgroup reports when socket buffers threaten the memory limit of this process.
+//
+// cgroup v2 charges socket buffers to the limit, and the kernel kills the process when they fill it.
+// They grow without an allocation in the process, so only the kernel knows their size. cgroup v1
+// counts them separately, and needs no such check.
+//
+//	sockets := cgroup.OpenSockets("/")
+//	defer sockets.Close()
+//	if sockets.FillLimit() {
+//		// close a connection
+//	}
+package cgroup
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+)
+
+// Sockets reads the memory usage of the cgroup that limits this process. It is safe for concurrent
+// use. A nil Sockets stands for a process without a limit in cgroup v2.
+type Sockets struct {
+	// The files stay open, because a burst of connections can use up the descriptors.
+	limit, usage, stat *os.File
+
+	reading sync.Mutex // guards buffer
+	buffer  []byte
+	full    atomic.Bool // the latest result
+}
+
+// OpenSockets returns nil unless the process has a memory limit in cgroup v2. root is the
+// directory that contains proc and the cgroup mount, normally "/".
+func OpenSockets(root string) *Sockets {
+	dir, found := limitingGroup(root)
+	if !found {
+		return nil
+	}
+	s := &Sockets{buffer: make([]byte, 4<<10)}
+	for name, file := range map[string]**os.File{"memory.max": &s.limit, "memory.current": &s.usage, "memory.stat": &s.stat} {
+		var err error
+		if *file, err = os.Open(filepath.Join(dir, name)); err != nil {
+			s.Close()
+			return nil
+		}
+	}
+	return s
+}
+
+// Close closes the files. FillLimit reports false afterwards.
+func (s *Sockets) Close() {
+	if s == nil {
+		return
+	}
+	for _, file := range []*os.File{s.limit, s.usage, s.stat} {
+		_ = file.Close() // it was only read
+	}
+}
+
+// FillLimit reports whether socket buffers are about to fill the limit. It answers early, because
+// they go on growing until the process has closed their connections. It reports false if a file is
+// unreadable.
+//
+// While another goroutine reads the files, it returns the previous result. In a burst, that goroutine
+// can wait for a processor behind thousands of others.
+func (s *Sockets) FillLimit() bool {
+	if s == nil {
+		return false
+	}
+	if s.reading.TryLock() {
+		s.full.Store(s.measure())
+		s.reading.Unlock()
+	}
+	return s.full.Load()
+}
+
+func (s *Sockets) measure() bool {
+	limit, limited := parseBytes(s.read(s.limit)) // it can change while the process runs
+	usage, _ := parseBytes(s.read(s.usage))
+	if !limited || usage <= limit/2 {
+		return false // memory.stat costs more to read
+	}
+	stat := s.read(s.stat)
+	// The field "file" would include tmpfs and locked pages, which the kernel cannot drop.
+	reclaimable := field(stat, "active_file") + field(stat, "inactive_file") + field(stat, "slab_reclaimable")
+	used, sockets := usage-reclaimable, field(stat, "sock")
+
+	halfUsed := used > limit/2
+	socketsAreLarge := sockets > limit/16
+	// The process will copy the input to its heap, and the buffers can double while it collects garbage.
+	expected := used + 2*sockets
+	return halfUsed && socketsAreLarge && expected > limit/4*3
+}
+
+// read returns a file's present content, or nil after an error. It is valid until the next read.
+func (s *Sockets) read(file *os.File) []byte {
+	for {
+		n, err := file.ReadAt(s.buffer, 0)
+		if err == io.EOF {
+			return s.buffer[:n]
+		}
+		if err != nil {
+			return nil
+		}
+		s.buffer = make([]byte, 2*len(s.buffer))
+	}
+}
+
+// field returns a value of memory.stat, or 0 if it is missing.
+func field(stat []byte, name string) int64 {
+	for line := range bytes.Lines(stat) {
+		if key, value, _ := bytes.Cut(line, []byte(" ")); string(key) == name {
+			n, _ := parseBytes(value)
+			return n
+		}
+	}
+	return 0
+}
+
+// parseBytes reports false for anything but a number, such as the limit "max".
+func parseBytes(text []byte) (n int64, ok bool) {
+	n, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64)
+	return n, err == nil
+}

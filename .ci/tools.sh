@@ -16,6 +16,7 @@ debian_long=(
 	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
 	debootstrap:debootstrap systemd-nspawn:systemd-container
 	containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins openssl:openssl pgrep:procps
+	qemu-system-x86_64:qemu-system-x86 cpio:cpio qemu-aarch64-static:qemu-user-static
 )
 conda_programs=(
 	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
@@ -39,6 +40,7 @@ export TEST_REDIS6_SERVER=${TEST_REDIS6_SERVER:-$(conda_prefix $redis6)/bin/redi
 export TEST_REDIS8_SERVER=${TEST_REDIS8_SERVER:-$(conda_prefix $redis8)/bin/redis-server}
 export TEST_VALKEY9_SERVER=${TEST_VALKEY9_SERVER:-$(conda_prefix $valkey9)/bin/valkey-server}
 export TEST_DEBIAN_ROOT=${TEST_DEBIAN_ROOT:-$cache/debian-bookworm}
+export TEST_GUEST_KERNEL=${TEST_GUEST_KERNEL:-$cache/guest-kernel}
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$cache/cargo}
 PATH=$cache/bin:$PATH
 
@@ -93,6 +95,27 @@ install_debian_root() {
 		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,curl,openssl,rpm bookworm "$partial" >/dev/null
 	mv "$partial" "$TEST_DEBIAN_ROOT"
 }
+
+# install_guest unpacks the kernel that the step "vm" boots, unless it exists. The modules are
+# those of the guest's network card, numbered in the order in which they must be loaded.
+install_guest() (
+	local partial=$TEST_GUEST_KERNEL.partial package module number=0
+	[ ! -d "$TEST_GUEST_KERNEL" ] || return 0
+	[ "$(id -u)" != 0 ] || apt-get update -qq
+	package=$(apt-cache depends linux-image-cloud-amd64 | awk '$1 == "Depends:" { print $2 }')
+	echo "apt-get download $package"
+	rm -rf "$partial"
+	mkdir -p "$partial/modules"
+	cd "$partial" || return
+	apt-get download -qq "$package"
+	dpkg-deb --extract ./*.deb unpacked
+	mv unpacked/boot/vmlinuz-* vmlinuz
+	for module in virtio_ring virtio virtio_pci_modern_dev virtio_pci_legacy_dev virtio_pci failover net_failover virtio_net; do
+		find unpacked -name "$module.ko*" -exec mv {} "modules/$((++number))-$module.ko" \;
+	done
+	rm -r unpacked ./*.deb
+	mv "$partial" "$TEST_GUEST_KERNEL"
+)
 
 # require_tools gate|long INSTALL installs what is missing. With an empty INSTALL
 # it lists the packages and fails instead.

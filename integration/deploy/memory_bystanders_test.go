@@ -3,6 +3,7 @@ package deploy
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -11,10 +12,18 @@ import (
 )
 
 const (
-	holderTTL    = "10000"
-	renewScript  = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end"
-	probeTimeout = 2 * time.Second // of the chart's liveness probe
+	holderTTL   = "10000"
+	renewScript = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end"
 )
+
+// probeTimeout is that of the chart's liveness probe. It is longer in a guest of the package vm, where
+// the proxy shares one slow processor with its masters and all clients.
+func probeTimeout() time.Duration {
+	if os.Getenv("TEST_IN_GUEST") != "" {
+		return 4 * time.Second
+	}
+	return 2 * time.Second
+}
 
 // bystanders are a holder that renews its lock on its own connection, and a liveness probe.
 type bystanders struct {
@@ -93,7 +102,7 @@ func (b *bystanders) check(t *testing.T) {
 	if err := harness.Eventually(10*time.Second, b.renew); err != nil {
 		t.Errorf("the holder has lost its lock: %v; its first error: %v", err, b.renewals.first)
 	}
-	if b.probes.failed > 0 || b.probes.slowest > probeTimeout {
+	if b.probes.failed > 0 || b.probes.slowest > probeTimeout() {
 		t.Errorf("the liveness probe has failed: %v, %v", b.probes, b.probes.first)
 	}
 }

@@ -17,8 +17,11 @@ import (
 // chartMemoryLimit is the proxy's memory limit in the Helm chart.
 const chartMemoryLimit = 512 << 20
 
-// unifiedMount is where a host with cgroup v2 mounts its only hierarchy.
-const unifiedMount = "/sys/fs/cgroup"
+// The mount points of the memory controller.
+const (
+	memoryV1Mount = "/sys/fs/cgroup/memory"
+	unifiedMount  = "/sys/fs/cgroup" // cgroup v2
+)
 
 // memoryCgroup is a cgroup whose memory limit the kernel enforces.
 type memoryCgroup struct {
@@ -63,7 +66,7 @@ func memoryParent(t testing.TB) (dir string, files memoryFiles) {
 	if os.Geteuid() != 0 {
 		lacks(t, "root, for a cgroup")
 	}
-	if own, found := ownCgroup("/sys/fs/cgroup/memory", "memory"); found {
+	if own, found := ownCgroup(memoryV1Mount, "memory"); found {
 		return own, memoryV1
 	}
 	own, found := ownCgroup(unifiedMount, "")
@@ -152,20 +155,23 @@ func startLimitedProxy(t testing.TB) limitedProxy {
 	return limitedProxy{p, group, servers[:3], servers[3]}
 }
 
-// exemptSockets applies the limit only to the proxy's own memory, as cgroup v1 does. cgroup v2 has no
-// such setting, so there the limit is lifted, and the peak of resident memory is checked when the test
-// ends. The proxy keeps the budgets that it has derived from the limit.
-func (p limitedProxy) exemptSockets(t testing.TB) {
+// startProxyWithExemptSockets applies the limit only to the proxy's own memory, as cgroup v1 does.
+// cgroup v2 has no such setting, so there the limit is lifted once the proxy has derived its budgets,
+// and the peak of resident memory is checked when the test ends.
+func startProxyWithExemptSockets(t testing.TB) limitedProxy {
 	t.Helper()
-	if p.cgroup.files != memoryV2 {
-		return
+	if _, isV1 := ownCgroup(memoryV1Mount, "memory"); isV1 {
+		return startLimitedProxy(t)
 	}
+	t.Setenv("GODEBUG", "disablethp=1") // without a limit, partly used huge pages inflate the peak
+	p := startLimitedProxy(t)
 	writeFile(t, p.cgroup.dir, memoryV2.limit, "max")
 	t.Cleanup(func() {
 		if _, peak, err := p.Memory(); err != nil || peak > chartMemoryLimit {
 			t.Errorf("got a peak of %d MiB of resident memory (%v), want at most %d", peak/mib, err, chartMemoryLimit/mib)
 		}
 	})
+	return p
 }
 
 // evictions returns how many clients the proxy has disconnected.

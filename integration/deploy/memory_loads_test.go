@@ -46,11 +46,7 @@ func TestClientsCannotExceedTheMemoryLimit(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) { test.run(t, startLimitedProxy(t)) })
 	}
 	for _, test := range otherLoads() {
-		t.Run(test.name, func(t *testing.T) {
-			p := startLimitedProxy(t)
-			p.exemptSockets(t)
-			test.run(t, p)
-		})
+		t.Run(test.name, func(t *testing.T) { test.run(t, startProxyWithExemptSockets(t)) })
 	}
 }
 

@@ -91,6 +91,9 @@ func listsMemory(t testing.TB, path string) bool {
 // Until the test ends, the container's processes are in a child, as with Docker in Docker.
 func enableMemoryInContainer(t testing.TB) {
 	t.Helper()
+	if _, err := os.Stat(unifiedMount + "/cgroup.type"); err != nil { // only the machine's root lacks it
+		lacks(t, "+memory in "+unifiedMount+"/cgroup.subtree_control")
+	}
 	leaf, err := os.MkdirTemp(unifiedMount, "processes-")
 	must(t, err)
 	t.Cleanup(func() {

@@ -108,7 +108,8 @@ func set(key string, size int) []byte {
 	return harness.Command("SET", key, filler(size), "PX", "100000")
 }
 
-// store runs a command through another proxy, whose timeout suffices for any value.
+// store runs a command through another proxy, whose timeout suffices for any value. At the default
+// timeout, a value that needs over a second fails and stops all locks, which is an accepted cost.
 func store(command []byte) func(*testing.T, limitedProxy) {
 	return func(t *testing.T, p limitedProxy) {
 		other, err := harness.StartProxy(build(t), p.masters, "--op-timeout", "10s", "--data", p.data, "--lock-keys", "lock:*")

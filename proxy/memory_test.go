@@ -25,8 +25,12 @@ func TestTogetherClientsHoldNoMoreThanAllowed(t *testing.T) {
 		"replies that nobody reads": strings.Repeat("*2\r\n$4\r\nECHO\r\n$50000\r\n"+strings.Repeat("x", 50_000)+"\r\n", 1000),
 	} {
 		t.Run(name, func(t *testing.T) {
-			const limit, clients = 2 << 20, 6
-			cfg, log := watched(Config{MaxMemory: limit})
+			const clients = 6
+			limit := int64(2 << 20)
+			if name == "replies that nobody reads" {
+				limit = 160 << 10 // below the clients' read buffers, so that backpressure alone cannot keep to it
+			}
+			cfg, log := watched(Config{MaxMemory: int(limit)})
 			s, addr := serve(t, cfg, newFakeQuorum())
 			good := dial(t, addr)
 			good.send("PING")

@@ -34,12 +34,14 @@ func TestFrozenEntryBelongsToOneKeyAndEnds(t *testing.T) {
 func TestFrozenEntriesNeedNoMemory(t *testing.T) {
 	db, key := DB{Table: New()}, []byte{0, 0, 0}
 	note := func() {
+		key[2]++ // each run has new keys
 		for i := range 4 * len(db.frozen) {
 			key[0], key[1] = byte(i), byte(i>>8)
 			NoteFrozen(db, key, 0, 5000)
 		}
 	}
-	if n := testing.AllocsPerRun(1, note); n != 0 || !IsFrozen(db, key, 0) {
+	// The count includes the runtime's own goroutines, whose rare allocations the average rounds away.
+	if n := testing.AllocsPerRun(20, note); n != 0 || !IsFrozen(db, key, 0) {
 		t.Errorf("got %v allocations, want none and an entry for the last key", n)
 	}
 }

@@ -1,5 +1,0 @@
-//go:build !race
-
-package invariant
-
-const race = false

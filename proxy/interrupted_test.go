@@ -170,3 +170,16 @@ func TestReadAfterAnAcquireInTheRegisterSeesItsGrant(t *testing.T) {
 		}
 	}
 }
+
+// An acquire that may queue cannot be rewound. If it joined an undecided acquire, the earlier ones
+// could no longer be repeated, and would be denied a free lock.
+func TestQueueingAcquireDoesNotPreventARepetition(t *testing.T) {
+	serveVirtual(t, Config{}, func(_ *testing.T, s virtualServer) {
+		s.q.join = func(op, _ *redlock.Op) bool { return string(op.Swap.Absent.Value) == "waiter" }
+		c := s.dial()
+		c.send(anAcquire + aRead + anAcquire + "REDLOCK LOCK k waiter 100 WAIT 50")
+		s.decide([]verdict{leftSplit, absent, leftSplit}, []int{0, 1, 2})
+		s.decide([]verdict{done}, []int{0})
+		c.wantPrefixes("+OK")
+	})
+}

@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/invariant"
 	"redlock-proxy/internal/timing"
 )
 
@@ -84,7 +85,10 @@ func (g *Gate) TryReserve(n int) bool {
 
 // Unreserve returns reserved rounds, which have begun or are not needed.
 func (g *Gate) Unreserve(n int) {
-	g.reserved.Add(-int64(n))
+	left := g.reserved.Add(-int64(n))
+	if invariant.Enabled {
+		invariant.Assert(left >= 0, "a reservation at the gate is returned once")
+	}
 	g.dispatch()
 }
 

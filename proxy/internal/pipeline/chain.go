@@ -1,6 +1,10 @@
 package pipeline
 
-import "slices"
+import (
+	"slices"
+
+	"redlock-proxy/internal/invariant"
+)
 
 // A job in the register may execute the jobs that wait for it, so that they share its round.
 // They stay blocked meanwhile. Those that it does not execute start as usual.
@@ -74,6 +78,9 @@ func (s *Slot) unlist() {
 func (s *Slot) Executed(followers []*Slot) {
 	s.p.mu.Lock()
 	defer s.p.mu.Unlock()
+	if invariant.Enabled {
+		s.noteExecuted(followers)
+	}
 	for _, f := range followers {
 		f.blockers, f.resume = 0, nil
 		f.launched = true

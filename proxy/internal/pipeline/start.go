@@ -1,6 +1,10 @@
 package pipeline
 
-import "slices"
+import (
+	"slices"
+
+	"redlock-proxy/internal/invariant"
+)
 
 // Submit attaches a job to the last slot and starts it as soon as key order allows. A job
 // that may need a second round must set barrier, which makes later jobs on its keys wait
@@ -13,6 +17,9 @@ func (s *Slot) Submit(job Job, barrier bool) {
 		return // the final replies may not cover this job
 	}
 	if p.sequence(s) {
+		if invariant.Enabled {
+			s.history.started = true
+		}
 		p.critical, s.launched = true, true
 		job.Start(false)
 		p.critical = false
@@ -24,6 +31,9 @@ func (s *Slot) Submit(job Job, barrier bool) {
 func (s *Slot) Restart(start func()) {
 	p := s.p
 	p.mu.Lock()
+	if invariant.Enabled {
+		s.assertRestarts()
+	}
 	dead := p.dead
 	s.starting = !dead
 	p.mu.Unlock()
@@ -71,6 +81,9 @@ func (s *Slot) deferRestart(resume func(), allKeys bool) bool {
 		}
 	}
 	if s.blockers == 0 {
+		if invariant.Enabled {
+			s.assertMayStart(true)
+		}
 		s.resume = nil
 		return false
 	}
@@ -113,11 +126,16 @@ func (p *Pipeline) startAll(runnable []*Slot) {
 // endStart ends a deferred start or a restart, and appends newly unblocked slots to runnable.
 func (p *Pipeline) endStart(s *Slot, runnable []*Slot) []*Slot {
 	p.mu.Lock()
+	if invariant.Enabled {
+		s.history.started = true
+	}
 	if p.dead {
 		// abort skips slots that are starting.
+		open := openStarts(s, runnable)
 		lost := slices.DeleteFunc(append(runnable, s), func(s *Slot) bool { return !s.hasStarted() })
 		p.mu.Unlock()
 		abandon(lost)
+		assertAbandoned(open)
 		return nil
 	}
 	s.starting = false

@@ -62,13 +62,13 @@ in_both_modules() {
 
 # Builds the binary under test, once per run, and changes to the integration module.
 # The long tier builds it as a release is built. The gate cannot afford that, because a profile
-# makes every package compile again.
+# makes every package compile again. Its build asserts the invariants instead.
 enter_integration() {
-	local profile=off
-	[ "$tier" = gate ] || profile=release.pgo
+	local flags=(-pgo=off -tags invariants)
+	[ "$tier" = gate ] || flags=(-pgo=release.pgo)
 	if [ -z "${TEST_PROXY_BINARY:-}" ]; then
 		export TEST_PROXY_BINARY=$work/redlock-proxy
-		[ -e "$TEST_PROXY_BINARY" ] || go build -pgo="$profile" -o "$TEST_PROXY_BINARY" .
+		[ -e "$TEST_PROXY_BINARY" ] || go build "${flags[@]}" -o "$TEST_PROXY_BINARY" .
 	fi
 	cd integration
 }

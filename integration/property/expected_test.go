@@ -1,7 +1,13 @@
 package property
 
 import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/testenv/expected"
 )
@@ -27,4 +33,32 @@ func TestRevertedWatchStillFails(t *testing.T) {
 		t.Errorf("EXEC replied %v; if %q is fixed, delete it", got, expected.RevertedWatch)
 	}
 	expect(t, exec(proxies[0], proxies[0]), "*nil")
+}
+
+func TestUnsentAcquireStillFails(t *testing.T) {
+	t.Parallel()
+	c := newChaos(t)
+	for m := range c.relays {
+		c.relays[m][0].Delay(150 * time.Millisecond) // the end of the input arrives before the masters answer
+	}
+	repliesAfterHalfClose := func(addr string, commands [][]string) (replies []reply) {
+		client := dial(t, addr)
+		_, err := client.conn.Write(encode(commands))
+		client.check(errors.Join(err, client.conn.(*net.TCPConn).CloseWrite()))
+		for range commands {
+			replies = append(replies, client.read())
+		}
+		return replies
+	}
+	for reason, commands := range map[string][][]string{
+		"not sent":               {{"SETNX", "a", "1"}, {"GET", "a"}, {"SETNX", "a", "2"}, {"SETNX", "a", "3"}},
+		"withheld a large value": {{"SETNX", "b", longWords["@large"]}, {"GET", "b"}, {"SETNX", "b", "2"}},
+	} {
+		if got := repliesAfterHalfClose(c.redisAddr, commands); slices.ContainsFunc(got, reply.failed) {
+			t.Errorf("Redis replied %v", got)
+		}
+		if got := repliesAfterHalfClose(c.proxyAddrs[0], commands); !strings.Contains(fmt.Sprint(got), reason) {
+			t.Errorf("got %v, want an error with %q; if %q is fixed, delete it", got, reason, expected.UnsentAcquire)
+		}
+	}
 }

@@ -183,17 +183,21 @@ func startProxies(t *testing.T) deployment {
 }
 
 func startProxiesOn(t *testing.T, masters ...string) deployment {
-	var flags []string
+	return startProxiesWith(t, modeFlags(), masters...)
+}
+
+// modeFlags returns the proxy's flags that -consensus selects.
+func modeFlags() []string {
 	if *consensus {
-		flags = harness.ConsensusFlags()
+		return harness.ConsensusFlags()
 	}
-	return startProxiesWith(t, flags, masters...)
+	return nil
 }
 
 func startProxiesWith(t *testing.T, flags []string, masters ...string) deployment {
 	d, binary := deployment{consensus: slices.Contains(flags, harness.ConsensusFlags()[0])}, proxyBinary(t)
 	for i := range d.proxyAddrs {
-		d.proxyAddrs[i] = startProxy(t, binary, masters, flags)
+		d.proxyAddrs[i] = startProxy(t, binary, masters, flags).Addr
 	}
 	return d
 }
@@ -210,14 +214,19 @@ func proxyBinary(t *testing.T) string {
 }
 
 // startProxy permits FLUSHDB and FLUSHALL, in addition to the given flags.
-func startProxy(t *testing.T, binary string, masters, flags []string) (addr string) {
+func startProxy(t *testing.T, binary string, masters, flags []string) *harness.Proxy {
 	p, err := harness.StartProxy(binary, masters, append([]string{"--allow-flush=true"}, flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { p.Kill() })
+	t.Cleanup(func() {
+		if !p.Alive() {
+			t.Errorf("the proxy has crashed:\n%s", p.Log())
+		}
+		p.Kill()
+	})
 	if err := p.WaitReady(time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	return p.Addr
+	return p
 }

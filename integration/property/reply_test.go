@@ -94,13 +94,16 @@ func (c *client) check(err error) {
 
 func (c *client) do(args ...string) reply { return c.pipeline([][]string{args})[0] }
 
-func (c *client) pipeline(commands [][]string) (replies []reply) {
-	var out []byte
+func encode(commands [][]string) (out []byte) {
 	for _, args := range commands {
 		out = append(out, harness.Command(args...)...)
 	}
+	return out
+}
+
+func (c *client) pipeline(commands [][]string) (replies []reply) {
 	c.check(c.conn.SetDeadline(time.Now().Add(time.Minute)))
-	_, err := c.conn.Write(out)
+	_, err := c.conn.Write(encode(commands))
 	c.check(err)
 	for range commands {
 		replies = append(replies, c.read())
@@ -109,33 +112,40 @@ func (c *client) pipeline(commands [][]string) (replies []reply) {
 }
 
 func (c *client) read() reply {
-	line, err := c.in.ReadString('\n')
+	r, err := readReply(c.in)
 	c.check(err)
+	return r
+}
+
+func readReply(in *bufio.Reader) (reply, error) {
+	line, err := in.ReadString('\n')
+	if err != nil {
+		return reply{}, err
+	}
 	r := reply{kind: line[0]}
 	if line = strings.TrimSuffix(line[1:], "\r\n"); !strings.ContainsRune("$*~%", rune(r.kind)) {
 		r.text = line
-		return r
+		return r, nil
 	}
 	n, err := strconv.Atoi(line)
-	c.check(err)
 	switch {
+	case err != nil:
 	case n < 0:
 		r.null = true
 	case r.kind == '$':
 		body := make([]byte, n+2)
-		_, err := io.ReadFull(c.in, body)
-		c.check(err)
+		_, err = io.ReadFull(in, body)
 		r.text = string(body[:n])
 	default:
 		if r.kind == '%' {
 			n *= 2
 		}
 		r.items = make([]reply, n)
-		for i := range r.items {
-			r.items[i] = c.read()
+		for i := 0; i < n && err == nil; i++ {
+			r.items[i], err = readReply(in)
 		}
 	}
-	return r
+	return r, err
 }
 
 // same compares two replies to a command, apart from what Redis leaves open:

@@ -150,6 +150,12 @@ func (r *run) atomic(s step, commands [][]string) {
 	last := len(commands) - 1
 	got := r.send(commands)
 	r.logf("proxy %d: %q -> %v", r.index, abbreviateAll(commands), got[last])
+	r.compareAtomic(s, commands, got)
+}
+
+// compareAtomic runs a transaction or a script on Redis, and compares the replies with those of the proxy.
+func (r *run) compareAtomic(s step, commands [][]string, got []reply) {
+	last := len(commands) - 1
 	if s.mode == transaction && got[last].items != nil {
 		switch {
 		case !r.watches.changed:
@@ -159,11 +165,7 @@ func (r *run) atomic(s step, commands [][]string) {
 			r.onRedis([]string{"UNWATCH"})
 		}
 	}
-	r.compareAtomic(s, commands, got, r.onRedis(commands...))
-}
-
-func (r *run) compareAtomic(s step, commands [][]string, got, want []reply) {
-	last := len(commands) - 1
+	want := r.onRedis(commands...)
 	for i := range last {
 		r.compare("MULTI", got[i], want[i])
 	}

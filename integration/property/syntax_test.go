@@ -102,9 +102,11 @@ var malformed = []string{"x", "", "1.5", "01", "+1", " 1", "nan", "0", "99999999
 
 func isOneOf(name, names string) bool { return slices.Contains(strings.Fields(names), name) }
 
+const blockingCommands = "BLPOP BRPOP BRPOPLPUSH BLMOVE BZPOPMIN BZPOPMAX"
+
 // standsAlone reports whether a command is only generated outside MULTI and scripts.
 func standsAlone(name string) bool {
-	return isOneOf(name, "BLPOP BRPOP BRPOPLPUSH BLMOVE BZPOPMIN BZPOPMAX KEYS SCAN DBSIZE RANDOMKEY FLUSHDB FLUSHALL WATCH UNWATCH")
+	return isOneOf(name, blockingCommands+" KEYS SCAN DBSIZE RANDOMKEY FLUSHDB FLUSHALL WATCH UNWATCH")
 }
 
 var punctuation = strings.NewReplacer("[", " [ ", "]", " ] ", "(", " ( ", ")", " ) ", "|", " | ")

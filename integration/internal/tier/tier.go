@@ -29,6 +29,8 @@ const (
 	Slow Step = "slow"
 	// Stress tests saturate the CPUs, and run one at a time.
 	Stress Step = "stress"
+	// Invariants tests build a proxy with deliberate faults, and run one at a time.
+	Invariants Step = "invariants"
 	// Timing tests bound real time or use random pauses, and run one at a time.
 	Timing Step = "timing"
 )

@@ -160,6 +160,10 @@ const (
 	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
 	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
 	DroppedRelease Failure = "dropped release"
+
+	// UnsentAcquire: a client half-closed its connection, and one of its commands then got an error, because an
+	// acquire of its key had to be sent late: after a wait for an earlier acquire, or again for a large value.
+	UnsentAcquire Failure = "unsent acquire"
 )
 
 // Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.

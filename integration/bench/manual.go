@@ -116,7 +116,7 @@ func (r *report) updateManual(dir string) error {
 			s.notes = slices.Concat([]string{"![" + overloadTitle + "](benchmarks.svg)"}, s.notes)
 		}
 		switch s.name {
-		case "overview", "memory", "idle", "resync", "hotkey", "patterns":
+		case "overview", "memory", "idle", "resync":
 			manual.Sections = append(manual.Sections, s)
 		default:
 			readme.Sections = append(readme.Sections, s)

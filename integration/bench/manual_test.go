@@ -72,7 +72,7 @@ func TestUpdateOfOnePartKeepsTheOtherResults(t *testing.T) {
 		}
 		pages[page] = &fstest.MapFile{Data: text}
 	}
-	for name, changed := range map[string]string{"hotkey": manual, "patterns": manual, "race": readme} {
+	for name, changed := range map[string]string{"hotkey": readme, "patterns": readme, "race": readme} {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, pages); err != nil {
 			t.Fatal(err)

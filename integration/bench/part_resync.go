@@ -37,7 +37,7 @@ func (b *bench) runResync() (s section, err error) {
 	if b.quick {
 		snapshot := *variants[1]
 		variants[1].name, snapshot.name = "empty", "from a snapshot"
-		t, err := b.resyncTable(fmt.Sprintf("One of %d masters restarts with %d locks held; one round", baselineMasters, locks),
+		t, err := b.resyncTable(fmt.Sprintf("One of %d masters restarts with %d locks held; one run", baselineMasters, locks),
 			[]resyncCase{{variants[1], locks, false}, {&snapshot, locks, true}})
 		return section{tables: []table{t.without("speed ÷ first row")}}, err
 	}

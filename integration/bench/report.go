@@ -72,7 +72,7 @@ func (r *report) writeConditions(w io.Writer) {
 	if len(r.flags) > 0 {
 		flags = "`" + strings.Join(r.flags, " ") + "`"
 	}
-	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d rounds of %.1f s.\n\n",
+	fmt.Fprintf(w, "%d CPUs (%s), %s, %s, %s. Unless stated otherwise, medians of %d runs of %.1f s.\n\n",
 		runtime.NumCPU(), cpuModel(), redisVersion(), runtime.Version(), flags, r.Rounds, r.Seconds)
 }
 
@@ -85,7 +85,7 @@ func (s section) write(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", n)
 	}
 	if others := s.disturbance(); others > quiet {
-		fmt.Fprintf(w, "Other processes, including the servers of other rows, used up to %.1f CPUs in a round.\n\n", others)
+		fmt.Fprintf(w, "Other processes, including the servers of other rows, used up to %.1f CPUs in a run.\n\n", others)
 	}
 }
 

@@ -33,13 +33,9 @@ func TestManualFreesAPulpWorkersLocks(t *testing.T) {
 	expect(t, c, "+OK", "SET", taken, live)
 	expect(t, c, ":1", "SADD", shared, live)
 
-	script := strings.Join(sectionCode(t, page, "Freeing a Pulp worker's locks"), "\n")
-	if !strings.Contains(script, "-p 6380") {
-		t.Fatalf("cannot direct this script to the test's proxy:\n%s", script)
-	}
-	script = strings.ReplaceAll(script, "-p 6380", cliAddress(t, p))
+	args := append([]string{"../../docs/pulp-free-locks.sh", dead}, strings.Fields(cliAddress(t, p))...)
 	for range 2 { // the manual says that it is safe to repeat
-		if out, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", dead).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), "sh", args...).CombinedOutput(); err != nil {
 			t.Fatalf("the manual's script: %v\n%s", err, out)
 		}
 		expect(t, c, "[]", "KEYS", "task:*")

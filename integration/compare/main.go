@@ -34,7 +34,7 @@ func main() {
 	flag.IntVar(&o.parallel, "parallel", 4, "how many trials may overlap")
 	flag.StringVar(&o.traces, "traces", "", "absolute path of a directory for the histories and logs (default: a new temporary one)")
 	flag.BoolVar(&o.list, "list", false, "only print the names of the cells")
-	flag.BoolVar(&o.update, "update", false, "write the table of all cells to "+resultsFile)
+	flag.BoolVar(&o.update, "update", false, "write the table of all cells to "+resultsFile+", and its summaries to the manual")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "usage: integration/compare/run.sh [OPTION...] [CELL or PATTERN...]")
 		flag.PrintDefaults()
@@ -93,7 +93,7 @@ func compare(l *lab, cells []cell) (err error) {
 		err = fmt.Errorf("%d problems:\n%s", len(problems), strings.Join(problems, "\n"))
 	}
 	if l.update {
-		err = errors.Join(err, writeResults(l, rows, time.Since(began)))
+		err = errors.Join(err, writeResults(l, rows, time.Since(began)), updateManual(".."))
 	}
 	return err
 }

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// An excerpt is a part of the manual that repeats figures of RESULTS.md.
+type excerpt struct {
+	page       string // relative to the repository's root
+	start, end string // the text around it
+	text       string
+}
+
+// figures are what RESULTS.md says about one system, in one cell or in several.
+type figures struct {
+	counts            [harmCount]int
+	outage, clientGap float64 // in seconds
+}
+
+func parseFigures(entry string) (f figures, err error) {
+	_, err = fmt.Sscanf(entry, "%d / %d / %d / %d; %f s, %f s",
+		&f.counts[secondHolders], &f.counts[leftHeld], &f.counts[lostLocks], &f.counts[failedCalls], &f.outage, &f.clientGap)
+	return f, err
+}
+
+func (f *figures) add(other figures) {
+	for h := range harmCount {
+		f.counts[h] += other.counts[h]
+	}
+	f.outage, f.clientGap = max(f.outage, other.outage), max(f.clientGap, other.clientGap)
+}
+
+// savedRow is a row of RESULTS.md, or the sum of several.
+type savedRow struct {
+	faults       int
+	build, redis figures
+}
+
+type savedResults map[cell]savedRow
+
+func parseResults(page string) (savedResults, error) {
+	saved := savedResults{}
+	for _, c := range allCells() {
+		_, rest, found := strings.Cut(page, fmt.Sprintf("\n| `%s` | ", c))
+		if !found {
+			return nil, fmt.Errorf("%s lacks %s; run with -update", resultsFile, c)
+		}
+		line, _, _ := strings.Cut(rest, "\n")
+		r, err := parseRow(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s in %s: %w", c, resultsFile, err)
+		}
+		saved[c] = r
+	}
+	return saved, nil
+}
+
+// parseRow reads the columns that follow a cell's name.
+func parseRow(line string) (r savedRow, err error) {
+	columns := strings.Split(line, " | ")
+	if len(columns) < 4 {
+		return r, fmt.Errorf("too few columns in %q", line)
+	}
+	if r.faults, err = strconv.Atoi(columns[0]); err != nil {
+		return r, err
+	}
+	if r.build, err = parseFigures(columns[1]); err != nil {
+		return r, err
+	}
+	r.redis, err = parseFigures(columns[3])
+	return r, err
+}
+
+// A summary is a row of the manual. It covers the cells of one fault, in every way to connect.
+type summary struct {
+	title       string
+	fault       *fault
+	minReplicas bool // such cells have a row of their own
+	inReadme    bool
+}
+
+// summaries cover every cell, so that the manual omits no unfavorable result.
+func summaries() []summary {
+	return []summary{
+		{title: "A master restarts at once without its data", fault: masterEmpty, inReadme: true},
+		{title: "A master crashes", fault: masterKill, inReadme: true},
+		{title: "A master hangs", fault: masterPause},
+		{title: "A master loses its links to other servers", fault: masterCut},
+		{title: "The same, with `min-replicas-to-write` on Redis", fault: masterCut, minReplicas: true},
+		{title: "A proxy restarts gracefully", fault: proxyRestart},
+		{title: "A proxy crashes", fault: proxyKill, inReadme: true},
+		{title: "A proxy pauses for 2 s", fault: proxyShortPause},
+		{title: "A proxy hangs", fault: proxyLongPause},
+		{title: "A proxy loses all its links", fault: proxyCut},
+		{title: "A proxy loses its links to other servers", fault: proxyPartition, inReadme: true},
+	}
+}
+
+func (s summary) covers(c cell) bool {
+	return c.fault == s.fault && (c.variant == minReplicas) == s.minReplicas
+}
+
+func (saved savedResults) sum(s summary) (total savedRow) {
+	for c, r := range saved {
+		if s.covers(c) {
+			total.faults += r.faults
+			total.build.add(r.build)
+			total.redis.add(r.redis)
+		}
+	}
+	return total
+}
+
+func (saved savedResults) readmeRows() string {
+	var rows strings.Builder
+	for _, s := range summaries() {
+		if r := saved.sum(s); s.inReadme {
+			fmt.Fprintf(&rows, "\n| %s | %d | %d | %d | %.1f s | %.1f s |", s.title, r.faults,
+				r.build.counts[secondHolders], r.redis.counts[secondHolders], r.build.outage, r.redis.outage)
+		}
+	}
+	return rows.String()
+}
+
+func (saved savedResults) guaranteeRows() string {
+	var rows strings.Builder
+	for _, s := range summaries() {
+		r := saved.sum(s)
+		fmt.Fprintf(&rows, "\n| %s | %d |", s.title, r.faults)
+		for _, h := range []harm{secondHolders, lostLocks, leftHeld, failedCalls} {
+			fmt.Fprintf(&rows, " %d / %d |", r.build.counts[h], r.redis.counts[h])
+		}
+		fmt.Fprintf(&rows, " %.1f / %.1f | %.1f / %.1f |", r.build.outage, r.redis.outage, r.build.clientGap, r.redis.clientGap)
+	}
+	return rows.String()
+}
+
+// pauses returns the worst client's seconds without a grant when a proxy crashes, hangs or is cut off.
+func (saved savedResults) pauses(w way) string {
+	gap := func(f *fault) float64 { return saved[cell{w, f, defaults}].build.clientGap }
+	return fmt.Sprintf("%.1f / %.1f / %.1f", gap(proxyKill), gap(proxyLongPause), gap(proxyCut))
+}
+
+// excerpts returns what the manual must say, according to the saved results.
+func excerpts(root string) ([]excerpt, error) {
+	page, err := os.ReadFile(filepath.Join(root, "integration", resultsFile))
+	if err != nil {
+		return nil, err
+	}
+	saved, err := parseResults(string(page))
+	if err != nil {
+		return nil, err
+	}
+	const production = "docs/production.md"
+	return []excerpt{
+		{"README.md", "|---|--:|--:|--:|--:|--:|", "\n\n", saved.readmeRows()},
+		{"docs/guarantees.md", "|---|--:|--:|--:|--:|--:|--:|--:|", "\n\n", saved.guaranteeRows()},
+		{production, "| [HAProxy](operations.md#haproxy) | ", " s", saved.pauses(viaHAProxy)},
+		{production, "| [Sentinel port](sentinel.md) | ", " s", saved.pauses(viaSentinel)},
+		{production, "| [Cluster port](cluster.md) | ", " s", saved.pauses(viaCluster)},
+		{production, "| [Kubernetes Service](platforms.md#client-affinity) | ", " s", saved.pauses(viaService)},
+		{production, "the longest of ", " faults each", strconv.Itoa(saved[cell{viaHAProxy, proxyKill, defaults}].faults)},
+	}, nil
+}
+
+// updateManual copies the saved results to the manual.
+func updateManual(root string) error {
+	all, err := excerpts(root)
+	if err != nil {
+		return err
+	}
+	for _, e := range all {
+		if err := e.write(root); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e excerpt) write(root string) error {
+	path := filepath.Join(root, e.page)
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	before, rest, _ := strings.Cut(string(page), e.start)
+	_, after, found := strings.Cut(rest, e.end)
+	if !found {
+		return fmt.Errorf("%s has no %q … %q", e.page, e.start, e.end)
+	}
+	return os.WriteFile(path, []byte(before+e.start+e.text+e.end+after), 0o644)
+}

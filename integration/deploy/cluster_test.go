@@ -32,6 +32,7 @@ func TestCluster(t *testing.T) {
 	requireTools(t, "kubelet", "kubectl", "coredns", "containerd", "runc", "etcd", "helm", "busybox")
 	images := buildImages(t) // the cluster has no network for Go's downloads
 	if os.Getenv("CLUSTER_INSIDE") == "" {
+		installRedisson(t)
 		runInNewCluster(t)
 		return
 	}

@@ -75,6 +75,7 @@ func disruptiveScenarios() []scenario {
 		{name: "stale-dns", run: (*installation).evictsInARow},
 		{name: "drain-node", run: (*installation).drainsNode, needsContainers: true},
 		{name: "kill-node", run: (*installation).losesLeadersNode, needsContainers: true},
+		{name: "redisson-lease", run: (*installation).losesNodeUnderRedisson, needsContainers: true},
 		{name: "kill-all-nodes", run: (*installation).losesAllNodes, needsContainers: true},
 	}
 }

@@ -4,6 +4,9 @@
 // Some sequences use values on both sides of each size at which the proxy changes its method.
 // A failing sequence is shrunk before it is reported.
 //
+// TestInterleavedPipelines instead runs several clients at once, with slow masters and
+// disconnects, on proxies that assert their invariants.
+//
 // The default seed is fixed. To search further:
 //
 //	go test ./property -run . -rapid.seed=0 -rapid.checks=1000

@@ -19,6 +19,7 @@ type memory struct {
 	limit    int64 // 0: none
 	held     atomic.Int64
 	evicting atomic.Int32 // how often there was reason to, since evict began
+	unowned  int64        // the part of held that a test has added without a connection; guarded by Server.mu
 
 	// See memory_wait.go.
 	fall     atomic.Pointer[chan struct{}]

@@ -23,9 +23,15 @@ const (
 
 // occupy counts bytes as other connections would, until release is called. No eviction can free them.
 func (s virtualServer) occupy(bytes int) (release func()) {
-	s.holds(bytes)
+	add := func(delta int) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.memory.unowned += int64(delta)
+		s.holds(delta)
+	}
+	add(bytes)
 	return func() {
-		s.holds(-bytes)
+		add(-bytes)
 		synctest.Wait()
 	}
 }

@@ -31,7 +31,8 @@
 //	taken      taken, but not ready  the writer is claiming or writing its reply
 //
 // Waiting, starting and ready exclude each other, and take precedence over the other states. launched
-// and taken stay set in later states, and also while a job retries. These are the transitions:
+// stays set until the job waits again. taken stays set after a failed claim, until a repetition discards
+// the outcome. These are the transitions:
 //
 //	from      event                                             to
 //	open      the reader answers the command                    ready

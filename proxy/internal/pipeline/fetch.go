@@ -29,8 +29,8 @@ type Fetch struct {
 // fetchQueue is guarded by the pipeline's mutex.
 type fetchQueue struct {
 	waiting []*Fetch // by seq
-	running bool
-	end     uint64 // follows the last slot that has queued a fetch; that slot may be uncommitted
+	running bool     // a goroutine is starting the fetches
+	end     uint64   // follows the last slot that has queued a fetch; that slot may be uncommitted
 }
 
 // Fetch queues start, which may block, and which is called even if the connection dies.

@@ -139,7 +139,7 @@ func (saved savedResults) guaranteeRows() string {
 	return rows.String()
 }
 
-// pauses returns the worst client's seconds without a grant when a proxy crashes, hangs or is cut off.
+// pauses returns the worst client's seconds without a grant when a proxy crashes, hangs or loses all its links.
 func (saved savedResults) pauses(w way) string {
 	gap := func(f *fault) float64 { return saved[cell{w, f, defaults}].build.clientGap }
 	return fmt.Sprintf("%.1f / %.1f / %.1f", gap(proxyKill), gap(proxyLongPause), gap(proxyCut))

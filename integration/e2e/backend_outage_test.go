@@ -29,7 +29,7 @@ func startWaitingSite(t *testing.T, backendFlags ...string) *waitingSite {
 
 func (s *waitingSite) killBackend() {
 	s.backend.Kill()
-	awaitReplyAt(s.t, "has been down", s.proxy.Addr, "REDLOCK", "STATUS")
+	awaitBackendLost(s.t, s.proxy, s.backend)
 }
 
 func (s *waitingSite) restartBackend() {

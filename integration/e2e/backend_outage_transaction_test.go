@@ -11,7 +11,7 @@ func TestEveryQueuedDataCommandLearnsOfAnOutage(t *testing.T) {
 	c := dial(t, p.Addr)
 	expectReplies(t, c, "SET page 1; MULTI | PTTL | GET page | EXEC", "OK OK -ERR QUEUED -EXECABORT")
 	backend.Kill()
-	awaitReplyWith(t, c, "has been down", "REDLOCK", "STATUS")
+	awaitBackendLost(t, p, backend)
 	expectReplies(t, c, "MULTI | PTTL page | GET page | EXEC", "OK -LOADING -LOADING -EXECABORT")
 	expectReplies(t, c, "MULTI | SET lock:a t NX EX 600 | EXEC", "OK QUEUED <OK>")
 }

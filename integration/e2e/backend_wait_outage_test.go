@@ -45,7 +45,7 @@ func TestWaitConfirmsOnlyReplicatedWrites(t *testing.T) {
 	expectReplies(t, dial(t, p.Addr), "WAIT; WAIT x 0; WAIT 1 -1; WAITAOF 2 0 0", "-ERR -ERR -ERR -ERR")
 
 	primary.Kill()
-	awaitBackendDown(t, p)
+	awaitBackendLost(t, p, primary)
 	expectReplies(t, dial(t, p.Addr), "DEL lock:a | WAIT 1 0 | WAITAOF 1 1 0", ":0 :1 <:1 :1>")
 	expectReplies(t, confirmed, "DEL lock:a | WAIT 1 0; WAIT 2 0; WAITAOF 0 1 0", ":0 :1 -LOADING -LOADING")
 	expectReplies(t, synced, "WAITAOF 1 1 0; WAITAOF 1 2 0", "<:1 :1> -LOADING")

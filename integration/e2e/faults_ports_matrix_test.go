@@ -91,7 +91,11 @@ func (s *portSite) loseQuorum() {
 func (s *portSite) fail(t *testing.T, o portOutage) {
 	if o.cause(s); o.dataFail {
 		for _, p := range s.proxies {
-			awaitBackendDown(t, p.Proxy)
+			if s.backend.Alive() {
+				awaitBackendDown(t, p.Proxy)
+			} else {
+				awaitBackendLost(t, p.Proxy, s.backend)
+			}
 		}
 	}
 }

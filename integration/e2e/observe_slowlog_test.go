@@ -61,7 +61,7 @@ func checkSlowlog(t *testing.T, protocol int) {
 	useBothSides("slow2")
 
 	backend.Kill()
-	awaitReplyAt(t, "has been down", p.Addr, "REDLOCK", "STATUS")
+	awaitBackendLost(t, p, backend)
 	expect(t, c, "+OK", acquire("lock:slow3", "mine", lockTTL)...)
 	poller.expectNew(t, "lock:slow3")
 	expect(t, c, ":3", "SLOWLOG", "LEN")

@@ -210,8 +210,8 @@ func TestReplyWithheldWithoutAQuorumBlamesTheQuorum(t *testing.T) {
 	awaitReplyWith(t, backend, "blocked_clients:1", "INFO", "clients")
 	s.loseQuorum()
 	expect(t, backend, ":1", "LPUSH", "lock:list", "x")
-	if got, err := c.Read(); err == nil {
-		t.Errorf("got %s, want a disconnect", got)
-	}
+	// The pop has run, so a bare disconnect would make some clients repeat it.
+	expectNext(t, c, "-ERR redlock-proxy is closing this connection; the outcome of the command is unknown")
+	expectDisconnect(t, c)
 	awaitReplyWith(t, dial(t, p.Addr), "the quorum was lost", "REDLOCK", "FAILURES")
 }

@@ -184,13 +184,12 @@ func (c *movingClient) relockAt(at time.Duration) {
 // metLateRelease reports whether the network delivered a release after its client had given up, to a
 // proxy that had returned before any other received a command.
 func (c *movingClient) metLateRelease() bool {
-	f := c.site
-	othersWereIdle := !slices.ContainsFunc(f.proxies[1:], func(p *simProxy) bool { return p.front.firstCommand <= f.begins+f.length })
-	return c.gaveUp != 0 && c.gaveUp < f.proxies[0].front.blocked && othersWereIdle
+	return c.gaveUp != 0 && c.gaveUp < c.site.proxies[0].front.blocked && c.site.othersWereIdle()
 }
 
 // metUnclosedRelease reports whether a release took effect after its client had given up on it, and had
-// left the connection open. The register spares a lock if it can tell how long that release has waited.
+// left the connection open. The register spares a lock if its proxy was replaced, and if it can tell how
+// long that release has waited.
 func (c *movingClient) metUnclosedRelease() bool {
 	conn := c.unclosed
 	if conn == nil || conn.isRedisson || conn.applied <= c.gaveUp {
@@ -198,13 +197,19 @@ func (c *movingClient) metUnclosedRelease() bool {
 	}
 	inRegister := c.form.isHash || c.cfg.consensus == consensusOnAll
 	arrivedLate := conn.front.blocked > 0 || conn.front.proxy.behind > 0 // after a cut, or a pause of the machine
-	return !inRegister || arrivedLate
+	gaveUpAfterReturn := c.gaveUp > c.site.begins+c.site.length
+	return !inRegister || arrivedLate || gaveUpAfterReturn && c.site.othersWereIdle()
 }
 
 // proxyFault is a schedule with a fault of proxy 0.
 type proxyFault struct {
 	*keyspaceSim
 	begins, length time.Duration
+}
+
+// othersWereIdle reports whether the fault ended before any other proxy received a command.
+func (f *proxyFault) othersWereIdle() bool {
+	return !slices.ContainsFunc(f.proxies[1:], func(p *simProxy) bool { return p.front.firstCommand <= f.begins+f.length })
 }
 
 // countOnce counts a schedule once, because one fault affects all of its clients.
@@ -369,6 +374,12 @@ func TestSimulatedUnclosedRelease(t *testing.T) {
 		c.relockAt(f.begins + time.Millisecond)
 	})
 	wantOnlyFailure(t, f.run((*proxyFault).pause), expected.UnclosedRelease)
+}
+
+// The proxy returns unreplaced, just before its client gives up. The release of a hash lock then waits
+// for a large value, while that client locks again through another proxy.
+func TestSimulatedUnclosedReleaseOnAnUnreplacedProxy(t *testing.T) {
+	wantOnlyFailure(t, unclosedReleases(proxyFaults["host pause"], skips{})(largeSeeds+123784266), expected.UnclosedRelease)
 }
 
 // The host of the only active proxy is cut off. It returns before its client times out, but TCP

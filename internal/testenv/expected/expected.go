@@ -54,7 +54,7 @@ const (
 	LateRelease Failure = "late release"
 
 	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
-	// same token through another proxy. The replaced proxy could not tell it from a client that still waited.
+	// same token through another proxy. Its first proxy could not tell it from a client that still waited.
 	UnclosedRelease Failure = "unclosed release"
 
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the

@@ -114,7 +114,7 @@ func TestGarbageIsSpareUntilItIsReleased(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	runtime.GC()
 	before := measureUsage()
-	for range 32 {
+	for range 33 { // the runtime's count of live bytes can be a few hundred too high
 		garbage = make([]byte, mega)
 	}
 	garbage = nil

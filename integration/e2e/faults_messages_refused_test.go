@@ -17,6 +17,9 @@ func setFull(t *testing.T, full bool, servers ...*harness.Redis) {
 	}
 }
 
+// closingError answers a command that may have run, before the proxy disconnects its client.
+const closingError = "-ERR redlock-proxy is closing this connection; the outcome of the command is unknown"
+
 func expectDisconnect(t *testing.T, c *harness.Conn) {
 	t.Helper()
 	if got, err := c.Read(); !errors.Is(err, io.EOF) {

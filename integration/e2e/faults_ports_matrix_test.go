@@ -211,7 +211,7 @@ func TestReplyWithheldWithoutAQuorumBlamesTheQuorum(t *testing.T) {
 	s.loseQuorum()
 	expect(t, backend, ":1", "LPUSH", "lock:list", "x")
 	// The pop has run, so a bare disconnect would make some clients repeat it.
-	expectNext(t, c, "-ERR redlock-proxy is closing this connection; the outcome of the command is unknown")
+	expectNext(t, c, closingError)
 	expectDisconnect(t, c)
 	awaitReplyWith(t, dial(t, p.Addr), "the quorum was lost", "REDLOCK", "FAILURES")
 }

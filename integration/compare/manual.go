@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // An excerpt is a part of the manual that repeats figures of RESULTS.md.
@@ -182,15 +184,5 @@ func updateManual(root string) error {
 }
 
 func (e excerpt) write(root string) error {
-	path := filepath.Join(root, e.page)
-	page, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	before, rest, _ := strings.Cut(string(page), e.start)
-	_, after, found := strings.Cut(rest, e.end)
-	if !found {
-		return fmt.Errorf("%s has no %q … %q", e.page, e.start, e.end)
-	}
-	return os.WriteFile(path, []byte(before+e.start+e.text+e.end+after), 0o644)
+	return testenv.WriteGenerated(filepath.Join(root, e.page), e.start, e.end, e.text)
 }

@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"debug/buildinfo"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -124,14 +125,14 @@ func (c *chaos) awaitMasters(t *rapid.T) {
 }
 
 // eventually waits until a check of a proxy passes, unless the proxy crashes.
-func eventually(p *harness.Proxy, check func() error) (err error) {
-	_ = harness.Eventually(testenv.HangTimeout, func() error {
-		if err = check(); !p.Alive() {
-			return nil
+func eventually(p *harness.Proxy, check func() error) error {
+	return harness.Eventually(testenv.HangTimeout, func() error {
+		err := check()
+		if err != nil && !p.Alive() {
+			return errors.Join(harness.ErrEnded, err)
 		}
 		return err
 	})
-	return err
 }
 
 // checkIdle checks that the connections have left nothing behind. A job that never ends keeps its

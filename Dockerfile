@@ -1,6 +1,6 @@
 # Needs nothing but this directory. What a build behind a mirror needs may be
 # given with --build-arg: GOPROXY, HTTPS_PROXY.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 ARG GOPROXY
 COPY go.mod go.sum ./

@@ -27,6 +27,9 @@ redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
 kubernetes_programs=(kube-apiserver:kubernetes-server=1.34.3 kubectl:kubernetes-client=1.34.3 coredns:coredns=1.8.4)
 
+# with_release_go runs a command with the Go that builds releases. The go command downloads it.
+with_release_go() { GOTOOLCHAIN=go$(<.go-version) "$@"; }
+
 conda_prefix() { echo "$cache/${1/=/-}"; }
 
 # kubernetes_path prints the directories of kubernetes_programs, in the form of PATH.

@@ -115,5 +115,9 @@ if [ "$tier" = long ]; then
 fi
 
 for name in "${steps[@]}"; do
-	run_step "$name"
+	if is_long "$name"; then
+		with_release_go run_step "$name"
+	else
+		run_step "$name"
+	fi
 done

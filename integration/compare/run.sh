@@ -15,4 +15,4 @@ for suite in java node python; do
 	# A suite that lacks its compiler exits with the status of a step that need not run.
 	INSTALL_ONLY=1 VENVS=redis8 "integration/clients/$suite/run.sh" || exit 1
 done
-CGO_ENABLED=0 exec go -C integration run -trimpath ./compare "$@"
+CGO_ENABLED=0 with_release_go exec go -C integration run -trimpath ./compare "$@"

@@ -26,7 +26,7 @@ func newBuildah(t *testing.T) buildah {
 	requireTools(t, "buildah", "busybox", "pgrep", "redis-server", "redis-cli")
 	dir := t.TempDir()
 	b := buildah{"--root", dir + "/images", "--runroot", dir + "/run", "--storage-driver", "vfs"}
-	b.createBuilder(t, "golang:1.26")
+	b.createBuilder(t, "golang:1.27")
 	b.createBusyBox(t, "busybox:1.37")
 	return b
 }

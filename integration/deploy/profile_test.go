@@ -2,10 +2,12 @@ package deploy
 
 import (
 	"debug/buildinfo"
+	"go/version"
 	"os"
 	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
@@ -29,6 +31,18 @@ func TestOnlyReleasesUseTheProfile(t *testing.T) {
 	if _, err := os.Stat("../../default.pgo"); err == nil {
 		t.Errorf("default.pgo applies to every build; rename it to %s", harness.Profile)
 	}
+}
+
+// releaseGo returns the version of Go that builds releases, such as 1.27.3.
+func releaseGo(t *testing.T) string {
+	t.Helper()
+	return strings.TrimSpace(readFile(t, "../../.go-version"))
+}
+
+// The Dockerfile names only the minor version, so that its builds get later security fixes.
+func TestDockerfileUsesTheGoOfReleases(t *testing.T) {
+	minor := strings.TrimPrefix(version.Lang("go"+releaseGo(t)), "go")
+	checkContains(t, readFile(t, "../../Dockerfile"), "\nFROM golang:"+minor+" AS build\n")
 }
 
 // checkBuiltWithProfile checks the build setting that go version -m prints.

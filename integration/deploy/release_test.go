@@ -47,7 +47,7 @@ func TestRelease(t *testing.T) {
 	archive := "redlock-proxy_1.2.3_" + platform
 	do("tar", "-xzf", archive+".tar.gz")
 	do("dpkg-deb", "--extract", "redlock-proxy_1.2.3_"+runtime.GOARCH+".deb", "package")
-	want := "redlock-proxy 1.2.3 (commit abc, " + runtime.Version() + ")"
+	want := "redlock-proxy 1.2.3 (commit abc, go" + releaseGo(t) + ")"
 	for _, program := range []string{archive + "/redlock-proxy", "package/usr/bin/redlock-proxy"} {
 		if got := do(filepath.Join(dist, program), "--version"); got != want {
 			t.Errorf("%s is %q, want %q", program, got, want)

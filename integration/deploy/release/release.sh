@@ -4,8 +4,8 @@
 #
 #     integration/deploy/release/release.sh 1.0.0 [os/arch …]
 #
-# It takes a Debian machine with Go and git. The same commit gives the same bytes, as
-# long as Go and the machine's certificates of authorities are the same.
+# It needs a Debian machine with Go and git, and downloads the Go of .go-version. The same
+# commit gives the same bytes, as long as the machine's CA certificates are the same.
 set -euo pipefail
 shopt -s nullglob
 umask 022
@@ -26,7 +26,8 @@ if [ -z "${COMMIT:-}" ]; then # whoever has no repository gives both
 	COMMIT=$(git rev-parse --short=12 HEAD)
 	SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 fi
-export SOURCE_DATE_EPOCH
+GOTOOLCHAIN=go$(<.go-version)
+export SOURCE_DATE_EPOCH GOTOOLCHAIN
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -343,29 +343,6 @@ func TestSimulatedLateReleaseOfAHashLock(t *testing.T) {
 	}))
 }
 
-// No check recognizes the causes of these schedules, so a random search still reports them.
-func TestSimulatedUnrecognizedSchedules(t *testing.T) {
-	for name, tt := range map[string]struct {
-		seed      uint64
-		fix       func(*simConfig)
-		violation string
-	}{
-		"a read after a failed release counts a copy that has missed an extension": {
-			123784584, withRegisters, "was told that its lock is not its own while entitled",
-		},
-		"contending proxies delay the extend of two keys until it is overdue": {
-			123784267, func(c *simConfig) { c.onlySlow(slowFaults["disks"]); c.several = true }, "its lock may have a new holder",
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := format4.run(tt.seed, tt.fix)
-			if len(s.faults) != 1 || !strings.Contains(s.faults[0], tt.violation) {
-				t.Errorf("got %q, want only %q; delete the case if its cause is fixed", s.faults, tt.violation)
-			}
-		})
-	}
-}
-
 // Delete a scene, and its rows in redlock/README.md and docs/limits.md, once it no longer fails.
 func TestSimulatedUnrecognizedLimits(t *testing.T) {
 	for name, tt := range map[string]struct {

@@ -132,6 +132,7 @@ type simSlowness struct {
 	longTTLs bool // string clients lock for at least patientTTL, and always release
 	jitter   time.Duration
 	disks    map[*simMaster]*simDisk
+	promises []simPromise // only if strict
 }
 
 // simDisk is the disk of a master with appendfsync always.

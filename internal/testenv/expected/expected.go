@@ -110,6 +110,10 @@ const (
 	// This needs two bad links, and only blocks the key. A fix needs tombstones.
 	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned
 
+	// UnextendedCopy: a client read its token after a failed release. Of the copies that the release had left,
+	// one had missed an extension, so the lock lost its quorum before the extended TTL had passed.
+	UnextendedCopy Failure = "unextended copy" // avoided by consensus: reasoned
+
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
 	// among them assumed that another had removed a majority, so it wrongly answered 0. A fix would
 	// send every release through another proxy to the register, although a lock needs no winner.
@@ -149,7 +153,8 @@ const (
 	ShortLease Failure = "short lease"
 
 	// DuelingProxies: proxies kept outbidding each other for a key in the register while round trips
-	// were slow, so a correct reply took seconds. Queueing them on the masters would halve a hot lock's rate.
+	// were slow, so a correct reply took seconds, or an extend became overdue and failed.
+	// Queueing them on the masters would halve a hot lock's rate.
 	DuelingProxies Failure = "dueling proxies"
 
 	// MissedInheritance: proxies near different masters contended for a group, so that masters often lacked

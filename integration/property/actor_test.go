@@ -217,7 +217,7 @@ func (a *actor) compareWithRedis(mastersMayFail bool) (compared int) {
 // isUnsentAcquire recognizes [expected.UnsentAcquire] in the reply to command i.
 func (a *actor) isUnsentAcquire(i int) bool {
 	got := a.replies[i]
-	if a.ending != halfCloses || !got.failed() {
+	if a.consensus || a.ending != halfCloses || !got.failed() {
 		return false
 	}
 	first := i // of the step

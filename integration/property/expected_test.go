@@ -54,11 +54,15 @@ func TestUnsentAcquireStillFails(t *testing.T) {
 		"not sent":               {{"SETNX", "a", "1"}, {"GET", "a"}, {"SETNX", "a", "2"}, {"SETNX", "a", "3"}},
 		"withheld a large value": {{"SETNX", "b", longWords["@large"]}, {"GET", "b"}, {"SETNX", "b", "2"}},
 	} {
-		if got := repliesAfterHalfClose(c.redisAddr, commands); slices.ContainsFunc(got, reply.failed) {
-			t.Errorf("Redis replied %v", got)
+		onRedis := repliesAfterHalfClose(c.redisAddr, commands)
+		if slices.ContainsFunc(onRedis, reply.failed) {
+			t.Errorf("Redis replied %v", onRedis)
 		}
-		if got := repliesAfterHalfClose(c.proxyAddrs[0], commands); !strings.Contains(fmt.Sprint(got), reason) {
-			t.Errorf("got %v, want an error with %q; if %q is fixed, delete it", got, reason, expected.UnsentAcquire)
+		switch got := fmt.Sprint(repliesAfterHalfClose(c.proxyAddrs[0], commands)); {
+		case c.consensus && got != fmt.Sprint(onRedis):
+			t.Errorf("got %s on a consensus key, want %v", got, onRedis)
+		case !c.consensus && !strings.Contains(got, reason):
+			t.Errorf("got %s, want an error with %q; if %q is fixed, delete it", got, reason, expected.UnsentAcquire)
 		}
 	}
 }

@@ -168,7 +168,7 @@ const (
 
 	// UnsentAcquire: a client half-closed its connection, and one of its commands then got an error, because an
 	// acquire of its key had to be sent late: after a wait for an earlier acquire, or again for a large value.
-	UnsentAcquire Failure = "unsent acquire"
+	UnsentAcquire Failure = "unsent acquire" // avoided by consensus: reasoned
 )
 
 // Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.

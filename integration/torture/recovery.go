@@ -26,6 +26,9 @@ const (
 	// Nothing grows with time.
 	mostMemory     = 200 << 20
 	mostGoroutines = 400
+	// Large values can leave 128 MiB of garbage; see package heap. A proxy that is not idle enough
+	// to return it after five seconds does so after its next collection, which Go forces every two minutes.
+	collectsWithin = 3 * time.Minute
 )
 
 const keysAtOnce = 16
@@ -53,6 +56,7 @@ func (t *trial) checkRecovery() (expectedFailures []string) {
 	}
 	for _, p := range t.stage.Proxies {
 		t.check("proxies", 0, func() error { return bounded(p.Process()) })
+		t.check("memory", collectsWithin, func() error { return keepsLittleMemory(p.Process()) })
 	}
 	return nil
 }
@@ -161,18 +165,21 @@ func expiringRecord(c *harness.Conn, key, pttl string) bool {
 	return err == nil && frozen == ":1"
 }
 
-// bounded reports, as an error or nil, whether a proxy has kept its size.
-func bounded(p *harness.Proxy) error {
+// keepsLittleMemory returns an error if a proxy's resident memory is above mostMemory.
+func keepsLittleMemory(p *harness.Proxy) error {
 	memory, err := p.Metric("process_resident_memory_bytes")
-	if err != nil {
-		return err
+	if err == nil && memory > mostMemory {
+		return fmt.Errorf("proxy %s has %.0f bytes of memory", p.Addr, memory)
 	}
+	return err
+}
+
+// bounded returns an error if a proxy has leaked goroutines or logged a crash.
+func bounded(p *harness.Proxy) error {
 	goroutines, err := p.Metric("go_goroutines")
 	switch {
 	case err != nil:
 		return err
-	case memory > mostMemory:
-		return fmt.Errorf("proxy %s has %.0f bytes of memory", p.Addr, memory)
 	case goroutines > mostGoroutines:
 		return fmt.Errorf("proxy %s has %.0f goroutines", p.Addr, goroutines)
 	}

@@ -96,7 +96,7 @@ func summaries() []summary {
 		{title: "A proxy restarts gracefully", fault: proxyRestart},
 		{title: "A proxy crashes", fault: proxyKill, inReadme: true},
 		{title: "A proxy pauses for 2 s", fault: proxyShortPause},
-		{title: "A proxy hangs", fault: proxyLongPause},
+		{title: "A proxy hangs", fault: proxyLongPause, inReadme: true},
 		{title: "A proxy loses all its links", fault: proxyCut},
 		{title: "A proxy loses its links to other servers", fault: proxyPartition, inReadme: true},
 	}

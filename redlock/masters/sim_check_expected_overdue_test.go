@@ -1,37 +1,59 @@
 package masters
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/duel"
 	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
 // This file recognizes and reproduces the expected failures in which an extension is missed or delayed.
 
+// observeExtension follows a call on a master, for unextendedEnd. The proxy also extends a late grant.
+func (s *sim) observeExtension(g *simMessage, v *verdict) {
+	table := g.call.Table
+	if _, round := g.call.Round(); !round || !v.applied || !v.mine || !table.Mine.Renews(table.Token, true) {
+		return
+	}
+	for _, c := range s.clients {
+		if string(c.token) == string(table.Token) {
+			c.extendedOn.Set(g.link.master.index)
+		}
+	}
+}
+
 // unextendedEnd returns when the client's lock loses its quorum, if that is early because one of
 // the remaining copies has missed an extension that another has got. Otherwise it returns 0.
 func (c *simClient) unextendedEnd() time.Duration {
-	var ends []time.Duration
+	type lockCopy struct {
+		ends     time.Duration
+		extended bool
+	}
+	var copies []lockCopy
 	members := c.s.members()
 	for _, m := range members {
 		if token, ttl := m.lockAt(simKey); string(token) == string(c.token) {
-			ends = append(ends, c.s.now+millis(int(ttl)))
+			copies = append(copies, lockCopy{c.s.now + millis(int(ttl)), c.extendedOn.Has(m.index)})
 		}
 	}
 	quorum := len(members)/2 + 1
-	if len(ends) < quorum {
+	if len(copies) < quorum {
 		return 0
 	}
-	slices.Sort(ends)
-	quorumEnds, lastEnds := ends[len(ends)-quorum], ends[len(ends)-1]
-	if quorumEnds >= c.visible || lastEnds < c.visible {
+	slices.SortStableFunc(copies, func(a, b lockCopy) int { return cmp.Compare(a.ends, b.ends) })
+	deciding, longest := copies[len(copies)-quorum], copies[len(copies)-1]
+	endsEarly := deciding.ends < c.visible && c.visible <= longest.ends
+	missedExtension := longest.extended && !deciding.extended
+	if !endsEarly || !missedExtension {
 		return 0
 	}
-	return quorumEnds
+	return deciding.ends
 }
 
 // expectUnextendedCopy follows the read of the client's own token. It recognizes
@@ -47,50 +69,34 @@ func TestSimulatedUnextendedCopy(t *testing.T) {
 	wantOnlyFailure(t, format4.run(123784584, withRegisters), expected.UnextendedCopy)
 }
 
-// simPromise is a master's promise to a proxy that has prepared a key in the register.
-type simPromise struct {
-	at     time.Duration
-	key    string
-	ballot acceptor.Ballot
-}
-
 // notePromise follows a step in the register, for isOverdueAfterDuel.
 func (m *simMaster) notePromise(g *simMessage, done bool) {
-	if s, step := m.s, g.call.Step; s.slow.strict && done && step.Kind == acceptor.Prepare {
-		s.slow.promises = append(s.slow.promises, simPromise{s.now, string(g.call.Table.Key), step.Ballot})
+	s, step := m.s, g.call.Step
+	if !s.slow.strict || !done || step.Kind != acceptor.Prepare {
+		return
 	}
+	if s.slow.promises == nil {
+		s.slow.promises = map[string][]duel.Promise{}
+	}
+	key := string(g.call.Table.Key)
+	s.slow.promises[key] = append(s.slow.promises[key], duel.Promise{At: s.now, Ballot: duel.Ballot(step.Ballot)})
 }
 
-// isOverdueAfterDuel recognizes [expected.DuelingProxies] in the error of the client's command.
-func (c *simClient) isOverdueAfterDuel(err error) bool {
-	// As in the torture run, this distinguishes a duel from a command that loses a round or two.
-	const leastOutbids = 6
+// isOverdueAfterDuel recognizes [expected.DuelingProxies] in the error of the client's extend.
+func (c *simClient) isOverdueAfterDuel(extend redlock.Swap, err error) bool {
+	// Between two promises, a proxy pauses, reads and prepares. Each round can wait for two writes to a disk.
+	const longestPause, slowestRound = 1600 * time.Millisecond, 2 * slowestWrite * time.Millisecond
+	const longestSilence = longestPause + 2*slowestRound
 	if err == nil || !strings.Contains(err.Error(), "its lock may have a new holder") {
 		return false
 	}
-	swap := c.over(readSwap(c.token))
-	outbids := c.s.outbidsSince(c.sent, swap.Key)
-	for _, part := range swap.And {
-		outbids = max(outbids, c.s.outbidsSince(c.sent, part.Key))
-	}
-	return outbids >= leastOutbids
-}
-
-// outbidsSince counts the promised ballots of a key that follow one of another proxy.
-func (s *sim) outbidsSince(since time.Duration, key []byte) (outbids int) {
-	var ballots []acceptor.Ballot
-	for _, p := range s.slow.promises {
-		if p.at >= since && p.key == string(key) {
-			ballots = append(ballots, p.ballot)
+	command := duel.Command{Sent: c.sent, Answered: c.s.now}
+	for k := range extend.Keys() {
+		if duel.Delayed(command, c.s.slow.promises[string(extend.Part(k).Key)], longestSilence) {
+			return true
 		}
 	}
-	slices.SortFunc(ballots, acceptor.Ballot.Compare)
-	for i := 1; i < len(ballots); i++ {
-		if ballots[i].Proxy != ballots[i-1].Proxy {
-			outbids++
-		}
-	}
-	return outbids
+	return false
 }
 
 func TestSimulatedDuelDelaysAnExtend(t *testing.T) {

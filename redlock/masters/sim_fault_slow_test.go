@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/duel"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock/internal/rules"
 	"redlock-proxy/redlock/register"
@@ -132,7 +133,7 @@ type simSlowness struct {
 	longTTLs bool // string clients lock for at least patientTTL, and always release
 	jitter   time.Duration
 	disks    map[*simMaster]*simDisk
-	promises []simPromise // only if strict
+	promises map[string][]duel.Promise // by key, and only if strict
 }
 
 // simDisk is the disk of a master with appendfsync always.

@@ -8,8 +8,8 @@ import (
 	"redlock-proxy/integration/torture/ledger"
 )
 
-// duel is an acquire from second 1 to second 4, during which the proxies get a promise in turn.
-func duel(proxies, promises int) scene {
+// duelScene is an acquire from second 1 to second 4, during which the proxies get a promise in turn.
+func duelScene(proxies, promises int) scene {
 	s := scene{kind: ledger.Slow, text: "found 1 1000000000 4000000000 SET k a NX -> +OK"}
 	for i := range promises {
 		at := time.Second + 1 + 3*time.Second*time.Duration(i)/time.Duration(promises)
@@ -19,11 +19,11 @@ func duel(proxies, promises int) scene {
 }
 
 func TestIsDuel(t *testing.T) {
-	s := duel(3, 20)
+	s := duelScene(3, 20)
 	for want, all := range map[bool]scenes{
 		true: {
 			"three proxies": s,
-			"two proxies":   duel(2, 20),
+			"two proxies":   duelScene(2, 20),
 			"denied":        s.with("+OK", "$-1"),
 		},
 		false: {
@@ -34,9 +34,9 @@ func TestIsDuel(t *testing.T) {
 			"duel on another key":   s.with("HSET k", "HSET other"),
 			"stall before the duel": s.with("found 1 1000000000", "found 1 0"),
 			"stall after the duel":  s.with("4000000000", "5000000000"),
-			"one proxy retries":     duel(1, 20),
-			"few slow rounds":       duel(3, 6),
-			"livelock":              duel(3, 151),
+			"one proxy retries":     duelScene(1, 20),
+			"few slow rounds":       duelScene(3, 6),
+			"livelock":              duelScene(3, 151),
 		},
 	} {
 		for name, s := range all {

@@ -10,6 +10,7 @@ import (
 	"redlock-proxy/internal/testenv/duel"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/register/acceptor"
 )
 
@@ -67,6 +68,34 @@ func (c *simClient) expectUnextendedCopy(quorumEnds time.Duration) {
 
 func TestSimulatedUnextendedCopy(t *testing.T) {
 	wantOnlyFailure(t, format4.run(123784584, withRegisters), expected.UnextendedCopy)
+}
+
+// The copy on m0 ends early, and the one on m1 does not. A clock step can cause that too.
+func TestUnextendedCopyNeedsAMissedExtension(t *testing.T) {
+	for name, tt := range map[string]struct {
+		extendedOn membership.Bitset
+		want       bool
+	}{
+		"only the longer copy was extended": {0b10, true},
+		"both copies were extended":         {0b11, false},
+		"neither copy was extended":         {0b00, false},
+	} {
+		var recognized []bool
+		format4.run(1, func(c *simConfig) {
+			c.stage(func(s *sim) {
+				s.at(100, func() {
+					client := newSimClient(s, 0)
+					client.token, client.visible, client.extendedOn = []byte("a"), s.now+time.Second, tt.extendedOn
+					s.masters[0].set(string(simKey), client.token, 500)
+					s.masters[1].set(string(simKey), client.token, 2000)
+					recognized = append(recognized, client.unextendedEnd() != 0)
+				})
+			})
+		})
+		if !slices.Equal(recognized, []bool{tt.want}) {
+			t.Errorf("%s: got %v, want %v", name, recognized, tt.want)
+		}
+	}
 }
 
 // notePromise follows a step in the register, for isOverdueAfterDuel.

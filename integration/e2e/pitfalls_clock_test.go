@@ -319,11 +319,7 @@ func init() {
 // the standard library.
 func buildWithClock(t *testing.T) (program, clock string) {
 	t.Helper()
-	out, err := exec.Command("go", "env", "GOROOT").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	lib := filepath.Join(strings.TrimSpace(string(out)), "src", "time")
+	lib := filepath.Join(useLinkedGoRoot(t), "src", "time")
 	text, err := os.ReadFile(filepath.Join(lib, "time.go"))
 	if err != nil {
 		t.Fatal(err)
@@ -341,4 +337,22 @@ func buildWithClock(t *testing.T) (program, clock string) {
 		t.Fatal(err)
 	}
 	return program, filepath.Join(dir, "clock")
+}
+
+// useLinkedGoRoot makes the go command find its installation through a symbolic link, which it returns.
+// A downloaded toolchain is in the module cache, whose files no overlay may replace.
+func useLinkedGoRoot(t *testing.T) string {
+	t.Helper()
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := filepath.Join(t.TempDir(), "go")
+	if err := os.Symlink(strings.TrimSpace(string(root)), link); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GOROOT", link)
+	t.Setenv("GOTOOLCHAIN", "local")
+	t.Setenv("PATH", filepath.Join(link, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
+	return link
 }

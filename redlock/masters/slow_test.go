@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,21 @@ func TestLatencyObjectsToAStop(t *testing.T) {
 		if _, safe, _ := strings.Cut(strings.TrimSuffix(got.Reason, " is safe to stop"), "; only "); got.OK != tt.ok || safe != tt.safe {
 			t.Errorf("%s: got %+v, want OK %v and %q named as safe", name, got, tt.ok, tt.safe)
 		}
+	}
+}
+
+// A master that applies every write too late keeps its admission, and may never get a lasting backlog.
+func TestAMasterWhoseRepliesDoNotCountIsASuspect(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 3)
+	c := openCluster(t, servers...)
+	awaitOKToStop(t, c)
+	u := c.databases[0].reconciler.ups[1]
+	u.mu.Lock()
+	u.uncounted = uncounted{replies: uncountedReplies, last: time.Hour, took: 2 * time.Second}
+	u.mu.Unlock()
+	if got, want := c.suspects(), []string{servers[1].Addr}; !slices.Equal(got, want) {
+		t.Errorf("got the suspects %q, want %q", got, want)
 	}
 }
 

@@ -84,8 +84,8 @@ func (v *verifier) sharedObjection(ctx context.Context) (o objection) {
 	return o
 }
 
-// suspects returns the masters that may lack locks: those that do not vote, or were missing at
-// any time since the last comparison.
+// suspects returns the masters that may lack locks: those that do not vote, whose replies do not
+// count, or that were missing at any time since the last comparison.
 func (c *Cluster) suspects() (names []string) {
 	databases := c.inUse()
 	for i, addr := range c.cfg.Masters {
@@ -101,5 +101,5 @@ func (v *verifier) suspects(master int) bool {
 	if !last.used || !state.member {
 		return false
 	}
-	return !state.votes || !last.steady.Has(master)
+	return !state.votes || state.uncounted || !last.steady.Has(master)
 }

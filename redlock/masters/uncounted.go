@@ -49,11 +49,16 @@ func (n *uncounted) observe(c *redlock.Call, a *redlock.Answer, received, timeou
 	}
 }
 
-// check corrects the report of a master that seems to be well.
-func (n *uncounted) check(r *health.Master, now time.Duration) {
+// ongoing reports whether the run is long and recent enough to show the master as not voting.
+func (n *uncounted) ongoing(now time.Duration) bool {
 	sustained := n.replies >= uncountedReplies && n.last-n.first >= uncountedTime
 	stale := now-n.last > uncountedKept
-	if r.Cause != membership.NoCause || !sustained || stale {
+	return sustained && !stale
+}
+
+// check corrects the report of a master that seems to be well.
+func (n *uncounted) check(r *health.Master, now time.Duration) {
+	if r.Cause != membership.NoCause || !n.ongoing(now) {
 		return
 	}
 	r.Votes = false

@@ -246,8 +246,9 @@ func TestReleaseWithoutAWaiterKeepsItsTTLAndRounds(t *testing.T) {
 	const roundTrip = 200 * time.Millisecond
 	s.release(releaseWithSignal) // loads the scripts
 	c := dial(t, s.holder.Addr)
-	expect(t, c, "+OK", "SET", "other", "1", "NX", "EX", "600")
+	// The first round on a link that has just slowed down can need another, to check the master's identity.
 	delayAll(s.holderToMasters, roundTrip/2)
+	expect(t, c, "+OK", "SET", "other", "1", "NX", "EX", "600")
 	began := time.Now()
 	expect(t, c, ":0", "EVAL", releaseWithSignal, "2", "other", "signal", "1")
 	if rounds := time.Since(began) / roundTrip; rounds != 1 {

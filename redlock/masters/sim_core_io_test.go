@@ -361,6 +361,9 @@ func (m *simMaster) shiftPage(need replica.Shift) time.Duration {
 		p.wanted = by + replica.ShiftMargin
 	}
 	if p.added < p.wanted {
+		if marker, _, leased := m.get(simLeaseKey); leased {
+			m.del(string(marker))
+		}
 		if p.cursor == "" {
 			p.target = p.wanted
 			m.postpone(simHorizonKey, p.target-p.added)

@@ -242,6 +242,46 @@ func TestSimulatedStepSeenLateIsCompensatedAgain(t *testing.T) {
 	})
 }
 
+// compensationDuringAResync has p1, which reaches too few masters for a resync, compensate m2's clock step
+// after p0's resync has copied a lock there. A counter without a TTL makes that faster than a delayed restart.
+func compensationDuringAResync(s *sim) {
+	const step, ttl = 10 * time.Minute, 30_000
+	target, lock := s.masters[2], lockSwap("short", "a")
+	lock.Absent.TTL = ttl
+	s.at(100, func() { s.increment(0, map[any]bool{}) })
+	s.succeeds(1000, 0, "the acquire", lock)
+	s.at(1400, func() {
+		s.cut(1, 0, never)
+		s.cut(1, 2, 3000)
+	})
+	s.at(1500, func() {
+		s.step(step, 2)
+		copied := func() bool { _, _, exists := target.get("short"); return exists }
+		s.once(copied, func() { s.proxies[0].stop(9 * time.Second) })
+	})
+	s.at(20_000, func() {
+		_, left, exists := target.get("short")
+		switch {
+		case target.pass.added == 0:
+			s.fault("the step was not compensated")
+		case !s.proxies[0].links[2].u.snapshot().votes:
+			s.fault("m2 does not vote again")
+		case !exists || left > ttl:
+			s.fault("m2 votes with a copy that lasts %d ms, for a TTL of %d ms", left, ttl)
+		}
+	})
+}
+
+// A later resync would spread a postponed copy to a majority, which then blocks the key as long as the step.
+func TestSimulatedCompensationDuringAResync(t *testing.T) {
+	runSchedules(t, recoverySeeds, func(seed uint64) *sim {
+		return format4.run(seed, func(c *simConfig) {
+			c.stage(compensationDuringAResync)
+			c.proxies, c.length, c.settles, c.skip.scrub = 2, 21*time.Second, quickSettle, true
+		})
+	})
+}
+
 // A delayed restart also waits for the adoption note of a lock that has long expired.
 func TestSimulatedClockStepAfterAnAdoption(t *testing.T) {
 	s := checkOutage(1, format4, 7*time.Second, func(s *sim) {

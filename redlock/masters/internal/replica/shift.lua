@@ -1,7 +1,7 @@
 -- Advances by one page the pass that postpones all expiries after a forward clock step.
 -- Its progress is stored here, so that any number of proxies share one pass.
 --
--- KEYS[1] the membership record  KEYS[2] the progress
+-- KEYS[1] the membership record  KEYS[2] the progress  KEYS[3] the lease of a resync
 -- ARGV[1] the record by which the master has no vote  ARGV[2] identifies that loss of its vote
 -- ARGV[3] the step in milliseconds  ARGV[4] a margin for other proxies' measurements of it
 -- ARGV[5] the page size  ARGV[6] the TTL of KEYS[2]
@@ -59,6 +59,9 @@ if loss ~= ARGV[2] then added, target, wanted, cursor = 0, 0, 0, '0' end
 added, target, wanted = tonumber(added), tonumber(target), tonumber(wanted)
 if tonumber(ARGV[3]) > wanted then wanted = ARGV[3] + ARGV[4] end
 if added < wanted then
+  -- Another proxy's resync must start over, or it would admit the master with postponed copies.
+  local marker = call('GET', KEYS[3])
+  if marker then call('DEL', marker) end
   if cursor == '0' then target = wanted end
   local page = call('SCAN', cursor, 'COUNT', ARGV[5])
   for _, key in ipairs(page[2]) do postpone(key, target - added) end

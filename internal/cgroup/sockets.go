@@ -14,11 +14,11 @@ package cgroup
 import (
 	"bytes"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
-	"sync/atomic"
 )
 
 // Sockets reads the memory usage of the cgroup that limits this process. It is safe for concurrent
@@ -27,9 +27,7 @@ type Sockets struct {
 	// The files stay open, because a burst of connections can use up the descriptors.
 	limit, usage, stat *os.File
 
-	reading sync.Mutex // guards buffer
-	buffer  []byte
-	full    atomic.Bool // the latest result
+	buffers sync.Pool // of *bytes.Buffer
 }
 
 // OpenSockets returns nil unless the process has a memory limit in cgroup v2. root is the
@@ -39,7 +37,7 @@ func OpenSockets(root string) *Sockets {
 	if !found {
 		return nil
 	}
-	s := &Sockets{buffer: make([]byte, 4<<10)}
+	s := &Sockets{buffers: sync.Pool{New: func() any { return new(bytes.Buffer) }}}
 	for name, file := range map[string]**os.File{"memory.max": &s.limit, "memory.current": &s.usage, "memory.stat": &s.stat} {
 		var err error
 		if *file, err = os.Open(filepath.Join(dir, name)); err != nil {
@@ -64,26 +62,21 @@ func (s *Sockets) Close() {
 // they go on growing until the process has closed their connections. It reports false if a file is
 // unreadable.
 //
-// While another goroutine reads the files, it returns the previous result. In a burst, that goroutine
-// can wait for a processor behind thousands of others.
+// Every call reads the files itself. In a burst, a reader can wait for a processor behind thousands of
+// other goroutines, which must neither wait for it nor act on its previous result.
 func (s *Sockets) FillLimit() bool {
 	if s == nil {
 		return false
 	}
-	if s.reading.TryLock() {
-		s.full.Store(s.measure())
-		s.reading.Unlock()
-	}
-	return s.full.Load()
-}
+	buffer := s.buffers.Get().(*bytes.Buffer)
+	defer s.buffers.Put(buffer)
 
-func (s *Sockets) measure() bool {
-	limit, limited := parseBytes(s.read(s.limit)) // it can change while the process runs
-	usage, _ := parseBytes(s.read(s.usage))
+	limit, limited := parseBytes(read(s.limit, buffer)) // it can change while the process runs
+	usage, _ := parseBytes(read(s.usage, buffer))
 	if !limited || usage <= limit/2 {
 		return false // memory.stat costs more to read
 	}
-	stat := s.read(s.stat)
+	stat := read(s.stat, buffer)
 	// The field "file" would include tmpfs and locked pages, which the kernel cannot drop.
 	reclaimable := field(stat, "active_file") + field(stat, "inactive_file") + field(stat, "slab_reclaimable")
 	used, sockets := usage-reclaimable, field(stat, "sock")
@@ -95,18 +88,13 @@ func (s *Sockets) measure() bool {
 	return halfUsed && socketsAreLarge && expected > limit/4*3
 }
 
-// read returns a file's present content, or nil after an error. It is valid until the next read.
-func (s *Sockets) read(file *os.File) []byte {
-	for {
-		n, err := file.ReadAt(s.buffer, 0)
-		if err == io.EOF {
-			return s.buffer[:n]
-		}
-		if err != nil {
-			return nil
-		}
-		s.buffer = make([]byte, 2*len(s.buffer))
+// read returns a file's present content, or nil after an error. It overwrites the buffer.
+func read(file *os.File, buffer *bytes.Buffer) []byte {
+	buffer.Reset()
+	if _, err := buffer.ReadFrom(io.NewSectionReader(file, 0, math.MaxInt64)); err != nil {
+		return nil
 	}
+	return buffer.Bytes()
 }
 
 // field returns a value of memory.stat, or 0 if it is missing.
@@ -120,8 +108,10 @@ func field(stat []byte, name string) int64 {
 	return 0
 }
 
-// parseBytes reports false for anything but a number, such as the limit "max".
+// parseBytes reports false for anything but a number, such as the limit "max". It ignores further lines:
+// concurrent reads make the kernel format a file again, which can append the end of a longer number.
 func parseBytes(text []byte) (n int64, ok bool) {
-	n, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64)
+	line, _, _ := bytes.Cut(text, []byte("\n"))
+	n, err := strconv.ParseInt(string(bytes.TrimSpace(line)), 10, 64)
 	return n, err == nil
 }

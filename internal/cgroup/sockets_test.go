@@ -2,7 +2,9 @@ package cgroup
 
 import (
 	"path/filepath"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -35,6 +37,7 @@ func TestFillLimit(t *testing.T) {
 		"a longer name comes first":     {"500", "sock_throttled 0\nsock 400", true},
 		"sockets are not accounted":     {"500", "anon 500", false},
 		"memory.stat exceeds a buffer":  {"500", strings.Repeat("other 1\n", 2000) + "sock 400", true},
+		"the usage grew during a read":  {"500\n0\n", "sock 400", true},
 		"the usage is unreadable":       {"", "sock 400", false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,14 +69,25 @@ func TestFillLimitReadsThePresentValues(t *testing.T) {
 	}
 }
 
-func TestFillLimitDoesNotWaitForAnotherReader(t *testing.T) {
-	s, dir := openWith(t, "500", "sock 400")
-	s.FillLimit()
-	files{"memory.current": "100"}.write(t, dir)
-	s.reading.Lock()
-	defer s.reading.Unlock()
-	if !s.FillLimit() {
-		t.Error("got false, want the previous result")
+func TestFillLimitReadsThePresentValuesBesideOtherReaders(t *testing.T) {
+	s, dir := openWith(t, "100", "sock 400")
+	var others sync.WaitGroup
+	t.Cleanup(others.Wait)
+	for range 4 {
+		others.Go(func() {
+			for t.Context().Err() == nil {
+				s.FillLimit()
+				runtime.Gosched()
+			}
+		})
+	}
+	for range 200 {
+		for usage, want := range map[string]bool{"100": false, "500": true} {
+			files{"memory.current": usage}.write(t, dir)
+			if got := s.FillLimit(); got != want {
+				t.Fatalf("at a usage of %s: got %v, want %v", usage, got, want)
+			}
+		}
 	}
 }
 

@@ -48,6 +48,9 @@ func TestFullSocketsDisconnectOnlyTheSenderOfALargeCommand(t *testing.T) {
 		if !strings.Contains(log.String(), "socket buffers fill the memory limit") {
 			t.Errorf("the log lacks the cause:\n%s", log)
 		}
+		if strings.Contains(log.String(), "error=") {
+			t.Errorf("the log has a field for an error that did not occur:\n%s", log)
+		}
 	})
 }
 

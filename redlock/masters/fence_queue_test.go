@@ -129,17 +129,14 @@ func TestFencingKeysAreBoundedAndTokensStillIncrease(t *testing.T) {
 // The floor may stand for tokens that a master issued after a slow resync read its sources.
 func TestResyncNeverLowersTheFencingFloor(t *testing.T) {
 	t.Parallel()
-	c := openCluster(t, startServers(t, 1)...)
-	awaitVoters(t, c, "1", "")
-	u := c.databases[0].reconciler.ups[0]
-	p, _ := u.peer(u.view().Generation)
+	master, _ := awaitOnlyMaster(t, openCluster(t, startServers(t, 1)...))
 	const high = 1_797_536_548_834_283
 	for _, floor := range []int64{5, high, high - 1} {
-		if err := p.IO().SetFenceFloor(t.Context(), floor); err != nil {
+		if err := master.IO().SetFenceFloor(t.Context(), floor); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := p.IO().FenceFloor(t.Context()); got != high || err != nil {
+	if got, err := master.IO().FenceFloor(t.Context()); got != high || err != nil {
 		t.Errorf("got %d, %v; want %d", got, err, high)
 	}
 }

@@ -114,8 +114,8 @@ func (m *simMaster) notePromise(g *simMessage, done bool) {
 // isOverdueAfterDuel recognizes [expected.DuelingProxies] in the error of the client's extend.
 func (c *simClient) isOverdueAfterDuel(extend redlock.Swap, err error) bool {
 	// Between two promises, a proxy pauses, reads and prepares. Each round can wait for two writes to a disk.
-	const longestPause, slowestRound = 1600 * time.Millisecond, 2 * slowestWrite * time.Millisecond
-	const longestSilence = longestPause + 2*slowestRound
+	const slowestRound = 2 * slowestWrite * time.Millisecond
+	longestSilence := c.s.cfg.times().Duel(slowestRound) + 2*slowestRound
 	if err == nil || !strings.Contains(err.Error(), "its lock may have a new holder") {
 		return false
 	}

@@ -30,6 +30,11 @@ func (s *session) relieveSockets(buffer int) error {
 	if !mustCheck || !fillLimit() {
 		return nil
 	}
-	s.cutOff(status.CutMemory, "socket buffers fill the memory limit; disconnected the sender of a large command")
+	if !s.pipeline.Draining() {
+		// In a burst, thousands of readers can queue for the journal's locks, each with its input unread.
+		const text = "socket buffers fill the memory limit; disconnected the sender of a large command"
+		go s.srv.journal.CutOff(s, status.CutMemory, text, nil)
+	}
+	s.stop()
 	return errDraining
 }

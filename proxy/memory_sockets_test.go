@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"io"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -45,12 +47,31 @@ func TestFullSocketsDisconnectOnlyTheSenderOfALargeCommand(t *testing.T) {
 		holder.write(sizedSet("small", 100))
 		s.finish(holder)
 		wantCut(t, s.Server, status.CutMemory, 1)
-		if !strings.Contains(log.String(), "socket buffers fill the memory limit") {
+		if synctest.Wait(); !strings.Contains(log.String(), "socket buffers fill the memory limit") {
 			t.Errorf("the log lacks the cause:\n%s", log)
 		}
 		if strings.Contains(log.String(), "error=") {
 			t.Errorf("the log has a field for an error that did not occur:\n%s", log)
 		}
+	})
+}
+
+func TestFullSocketsAreRelievedWithoutWaitingForTheJournal(t *testing.T) {
+	var resume chan struct{} // created inside the bubble, so that virtual time passes during the stall
+	stall := func(_ []string, a slog.Attr) slog.Attr {
+		if strings.HasPrefix(a.Value.String(), "socket buffers fill") {
+			<-resume
+		}
+		return a
+	}
+	cfg := Config{Logger: slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: stall}))}
+	serveVirtual(t, cfg, func(t *testing.T, s virtualServer) {
+		resume = make(chan struct{})
+		defer close(resume)
+		s.fakeSockets(true)
+		sender := s.dial()
+		sender.write(sizedSet("large", largeSize))
+		sender.wantEnd()
 	})
 }
 

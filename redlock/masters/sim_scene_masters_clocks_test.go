@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/keystore"
+	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register"
@@ -261,11 +262,14 @@ func compensationDuringAResync(s *sim) {
 	})
 	s.at(20_000, func() {
 		_, left, exists := target.get("short")
+		onlyPostponed := left > ttl && left-target.pass.added <= ttl
 		switch {
 		case target.pass.added == 0:
 			s.fault("the step was not compensated")
 		case !s.proxies[0].links[2].u.snapshot().votes:
 			s.fault("m2 does not vote again")
+		case onlyPostponed && s.cfg.unique && target.tagOf("short").ID == 0:
+			s.expectFailure(expected.PostponedCopy, "short")
 		case !exists || left > ttl:
 			s.fault("m2 votes with a copy that lasts %d ms, for a TTL of %d ms", left, ttl)
 		}
@@ -274,12 +278,20 @@ func compensationDuringAResync(s *sim) {
 
 // A later resync would spread a postponed copy to a majority, which then blocks the key as long as the step.
 func TestSimulatedCompensationDuringAResync(t *testing.T) {
-	runSchedules(t, recoverySeeds, func(seed uint64) *sim {
-		return format4.run(seed, func(c *simConfig) {
-			c.stage(compensationDuringAResync)
-			c.proxies, c.length, c.settles, c.skip.scrub = 2, 21*time.Second, quickSettle, true
-		})
+	runSchedules(t, recoverySeeds, func(seed uint64) *sim { return format4.run(seed, stageCompensationDuringAResync) })
+}
+
+func stageCompensationDuringAResync(c *simConfig) {
+	c.stage(compensationDuringAResync)
+	c.proxies, c.length, c.settles, c.skip.scrub = 2, 21*time.Second, quickSettle, true
+}
+
+func TestSimulatedPostponedCopy(t *testing.T) {
+	s := format4.run(1, func(c *simConfig) {
+		c.unique = true
+		stageCompensationDuringAResync(c)
 	})
+	wantOnlyFailure(t, s, expected.PostponedCopy)
 }
 
 // A delayed restart also waits for the adoption note of a lock that has long expired.

@@ -188,4 +188,8 @@ const (
 	// SummedAttempts: without grant IDs, a client read its own token from the copies of two failed
 	// attempts, neither of which had a quorum. The proxy then rolled them back.
 	SummedAttempts Failure = "summed attempts" // avoided by consensus: reasoned
+
+	// PostponedCopy: one proxy compensated a master's clock step after another's resync had copied a lock
+	// there. A resync never shortens a copy without a grant ID, so the copy outlives its TTL by that step.
+	PostponedCopy Failure = "postponed copy" // avoided by consensus: reasoned
 )

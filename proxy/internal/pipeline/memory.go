@@ -43,7 +43,7 @@ func (p *Pipeline) accountReply(s *Slot) {
 // reweigh updates s.held and returns the change.
 func (s *Slot) reweigh() int64 {
 	was := s.held
-	s.held = s.size + len(s.Reply) + min(s.fetched, len(s.Reply)) // the job keeps the values that it has fetched
+	s.held = s.size + len(s.Reply) + s.queuedBytes + min(s.fetched, len(s.Reply)) // the job keeps the values that it has fetched
 	return int64(s.held - was)
 }
 

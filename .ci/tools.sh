@@ -25,6 +25,7 @@ conda_programs=(
 redis6=redis-server=6.2.5
 redis8=redis-server=8.8.0
 valkey9=valkey-server=9.1.0
+kvrocks=kvrocks=2.14.0
 kubernetes_programs=(kube-apiserver:kubernetes-server=1.34.3 kubectl:kubernetes-client=1.34.3 coredns:coredns=1.8.4)
 
 # with_release_go runs a command with the Go that builds releases. The go command downloads it.
@@ -42,6 +43,7 @@ kubernetes_path() {
 export TEST_REDIS6_SERVER=${TEST_REDIS6_SERVER:-$(conda_prefix $redis6)/bin/redis-server}
 export TEST_REDIS8_SERVER=${TEST_REDIS8_SERVER:-$(conda_prefix $redis8)/bin/redis-server}
 export TEST_VALKEY9_SERVER=${TEST_VALKEY9_SERVER:-$(conda_prefix $valkey9)/bin/valkey-server}
+export TEST_KVROCKS=${TEST_KVROCKS:-$(conda_prefix $kvrocks)/bin/kvrocks}
 export TEST_DEBIAN_ROOT=${TEST_DEBIAN_ROOT:-$cache/debian-bookworm}
 export TEST_GUEST_KERNEL=${TEST_GUEST_KERNEL:-$cache/guest-kernel}
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$cache/cargo}
@@ -128,7 +130,7 @@ require_tools() {
 	conda+=("$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
 	if [ "$1" = long ]; then
 		debian+=("${debian_long[@]}")
-		conda+=("$TEST_REDIS6_SERVER:$redis6")
+		conda+=("$TEST_REDIS6_SERVER:$redis6" "$TEST_KVROCKS:$kvrocks")
 		for entry in "${kubernetes_programs[@]}"; do conda+=("$(conda_prefix "${entry#*:}")/bin/$entry"); done
 	fi
 	mapfile -t debian < <(missing_packages "${debian[@]}")

@@ -52,16 +52,22 @@ func StartBackend(dir string, extra ...string) (*Redis, error) {
 	return startServer(cmp.Or(os.Getenv("TEST_BACKEND_SERVER"), "redis-server"), nil, dir, extra)
 }
 
+// StartKvrocks is StartBackend for Kvrocks, which has other settings.
+func StartKvrocks(program, dir string) (*Redis, error) {
+	return startOnFreePort(program, nil, dir, []string{"--workers", "2", "--log-dir", "stdout"})
+}
+
 func startServer(program string, env []string, dir string, extra []string) (*Redis, error) {
+	return startOnFreePort(program, env, dir, append([]string{"--save", "", "--appendonly", "no", "--loglevel", "warning"}, extra...))
+}
+
+func startOnFreePort(program string, env []string, dir string, settings []string) (*Redis, error) {
 	port, err := FreePort()
 	if err != nil {
 		return nil, err
 	}
 	r := &Redis{Port: port, program: program, env: env}
-	r.args = append([]string{
-		"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir,
-		"--save", "", "--appendonly", "no", "--loglevel", "warning",
-	}, extra...)
+	r.args = append([]string{"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir}, settings...)
 	if err := r.Start(); err != nil {
 		return nil, err
 	}

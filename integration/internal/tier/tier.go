@@ -45,6 +45,7 @@ const (
 	ClusterClients Step = "cluster_clients"
 	Controllers    Step = "controllers"
 	Frameworks     Step = "frameworks"
+	Kvrocks        Step = "kvrocks"
 	Package        Step = "package"
 	Power          Step = "power"
 	Sentinel       Step = "sentinel"

@@ -59,6 +59,9 @@ func (r *Records) Await() (can bool, err error) {
 	return true, nil
 }
 
+// Buffered reports whether input has been read but not handed over. It is for use within this module.
+func (r *Records) Buffered() bool { return len(r.unread.bytes()) > 0 }
+
 // Read reads what fits of one record.
 func (r *Records) Read(p []byte) (int, error) {
 	if can, err := r.Await(); !can || err != nil {

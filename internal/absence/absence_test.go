@@ -145,13 +145,13 @@ func (p *proxy) connectAndClose() *absence.Client { return p.Accept(&connection{
 
 // lockCommand reads a batch with one lock command.
 func lockCommand(c *absence.Client) absence.Verdict {
-	c.Received()
+	c.Received(false)
 	defer c.Served(false)
 	return c.Admit(0)
 }
 
 func dataCommand(c *absence.Client) {
-	c.Received()
+	c.Received(false)
 	c.Served(false)
 }
 
@@ -370,13 +370,18 @@ func TestFirstLockCommandOfAnOldConnection(t *testing.T) {
 		before func(*site, *absence.Client)
 		want   absence.Verdict
 	}{
-		"at once":                     {func(*site, *absence.Client) {}, absence.Drop},
-		"in a late retransmission":    {func(s *site, _ *absence.Client) { s.run(3 * time.Second) }, absence.Drop},
-		"after every retransmission":  {func(s *site, _ *absence.Client) { s.run(4500 * ms) }, absence.Start},
-		"just after another command":  {func(s *site, c *absence.Client) { dataCommand(c); s.run(50 * ms) }, absence.Drop},
-		"well after another command":  {func(s *site, c *absence.Client) { dataCommand(c); s.run(300 * ms) }, absence.Start},
-		"unread during a long wait":   {func(s *site, c *absence.Client) { c.Received(); s.run(time.Hour); c.Served(false) }, absence.Drop},
-		"long after such a wait":      {func(s *site, c *absence.Client) { c.Received(); s.run(time.Minute); c.Served(false); s.run(time.Hour) }, absence.Start},
+		"at once":                    {func(*site, *absence.Client) {}, absence.Drop},
+		"in a late retransmission":   {func(s *site, _ *absence.Client) { s.run(3 * time.Second) }, absence.Drop},
+		"after every retransmission": {func(s *site, _ *absence.Client) { s.run(4500 * ms) }, absence.Start},
+		"just after another command": {func(s *site, c *absence.Client) { dataCommand(c); s.run(50 * ms) }, absence.Drop},
+		"well after another command": {func(s *site, c *absence.Client) { dataCommand(c); s.run(300 * ms) }, absence.Start},
+		"unread during a long wait":  {func(s *site, c *absence.Client) { c.Received(false); s.run(time.Hour); c.Served(false) }, absence.Drop},
+		"long after such a wait": {func(s *site, c *absence.Client) {
+			c.Received(false)
+			s.run(time.Minute)
+			c.Served(false)
+			s.run(time.Hour)
+		}, absence.Start},
 		"at the end of a long upload": {func(s *site, c *absence.Client) { upload(s, c, time.Minute) }, absence.Drop},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -400,7 +405,7 @@ func TestFirstLockCommandOfAnOldConnection(t *testing.T) {
 // upload reads batches that all have further input waiting.
 func upload(s *site, c *absence.Client, length time.Duration) {
 	for end := s.now + length; s.now < end; {
-		c.Received()
+		c.Received(false)
 		s.run(100 * ms)
 		c.Served(true)
 	}

@@ -34,6 +34,8 @@ type Client struct {
 	read       time.Duration // when it read the present batch
 	arrived    time.Duration // when that batch may have arrived, at the earliest
 	backlog    time.Duration // how long the next batch may have waited for the reader
+	unread     time.Duration // see [Client.UnreadFor]
+	continues  bool          // it has read a part of the next batch together with the present one
 	receiving  *replacement  // since which input has arrived
 	firstInput time.Duration // when it read the first of that input
 }
@@ -45,8 +47,6 @@ type standing struct {
 	usesLocks  atomic.Bool
 	isRedisson atomic.Bool
 	dropped    atomic.Bool // see [Client.isDropped]
-	// unreadFor is how long the present batch has waited in the socket. It is measured only after an absence.
-	unreadFor atomic.Int64
 	// follows is the latest replacement that the connection's input is known to follow. The
 	// connection is outdated while the monitor has a later one.
 	follows atomic.Pointer[replacement]
@@ -105,8 +105,9 @@ func (c *Client) isDropped() bool {
 func (c *Client) MustClose() bool { return c != nil && c.usesLocks.Load() && c.isDropped() }
 
 // Received notes that the reader has read a batch of commands. An outdated connection becomes
-// current with the first batch that cannot date from the absence.
-func (c *Client) Received() {
+// current with the first batch that cannot date from the absence. several says that the reader has
+// read more than one command, which includes the input that follows the batch.
+func (c *Client) Received(several bool) {
 	if c == nil {
 		return
 	}
@@ -115,11 +116,7 @@ func (c *Client) Received() {
 	if c.isInner {
 		return
 	}
-	if c.monitor.holds(0, c.read) {
-		c.unreadFor.Store(int64(c.conn.InputAge()))
-	} else if c.unreadFor.Load() != 0 {
-		c.unreadFor.Store(0)
-	}
+	c.unread = c.longestUnread(several)
 	r := c.monitor.replaced.Load()
 	if r == c.follows.Load() || c.arrived < r.found {
 		return
@@ -130,6 +127,33 @@ func (c *Client) Received() {
 	if c.arrived >= min(c.firstInput+catchUpTime, r.delivered) {
 		c.follows.Store(r)
 	}
+}
+
+// longestUnread returns how long a new batch may have waited for the reader, or never if that has no bound.
+func (c *Client) longestUnread(several bool) time.Duration {
+	isHeld := c.monitor.holds(0, c.read)
+	if !isHeld && !c.IsOutdated() {
+		return 0
+	}
+	if c.continues && c.unread == never {
+		return never
+	}
+	age := c.conn.InputAge()
+	// On a busy machine, the inquiry can end before the reader runs.
+	mayDateFromAbsence := isHeld || min(c.arrived, c.read-age) < c.monitor.replaced.Load().found+catchUpTime
+	if several && mayDateFromAbsence {
+		return never // the kernel knows only when the last command arrived
+	}
+	return age
+}
+
+// UnreadFor returns how long the present batch may have waited before [Client.ReadAt]. It is measured
+// only after an absence, and is 0 otherwise. Reader only.
+func (c *Client) UnreadFor() time.Duration {
+	if c == nil {
+		return 0
+	}
+	return c.unread
 }
 
 // ReadAt returns the Clock time at which the reader read the present batch. Reader only.
@@ -143,8 +167,11 @@ func (c *Client) ReadAt() time.Duration {
 // Served notes that the reader is ready for the next batch. more says that it has read a part of
 // that batch together with the present one.
 func (c *Client) Served(more bool) {
+	if c == nil {
+		return
+	}
+	c.continues = more
 	switch {
-	case c == nil:
 	case !c.IsOutdated():
 		c.backlog = 0
 	case more:

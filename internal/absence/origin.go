@@ -10,9 +10,12 @@ import (
 // proxy must not cost a release.
 const ShortestPatience = time.Second
 
+// datingError bounds the error of the times at which a command has arrived and a lock was granted.
+const datingError = 100 * time.Millisecond
+
 // shortestMove is how long a client is assumed to need to give up on a release, and to lock again
-// through another proxy. It is two seconds, less the error of the estimates.
-const shortestMove = 1900 * time.Millisecond
+// through another proxy.
+const shortestMove = 2*time.Second - datingError
 
 // Origin is the connection and the database of a command that has started. It is safe for concurrent
 // use, and may outlive the connection. The zero value is for the proxy's own work, which never waits.
@@ -67,35 +70,38 @@ func (o Origin) Dropped() bool {
 	return c.isDropped()
 }
 
-// waitedThrough returns the latest replacement if the proxy found it after it had read a command, or nil.
-func (o Origin) waitedThrough(arrived time.Duration) *replacement {
+// replacement returns the latest one, or nil.
+func (o Origin) replacement() *replacement {
 	if o.client == nil {
 		return nil
 	}
-	if r := o.client.monitor.replaced.Load(); r != nil && arrived < r.found {
-		return r
-	}
-	return nil
+	return o.client.monitor.replaced.Load()
 }
 
-// EarliestRelock applies to a command that has waited through an absence in which the proxy was
-// replaced. It returns the Clock time from which its client may have locked again, without closing
-// the connection. arrived is when the proxy read the command.
-func EarliestRelock(o Origin, arrived time.Duration) (at time.Duration, waited bool) {
-	switch r := o.waitedThrough(arrived); {
-	case r == nil:
-		return 0, false
-	case r.cutOff: // the client may have closed the connection
-		return arrived + ShortestPatience, true
+// RelockPeriod applies to a command that may have waited through an absence in which the proxy was
+// replaced. It returns the Clock times between which its client may have locked again, without closing
+// the connection. arrived and unread are the command's [Client.ReadAt] and [Client.UnreadFor].
+func RelockPeriod(o Origin, arrived, unread time.Duration) (from, to time.Duration, waited bool) {
+	r := o.replacement()
+	if r == nil {
+		return 0, 0, false
 	}
-	return arrived - time.Duration(o.client.unreadFor.Load()) + shortestMove, true
+	if r.cutOff { // the client may have closed the connection
+		return arrived + ShortestPatience, never, arrived < r.found
+	}
+	sent := arrived - min(unread, max(arrived-r.since, 0))
+	if arrived < r.found {
+		return sent + shortestMove, never, true
+	}
+	// The command may also be the fresh release of a lock that was granted since the proxy's return.
+	return sent + shortestMove, r.found - datingError, sent < r.found
 }
 
 // MayLackClose reports whether a command has outlasted a client's patience in a cut, during which the
 // proxy was replaced. Its client may have closed the connection, although that has not arrived yet.
 func MayLackClose(o Origin, arrived time.Duration) bool {
-	r := o.waitedThrough(arrived + ShortestPatience)
-	return r != nil && r.cutOff
+	r := o.replacement()
+	return r != nil && r.cutOff && arrived+ShortestPatience < r.found
 }
 
 // Departed reports whether the client of a command has closed the connection, or was disconnected. It

@@ -116,12 +116,12 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 // checkOvertakenRelease voids a run that has released a lock which its client may have acquired while
 // the proxy was replaced.
 func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
-	earliestRelock, waited := absence.EarliestRelock(t.Origin, t.Arrived)
+	earliestRelock, latestRelock, waited := absence.RelockPeriod(t.Origin, t.Arrived, t.Unread)
 	if !waited {
 		return nil
 	}
 	for i := range r.Accessed {
-		if at, ok := w.releasesPeersLock(r, &r.Accessed[i], t.Arrived); ok && at > earliestRelock {
+		if at, ok := w.releasesPeersLock(r, &r.Accessed[i], t.Arrived); ok && earliestRelock < at && at < latestRelock {
 			return errStale
 		}
 	}

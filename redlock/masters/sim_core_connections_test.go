@@ -95,11 +95,11 @@ func (f *simFront) reach(then func()) {
 // simCaller is what the engines learn about the connection of a command. The zero value has none.
 type simCaller struct {
 	ofRounds, ofRuns presence.Origin
-	arrived          time.Duration
+	arrived, unread  time.Duration
 }
 
 func (c simCaller) owns(t *keystore.Task) *keystore.Task {
-	t.Origin, t.Arrived = c.ofRuns, c.arrived
+	t.Origin, t.Arrived, t.Unread = c.ofRuns, c.arrived, c.unread
 	return t
 }
 
@@ -176,7 +176,7 @@ func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
 	c.reply, c.received = reply, max(c.front.proxy.s.now, c.front.blocked)
 	c.front.reach(func() {
 		c.front.firstCommand = min(c.front.firstCommand, c.front.proxy.s.now)
-		c.client.Received()
+		c.client.Received(false)
 		c.admit(command, c.client.ReadAt())
 	})
 }
@@ -184,7 +184,7 @@ func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
 // admit starts a command as a session does.
 func (c *simConn) admit(command simCommand, arrived time.Duration) {
 	p, skip := c.front.proxy, &c.front.proxy.s.cfg.skip
-	caller := simCaller{ofRounds: c.client.In(0), ofRuns: c.client.In(0), arrived: arrived}
+	caller := simCaller{ofRounds: c.client.In(0), ofRuns: c.client.In(0), arrived: arrived, unread: c.client.UnreadFor()}
 	if c.isRedisson && !skip.redisson {
 		c.client.NoteRedisson()
 	}

@@ -83,6 +83,13 @@ func (c *tlsConn) AwaitRead() (can bool, err error) {
 	return c.tap.in.Await()
 }
 
+// HasRecords reports whether a TLS connection has read further input from its socket. Its Read returns
+// one record at a time, so a batch of commands ends with each record. Only the reader may call it.
+func HasRecords(conn net.Conn) bool {
+	c, isTLS := Unguarded(conn).(*tlsConn)
+	return isTLS && (c.unread || c.tap.in.Buffered())
+}
+
 func (c *tlsConn) handshake() error {
 	if c.established.Load() {
 		return nil

@@ -1,0 +1,118 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+// busyConnection is one that carries other commands around a release, as a shared connection does.
+type busyConnection struct {
+	*harness.Conn
+	key           string
+	lock          reusedLock
+	before, after [][]string
+}
+
+// startBusyConnections connects over TCP and TLS, with each kind of traffic and each lock in the register.
+func startBusyConnections(t *testing.T) (paused, other *harness.Proxy, all []busyConnection) {
+	m, keys, tlsAddr := startMasters(t, 3), newPKI(t), freeAddr(t)
+	paused = startProxy(t, m, keys.flags(tlsAddr, "--tls-auth-clients", "no", "--consensus-keys", "*:del")...)
+	other = startProxy(t, m, "--consensus-keys", "*:del")
+	read, ping := []string{"EXISTS", "status"}, []string{"PING"}
+	for traffic, c := range map[string]busyConnection{
+		"followed":         {after: [][]string{ping}},
+		"after a read":     {before: [][]string{read}},
+		"among many":       {before: slices.Repeat([][]string{ping, read}, 200), after: [][]string{read}},
+		"after much input": {before: [][]string{read, {"ECHO", strings.Repeat("x", 40_000)}}, after: [][]string{ping}},
+	} {
+		for _, kind := range []string{"hash", "del"} {
+			c.lock = reusedLocks[kind]
+			c.Conn, c.key = dial(t, paused.Addr), "TCP:"+traffic+":"+kind
+			all = append(all, c)
+			c.Conn, c.key = dialTLS(t, tlsAddr, keys.config(t, harness.KeyPair{})), "TLS:"+traffic+":"+kind
+			all = append(all, c)
+		}
+	}
+	return paused, other, all
+}
+
+// sendEach writes each command alone, so that it has its own TLS record.
+func (c busyConnection) sendEach(t *testing.T, commands ...[]string) {
+	t.Helper()
+	for _, command := range commands {
+		sendOnly(t, c.Conn, command)
+	}
+}
+
+func (c busyConnection) wantNoErrors(t *testing.T, commands [][]string) {
+	t.Helper()
+	for _, command := range commands {
+		if got, err := c.Read(); err != nil || strings.HasPrefix(got, "-") {
+			t.Fatalf("%s, %s: got %.100s, %v", c.key, command[0], got, err)
+		}
+	}
+}
+
+func TestOtherInputDoesNotHideALateRelease(t *testing.T) {
+	t.Parallel()
+	paused, other, all := startBusyConnections(t)
+	next := dial(t, other.Addr)
+	for _, c := range all {
+		expect(t, c.Conn, c.lock.granted, c.lock.acquire(c.key, "me")...)
+	}
+
+	suspendProxy(t, paused)
+	for _, c := range all {
+		c.sendEach(t, append(slices.Clone(c.before), c.lock.release(c.key))...)
+	}
+	serveInPlace(t, other)
+	for _, c := range all {
+		c.lock.lockAgain(t, next, c.key)
+	}
+	time.Sleep(200 * time.Millisecond) // the proxy cannot tell whether a later grant has preceded its return
+	for _, c := range all {
+		c.sendEach(t, c.after...)
+	}
+	paused.Thaw()
+
+	for _, c := range all {
+		c.wantNoErrors(t, c.before)
+		if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+			t.Errorf("%s: the release got %s, %v", c.key, got, err)
+		}
+		c.wantNoErrors(t, c.after)
+		c.lock.wantHeld(t, next, c.key)
+	}
+}
+
+// Nobody has given up here, so each release must take effect: one that has waited through the pause,
+// and one of a lock that the other proxy grants afterwards.
+func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {
+	t.Parallel()
+	paused, other, all := startBusyConnections(t)
+	elsewhere := dial(t, other.Addr)
+	for _, c := range all {
+		expect(t, c.Conn, c.lock.granted, c.lock.acquire(c.key, "me")...)
+	}
+
+	suspendProxy(t, paused)
+	for _, c := range all {
+		c.sendEach(t, slices.Concat(c.before, [][]string{c.lock.release(c.key)}, c.after)...)
+	}
+	serveInPlace(t, other)
+	paused.Thaw()
+
+	for _, c := range all {
+		c.wantNoErrors(t, c.before)
+		wantReply(t, c.key, c.Conn, ":1")
+		c.wantNoErrors(t, c.after)
+		expect(t, elsewhere, c.lock.granted, c.lock.acquire(c.key, "me")...)
+		c.sendEach(t, c.lock.release(c.key), []string{"EXISTS", c.key})
+		wantReply(t, c.key, c.Conn, ":1")
+		wantReply(t, c.key, c.Conn, ":0")
+	}
+}

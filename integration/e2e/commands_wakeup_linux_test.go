@@ -215,6 +215,34 @@ func TestWaitersGetAnErrorAfterALongStall(t *testing.T) {
 	}
 }
 
+// python-redis-lock raises an error that Redis would never give it. Its waiters need none, because
+// the proxy polls their locks.
+func TestLockWaitersOutlastALongStall(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	s := startWakeupSite(t)
+	holder := dial(t, s.holder.Addr)
+	waiters := map[string]*harness.Conn{}
+	for _, name := range []string{"early", "late"} {
+		expect(t, holder, "+OK", "SET", "lock:"+name, "1", "NX", "EX", "600")
+		waiters[name] = s.send("BLPOP", "lock-signal:"+name, "0")
+	}
+	unlock := func(name string) {
+		expect(t, holder, ":0", "EVAL", releaseWithSignal, "2", "lock:"+name, "lock-signal:"+name, "1")
+	}
+	awaitTextInReply(t, s.waiters.Addr, "blocked_clients:2", "INFO", "clients")
+
+	suspendProxy(t, s.waiters)
+	unlock("early")
+	time.Sleep(11 * time.Second) // longer than any element is kept for a waiter
+	expect(t, holder, ":0", "EXISTS", "lock-signal:early")
+	s.waiters.Thaw()
+
+	wantReply(t, "the waiter whose signal has expired", waiters["early"], `["lock-signal:early" "1"]`)
+	awaitTextInReply(t, s.waiters.Addr, "blocked_clients:1", "INFO", "clients")
+	unlock("late")
+	wantReply(t, "the waiter whose lock was still held", waiters["late"], `["lock-signal:late" "1"]`)
+}
+
 func awaitReplyWithin(t *testing.T, timeout time.Duration, want, addr string, args ...string) {
 	t.Helper()
 	eventually(t, timeout, func() error {

@@ -58,9 +58,8 @@ func (s *Sockets) Close() {
 	}
 }
 
-// FillLimit reports whether socket buffers are about to fill the limit. It answers early, because
-// they go on growing until the process has closed their connections. It reports false if a file is
-// unreadable.
+// FillLimit reports whether socket buffers are about to fill the limit. The usage includes garbage,
+// so a lower threshold would disconnect ordinary clients. It reports false if a file is unreadable.
 //
 // Every call reads the files itself. In a burst, a reader can wait for a processor behind thousands of
 // other goroutines, which must neither wait for it nor act on its previous result.
@@ -73,19 +72,16 @@ func (s *Sockets) FillLimit() bool {
 
 	limit, limited := parseBytes(read(s.limit, buffer)) // it can change while the process runs
 	usage, _ := parseBytes(read(s.usage, buffer))
-	if !limited || usage <= limit/2 {
+	nearlyFull := limit / 8 * 7
+	if !limited || usage <= nearlyFull {
 		return false // memory.stat costs more to read
 	}
 	stat := read(s.stat, buffer)
 	// The field "file" would include tmpfs and locked pages, which the kernel cannot drop.
 	reclaimable := field(stat, "active_file") + field(stat, "inactive_file") + field(stat, "slab_reclaimable")
 	used, sockets := usage-reclaimable, field(stat, "sock")
-
-	halfUsed := used > limit/2
-	socketsAreLarge := sockets > limit/16
-	// The process will copy the input to its heap, and the buffers can double while it collects garbage.
-	expected := used + 2*sockets
-	return halfUsed && socketsAreLarge && expected > limit/4*3
+	socketsAreLarge := sockets > limit/8
+	return used > nearlyFull && socketsAreLarge
 }
 
 // read returns a file's present content, or nil after an error. It overwrites the buffer.

@@ -24,21 +24,20 @@ func TestFillLimit(t *testing.T) {
 		usage, stat string
 		want        bool
 	}{
-		"half is used":                  {"256", "anon 56\nsock 200", false},
-		"sockets fill more":             {"257", "anon 56\nsock 201", true},
-		"the expected growth just fits": {"288", "anon 240\nsock 48", false},
-		"it exceeds three quarters":     {"289", "anon 241\nsock 48", true},
-		"sockets hold a sixteenth":      {"500", "anon 468\nsock 32", false},
-		"sockets hold more":             {"500", "anon 467\nsock 33", true},
-		"page cache fills the rest":     {"500", "file 300\nsock 200\ninactive_file 150\nactive_file 150", false},
-		"too little page cache":         {"500", "file 150\nsock 200\ninactive_file 150\nactive_file 0", true},
-		"kernel caches fill the rest":   {"500", "sock 200\nslab_reclaimable 300", false},
-		"tmpfs fills the rest":          {"500", "file 300\nsock 200\nshmem 300\ninactive_file 0\nactive_file 0", true},
-		"a longer name comes first":     {"500", "sock_throttled 0\nsock 400", true},
-		"sockets are not accounted":     {"500", "anon 500", false},
-		"memory.stat exceeds a buffer":  {"500", strings.Repeat("other 1\n", 2000) + "sock 400", true},
-		"the usage grew during a read":  {"500\n0\n", "sock 400", true},
-		"the usage is unreadable":       {"", "sock 400", false},
+		"seven eighths are used":       {"448", "anon 248\nsock 200", false},
+		"more is used":                 {"449", "anon 248\nsock 201", true},
+		"garbage and busy sockets":     {"440", "anon 370\nsock 70", false},
+		"sockets hold an eighth":       {"500", "anon 436\nsock 64", false},
+		"sockets hold more":            {"500", "anon 435\nsock 65", true},
+		"page cache fills the rest":    {"500", "file 300\nsock 200\ninactive_file 150\nactive_file 150", false},
+		"too little page cache":        {"500", "file 50\nsock 200\ninactive_file 50\nactive_file 0", true},
+		"kernel caches fill the rest":  {"500", "sock 200\nslab_reclaimable 300", false},
+		"tmpfs fills the rest":         {"500", "file 300\nsock 200\nshmem 300\ninactive_file 0\nactive_file 0", true},
+		"a longer name comes first":    {"500", "sock_throttled 0\nsock 400", true},
+		"sockets are not accounted":    {"500", "anon 500", false},
+		"memory.stat exceeds a buffer": {"500", strings.Repeat("other 1\n", 2000) + "sock 400", true},
+		"the usage grew during a read": {"500\n0\n", "sock 400", true},
+		"the usage is unreadable":      {"", "sock 400", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, _ := openWith(t, test.usage, test.stat)

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-releases=(9b7504e e2ac49e 8f5a896 a00fa44 392c36d 33685571 86a39d82 f2613775 319f5fa7) # oldest first
+releases=(9b7504e e2ac49e 8f5a896 a00fa44 392c36d 33685571 86a39d82 f2613775 319f5fa7 947b7899) # oldest first
 case ${1:-} in
 --all) ;;
 '') releases=("${releases[-1]}") ;;

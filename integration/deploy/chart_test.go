@@ -86,7 +86,7 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	for _, release := range []string{
 		harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease,
-		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.LastRelease,
+		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.UnanchoredRelease, harness.LastRelease,
 	} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
 	}

@@ -39,6 +39,7 @@ func deploymentsByRelease() map[string]deployment {
 		harness.UnpinnedRelease:    format4,
 		harness.NoConsensusRelease: format4,
 		harness.NoHandoverRelease:  consensus,
+		harness.UnanchoredRelease:  watched,
 		harness.LastRelease:        watched,
 	}
 }

@@ -76,10 +76,10 @@ func TestBookkeepingOfTheLastReleaseOpens(t *testing.T) {
 
 func TestBookkeepingOfAnOlderReleaseOpens(t *testing.T) {
 	t.Parallel()
-	openBookkeepingOf(t, harness.NoHandoverRelease)
+	openBookkeepingOf(t, harness.UnanchoredRelease)
 }
 
-// TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.8.0, each with
+// TestBookkeepingOfEarlierReleasesOpens does the same for the releases before 0.9.0, each with
 // the kinds of state that it can store.
 func TestBookkeepingOfEarlierReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
@@ -89,19 +89,23 @@ func TestBookkeepingOfEarlierReleasesOpens(t *testing.T) {
 	markerTests().upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease)
 	membershipTests().upgradeFrom(t, harness.UnpinnedRelease)
 	openBookkeepingOf(t, harness.NoConsensusRelease)
+	openBookkeepingOf(t, harness.NoHandoverRelease)
 }
 
 func TestConsensusKeysOfOlderReleasesOpen(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	stateTests{"fenced locks": keepConsensusKeys, "leases of a withdrawal": keepLeasesOfAWithdrawal}.upgradeFrom(t, harness.NoHandoverRelease)
+	stateTests{"fenced locks": keepConsensusKeys, "leases of a withdrawal": keepLeasesOfAWithdrawal}.upgradeFrom(t,
+		harness.NoHandoverRelease, harness.UnanchoredRelease)
+	stateTests{"marks of WATCH": keepWatchMarks}.upgradeFrom(t, harness.UnanchoredRelease)
 }
 
 func TestMigrationOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
 	stateTests{"migration": finishMigration}.upgradeFrom(t, harness.Format3Release, harness.Format4Release,
-		harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease)
+		harness.UnstampedRelease, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease,
+		harness.UnanchoredRelease)
 }
 
 // finishMigration stops the writer while one lock is held on the data backend and one on the
@@ -124,7 +128,8 @@ func finishMigration(t *testing.T, writer, reader string) {
 func TestMembershipChangeOfOlderReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Slow)
 	t.Parallel()
-	stateTests{"add": finishAdd}.upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease)
+	stateTests{"add": finishAdd}.upgradeFrom(t, harness.UnsealedRelease, harness.UnpinnedRelease, harness.NoConsensusRelease,
+		harness.NoHandoverRelease, harness.UnanchoredRelease)
 }
 
 // finishAdd kills the writer once it has stored a set with a fourth master.

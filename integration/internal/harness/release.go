@@ -21,11 +21,12 @@ const (
 	UnpinnedRelease    = "33685571" // 0.6.0, the last without pins, slots of run and reports for other proxies
 	NoConsensusRelease = "86a39d82" // 0.7.0, the last without --consensus-keys and marks on finite horizons
 	NoHandoverRelease  = "f2613775" // 0.8.0, the last without script handover, marks of WATCH and the check for a replaced proxy
-	LastRelease        = "319f5fa7"
+	UnanchoredRelease  = "319f5fa7" // 0.9.0, the last without anchor slots on the Cluster port
+	LastRelease        = "947b7899"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.9.0"
+const LastVersion = "0.10.0"
 
 // Profile is the file at the repository's root that releases use for profile-guided optimization.
 // Under the name default.pgo, Go would apply it to every build, and tests would compile

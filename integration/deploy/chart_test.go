@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
@@ -81,7 +82,7 @@ func TestChartIsThePlainManifests(t *testing.T) {
 }
 
 // An upgrade changes only the default tag, the proxies' disruption budget, the probes, placement,
-// session affinity and one comment: names, selectors and volume claims stay the same.
+// session affinity, the ports of the masters' network policy and one comment: names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	for _, release := range []string{
@@ -110,6 +111,8 @@ func checkChartUpgrade(t *testing.T, release string) {
 			case *appsv1.StatefulSet:
 				master, current := &o.Spec.Template.Spec.Containers[0], masterContainer(t)
 				master.StartupProbe, master.ReadinessProbe = current.StartupProbe, current.ReadinessProbe
+			case *networkingv1.NetworkPolicy:
+				o.Spec.Ingress[0].Ports = nil
 			case *corev1.ConfigMap:
 				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "With these a master votes at once after a restart.",
 					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)

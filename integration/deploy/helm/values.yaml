@@ -82,6 +82,7 @@ cluster:
 # Restricts connections to the proxies, if the cluster's network plugin enforces
 # policies. Both lists take NetworkPolicy peers, such as
 #   - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
+# The rules name ports, so they block the clients of a service mesh. See "Service meshes" in docs/platforms.md.
 networkPolicy:
   enabled: false
   statusFrom: [] # port 9100: metrics and the status page, which shows lock names; default: no pod

@@ -144,7 +144,7 @@ spec:
   selector:
     matchLabels: {app: redlock-redis}
 ---
-# Nobody but the proxies talks to the masters.
+# Nobody but the proxies talks to the masters. The rule names no port, because a service mesh uses its own.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -157,5 +157,3 @@ spec:
     - from:
         - podSelector:
             matchLabels: {app: redlock-proxy}
-      ports:
-        - {port: 6379}

@@ -150,10 +150,8 @@ spec:
   podSelector:
     matchLabels: {app: {{ $name }}}
   policyTypes: [Ingress]
-  ingress:
+  ingress: # names no port, because a service mesh uses its own
     - from:
         - podSelector:
             matchLabels: {app: {{ $prefix }}-proxy}
-      ports:
-        - {port: 6379}
 {{- end }}

@@ -173,6 +173,13 @@ func TestStartupProbeRemovesATornWrite(t *testing.T) {
 	}
 }
 
+// BGREWRITEAOF waits for several fsyncs. On a slow disk, they outlast Kubernetes' default timeout of 1 s.
+func TestStartupProbeAllowsForASlowDisk(t *testing.T) {
+	if got := masterContainer(t).StartupProbe.TimeoutSeconds; got < 5 {
+		t.Errorf("got timeoutSeconds %d, want at least 5", got)
+	}
+}
+
 // checkAOFRewritten fails unless a master has rewritten its AOF since it started.
 func checkAOFRewritten(master *harness.Conn) error {
 	info, err := master.Do("INFO", "persistence")

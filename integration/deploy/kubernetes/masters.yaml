@@ -85,6 +85,7 @@ spec:
           startupProbe:
             exec: {command: ["redis-cli", "-e", "bgrewriteaof"]}
             periodSeconds: 2
+            timeoutSeconds: 5 # the command waits for several fsyncs
             failureThreshold: 150
           readinessProbe: # see "Master readiness" in docs/platforms.md
             exec:

@@ -83,6 +83,7 @@ spec:
           startupProbe: # the rewrite removes a torn write; see "Persistence" in docs/deployment.md
             exec: {command: ["redis-cli", "-e", "bgrewriteaof"]}
             periodSeconds: 2
+            timeoutSeconds: 5 # the command waits for several fsyncs
             failureThreshold: 150
           readinessProbe: # see "Master readiness" in docs/platforms.md
             exec:

@@ -42,6 +42,7 @@ func TestPackageUnderSystemd(t *testing.T) {
 		"RPM":             func(h *systemdHost) { h.followChecklist(rpmPackage) },
 		"unresolved name": (*systemdHost).startBeforeNamesResolve,
 		"taken port":      (*systemdHost).startOnTakenPort,
+		"RPM scriptlets":  (*systemdHost).failInScriptlets,
 		"dynamic user":    func(h *systemdHost) { h.upgradeAndPurge(installDynamicUser, debianPackage.install) },
 		"upgrade": func(h *systemdHost) {
 			h.upgradeAndPurge(installLastRelease, debianPackage.install, installLastRelease, debianPackage.install)
@@ -141,6 +142,25 @@ func (h *systemdHost) followChecklist(format packageFormat) {
 	h.run(format.remove)
 	h.expect("systemctl show --value --property ActiveState redlock-proxy", "inactive")
 	h.expect("cat /etc/redlock-proxy/masters-password", "new")
+}
+
+// failInScriptlets reinstalls and removes the RPM while systemd refuses to restart or stop the service.
+func (h *systemdHost) failInScriptlets() {
+	h.run(rpmPackage.install)
+	h.resolveMasters()
+	h.configure(mastersSetting)
+	h.run(`mkdir /etc/systemd/system/redlock-proxy.service.d
+		printf '%s\n' '[Unit]' RefuseManualStop=yes >/etc/systemd/system/redlock-proxy.service.d/refuse.conf
+		systemctl daemon-reload
+		systemctl enable --now redlock-proxy`)
+	for _, command := range []string{"rpm --reinstall --nodeps /dist/*.rpm", rpmPackage.remove} {
+		// Debian's rpm only warns of a failed %post, so its exit status is not enough.
+		out, err := h.try(command)
+		if err != nil || strings.Contains(out, "scriptlet failed") || !strings.Contains(out, "Operation refused") {
+			h.t.Errorf("%s: got %q, %v; want success, and the error message of systemctl", command, out, err)
+		}
+	}
+	h.run("test ! -e /usr/bin/redlock-proxy")
 }
 
 func (h *systemdHost) installUsers(password string) {

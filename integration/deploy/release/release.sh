@@ -58,6 +58,13 @@ licenses() {
 	cat "$(go env GOROOT)/LICENSE"
 }
 
+# scriptlet FILE: prints a script for the RPM. It still stops at an error, but exits with 0,
+# because a failed scriptlet fails the whole transaction.
+scriptlet() {
+	echo "trap 'exit 0' EXIT"
+	cat "$1"
+}
+
 # packages PROGRAM: for Debian's and Red Hat's kin, from one tree.
 packages() {
 	local tree=$work/$arch machine=x86_64 size=$(($(stat --format %s "$1") / 1024))
@@ -71,7 +78,7 @@ packages() {
 		-name redlock-proxy -version "$package_version" -release 1 -arch "$machine" -build_time "$SOURCE_DATE_EPOCH" \
 		-licence MIT -requires 'systemd>=250' \
 		-summary "$(sed -n 's/^Description: //p' $here/control)" -description "$(sed -n 's/^ //p' $here/control)" \
-		-postin "$(<$here/postinst)" -preun "$(<$here/prerm)" \
+		-postin "$(scriptlet $here/postinst)" -preun "$(scriptlet $here/prerm)" \
 		-file "$dist/redlock-proxy-$version-1.$machine.rpm" -
 
 	install -D $here/{postinst,prerm,postrm} -t "$tree/DEBIAN"

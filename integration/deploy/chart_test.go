@@ -81,8 +81,14 @@ func TestChartIsThePlainManifests(t *testing.T) {
 	runIn(t, ".", "helm", "lint", "--strict", "helm")
 }
 
+// withoutPreamble is the part of the masters' redis.conf that releases up to 0.10.0 lack.
+const withoutPreamble = `# Each start rewrites the AOF. An older Redis can replay commands, but cannot read a newer RDB.
+aof-use-rdb-preamble no
+`
+
 // An upgrade changes only the default tag, the proxies' disruption budget, the probes, placement,
-// session affinity, the ports of the masters' network policy and one comment: names, selectors and volume claims stay the same.
+// session affinity, the ports of the masters' network policy, the AOF's format and one comment:
+// names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	for _, release := range []string{
@@ -116,6 +122,7 @@ func checkChartUpgrade(t *testing.T, release string) {
 			case *corev1.ConfigMap:
 				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "With these a master votes at once after a restart.",
 					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)
+				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "# Locks are small.", withoutPreamble+"# Locks are small.", 1)
 			}
 		}
 		adoptPlacement(t, want, values)

@@ -16,8 +16,9 @@ import (
 
 const defaultMaxmemory = 256 << 20
 
+// masterValues has a volume that is large enough for a maxmemory of 1gb.
 func masterValues(limit, extraArgs string) string {
-	return fmt.Sprintf("masters: {resources: {limits: {memory: %s}}, extraArgs: [%s]}", limit, extraArgs)
+	return fmt.Sprintf("masters: {storage: {size: 5Gi}, resources: {limits: {memory: %s}}, extraArgs: [%s]}", limit, extraArgs)
 }
 
 // checkMaxmemory starts a master with the chart's configuration and extra arguments.

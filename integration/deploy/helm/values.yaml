@@ -125,17 +125,18 @@ masters:
   # count, and Kubernetes does not update a StatefulSet's volume claims.
   count: 3
   storage:
-    size: 2Gi
+    size: 2Gi # at least five times maxmemory, for the AOF and its rewrite
     storageClass: ""
   image: # must provide redis-server and redis-cli
     repository: redis
-    # Set a minor version, such as "8.8", and never one below the version that runs. With "8", a
-    # node can have an older image in its cache, and an older Redis cannot load a newer one's files.
+    # Set a minor version, such as "8.8". With "8", a node can have an older image in its cache,
+    # and a Redis before 8.4 cannot replay the AOF of a later one.
     tag: "8"
     digest: ""
     pullPolicy: ""
   # maxmemory is half of the memory limit, because an AOF rewrite can double the memory in use.
-  # It is at most 256mb, also without a limit. For more, raise both: [--maxmemory, 1gb] needs 2Gi.
+  # It is at most 256mb, also without a limit. For more, raise the limit and the volume too:
+  # [--maxmemory, 1gb] needs a limit of 2Gi and a storage.size of 5Gi.
   extraArgs: [] # for redis-server
   resources:
     requests: {cpu: 250m, memory: 512Mi}

@@ -12,6 +12,8 @@ data:
     appendonly yes
     appendfsync always
     no-appendfsync-on-rewrite no
+    # Each start rewrites the AOF. An older Redis can replay commands, but cannot read a newer RDB.
+    aof-use-rdb-preamble no
     # Locks are small. What does not fit must be refused, never evicted; the
     # container may use twice as much, for rewriting the file.
     maxmemory 256mb
@@ -71,7 +73,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: redis
-          image: redis:8 # set a minor version: a node's older image cannot load a newer one's files
+          image: redis:8 # set a minor version: a node's older image may not load a newer one's files
           command: ["redis-server"]
           args: ["/etc/redis/redis.conf", "--requirepass", "$(REDISCLI_AUTH)"]
           env:
@@ -134,7 +136,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 2Gi}
+          requests: {storage: 2Gi} # at least five times maxmemory, for the AOF and its rewrite
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

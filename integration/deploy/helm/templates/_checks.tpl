@@ -112,6 +112,7 @@ WARNING: networkPolicy restricts nothing, because networkPolicy.enabled is false
 {{- end }}
 {{- if not (or $v.masters.external ($v.env).REDLOCK_MASTERS) }}
 {{- include "redlock.memoryWarnings" $v.masters }}
+{{- include "redlock.storageWarnings" $v.masters }}
 {{- end }}
 {{- end -}}
 

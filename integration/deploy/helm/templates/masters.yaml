@@ -17,6 +17,8 @@ data:
     appendonly yes
     appendfsync always
     no-appendfsync-on-rewrite no
+    # Each start rewrites the AOF. An older Redis can replay commands, but cannot read a newer RDB.
+    aof-use-rdb-preamble no
     # Locks are small. What does not fit must be refused, never evicted; the
     # container may use twice as much, for rewriting the file.
     maxmemory {{ include "redlock.maxmemory" $m }}

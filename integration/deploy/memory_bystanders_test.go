@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -25,15 +26,16 @@ func probeTimeout() time.Duration {
 	return 2 * time.Second
 }
 
-// bystanders are a holder that renews its lock on its own connection, and a liveness probe.
+// bystanders are a holder that renews its lock and a reader of a small value, each on its own
+// connection, and a liveness probe.
 type bystanders struct {
-	proxy  limitedProxy
-	holder *harness.Conn
+	proxy          limitedProxy
+	holder, reader *harness.Conn
 
 	stop    chan struct{}
 	running sync.WaitGroup
 	// Each belongs to its goroutine until that has ended.
-	renewals, probes calls
+	renewals, reads, probes calls
 }
 
 // calls summarizes a repeated call.
@@ -49,11 +51,16 @@ func (c calls) String() string {
 
 func startBystanders(t *testing.T, p limitedProxy) *bystanders {
 	t.Helper()
-	holder, err := harness.Dial(p.Addr)
-	must(t, err)
-	t.Cleanup(func() { _ = holder.Close() })
-	must(t, expect(holder, "+OK", "SET", "lock:held", "me", "NX", "PX", holderTTL))
-	b := &bystanders{proxy: p, holder: holder, stop: make(chan struct{})}
+	dial := func() *harness.Conn {
+		c, err := harness.Dial(p.Addr)
+		must(t, err)
+		t.Cleanup(func() { _ = c.Close() })
+		return c
+	}
+	b := &bystanders{proxy: p, holder: dial(), reader: dial(), stop: make(chan struct{})}
+	must(t, expect(b.holder, "+OK", "SET", "lock:held", "me", "NX", "PX", holderTTL))
+	must(t, expect(b.reader, "+OK", "SET", "small", "value"))
+	b.running.Go(func() { b.repeat(b.read, &b.reads) })
 	b.running.Go(func() { b.repeat(b.renew, &b.renewals) })
 	b.running.Go(func() { b.repeat(b.probe, &b.probes) })
 	return b
@@ -68,6 +75,21 @@ func expect(c *harness.Conn, want string, command ...string) error {
 
 func (b *bystanders) renew() error {
 	return expect(b.holder, ":1", "EVAL", renewScript, "1", "lock:held", "me", holderTTL)
+}
+
+func (b *bystanders) read() error { return expect(b.reader, `"value"`, "GET", "small") }
+
+// awaitAlone waits until the proxy has finished with the closed connections of a load.
+func (b *bystanders) awaitAlone(t *testing.T) {
+	t.Helper()
+	const own = 3 // the holder, the reader, and the connection that asks
+	must(t, harness.Eventually(time.Minute, func() error {
+		clients, err := harness.Do(b.proxy.Addr, "CLIENT", "LIST")
+		if n := strings.Count(clients, "laddr="); err != nil || n > own {
+			return fmt.Errorf("%d clients remain (%v)", n, err)
+		}
+		return nil
+	}))
 }
 
 func (b *bystanders) probe() error {
@@ -98,7 +120,10 @@ func (b *bystanders) repeat(call func() error, result *calls) {
 func (b *bystanders) check(t *testing.T) {
 	close(b.stop)
 	b.running.Wait()
-	t.Logf("renewals: %v; probes: %v", b.renewals, b.probes)
+	t.Logf("renewals: %v; reads: %v; probes: %v", b.renewals, b.reads, b.probes)
+	if b.reads.failed > 0 {
+		t.Errorf("reads of a small value have failed: %v, %v", b.reads, b.reads.first)
+	}
 	if err := harness.Eventually(10*time.Second, b.renew); err != nil {
 		t.Errorf("the holder has lost its lock: %v; its first error: %v", err, b.renewals.first)
 	}

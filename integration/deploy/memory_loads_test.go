@@ -39,18 +39,49 @@ type loadTest struct {
 }
 
 // TestClientsCannotExceedTheMemoryLimit runs each load against a proxy under the chart's memory limit.
-// The kernel must not kill the proxy, a holder must keep its lock, and the liveness probe must be answered.
+// The kernel must not kill the proxy, the bystanders must be served, and so must ordinary writers afterwards.
 func TestClientsCannotExceedTheMemoryLimit(t *testing.T) {
 	tier.Set(t, tier.Stress)
 	for _, test := range burstsOfLargeCommands() {
-		t.Run(test.name, func(t *testing.T) { test.run(t, startLimitedProxy(t)) })
+		t.Run(test.name, func(t *testing.T) {
+			if served := test.run(t, startLimitedProxy(t)); served == 0 {
+				t.Error("no client of the burst was served")
+			}
+		})
 	}
 	for _, test := range otherLoads() {
 		t.Run(test.name, func(t *testing.T) { test.run(t, startProxyWithExemptSockets(t)) })
 	}
 }
 
-// burstsOfLargeCommands are the loads whose socket buffers the proxy keeps within the limit of cgroup v2.
+// Their garbage fills most of the limit, which must not count as a shortage.
+func TestSteadyWritersAreAllServed(t *testing.T) {
+	tier.Set(t, tier.Stress)
+	p := startLimitedProxy(t)
+	defer startBystanders(t, p).check(t)
+	wantWritersServed(t, p, 100, 10)
+}
+
+// wantWritersServed lets each client store values of 1 MB in the data backend, one at a time.
+func wantWritersServed(t *testing.T, p limitedProxy, clients, times int) {
+	t.Helper()
+	command := set("cache", 1e6)
+	failures := make(chan error, clients)
+	var writers sync.WaitGroup
+	for range clients {
+		writers.Go(func() {
+			if err := repeatWrite(p.Addr, command, times); err != nil {
+				failures <- err
+			}
+		})
+	}
+	writers.Wait()
+	if failed := len(failures); failed > 0 {
+		t.Errorf("%d of %d ordinary writers have failed; the first: %v", failed, clients, <-failures)
+	}
+}
+
+// burstsOfLargeCommands are the loads whose senders the proxy disconnects when socket buffers fill the limit of cgroup v2.
 func burstsOfLargeCommands() []loadTest {
 	return []loadTest{
 		{name: "first commands", load: writes(1000, nil, 1, set("cache", mib))},
@@ -85,19 +116,24 @@ func otherLoads() []loadTest {
 	}
 }
 
-func (l loadTest) run(t *testing.T, p limitedProxy) {
+func (l loadTest) run(t *testing.T, p limitedProxy) (served int) {
 	if l.before != nil {
 		l.before(t, p)
 	}
 	others := startBystanders(t, p)
 	defer others.check(t)
-	served := l.load(t, p)
-	time.Sleep(afterLoad)
+	t.Run("load", func(t *testing.T) { // its connections end with it
+		served = l.load(t, p)
+		time.Sleep(afterLoad)
+	})
 	if kills := p.cgroup.kills(t); kills > 0 || !p.Alive() {
 		t.Fatalf("the proxy has ended; the kernel has killed %d processes", kills)
 	}
 	average, _ := os.ReadFile("/proc/loadavg") // only for the log
 	t.Logf("peak %d MiB; %d clients served, %v evicted; load average %.5s", p.cgroup.peak(t)/mib, served, p.evictions(t), average)
+	others.awaitAlone(t)
+	wantWritersServed(t, p, 10, 2)
+	return served
 }
 
 var ping = harness.Command("PING")

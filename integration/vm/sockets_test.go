@@ -8,6 +8,14 @@ import (
 	"redlock-proxy/integration/internal/tier"
 )
 
+// The guest's clock counts instructions, so its timeouts do not depend on the speed of the emulation.
+var loadOptions = []string{"-m", "4G", "-icount", "shift=0,sleep=off"}
+
+func TestSocketBuffersDisconnectNoSteadyWriter(t *testing.T) {
+	tier.Set(t, tier.VM)
+	guestTest{binary: compileTests(t, "../deploy"), name: "TestSteadyWritersAreAllServed", options: loadOptions}.run(t)
+}
+
 // TestSocketBuffersCannotExceedTheMemoryLimit runs two loads of the package deploy, in which 4,000
 // clients write 200 KB each. The loads also show that those tests can create their cgroup, both on
 // a host with systemd and in a container.
@@ -23,8 +31,7 @@ func TestSocketBuffersCannotExceedTheMemoryLimit(t *testing.T) {
 			binary:  binary,
 			name:    "TestClientsCannotExceedTheMemoryLimit/" + test.load,
 			wrapper: test.wrapper,
-			// The guest's clock counts instructions, so its timeouts do not depend on the speed of the emulation.
-			options: []string{"-m", "4G", "-icount", "shift=0,sleep=off"},
+			options: loadOptions,
 		}.run)
 	}
 }

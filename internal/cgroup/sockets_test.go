@@ -27,6 +27,7 @@ func TestFillLimit(t *testing.T) {
 		"seven eighths are used":       {"448", "anon 248\nsock 200", false},
 		"more is used":                 {"449", "anon 248\nsock 201", true},
 		"garbage and busy sockets":     {"440", "anon 370\nsock 70", false},
+		"a neighbor's sockets":         {"360", "anon 305\nsock 55", false},
 		"sockets hold an eighth":       {"500", "anon 436\nsock 64", false},
 		"sockets hold more":            {"500", "anon 435\nsock 65", true},
 		"page cache fills the rest":    {"500", "file 300\nsock 200\ninactive_file 150\nactive_file 150", false},

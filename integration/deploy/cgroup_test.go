@@ -17,6 +17,9 @@ import (
 // chartMemoryLimit is the proxy's memory limit in the Helm chart.
 const chartMemoryLimit = 512 << 20
 
+// burstMemoryLimit is what the manual asks for under cgroup v2, if thousands of clients send large commands at once.
+const burstMemoryLimit = 1 << 30
+
 // The mount points of the memory controller.
 const (
 	memoryV1Mount = "/sys/fs/cgroup/memory"
@@ -136,7 +139,7 @@ func (g memoryCgroup) peak(t testing.TB) int {
 
 func (g memoryCgroup) kills(t testing.TB) int { return g.number(t, g.files.events, "oom_kill ") }
 
-// limitedProxy is a proxy under the chart's memory limit. It has three masters for the keys lock:*,
+// limitedProxy is a proxy under a memory limit. It has three masters for the keys lock:*,
 // and a data backend.
 type limitedProxy struct {
 	*harness.Proxy
@@ -147,7 +150,21 @@ type limitedProxy struct {
 
 func startLimitedProxy(t testing.TB) limitedProxy {
 	t.Helper()
-	group, servers := newMemoryCgroup(t, chartMemoryLimit), startServers(t, 4)
+	return startProxyUnder(t, chartMemoryLimit)
+}
+
+// startProxyForBursts applies the chart's limit, unless socket buffers count toward it.
+func startProxyForBursts(t testing.TB) limitedProxy {
+	t.Helper()
+	if _, isV1 := ownCgroup(memoryV1Mount, "memory"); isV1 {
+		return startLimitedProxy(t)
+	}
+	return startProxyUnder(t, burstMemoryLimit)
+}
+
+func startProxyUnder(t testing.TB, limit int) limitedProxy {
+	t.Helper()
+	group, servers := newMemoryCgroup(t, limit), startServers(t, 4)
 	addr, metrics := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
 	p, err := harness.StartProxyAs(addr, metrics, "sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group.dir,
 		build(t), "--listen", addr, "--metrics-addr", metrics,

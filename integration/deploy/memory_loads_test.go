@@ -38,13 +38,13 @@ type loadTest struct {
 	load   load
 }
 
-// TestClientsCannotExceedTheMemoryLimit runs each load against a proxy under the chart's memory limit.
+// TestClientsCannotExceedTheMemoryLimit runs each load against a proxy under a memory limit.
 // The kernel must not kill the proxy, the bystanders must be served, and so must ordinary writers afterwards.
 func TestClientsCannotExceedTheMemoryLimit(t *testing.T) {
 	tier.Set(t, tier.Stress)
 	for _, test := range burstsOfLargeCommands() {
 		t.Run(test.name, func(t *testing.T) {
-			if served := test.run(t, startLimitedProxy(t)); served == 0 {
+			if served := test.run(t, startProxyForBursts(t)); served == 0 {
 				t.Error("no client of the burst was served")
 			}
 		})

@@ -17,8 +17,8 @@ func TestSocketBuffersDisconnectNoSteadyWriter(t *testing.T) {
 }
 
 // TestSocketBuffersCannotExceedTheMemoryLimit runs two loads of the package deploy, in which 4,000
-// clients write 200 KB each. The loads also show that those tests can create their cgroup, both on
-// a host with systemd and in a container.
+// clients write 200 KB each, at the limit that the manual states for such bursts. The loads also show
+// that those tests can create their cgroup, both on a host with systemd and in a container.
 func TestSocketBuffersCannotExceedTheMemoryLimit(t *testing.T) {
 	tier.Set(t, tier.VM)
 	const enterSession = "mkdir /sys/fs/cgroup/session; echo $$ >/sys/fs/cgroup/session/cgroup.procs\n"

@@ -16,7 +16,6 @@ func TestRenewalsOutlastAHangDuringReplace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := changeSite(t, 3)
 			proxies := []*harness.Proxy{startBeforeChange(t, binary, m.addrs()), startBeforeChange(t, binary, m.addrs())}
-			awaitListeners(t, m, 2)
 			var steps []step
 			var conns []*harness.Conn
 			for i, p := range proxies {

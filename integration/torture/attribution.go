@@ -39,7 +39,7 @@ func (t *trial) attribute(findings []ledger.Finding, timeline ledger.Timeline) a
 }
 
 // explain returns the expected failure that caused a finding. A strict run has none, except duels,
-// lost wake-ups and unclosed releases, which do not depend on the protocol that stores the lock.
+// lost wake-ups, and the unclosed releases that a proxy cannot refuse.
 // Only a run on consensus keys expects duels.
 func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expected.Failure, bool) {
 	if t.consensus && f.Kind == ledger.Slow {
@@ -54,7 +54,10 @@ func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expec
 }
 
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {
-	return cause.Evidence{Key: key, Ops: t.ledger.History(key), Writes: t.stage.Writes(key, t.ledger.Start()), Timeline: timeline}
+	return cause.Evidence{
+		Key: key, Ops: t.ledger.History(key), Writes: t.stage.Writes(key, t.ledger.Start()),
+		Timeline: timeline, Consensus: t.consensus,
+	}
 }
 
 func byKey(findings []ledger.Finding) map[string][]ledger.Finding {

@@ -66,7 +66,7 @@ func (f *Failover) During(run func()) (Totals, error) {
 		}
 	}
 	for _, form := range lockForms {
-		for _, h := range []habit{closes, lingers, redials} {
+		for _, h := range []habit{closes, lingers, pings, redials} {
 			start(form, h, (*mover).repeatAndLockAgain)
 		}
 		start(form, repeatsNothing, (*mover).repeatNothing)

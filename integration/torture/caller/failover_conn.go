@@ -24,9 +24,12 @@ type habit string
 const (
 	closes         habit = "closes"  // it closes the connection after a timeout
 	lingers        habit = "lingers" // it leaves the connection open, as a load balancer may
+	pings          habit = "pings"   // like lingers, but it then sends a PING, as another user of a shared connection may
 	redials        habit = "redials" // it connects for each command, which can then wait in the accept queue
 	repeatsNothing habit = "once"    // like closes, for a client without retries
 )
+
+func (h habit) leavesOpen() bool { return h == lingers || h == pings }
 
 // route is a client's connection to one proxy.
 type route struct {
@@ -67,6 +70,12 @@ func (r *route) do(args []string) string {
 	return reply
 }
 
+// ping sends a PING on the open connection, and reads no reply.
+func (r *route) ping() {
+	r.conn.Queue("PING")
+	_ = r.conn.Flush() // the failing proxy may have closed the connection
+}
+
 func (r *route) close() {
 	if r.conn != nil {
 		_ = r.conn.Close()
@@ -87,7 +96,7 @@ func (m *mover) callThrough(r *route, args []string) ledger.Op {
 	op := ledger.Op{Client: m.name, Proxy: r.proxy, Command: brief(args), Sent: m.crew.Ledger.Now()}
 	op.Reply, op.Arrived = r.do(args), m.crew.Ledger.Now()
 	if op.Failed() && r.proxy == failingProxy && m.load.failed.Load() {
-		op.Unclosed = m.habit == lingers && op.Reply == timedOut
+		op.Unclosed = m.habit.leavesOpen() && op.Reply == timedOut
 		op.Reply = ledger.Interrupted
 	}
 	m.crew.Ledger.Note(m.key, op)
@@ -101,8 +110,11 @@ func (m *mover) callThrough(r *route, args []string) ledger.Op {
 // move leaves the failing proxy once the timeout of a failed command has passed.
 func (m *mover) move(failed ledger.Op) {
 	time.Sleep(failed.Sent + m.first.timeout - m.crew.Ledger.Now())
-	if m.habit != lingers {
+	if !m.habit.leavesOpen() {
 		m.first.close()
+	}
+	if m.habit == pings && failed.Unclosed {
+		m.first.ping()
 	}
 	m.current = m.second
 	m.load.update(func() { m.load.moved++ })

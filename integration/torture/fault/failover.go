@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"redlock-proxy/integration/torture/ledger"
 )
 
 // These faults hit the first proxy under clients that have to notice them by themselves.
@@ -31,8 +33,14 @@ func cutProxyFromMasters(s *Site) error {
 // cutProxyFromAll also cuts the clients' link. What they send meanwhile reaches the proxy
 // after it has its masters again, as when TCP retransmits.
 func cutProxyFromAll(s *Site) error {
-	s.cutOffProxy(func() { s.Entrance.Delay(absence + retransmission) })
+	cut := ledger.ClientCut{Proxy: 0}
+	s.cutOffProxy(func() {
+		cut.From = s.Ledger.Now()
+		s.Entrance.Delay(absence + retransmission)
+	})
 	s.Entrance.Delay(0)
+	cut.To = s.Ledger.Now()
+	s.ClientCuts = append(s.ClientCuts, cut)
 	time.Sleep(retransmission)
 	return nil
 }

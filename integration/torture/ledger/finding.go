@@ -69,6 +69,13 @@ type Timeline struct {
 	Outages       []Outage
 	FailedProxies []int // killed or paused
 	Deaths        []Death
+	ClientCuts    []ClientCut
+}
+
+// ClientCut is a time in which the network held back what clients sent to a proxy.
+type ClientCut struct {
+	Proxy    int
+	From, To time.Duration
 }
 
 // Find records a finding.

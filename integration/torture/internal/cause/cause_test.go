@@ -18,6 +18,8 @@ import (
 //	master NUMBER TIME stores TOKEN [ID] | refuses TOKEN | COMMAND
 //	absent|failed NUMBER FROM TO                 (a master, or a proxy)
 //	killed NUMBER TIME 0                         (a proxy)
+//	cut NUMBER FROM TO                           (the clients' link to a proxy)
+//	consensus                                    (k matches --consensus-keys)
 type scene struct {
 	kind ledger.Kind
 	text string
@@ -35,6 +37,10 @@ func (s scene) parse() (ledger.Finding, Evidence) {
 	f, e := ledger.Finding{Kind: s.kind}, Evidence{Key: "k", Writes: make([][]ledger.Write, 4)}
 	for line := range strings.Lines(strings.TrimSpace(s.text)) {
 		words := strings.Fields(line)
+		if words[0] == "consensus" {
+			e.Consensus = true
+			continue
+		}
 		index, from, to := number(words[1])-1, time.Duration(number(words[2])), time.Duration(number(words[3]))
 		switch words[0] {
 		case "master":
@@ -45,6 +51,8 @@ func (s scene) parse() (ledger.Finding, Evidence) {
 			e.FailedProxies = append(e.FailedProxies, index)
 		case "killed":
 			e.Deaths = append(e.Deaths, ledger.Death{Proxy: index, At: from})
+		case "cut":
+			e.ClientCuts = append(e.ClientCuts, ledger.ClientCut{Proxy: index, From: from, To: to})
 		default:
 			op := ledger.Op{Proxy: index, Sent: from, Arrived: to, Unclosed: words[0] == "unclosed"}
 			op.Command, op.Reply, _ = strings.Cut(strings.Join(words[4:], " "), " -> ")

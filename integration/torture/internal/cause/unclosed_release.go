@@ -10,15 +10,29 @@ import (
 
 // unclosedRelease recognizes a second holder whose victim had given up on a release without closing its
 // connection, and had locked again through another proxy. Most masters must have ended that lock since.
+//
+// The register refuses such a release if it knows when the release arrived. For a hash lock or a consensus
+// key, the network must therefore have delayed the release. A pause of the proxy explains nothing.
 func unclosedRelease(f ledger.Finding, h *history) bool {
 	i := slices.IndexFunc(h.Ops, func(op ledger.Op) bool { return op.Unclosed && isRelease(op) })
 	if f.Kind != ledger.Second || i < 0 {
 		return false
 	}
 	abandoned := h.Ops[i]
+	inRegister := h.Consensus || strings.HasPrefix(abandoned.Command, "hash-release ")
+	if inRegister && !h.metClientCut(abandoned) {
+		return false
+	}
 	return slices.ContainsFunc(h.Ops[i+1:], func(op ledger.Op) bool {
 		lockedAgain := op.Client == abandoned.Client && op.Proxy != abandoned.Proxy && isGrant(op)
 		return lockedAgain && op.Arrived < f.Op.Sent && h.endedByQuorum(op.Arrived, f.Op.Sent)
+	})
+}
+
+// metClientCut reports whether the link to a command's proxy was cut while its client waited.
+func (h *history) metClientCut(op ledger.Op) bool {
+	return slices.ContainsFunc(h.ClientCuts, func(cut ledger.ClientCut) bool {
+		return cut.Proxy == op.Proxy && cut.From <= op.Arrived && op.Sent <= cut.To
 	})
 }
 

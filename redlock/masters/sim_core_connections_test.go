@@ -23,6 +23,7 @@ type simFront struct {
 	proxy   *simProxy
 	monitor *presence.Monitor
 	conns   []*simConn
+	shared  *simConn        // see [simProxy.caller]
 	heard   map[string]bool // as the bus does, it passes on only the first copy of a message
 	blocked time.Duration   // nothing passes between the proxy and its clients before this time
 
@@ -37,6 +38,8 @@ func (p *simProxy) openFront() {
 	f.monitor = presence.New(presence.Config{
 		Clock: p, ID: fmt.Sprint("p", p.slot), Databases: 1, Redial: dial.LongestPause, Publish: f.publish, Replaced: f.replaced,
 	}, presence.Contact{Silence: p.quorum.Silence, Paused: p.reconciler.paused})
+	f.shared = &simConn{front: f}
+	f.shared.client = f.monitor.Accept(f.shared)
 }
 
 // publish sends a message through every master, and reports its receivers once a quorum has answered.
@@ -101,6 +104,25 @@ type simCaller struct {
 func (c simCaller) owns(t *keystore.Task) *keystore.Task {
 	t.Origin, t.Arrived, t.Unread = c.ofRuns, c.arrived, c.unread
 	return t
+}
+
+// caller receives a command from a client that does not dial a connection of its own. Such clients
+// share one connection, which stays open, and their commands start at once.
+func (p *simProxy) caller() simCaller {
+	if p.front == nil {
+		return simCaller{}
+	}
+	c := p.front.shared
+	c.received = p.s.now
+	c.client.Received(false)
+	c.client.Served(false)
+	p.front.monitor.NoteService()
+	return simCaller{ofRounds: c.client.In(0), ofRuns: c.client.In(0), arrived: c.client.ReadAt()}
+}
+
+// metPause reports whether an origin tells the engines of a pause since its command arrived.
+func metPause(origin presence.Origin, arrived time.Duration) bool {
+	return presence.Resumed(origin) > arrived
 }
 
 // simCommand runs on a proxy. ok says that it has acquired or released its lock.

@@ -115,7 +115,7 @@ func (e *episode) swap(what string, swap redlock.Swap, then func(out redlock.Out
 
 // run starts a swap, and repeats it or continues it in the register as a connection does.
 func (p *simProxy) run(swap redlock.Swap, done func(redlock.Outcome)) *redlock.Op {
-	return p.runFor(simCaller{}, swap, done)
+	return p.runFor(p.caller(), swap, done)
 }
 
 func (p *simProxy) runFor(caller simCaller, swap redlock.Swap, done func(redlock.Outcome)) *redlock.Op {
@@ -164,7 +164,7 @@ func (e *episode) script(commands []string, then func(replies []keyspace.Reply, 
 		replies, _ = r.Reply.([]keyspace.Reply)
 		done(replies, err)
 	}
-	p.do(t)
+	p.do(p.caller().owns(t))
 }
 
 // scriptTask returns a task that replies with a []keyspace.Reply.

@@ -32,7 +32,7 @@ func (p *simProxy) unified() bool { return p.register.Stage() != stage.Split }
 
 // handOver continues a swap in the register, and delivers the result as a client connection does.
 func (p *simProxy) handOver(swap redlock.Swap, h *redlock.Handover, done func(redlock.Outcome)) {
-	p.handOverFor(simCaller{}, swap, h, done)
+	p.handOverFor(p.caller(), swap, h, done)
 }
 
 func (p *simProxy) handOverFor(caller simCaller, swap redlock.Swap, h *redlock.Handover, done func(redlock.Outcome)) {

@@ -22,9 +22,6 @@ func departureScene(keys int, skip skips, scene func(*departure)) schedule {
 	return func(seed uint64) *sim {
 		skip.scrub = true
 		s := newKeyspaceSim(seed, simConfig{masters: 3, proxies: 2, calm: true, consensus: consensusOnAll, skip: skip})
-		for _, p := range s.proxies {
-			p.openFront()
-		}
 		for _, l := range s.proxies[0].links {
 			l.detour = millis(150)
 		}

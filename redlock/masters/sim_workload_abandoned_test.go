@@ -232,9 +232,6 @@ func newProxyFault(seed uint64, proxies int, skip skips) *proxyFault {
 	}
 	f := &proxyFault{keyspaceSim: newKeyspaceSim(seed, cfg)}
 	f.begins = f.now + f.between(1000, 2000)
-	for _, p := range f.proxies {
-		p.openFront()
-	}
 	return f
 }
 

@@ -55,7 +55,7 @@ func (e *episode) lockAndFence(token string, then func(fence int64)) {
 	swap := lockSwap(e.key, token)
 	t := keystore.HandoverTask(&swap, new(redlock.Handover))
 	t.Fences = true
-	p.deliver(t, func(r keystore.Result, err error) {
+	p.deliver(p.caller().owns(t), func(r keystore.Result, err error) {
 		if err != nil || !r.Changed {
 			done(nil, err)
 			return

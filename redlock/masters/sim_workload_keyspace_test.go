@@ -373,7 +373,7 @@ func (e *episode) addHour(names []string, then func(ok bool)) {
 		return nil
 	}
 	t.Done = func(_ keystore.Result, err error) { done(nil, err) }
-	p.keys.Do(t)
+	p.keys.Do(p.caller().owns(t))
 }
 
 func additiveWorkload(e *episode) {

@@ -60,6 +60,9 @@ func keystoreOp(key string, readOnly bool, script func(*keyspace.Keys) int) user
 		t.Run = func(keys *keyspace.Keys) any { return script(keys) }
 		var deliver func(keystore.Result, error)
 		deliver = func(r keystore.Result, err error) {
+			if metPause(t.Origin, t.Arrived) {
+				p.s.count.pausedTasks++
+			}
 			switch {
 			case err != nil || !r.Late(p.Now()) || p.s.cfg.off.Begun:
 				n, _ := r.Reply.(int)
@@ -71,7 +74,7 @@ func keystoreOp(key string, readOnly bool, script func(*keyspace.Keys) int) user
 			}
 		}
 		t.Done = deliver
-		p.do(t)
+		p.do(p.caller().owns(t))
 	}
 }
 

@@ -128,7 +128,7 @@ func metPause(origin presence.Origin, arrived time.Duration) bool {
 // simCommand runs on a proxy. ok says that it has acquired or released its lock.
 type simCommand func(p *simProxy, caller simCaller, done func(ok bool, err error))
 
-// simConn is a client's connection. It has one command at a time.
+// simConn is a client's connection. It has one command at a time, which a PING may follow.
 type simConn struct {
 	front  *simFront
 	client *presence.Client // nil until the proxy has accepted it
@@ -139,6 +139,10 @@ type simConn struct {
 	closed     bool          // the client's close has reached the proxy's kernel
 	gone       bool          // the proxy has seen the client close it
 	dead       bool          // the proxy has closed it
+
+	heldBack   bool // the network has delayed its latest lock command
+	admitting  bool // the reader waits for that command to start, and reads nothing
+	unreadPing bool // a PING is on its way, or waits in the socket
 
 	reply func(ok bool, err error) // nil unless the client waits
 }
@@ -196,11 +200,30 @@ func (c *simConn) answer(ok bool, err error) {
 
 func (c *simConn) send(command simCommand, reply func(ok bool, err error)) {
 	c.reply, c.received = reply, max(c.front.proxy.s.now, c.front.blocked)
+	c.heldBack = c.received > c.front.proxy.s.now
 	c.front.reach(func() {
-		c.front.firstCommand = min(c.front.firstCommand, c.front.proxy.s.now)
-		c.client.Received(false)
+		s := c.front.proxy.s
+		c.front.firstCommand = min(c.front.firstCommand, s.now)
+		c.client.Received(c.unreadPing && !s.cfg.skip.batches)
+		c.unreadPing, c.admitting = false, true
 		c.admit(command, c.client.ReadAt())
 	})
+}
+
+// ping sends a PING, whose reply nobody reads. The kernel then dates only the PING.
+func (c *simConn) ping() {
+	c.unreadPing, c.received = true, max(c.front.proxy.s.now, c.front.blocked)
+	c.front.reach(c.readPing)
+}
+
+// readPing reads a PING that has arrived after the batch of the lock command.
+func (c *simConn) readPing() {
+	hasArrived := c.unreadPing && c.received <= c.front.proxy.s.now
+	if hasArrived && !c.admitting && !c.dead {
+		c.unreadPing = false
+		c.client.Received(false)
+		c.client.Served(false)
+	}
 }
 
 // admit starts a command as a session does.
@@ -227,6 +250,8 @@ func (c *simConn) admit(command simCommand, arrived time.Duration) {
 		return
 	}
 	c.client.Served(false)
+	c.admitting = false
+	defer c.readPing()
 	command(p, caller, func(ok bool, err error) {
 		if ok {
 			c.applied = p.s.now

@@ -99,6 +99,7 @@ type movingClient struct {
 	conn     *simConn
 	holds    bool
 	lingers  bool          // it leaves its connection open after a timeout
+	pings    bool          // it then sends a PING after a release that it has given up
 	unclosed *simConn      // on which it has given up a release
 	gaveUp   time.Duration // when a release last timed out
 	called   time.Duration // when the latest call began
@@ -156,6 +157,9 @@ func (c *movingClient) unlock(then func()) {
 			if c.lingers {
 				c.unclosed = conn
 			}
+			if c.pings {
+				c.AfterFunc(c.between(0, 500), conn.ping)
+			}
 		}
 		c.at(1, func() { c.unlock(then) })
 	})
@@ -196,9 +200,10 @@ func (c *movingClient) metUnclosedRelease() bool {
 		return false
 	}
 	inRegister := c.form.isHash || c.cfg.consensus == consensusOnAll
-	arrivedLate := conn.front.blocked > 0 || conn.front.proxy.behind > 0 // after a cut, or a pause of the machine
+	arrivedLate := conn.heldBack || conn.front.proxy.behind > 0 // after a cut, or a pause of the machine
 	gaveUpAfterReturn := c.gaveUp > c.site.begins+c.site.length
-	return !inRegister || arrivedLate || gaveUpAfterReturn && c.site.othersWereIdle()
+	notReplaced := c.count.replaced == 0 && c.site.othersWereIdle()
+	return !inRegister || arrivedLate || gaveUpAfterReturn && notReplaced
 }
 
 // proxyFault is a schedule with a fault of proxy 0.
@@ -310,12 +315,23 @@ func abandonedReleases(fault func(*proxyFault), skip skips) schedule {
 
 // unclosedReleases is abandonedReleases with clients that leave their connections open.
 func unclosedReleases(fault func(*proxyFault), skip skips) schedule {
+	return releasesOf((*movingClient).linger, fault, skip)
+}
+
+// unclosedReleasesWithPings is unclosedReleases in which half of the clients keep using their old
+// connections, as the other users of a shared connection do.
+func unclosedReleasesWithPings(fault func(*proxyFault), skip skips) schedule {
 	return releasesOf(func(c *movingClient) {
-		c.lingers = true
-		if c.form.isHash && c.chance(0.5) {
-			c.conn.isRedisson, c.timeout = true, presence.RedissonTimeout+time.Second // it pauses before it repeats
-		}
+		c.linger()
+		c.pings = c.chance(0.5)
 	}, fault, skip)
+}
+
+func (c *movingClient) linger() {
+	c.lingers = true
+	if c.form.isHash && c.chance(0.5) {
+		c.conn.isRedisson, c.timeout = true, presence.RedissonTimeout+time.Second // it pauses before it repeats
+	}
 }
 
 func releasesOf(prepare func(*movingClient), fault func(*proxyFault), skip skips) schedule {
@@ -356,7 +372,7 @@ func TestSimulationOfUnclosedReleases(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(proxyFaults)) {
 		if name != "slow masters" {
 			t.Run(name, func(t *testing.T) {
-				runSchedules(t, max(*simSchedules/20, 5), unclosedReleases(proxyFaults[name], skips{}))
+				runSchedules(t, max(*simSchedules/20, 5), unclosedReleasesWithPings(proxyFaults[name], skips{}))
 			})
 		}
 	}
@@ -543,6 +559,7 @@ func TestSimulationCatchesAbandonedReleases(t *testing.T) {
 		"without the check of runs":      abandonedReleases((*proxyFault).pause, skips{heldRuns: true}),
 		"without the check of closes":    abandonedReleases((*proxyFault).pause, skips{closes: true}),
 		"without the rule for Redisson":  unclosedReleases((*proxyFault).cutHost, skips{redisson: true}),
+		"without the rule for batches":   unclosedReleasesWithPings((*proxyFault).pause, skips{batches: true}),
 		"without the check of departure": outbidRelease(skips{departures: true}),
 	} {
 		t.Run(name, func(t *testing.T) {

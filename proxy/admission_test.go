@@ -85,9 +85,15 @@ func TestEvictionEndsTheWaitAtTheGate(t *testing.T) {
 	c := dial(t, addr)
 	c.send("SET k " + strings.Repeat("v", 40<<10) + " NX PX 9000")
 	awaitAtGate(t, 1)
+	small := dial(t, addr)
+	small.send("SET small " + strings.Repeat("v", 20<<10) + " NX PX 9000")
+	awaitAtGate(t, 2)
 	s.evict(32 << 10)
 	c.wantEnd()
-	awaitAtGate(t, 0)
+	awaitAtGate(t, 1)
+	q.gate.Unreserve(1)
+	done(q.take(1)[0])
+	small.want("+OK")
 	if wantReleased(t, s); q.started() > 0 {
 		t.Error("the command was started")
 	}

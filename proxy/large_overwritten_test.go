@@ -147,6 +147,11 @@ func TestUnreadHugeRepliesDoNotPileUp(t *testing.T) {
 			t.Errorf("the replies take %d bytes, want one to three values", got)
 		}
 		other.say("STRLEN k7", ":2097152")
+		for _, key := range keys {
+			if got, err := realredis.ReadReply(slow.replies); got != bulkOf(value)+"\r\n" {
+				t.Fatalf("GET %s: got %.100q, %v; want the value", key, got, err)
+			}
+		}
 	})
 }
 

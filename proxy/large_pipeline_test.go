@@ -104,6 +104,9 @@ func TestPausedPipelineNamesItsLimit(t *testing.T) {
 			if got := dialInMemory(s).say(t, "REDLOCK FAILURES"); !strings.Contains(got, limit) {
 				t.Errorf("REDLOCK FAILURES lacks %q: %s", limit, got)
 			}
+			if got := dialInMemory(s).say(t, "ECHO "+bulky); got != bulkOf(bulky)+"\r\n" {
+				t.Errorf("a client that reads got %.100q, want its argument", got)
+			}
 		})
 	}
 }

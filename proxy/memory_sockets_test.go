@@ -72,6 +72,10 @@ func TestFullSocketsAreRelievedWithoutWaitingForTheJournal(t *testing.T) {
 		sender := s.dial()
 		sender.write(sizedSet("large", largeSize))
 		sender.wantEnd()
+
+		holder := s.dial()
+		holder.write(sizedSet("small", 100))
+		s.finish(holder)
 	})
 }
 
@@ -104,6 +108,13 @@ func TestSocketsThatFillDuringAWaitDisconnectTheWaiter(t *testing.T) {
 		if synctest.Wait(); s.memory.held.Load() != 0 {
 			t.Errorf("%d bytes are still counted", s.memory.held.Load())
 		}
+
+		sockets.full.Store(false)
+		next, release := s.dial(), s.occupy(smallBudget-2*sharedBuffer)
+		next.write(sizedSet("large", size))
+		s.wantStarted(0)
+		release()
+		s.finish(next)
 	})
 }
 

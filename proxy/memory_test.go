@@ -33,8 +33,10 @@ func TestTogetherClientsHoldNoMoreThanAllowed(t *testing.T) {
 			cfg, log := watched(Config{MaxMemory: int(limit)})
 			s, addr := serve(t, cfg, newFakeQuorum())
 			good := dial(t, addr)
-			good.send("PING")
-			good.want("+PONG")
+			// The good client holds memory too, but too little to be the largest consumer above the limit.
+			queued := strings.Repeat("g", int(limit/40))
+			good.send("MULTI", "ECHO "+queued)
+			good.want("+OK", "+QUEUED")
 			var all []*testConn
 			for range clients {
 				c := dial(t, addr)
@@ -46,8 +48,9 @@ func TestTogetherClientsHoldNoMoreThanAllowed(t *testing.T) {
 				return metric(t, s, `connections_cut_total{reason="memory"}`) != "0" && s.memory.held.Load() <= limit
 			})
 			eventually(t, "it is logged", func() bool { return strings.Contains(log.String(), "--maxmemory-clients") })
-			good.send("PING")
-			good.want("+PONG")
+			good.send("EXEC")
+			good.want("*1")
+			good.wantBulk(queued)
 			for _, c := range all {
 				c.Close()
 			}

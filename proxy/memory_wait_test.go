@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"io"
 	"runtime"
 	"strings"
 	"testing"
@@ -124,8 +123,11 @@ func TestSenderThatStallsAfterAWaitStillTimesOut(t *testing.T) {
 	serveVirtual(t, cfg, func(_ *testing.T, s virtualServer) {
 		sender, release := s.dial(), s.occupy(smallBudget-2*sharedBuffer)
 		sender.write(sizedSet("large", largeSize)[:largeSize/2])
+		steady := s.dial()
+		steady.write(sizedSet("steady", largeSize))
 		time.Sleep(stallTime / 2)
 		release()
+		s.finish(steady)
 		sender.wantEnd()
 	})
 }
@@ -171,16 +173,23 @@ func TestQueueForMemoryIsFairAndBounded(t *testing.T) {
 func TestBurstOfLargeCommandsIsServedWithinTheBudget(t *testing.T) {
 	serveVirtual(t, Config{MaxMemory: smallBudget}, func(t *testing.T, s virtualServer) {
 		const clients = 20
+		replies := make(chan string, clients)
 		for range clients {
 			c := s.dial()
 			c.write(sizedSet("large", largeSize))
-			go func() { _, _ = io.Copy(io.Discard, c) }() // until the test closes it
+			go func() {
+				reply, _ := c.replies.ReadString('\n') // a failure shows in the reply
+				replies <- reply
+			}()
 		}
 		for range clients {
 			if synctest.Wait(); s.memory.held.Load() > smallBudget || len(s.list()) < clients {
 				t.Fatalf("%d clients are left, and hold %d bytes", len(s.list()), s.memory.held.Load())
 			}
 			done(s.q.take(1)[0])
+			if got := <-replies; got != "+OK\r\n" {
+				t.Fatalf("got %q, want OK", got)
+			}
 		}
 	})
 }
@@ -245,12 +254,24 @@ func TestPipelineOfSmallCommandsPausesWhileMemoryIsScarce(t *testing.T) {
 func TestMediumLockWritesShareAnUploadBudget(t *testing.T) {
 	serveVirtual(t, Config{}, func(_ *testing.T, s virtualServer) {
 		const size = 200_000
+		var writers []*keeper
+		write := func(command []byte) {
+			c := s.dial()
+			c.write(command)
+			writers = append(writers, c)
+		}
 		for range admission.BudgetSize/size + 5 {
-			s.dial().write(sizedSet("medium", size))
+			write(sizedSet("medium", size))
 		}
 		s.wantStarted(admission.BudgetSize / size)
-		s.dial().write(sizedSet("small", 30_000))
+		write(sizedSet("small", 30_000))
 		s.wantStarted(admission.BudgetSize/size + 1)
+		for range writers {
+			done(s.q.take(1)[0])
+		}
+		for _, c := range writers {
+			c.answered("+OK", 0)
+		}
 	})
 }
 

@@ -105,16 +105,25 @@ func TestWhoDoesNotLogInIsCutOff(t *testing.T) {
 
 func TestWhoIsIdleIsCutOffAndCounted(t *testing.T) {
 	cfg, _ := watched(Config{IdleTimeout: 20 * time.Millisecond})
-	s, addr := serve(t, cfg, newFakeQuorum())
-	dial(t, addr).wantEnd()
-	wantCut(t, s, status.CutIdle, 1)
+	serveVirtual(t, cfg, func(t *testing.T, s virtualServer) {
+		idle, active := s.dial(), s.dial()
+		for range 10 {
+			time.Sleep(cfg.IdleTimeout / 2)
+			active.say("PING", "+PONG")
+		}
+		idle.wantEnd()
+		wantCut(t, s.Server, status.CutIdle, 1)
+	})
 }
 
 func TestWhoDoesNotReadIsCutOffAndCounted(t *testing.T) {
 	cfg, _ := watched(Config{MaxMemory: 16 << 20, WriteTimeout: 50 * time.Millisecond})
 	s, addr := serve(t, cfg, newFakeQuorum())
+	reader := dial(t, addr)
+	reader.exchange("PING", "+PONG")
 	endless(dial(t, addr), "ECHO "+strings.Repeat("x", 10_000)+"\r\n")
 	wantCut(t, s, status.CutUnread, 1)
+	reader.exchange("PING", "+PONG")
 }
 
 func TestConfigGetTellsTheLimits(t *testing.T) {

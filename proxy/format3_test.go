@@ -44,4 +44,5 @@ func TestFormat3LimitsWakeUpLists(t *testing.T) {
 		wantReplies(t, c, fmt.Sprintf("SET lock:%d x NX EX 600 → +OK", i))
 	}
 	wantReplies(t, c, resetAll+" → -ERR redlock-proxy: this script pushes to more than 8 lists", "EXISTS lock:0 → :1")
+	wantReplies(t, c, "DEL lock:8 → :1", resetAll+" → :8", "EXISTS lock:0 → :0")
 }

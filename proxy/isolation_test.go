@@ -107,6 +107,13 @@ func TestReplyIsBoundedBeforeAnythingIsWritten(t *testing.T) {
 			c.exchange(read, "+QUEUED")
 		}
 		c.exchange("EXEC", "-EXECABORT Transaction discarded because of: "+tooLarge, "SCARD set", ":1")
+		c.exchange("MULTI", "+OK")
+		for range fitting {
+			c.exchange(read, "+QUEUED")
+		}
+		if got := c.ask("EXEC"); strings.Count(got, value) != fitting {
+			t.Errorf("%s in a transaction: got %.80q, want %d values", read, got, fitting)
+		}
 	}
 	eventually(t, "no reply is charged any more", func() bool { return s.engine.Building() == 0 })
 }

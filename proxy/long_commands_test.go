@@ -36,10 +36,11 @@ func TestLongCommandsAreLikeRedis(t *testing.T) {
 func TestLongCommandsHaveLimits(t *testing.T) {
 	_, addr := serveData(t)
 	for line, want := range map[string]string{
-		"EXISTS" + lockNames(100_000):                      ":0\r\n",
-		"EXISTS" + lockNames(100_001):                      "-ERR this proxy takes at most 100000 keys in one command\r\n",
-		"SADD lock:s" + strings.Repeat(" x", maxLocalArgs): "-" + errLocalArgs.Text + "\r\n",
-		"RPUSH l" + strings.Repeat(" x", 1<<20-2):          ":1048574\r\n",
+		"EXISTS" + lockNames(100_000):                        ":0\r\n",
+		"EXISTS" + lockNames(100_001):                        "-ERR this proxy takes at most 100000 keys in one command\r\n",
+		"SADD lock:t" + strings.Repeat(" x", maxLocalArgs-2): ":1\r\n",
+		"SADD lock:s" + strings.Repeat(" x", maxLocalArgs):   "-" + errLocalArgs.Text + "\r\n",
+		"RPUSH l" + strings.Repeat(" x", 1<<20-2):            ":1048574\r\n",
 	} {
 		if got := sayAll(t, addr, line); got != want {
 			t.Errorf("%.20s: got %q, want %q", line, got, want)

@@ -136,20 +136,30 @@ func TestTransactionsAreBounded(t *testing.T) {
 	for _, test := range []struct {
 		name, command string
 		accepted      int
+		reply         []string
 	}{
-		{"commands", "PING", 8},
-		{"bytes", "ECHO " + long, 4},
+		{"commands", "PING", 8, []string{"+PONG"}},
+		{"bytes", "ECHO " + long, 4, []string{"$1000", long}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := dial(t, addr)
-			c.send("MULTI")
-			c.want("+OK")
-			for range test.accepted {
-				c.send(test.command)
-				c.want("+QUEUED")
+			fill := func() {
+				c.send("MULTI")
+				c.want("+OK")
+				for range test.accepted {
+					c.send(test.command)
+					c.want("+QUEUED")
+				}
 			}
+			fill()
 			c.send(test.command, "PING", "EXEC", "PING")
 			c.want("-"+fmt.Sprintf(errQueueFull, 8, 4400), "+QUEUED", "-"+errExecAborted, "+PONG")
+			fill()
+			c.send("EXEC")
+			c.want(fmt.Sprint("*", test.accepted))
+			for range test.accepted {
+				c.want(test.reply...)
+			}
 		})
 	}
 	t.Run("watched keys", func(t *testing.T) {
@@ -166,12 +176,15 @@ func TestTransactionsAreBounded(t *testing.T) {
 func TestWatchedValuesAreBounded(t *testing.T) {
 	q := newFakeQuorum()
 	q.start = func(op *redlock.Op) {
-		end(op, redlock.State{Kind: redlock.Text, Value: make([]byte, maxWatchedSize+1), TTL: 1, Longest: 1})
+		size := map[string]int{"fits": maxWatchedSize, "k": maxWatchedSize + 1}[string(op.Swap.Key)]
+		end(op, redlock.State{Kind: redlock.Text, Value: make([]byte, size), TTL: 1, Longest: 1})
 	}
 	_, addr := serve(t, Config{}, q)
 	c := dial(t, addr)
 	c.send("WATCH k", "MULTI", "EXEC")
 	c.want("+OK", "+OK", "-"+errWatchLarge)
+	c.send("WATCH fits", "MULTI", "EXEC")
+	c.want("+OK", "+OK", "*0")
 }
 
 func TestWhatIsNotQueuedSaysWhy(t *testing.T) {

@@ -250,6 +250,9 @@ func TestNamesAreBounded(t *testing.T) {
 		if got, _ := say(t, s, c, line); got[0] != '-' {
 			t.Errorf("%.30s… = %q, want an error", line, got)
 		}
+		if got, _ := say(t, s, c, strings.TrimSuffix(line, "x")); got[0] == '-' {
+			t.Errorf("%.30s… at the limit = %q, want no error", line, got)
+		}
 	}
 }
 

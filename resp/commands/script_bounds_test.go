@@ -121,6 +121,13 @@ func TestHugeArgumentsCostNoMoreThanTheirBound(t *testing.T) {
 			t.Errorf("%s: %.200s", text, errText)
 		}
 	}
+	s, err := e.Scripts.compile([]byte(`for pass = 1, 10 do local x = ARGV[1] == ARGV[2] end return redis.sha1hex(ARGV[1])`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if errText := s.plan(new(plan), words([]string{"k"}), words([]string{huge, other}), 0, false, e); errText != "" {
+		t.Errorf("a few passes: %.200s", errText)
+	}
 }
 
 // These scripts reject a long argument without reading it, so it counts as no steps.

@@ -96,6 +96,9 @@ func TestCacheIsBoundedInBytes(t *testing.T) {
 	if s.bytes > maxScriptBytes {
 		t.Errorf("%d bytes are kept, the bound is %d", s.bytes, maxScriptBytes)
 	}
+	if s.bytes < maxScriptBytes/2 {
+		t.Errorf("only %d bytes are kept, the bound is %d", s.bytes, maxScriptBytes)
+	}
 	sum := 0
 	for _, script := range s.bySHA {
 		sum += script.bytes

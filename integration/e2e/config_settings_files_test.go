@@ -90,6 +90,9 @@ func TestListsAndLimitsReachTheServer(t *testing.T) {
 	expectPart(t, on(t, c, "CONFIG", "GET", "client-output-buffer-limit"), "normal 2097152 0 0 slave 0 0 0 pubsub 3145728")
 	expect(t, c, "+OK", "MULTI")
 	expect(t, c, "+QUEUED", "GET", "b1")
+	expect(t, c, `["second"]`, "EXEC")
+	expect(t, c, "+OK", "MULTI")
+	expect(t, c, "+QUEUED", "GET", "b1")
 	expectPart(t, on(t, c, "GET", "b1"), "-ERR")
 }
 

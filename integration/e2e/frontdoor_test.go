@@ -175,8 +175,8 @@ func TestManyArgumentsInSmallPieces(t *testing.T) {
 		}
 		command = command[len(piece):]
 	}
-	if reply, err := c.Read(); err != nil || !strings.HasPrefix(reply, "-ERR") {
-		t.Errorf("got %.60s, error %v, want an error reply", reply, err)
+	if reply, err := c.Read(); err != nil || !strings.HasPrefix(reply, "-ERR unknown command") {
+		t.Errorf("got %.60s, error %v, want an unknown command", reply, err)
 	}
 	w.check(t)
 }
@@ -278,6 +278,11 @@ func TestMaxClients(t *testing.T) {
 	})
 	if got, _ := dial(t, p.Addr).ReadLine(); got != "-ERR max number of clients reached" {
 		t.Errorf("one too many: got %q", got)
+	}
+	for _, c := range conns {
+		for _, s := range cycle("lock", "mine") {
+			expect(t, c, s.want, s.args...)
+		}
 	}
 	conns[0].Close()
 	eventually(t, soon, func() error {

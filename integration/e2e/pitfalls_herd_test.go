@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,10 +32,16 @@ func TestPollersBehindAReleaseShareRounds(t *testing.T) {
 	waitHeld(t, m[2:], "last", "t") // the proxy has read all pollers
 	m[0].Thaw()
 	m[1].Thaw()
+	replies := map[string]int{}
 	for range pollers + 2 {
-		if _, err := c.Read(); err != nil {
+		reply, err := c.Read()
+		if err != nil {
 			t.Fatal(err)
 		}
+		replies[reply]++
+	}
+	if want := map[string]int{":1": 1, "+OK": 2, "$-1": pollers - 1}; !maps.Equal(replies, want) {
+		t.Errorf("got the replies %v, want %v", replies, want)
 	}
 	if n := executed(t, m[0], "set") - before; n > pollers/4 {
 		t.Errorf("%d SETs on a master for %d pollers", n, pollers)

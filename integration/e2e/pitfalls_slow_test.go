@@ -123,6 +123,12 @@ func TestThousandsInFlightWhenMastersHang(t *testing.T) {
 			if hung == 1 && all.noQuorum > 0 || hung == 2 && all.noQuorum == 0 {
 				t.Errorf("%d of %d had no quorum with %d masters hung, for instance %s", all.noQuorum, conns*each, hung, all.fault)
 			}
+			attempt := 0 // an acquire that gets NOQUORUM may still hold its key
+			eventually(t, 3*soon, func() error {
+				attempt++
+				got := do(t, p.Addr, acquire(fmt.Sprint("afterwards:", attempt), "t", lockTTL)...)
+				return errorUnless(got == "+OK", "an acquire after the hang got "+got)
+			})
 		})
 	}
 }

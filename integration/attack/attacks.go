@@ -54,8 +54,6 @@ func attackNamed(name string) *attack {
 func (a *attack) check(s sample) error {
 	limit := int64(2*buffers + ownMemory + s.events.Open*perConnection)
 	switch {
-	case s.victims.Failed > 0:
-		return fmt.Errorf("%d of %d cycles of the victims failed, one with %s", s.victims.Failed, s.victims.Cycles, s.victims.Fault)
 	case s.victims.Cycles == 0 || s.events.Sent == 0:
 		return fmt.Errorf("%d cycles of the victims and %d %s took place", s.victims.Cycles, s.events.Sent, a.unit)
 	case a.closes && s.events.Closed == 0:

@@ -123,6 +123,9 @@ func (s *stage) sample(a *attack, other string) (sample, error) {
 	err = errors.Join(finish(victim, &result.victims), finish(attacker, &result.events))
 	_, peak, memErr := p.Memory()
 	result.memory = peak - before
+	if v := result.victims; v.Failed > 0 {
+		err = errors.Join(err, fmt.Errorf("%d of %d cycles of the victims failed, one with %s", v.Failed, v.Cycles, v.Fault))
+	}
 	if !p.Alive() {
 		err = errors.Join(err, fmt.Errorf("the proxy died:\n%s", p.Log()))
 	}

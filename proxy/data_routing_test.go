@@ -38,6 +38,7 @@ func (c *testConn) exchange(pairs ...string) {
 func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 	plain := realredis.Run(t, "--databases", "32")
 	_, addr := serveBackend(t, realredis.Run(t, "--databases", "32").Addr, patience)
+	server := identify(t, plain.Addr)
 	const taken = "SET lock:a u NX EX 60"
 	for name, lines := range testenv.Sorted(map[string][]string{
 		"several keys": {"SET lock:a t NX EX 60", "SET a 1", "HSET lock:h f 1", "MGET lock:a a lock:h b lock:a", "EXISTS a lock:a a lock:h b", "TOUCH a lock:a", "UNLINK lock:h b", "DEL a lock:a", "MGET a lock:a"},
@@ -60,8 +61,8 @@ func TestBothSidesReplyLikeOneRedis(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, hello := range []string{"HELLO 2", "HELLO 3"} {
 				all := slices.Concat([]string{hello}, lines, []string{"DEL a b", "DEL lock:a lock:b"})
-				_, want, _ := strings.Cut(sayAll(t, plain.Addr, all...), "modules")
-				if _, got, _ := strings.Cut(sayAll(t, addr, all...), "modules"); got != want || got == "" {
+				want := afterHello(t, sayAll(t, plain.Addr, all...))
+				if got := afterHello(t, sayAll(t, addr, all...)); got != server.Reconcile(got, want) || got == "" {
 					t.Errorf("%s:\n got %.600q\nwant %.600q", hello, got, want)
 				}
 			}

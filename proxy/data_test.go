@@ -69,6 +69,7 @@ func sayAll(t testing.TB, addr string, lines ...string) string {
 // TestWhatIsNoLockIsAnsweredByItsRedis, to the byte, whatever comes at once.
 func TestWhatIsNoLockIsAnsweredByItsRedis(t *testing.T) {
 	redis, addr := serveData(t)
+	server := identify(t, redis.Addr)
 	for _, lines := range [][]string{
 		{"SET a 1", "GET a", "INCR a", "LPUSH a x", "NONSENSE a", "GET", "MGET a b c", "GET a", "DEL a b c"},
 		{"XADD s 1-1 f v", "XLEN s", "XREAD COUNT 5 STREAMS s 0", "HSET h f 1 g 2", "HGETALL h", "ZADD z 1.5 m", "ZRANGE z 0 -1 WITHSCORES", "PFADD p a", "FLUSHDB"},
@@ -93,10 +94,9 @@ func TestWhatIsNoLockIsAnsweredByItsRedis(t *testing.T) {
 			redis.Must("FLUSHALL")
 			got := sayAll(t, addr, all...)
 			if hello != "PING" { // which tells about the connection
-				_, want, _ = strings.Cut(want, "modules\r\n*0\r\n")
-				_, got, _ = strings.Cut(got, "modules\r\n*0\r\n")
+				want, got = afterHello(t, want), afterHello(t, got)
 			}
-			if got != want {
+			if got != server.Reconcile(got, want) {
 				t.Errorf("%s, %q\nredis %q\nproxy %q", hello, lines, want, got)
 			}
 		}

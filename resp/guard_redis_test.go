@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -19,6 +20,11 @@ import (
 // open if nothing comes any more. It takes that for granted 100 ms after what
 // is wanted has come.
 func converse(addr, in, want string) string {
+	return converseUntil(addr, in, func(got string) bool { return got == want })
+}
+
+// converseUntil is converse with a function that recognizes the wanted outcome.
+func converseUntil(addr, in string, wanted func(got string) bool) string {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		return err.Error()
@@ -29,7 +35,7 @@ func converse(addr, in, want string) string {
 	buf := make([]byte, 64<<10)
 	for {
 		patience := testenv.HangTimeout
-		if want == string(out)+"open" {
+		if wanted(string(out) + "open") {
 			patience = 100 * time.Millisecond
 		}
 		conn.SetReadDeadline(time.Now().Add(patience))
@@ -57,11 +63,15 @@ type conversation struct {
 // and the same end.
 func compare(t *testing.T, redis, ours string, table []conversation) {
 	t.Helper()
+	admin := realredis.Dial(t, redis, 2)
+	admin.Do([]string{"AUTH", "secret"}) // fails if the server needs no password
+	server := oracle.Identify(t, admin)
 	var wg sync.WaitGroup
-	for i, outcome := range outcomesOnRedis(t, redis, table) {
+	for i, outcome := range outcomesOnRedis(t, admin, table) {
 		wg.Go(func() {
 			c, want := table[i], unknownCommand.ReplaceAllString(outcome, "$1\r\n")
-			if got := converse(ours, c.in, want); got != want {
+			wanted := func(got string) bool { return got == server.Reconcile(got, want) }
+			if got := converseUntil(ours, c.in, wanted); !wanted(got) {
 				t.Errorf("%s:\n got %.300q\nwant %.300q, as Redis says", c.name, got, want)
 			}
 		})
@@ -71,12 +81,10 @@ func compare(t *testing.T, redis, ours string, table []conversation) {
 
 // outcomesOnRedis returns the result of each conversation in the format of converse. It asks
 // the server whether a connection is open, because silence may also mean a slow server.
-func outcomesOnRedis(t *testing.T, addr string, table []conversation) (outcomes []string) {
+func outcomesOnRedis(t *testing.T, admin *realredis.Conn, table []conversation) (outcomes []string) {
 	t.Helper()
-	admin := realredis.Dial(t, addr, 2)
-	admin.Do([]string{"AUTH", "secret"}) // fails if the server needs no password
 	for _, c := range table {
-		conn, err := net.Dial("tcp", addr)
+		conn, err := net.Dial("tcp", admin.RemoteAddr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +114,26 @@ func TestFaultsAreAnsweredAsByRedis(t *testing.T) {
 	for _, c := range slices.Concat(lengths(), types(), lines()) {
 		table = append(table, c, conversation{c.name + ", behind others", before + c.in})
 	}
+	server := oracle.Identify(t, realredis.Dial(t, redis, 2))
+	table = slices.DeleteFunc(table, func(c conversation) bool {
+		if strings.HasPrefix(c.name, "bulk header too long") {
+			return !server.Before(8, 2) // Redis 8.0 limits this header, but 8.6 and 8.8 keep reading
+		}
+		// After a line of white space, Valkey 8.1 reads an array as inline commands.
+		blank := strings.Contains(c.name, `" "`) || strings.Contains(c.name, `"\t"`) || strings.Contains(c.name, `"\r"`)
+		return server.Valkey && (blank || valkeyParsesDifferently(c.in))
+	})
 	compare(t, redis, ours.addr, append(table, foreigners()...))
+}
+
+// valkeyParsesDifferently reports whether the input has one of the inline arguments that Valkey 9 reads unlike Redis.
+func valkeyParsesDifferently(in string) bool {
+	arguments := []string{
+		`"a"b`, `'a'b`, `a"b"c`, "\"a\"\vb", // it continues an argument after the closing quote
+		` "a\"`, ` '\'`, // it lets an escaped quote close the last argument
+		" \xff", // it drops this byte
+	}
+	return slices.ContainsFunc(arguments, func(argument string) bool { return strings.Contains(in, argument) })
 }
 
 func TestFaultsBeforeLoginAreAnsweredAsByRedis(t *testing.T) {

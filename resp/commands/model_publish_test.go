@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 	"redlock-proxy/resp/realredis"
@@ -168,6 +169,7 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
 	conn, ear := realredis.Dial(t, addr, 2), realredis.Dial(t, addr, 2)
 	ear.Do([]string{"PSUBSCRIBE", "*"})
+	server := oracle.Identify(t, conn)
 	e := testEnv()
 	e.Receivers = func([]byte) int64 { return 1 }
 	for _, script := range []string{
@@ -200,7 +202,8 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 			if refused := strings.Contains(ours, "redlock-proxy"); refused && strings.Contains(script, "nope") {
 				continue
 			}
-			if ours != real || !slices.Equal(said, heard) {
+			same := func(ours, real string) bool { return ours == server.Reconcile(ours, real) }
+			if !same(ours, real) || !slices.EqualFunc(said, heard, same) {
 				t.Errorf("%s on %s:\nreal %q and %q\nours %q and %q", script, start, real, heard, ours, said)
 			}
 		}

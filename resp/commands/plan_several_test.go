@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp/lua"
 	"redlock-proxy/resp/realredis"
@@ -195,14 +196,14 @@ func TestScriptsOverSeveralKeysAreLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
 	for _, proto := range []int{2, 3} {
 		conn := realredis.Dial(t, addr, proto)
-		e := testEnv()
+		e, server := testEnv(), oracle.Identify(t, conn)
 		e.DefaultTTL = diffDefaultTTL
 		compared, refused := 0, 0
 		for _, c := range severalScripts() {
 			for _, first := range severalStates {
 				for _, second := range severalStates {
 					compared++
-					if compareSeveral(t, conn, e, proto, c, first, second) {
+					if compareSeveral(t, conn, server, e, proto, c, first, second) {
 						refused++
 					}
 				}
@@ -214,7 +215,7 @@ func TestScriptsOverSeveralKeysAreLikeRealRedis(t *testing.T) {
 
 // compareSeveral runs a script with a key in either state. It reports whether
 // it was refused for the reason we have.
-func compareSeveral(t *testing.T, conn *realredis.Conn, e *Env, proto int, c scriptCase, first, second startState) bool {
+func compareSeveral(t *testing.T, conn *realredis.Conn, server oracle.Server, e *Env, proto int, c scriptCase, first, second startState) bool {
 	t.Helper()
 	var pipeline [][]string
 	held := free()
@@ -247,7 +248,7 @@ func compareSeveral(t *testing.T, conn *realredis.Conn, e *Env, proto int, c scr
 	fail := func(format string, args ...any) {
 		t.Errorf("RESP%d, first %s, second %s, keys %q: %s\n%s", proto, first.name, second.name, c.keys, c.text, fmt.Sprintf(format, args...))
 	}
-	if !sameScriptReply(ours, replies[n-1]) {
+	if !sameScriptReply(ours, server.Reconcile(ours, replies[n-1])) {
 		fail("reply %q, want %q", ours, replies[n-1])
 	}
 	for i, key := range watched {

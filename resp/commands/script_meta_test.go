@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -104,8 +105,9 @@ func TestTypedRepliesInATransactionAreLikeRealRedis(t *testing.T) {
 		queued = append(queued, words(args))
 	}
 	for _, proto := range []int{2, 3} {
-		replies := realredis.Dial(t, addr, proto).Do(slices.Concat([][]string{{"MULTI"}}, queue, [][]string{{"EXEC"}})...)
-		if got, _ := free().execQueue(t, testEnv(), proto, nil, queued); got != replies[len(replies)-1] {
+		conn := realredis.Dial(t, addr, proto)
+		replies := conn.Do(slices.Concat([][]string{{"MULTI"}}, queue, [][]string{{"EXEC"}})...)
+		if got, _ := free().execQueue(t, testEnv(), proto, nil, queued); got != oracle.Identify(t, conn).Reconcile(got, replies[len(replies)-1]) {
 			t.Errorf("RESP%d:\ngot  %q\nwant %q", proto, got, replies[len(replies)-1])
 		}
 	}
@@ -129,7 +131,7 @@ func TestHashRepliesUnderRESP3AreLikeRealRedis(t *testing.T) {
 			`return {redis.call('hlen', KEYS[1]), redis.pcall('newercommand')}`,
 		} {
 			args := []string{"EVAL", text, "1", "a"}
-			if got, want := s.do(t, proto, args), conn.Do(args)[0]; got != want {
+			if got, want := s.do(t, proto, args), conn.Do(args)[0]; got != oracle.Identify(t, conn).Reconcile(got, want) {
 				t.Errorf("RESP%d: %s: got %q, want %q", proto, text, got, want)
 			}
 		}

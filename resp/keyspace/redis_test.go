@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/resp/catalog"
 	"redlock-proxy/resp/realredis"
 )
@@ -34,12 +35,14 @@ func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 	failed, done := 0, map[string]int{}
 	for _, proto := range []int{2, 3} {
 		conn := realredis.Dial(t, addr, proto)
+		server := oracle.Identify(t, conn)
 		for seed := range uint64(runs) {
 			r := &chooser{rand.New(rand.NewPCG(seed, uint64(proto)))}
 			pipeline := [][]string{{"FLUSHALL"}}
 			for range length {
 				pipeline = append(pipeline, r.withContents(r.command(names))...)
 			}
+			pipeline = slices.DeleteFunc(pipeline, func(args []string) bool { return differsOn(server, args) })
 			real := conn.Do(pipeline...)
 			value := []byte(nil)
 			for i, args := range pipeline[1:] {
@@ -50,7 +53,7 @@ func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 				reply := k.Do(words(args), time.Now())
 				value = k.Encode(nil)
 				ours := string(reply.Append(nil, proto))
-				if sameReply(args, ours, real[i+1]) {
+				if sameReply(args, ours, server.Reconcile(ours, real[i+1])) {
 					if real[i+1][0] != '-' {
 						done[args[0]]++
 					}
@@ -70,8 +73,24 @@ func TestRandomCommandsAreLikeRealRedis(t *testing.T) {
 	}
 }
 
-// sameReply allows remaining times to be those of a moment later, and doubles to be as
-// short as newer servers write them. Redis 7.0 keeps no order in sets.
+// differsOn reports whether a server is known to treat a command unlike the proxy.
+func differsOn(server oracle.Server, args []string) bool {
+	name := args[0]
+	switch {
+	case (name == "zrank" || name == "zrevrank") && len(args) == 4:
+		return server.Before(7, 2) // it lacks WITHSCORE
+	case name[0] == 'z' && (slices.Contains(args, "0x10") || slices.Contains(args, " 1")):
+		// Valkey 9 and Redis 8.0 to 8.6 reject these forms of a score in some commands.
+		return server.Valkey || !server.Before(8, 0) && server.Before(8, 8)
+	case name == "lrem" && args[2] == "-9223372036854775808":
+		return server.Before(7, 4) // it accepts this count
+	case name == "lset" && args[2] == "9223372036854775807":
+		return !server.Before(7, 2) // the index overflows in a listpack, and selects an element
+	}
+	return false
+}
+
+// sameReply allows remaining times to be those of a moment later. Redis 7.0 keeps no order in sets.
 func sameReply(args []string, ours, real string) bool {
 	if ours == real {
 		return true
@@ -82,23 +101,16 @@ func sameReply(args []string, ours, real string) bool {
 		slices.Sort(b)
 		return slices.Equal(a, b)
 	}
-	if len(a) != len(b) || args[0][0] != 'z' && !strings.HasSuffix(args[0], "ttl") {
+	if !strings.HasSuffix(args[0], "ttl") {
 		return false
 	}
 	slack := testenv.HangTimeout.Seconds()
 	if args[0] == "pttl" {
 		slack *= 1000
 	}
-	for i := range a {
-		x, errX := strconv.ParseFloat(strings.TrimLeft(a[i], ":,"), 64)
-		y, errY := strconv.ParseFloat(strings.TrimLeft(b[i], ":,"), 64)
-		length := strings.HasPrefix(a[i], "$") && strings.HasPrefix(b[i], "$")
-		later := args[0][0] != 'z' && x > 0 && y > 0 && math.Abs(x-y) < slack
-		if a[i] != b[i] && !length && (errX != nil || errY != nil || x != y && !later) {
-			return false
-		}
-	}
-	return true
+	x, errX := strconv.ParseFloat(strings.TrimPrefix(a[0], ":"), 64)
+	y, errY := strconv.ParseFloat(strings.TrimPrefix(b[0], ":"), 64)
+	return errX == nil && errY == nil && x > 0 && y > 0 && math.Abs(x-y) < slack
 }
 
 // chooser makes up commands.
@@ -165,6 +177,8 @@ func (r *chooser) word(name string, at int) string {
 		return r.pick("match", "match", "count", "*", "[ab]", "0", "1000")
 	case n > 9 && strings.HasSuffix(name, "store") && at > 3:
 		return r.pick("weights", "aggregate", "min")
+	case n > 4 && (name == "zrank" || name == "zrevrank") && at == 3:
+		return "withscore"
 	case n > 1 && name == "lmove":
 		return r.pick("left", "RIGHT")
 	case n > 1 && name == "linsert" && at == 2:

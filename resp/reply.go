@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"math"
 	"strconv"
 
 	"github.com/tidwall/redcon"
@@ -103,7 +102,7 @@ func AppendVerbatim(dst []byte, proto int, format, s string) []byte {
 	return append(dst, '\r', '\n')
 }
 
-// AppendDouble appends f, as short as reads back the same.
+// AppendDouble appends f as a reply, with the text of [AppendFloat].
 func AppendDouble(dst []byte, proto int, f float64) []byte {
 	var room [32]byte
 	text := AppendFloat(room[:0], f)
@@ -133,20 +132,4 @@ func appendHeader(dst []byte, kind byte, n int64) []byte {
 	dst = append(dst, kind)
 	dst = strconv.AppendInt(dst, n, 10)
 	return append(dst, '\r', '\n')
-}
-
-// AppendFloat writes f as RESP3 wants it: inf, -inf and nan in lower case,
-// whole numbers without an exponent as far as they are exact.
-func AppendFloat(dst []byte, f float64) []byte {
-	switch {
-	case math.IsInf(f, 1):
-		return append(dst, "inf"...)
-	case math.IsInf(f, -1):
-		return append(dst, "-inf"...)
-	case math.IsNaN(f):
-		return append(dst, "nan"...)
-	case f != 0 && (math.Abs(f) < 1e-5 || math.Abs(f) >= 1e17):
-		return strconv.AppendFloat(dst, f, 'e', -1, 64)
-	}
-	return strconv.AppendFloat(dst, f, 'f', -1, 64)
 }

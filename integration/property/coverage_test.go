@@ -12,7 +12,7 @@ import (
 
 // unsupportedOptions are rejected by the proxy.
 var unsupportedOptions = map[string]string{
-	"ZRANGE": "BYLEX", "ZRANK": "WITHSCORE", "ZREVRANK": "WITHSCORE", "ZINTERSTORE": "COUNT", "ZUNIONSTORE": "COUNT",
+	"ZRANGE": "BYLEX", "ZINTERSTORE": "COUNT", "ZUNIONSTORE": "COUNT",
 }
 
 // documentedOptions reads the commands of a server and their options from COMMAND DOCS.

@@ -58,7 +58,7 @@ var syntax = map[string][]string{
 		"ZREM key member [member]", "ZREMRANGEBYRANK key index index", "ZREMRANGEBYSCORE key bound bound",
 		"ZPOPMIN key [count]", "ZPOPMAX key [count]", "BZPOPMIN key [key] 0.01", "BZPOPMAX key [key] 0.01",
 		"ZCARD key", "ZCOUNT key bound bound", "ZSCORE key member", "ZMSCORE key member [member]",
-		"ZRANK key member", "ZREVRANK key member",
+		"ZRANK key member", "ZREVRANK key member", "ZRANK key member WITHSCORE", "ZREVRANK key member WITHSCORE",
 		"ZRANGE key (index index|bound bound BYSCORE [LIMIT index index]) [REV] [WITHSCORES]",
 		"ZREVRANGE key index index [WITHSCORES]",
 		"ZRANGEBYSCORE key bound bound [WITHSCORES] [LIMIT index index]",

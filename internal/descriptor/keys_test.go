@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/resp/realredis"
 )
 
@@ -98,9 +99,13 @@ func TestKeysAndAccessAreLikeRealRedis(t *testing.T) {
 				useServer(t, server)
 			}
 			conn := realredis.Dial(t, realredis.Run(t).Addr, 2)
+			lacksWithScore := oracle.Identify(t, conn).Before(7, 2)
 			for _, d := range descriptor.All() {
 				if slices.Contains(lacks, d.Name) || strings.HasPrefix(d.Name, "redlock") {
 					continue
+				}
+				if lacksWithScore && (d.Name == "zrank" || d.Name == "zrevrank") {
+					d.Arity = 3
 				}
 				for _, call := range callsOf(d) {
 					if got, want := fmt.Sprint(keysOf(call)), fmt.Sprint(serverKeys(conn, call)); got != want {

@@ -21,6 +21,7 @@ func TestEdgeCasesAreLikeRealRedis(t *testing.T) {
 		"SRANDMEMBER count":         "sadd g a; srandmember g x; srandmember g 99999999999",
 		"repeated ZRANGE options":   "zadd g 1 a; zrange g 0 1 rev rev; zrange g 0 1 byscore byscore",
 		"MSET without a last value": "mset g 1 other",
+		"notation of scores":        "zadd g 1e-7 a 0.000012 b 0.0001234567 c 1767560030.123 d 1767560030.1234567 e 1e17 f 1e22 g; zrange g 0 -1 withscores; zscan g 0",
 		"sets as sources":           "sadd {g}s a b; zadd g 5 b 6 c; expire g 100000; zunionstore g 2 g {g}s weights 1 3; zrange g 0 -1 withscores; ttl g",
 		"an empty result deletes":   "set g x; zinterstore g 1 {g}none; exists g",
 	} {

@@ -53,7 +53,7 @@ func (w *jsonWriter) value(v *Value, depth int) {
 		if math.IsInf(v.Num, 0) || math.IsNaN(v.Num) {
 			w.cannot(v, "must not be NaN or Inf")
 		}
-		w.out = appendNumber(w.out, v.Num, 14)
+		w.out = appendNumber(w.out, v.Num)
 	case KindString:
 		w.out = appendJSONString(w.out, v.Str)
 	case KindTable:

@@ -163,7 +163,7 @@ func (d *directive) integer(v Value) (prefix, digits string) {
 func (d *directive) appendFloat(out []byte, n float64) []byte {
 	sign, n := d.sign(math.Signbit(n)), math.Abs(n)
 	if math.IsInf(n, 0) || math.IsNaN(n) {
-		name := string(appendNumber(nil, n, 0))
+		name := string(appendNumber(nil, n))
 		if d.verb == 'E' || d.verb == 'G' {
 			name = strings.ToUpper(name)
 		}

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"redlock-proxy/resp"
 )
 
 // Kind is the type of a [Value].
@@ -97,17 +99,23 @@ func (v *Value) Text() ([]byte, bool) {
 	case KindString:
 		return v.Str, true
 	case KindNumber:
-		return appendNumber(nil, v.Num, 14), true
+		return appendNumber(nil, v.Num), true
 	}
 	return nil, false
 }
 
-// Argument converts as a call of a command does: with more digits than text.
+// Argument converts v to an argument of redis.call, as Redis 8 does. Unlike [Value.Text],
+// it keeps the full precision of a number.
 func (v *Value) Argument() ([]byte, bool) {
-	if v.Kind == KindNumber {
-		return appendNumber(nil, v.Num, 17), true
+	switch {
+	case v.Kind != KindNumber:
+		return v.Str, v.Kind == KindString
+	case v.Num == 0: // a score keeps the sign of zero, but an argument does not
+		return []byte("0"), true
+	case math.IsNaN(v.Num): // an argument keeps the sign of NaN, but a double reply does not
+		return v.Text()
 	}
-	return v.Str, v.Kind == KindString
+	return resp.AppendFloat(nil, v.Num), true
 }
 
 // Int64 cuts a number as C does on the machines that Redis runs on: what does
@@ -147,9 +155,8 @@ func parseNumber(b []byte) (float64, bool) {
 	return f, err == nil || math.IsInf(f, 0)
 }
 
-// appendNumber formats like C's "%.<digits>g": 14 digits where Lua makes a
-// string of a number, 17 where Redis makes an argument of it.
-func appendNumber(dst []byte, f float64, digits int) []byte {
+// appendNumber formats like C's "%.14g", which Lua uses to convert a number to a string.
+func appendNumber(dst []byte, f float64) []byte {
 	switch {
 	case f == math.Trunc(f) && math.Abs(f) < 1e14 && f != 0: // an integer has no -0
 		return strconv.AppendInt(dst, int64(f), 10)
@@ -163,7 +170,7 @@ func appendNumber(dst []byte, f float64, digits int) []byte {
 		}
 		return append(dst, "nan"...)
 	}
-	return strconv.AppendFloat(dst, f, 'g', digits, 64)
+	return strconv.AppendFloat(dst, f, 'g', 14, 64)
 }
 
 // nth is values[i], or Lua's nil if the list is too short.

@@ -13,6 +13,7 @@ var portableExpressions = []string{
 	"1700000000123%1000", "1700000000123456%1000000", "1700000000.123%60", "-7%3", "2^53%10",
 	"1700000000*1000+123456/1000", "0.1*3+0.7", "0.1*10-1", "10^15", "2^0.5", "1.5^7",
 	"math.floor(-0.5)", "math.ceil(30000/7)", "math.fmod(5.3,0.1)", "math.sqrt(2)", "math.pow(2,0.3)",
+	"1.1^50", "8.47^0.59", "6.94^5.11", "math.pow(2.11,-4.45)",
 	"tostring(1700000000123)", "tonumber('0x10')", "redis.sha1hex('a')",
 
 	// Numbers outside the range of an integer, which the processors convert differently.
@@ -25,12 +26,12 @@ var portableExpressions = []string{
 }
 
 // unlikeRedisExpressions have the same result on both proxies. Redis may differ, because C leaves
-// these conversions undefined, and its pow rounds differently from Go's.
+// these conversions undefined.
 var unlikeRedisExpressions = []string{
-	"string.format('%x',2^64)", "string.format('%c',2^40+65)", "('abc'):sub(2^63)", "1.1^50",
+	"string.format('%x',2^64)", "string.format('%c',2^40+65)", "('abc'):sub(2^63)",
 }
 
-// The results of nanExpressions depend on the processor, which chooses the sign of a new NaN.
+// The processors choose different signs for a new NaN, so the interpreter sets it.
 var nanExpressions = []string{
 	"0/0", "-(0/0)", "math.sqrt(-1)", "math.max(0/0,1)", "tostring(0/0)",
 	"string.format('%.3f',0/0)", "cmsgpack.pack(0/0)", "struct.pack('>d',0/0)",
@@ -66,19 +67,19 @@ func TestLuaAgreesAcrossArchitectures(t *testing.T) {
 	t.Cleanup(redis.Kill)
 
 	for _, group := range []struct {
-		name                 string
-		expressions          []string
-		arm64Same, redisSame bool // whether that result must equal the amd64 proxy's
+		name        string
+		expressions []string
+		redisSame   bool // whether its result must equal the amd64 proxy's
 	}{
-		{name: "portable", expressions: portableExpressions, arm64Same: true, redisSame: true},
-		{name: "unlike Redis", expressions: unlikeRedisExpressions, arm64Same: true},
+		{name: "portable", expressions: portableExpressions, redisSame: true},
+		{name: "unlike Redis", expressions: unlikeRedisExpressions},
 		{name: "NaN", expressions: nanExpressions, redisSame: true},
-		{name: "inexact modulo", expressions: moduloExpressions, arm64Same: true, redisSame: true},
+		{name: "inexact modulo", expressions: moduloExpressions, redisSame: true},
 	} {
 		t.Run(group.name, func(t *testing.T) {
 			for _, e := range group.expressions {
 				want := evaluate(t, amd64.Addr, e)
-				compare(t, e+" on arm64", evaluate(t, arm64.Addr, e), want, group.arm64Same)
+				compare(t, e+" on arm64", evaluate(t, arm64.Addr, e), want, true)
 				compare(t, e+" on Redis", evaluate(t, redis.Addr(), e), want, group.redisSame)
 			}
 		})

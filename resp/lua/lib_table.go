@@ -88,11 +88,11 @@ func mathLibrary() *Table {
 		"abs":   mathFunc("abs", math.Abs),
 		"ceil":  mathFunc("ceil", math.Ceil),
 		"floor": mathFunc("floor", math.Floor),
-		"sqrt":  mathFunc("sqrt", math.Sqrt),
+		"sqrt":  mathFunc("sqrt", sqrt),
 		"max":   mathFold("max", func(a, b float64) bool { return b > a }),
 		"min":   mathFold("min", func(a, b float64) bool { return b < a }),
 		"fmod":  mathPair("fmod", math.Mod),
-		"pow":   mathPair("pow", math.Pow),
+		"pow":   mathPair("pow", pow),
 		"huge":  Num(math.Inf(1)),
 		"pi":    Num(math.Pi),
 
@@ -106,7 +106,10 @@ func mathFunc(name string, f func(float64) float64) Value {
 }
 
 func mathPair(name string, f func(x, y float64) float64) Value {
-	return pure(name, func(a *arguments) Value { return Num(f(a.number(0), a.number(1))) })
+	return pure(name, func(a *arguments) Value {
+		x, y := a.number(0), a.number(1)
+		return Num(portableNaN(f(x, y), x, y))
+	})
 }
 
 // mathFold picks one of the arguments; better says that b is to replace a.

@@ -126,7 +126,7 @@ func (e *arithExpr) eval(m *Machine) (Value, error) {
 	x, okX := a.Number()
 	y, okY := b.Number()
 	if okX && okY {
-		return Num(arith(e.op, x, y)), nil
+		return Num(portableNaN(arith(e.op, x, y), x, y)), nil
 	}
 	switch h := eitherMetamethod(&a, &b, arithEvents[e.op]); {
 	case h.Kind != KindNil:
@@ -154,7 +154,7 @@ func arith(op byte, x, y float64) float64 {
 	case '%':
 		return x - float64(math.Floor(x/y)*y) // the conversion prevents a fused multiply-add, which rounds otherwise
 	}
-	return math.Pow(x, y)
+	return pow(x, y)
 }
 
 func (e *negateExpr) eval(m *Machine) (Value, error) {

@@ -28,6 +28,10 @@ step_unit() { # the README's test command
 	go test ./...
 }
 
+step_redis8() { # the unit tests that compare replies with a real server, with Redis 8
+	.ci/unit-tests redis8
+}
+
 step_race() { # the unit tests that use several goroutines, with the race detector
 	.ci/unit-tests race
 }

@@ -46,6 +46,10 @@ func (g *Guard) readSocket(fd uintptr) (done bool) {
 // fill reads from the socket fd what there is, and reports false, holding no
 // shared memory, if that is nothing.
 func (u *buffer) fill(fd uintptr) (done bool, err error) {
+	if u.data == nil {
+		// room would do the same, but on arm64 its extra frame doubles the stack of an idle connection.
+		u.move(bigRead)
+	}
 	room := u.room(bigRead)
 	n, err := socket.Read(fd, room)
 	if n > 0 {

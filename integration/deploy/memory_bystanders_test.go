@@ -79,11 +79,12 @@ func (b *bystanders) renew() error {
 
 func (b *bystanders) read() error { return expect(b.reader, `"value"`, "GET", "small") }
 
-// awaitAlone waits until the proxy has finished with the closed connections of a load.
+// awaitAlone waits until the proxy has finished with the closed connections of a load. Their
+// commands still run, which takes minutes in a guest of the package vm.
 func (b *bystanders) awaitAlone(t *testing.T) {
 	t.Helper()
 	const own = 3 // the holder, the reader, and the connection that asks
-	must(t, harness.Eventually(time.Minute, func() error {
+	must(t, harness.Eventually(5*time.Minute, func() error {
 		clients, err := harness.Do(b.proxy.Addr, "CLIENT", "LIST")
 		if n := strings.Count(clients, "laddr="); err != nil || n > own {
 			return fmt.Errorf("%d clients remain (%v)", n, err)

@@ -15,6 +15,7 @@ type busyConnection struct {
 	key           string
 	lock          reusedLock
 	before, after [][]string
+	extends       bool // a watchdog's extension precedes the release
 }
 
 // startBusyConnections connects over TCP and TLS, with each kind of traffic and each lock in the register.
@@ -24,17 +25,23 @@ func startBusyConnections(t *testing.T) (paused, other *harness.Proxy, all []bus
 	other = startProxy(t, m, "--consensus-keys", "*:del")
 	read, ping := []string{"EXISTS", "status"}, []string{"PING"}
 	for traffic, c := range map[string]busyConnection{
-		"followed":         {after: [][]string{ping}},
-		"after a read":     {before: [][]string{read}},
-		"among many":       {before: slices.Repeat([][]string{ping, read}, 200), after: [][]string{read}},
-		"after much input": {before: [][]string{read, {"ECHO", strings.Repeat("x", 40_000)}}, after: [][]string{ping}},
+		"followed":           {after: [][]string{ping}},
+		"after a read":       {before: [][]string{read}},
+		"after an extension": {extends: true, after: [][]string{ping}},
+		"among many":         {before: slices.Repeat([][]string{ping, read}, 200), after: [][]string{read}},
+		"after much input":   {before: [][]string{read, {"ECHO", strings.Repeat("x", 40_000)}}, after: [][]string{ping}},
 	} {
 		for _, kind := range []string{"hash", "del"} {
 			c.lock = reusedLocks[kind]
-			c.Conn, c.key = dial(t, paused.Addr), "TCP:"+traffic+":"+kind
-			all = append(all, c)
-			c.Conn, c.key = dialTLS(t, tlsAddr, keys.config(t, harness.KeyPair{})), "TLS:"+traffic+":"+kind
-			all = append(all, c)
+			for transport, conn := range map[string]*harness.Conn{
+				"TCP": dial(t, paused.Addr), "TLS": dialTLS(t, tlsAddr, keys.config(t, harness.KeyPair{})),
+			} {
+				c.Conn, c.key = conn, transport+":"+traffic+":"+kind
+				if c.extends {
+					c.before = [][]string{{"PEXPIRE", c.key, abandonedTTL}, {"PTTL", c.key}}
+				}
+				all = append(all, c)
+			}
 		}
 	}
 	return paused, other, all
@@ -96,6 +103,8 @@ func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {
 	paused, other, all := startBusyConnections(t)
 	elsewhere := dial(t, other.Addr)
 	for _, c := range all {
+		expect(t, elsewhere, c.lock.granted, c.lock.acquire(c.key, "me")...) // both proxies write the key
+		expect(t, elsewhere, ":1", c.lock.release(c.key)...)
 		expect(t, c.Conn, c.lock.granted, c.lock.acquire(c.key, "me")...)
 	}
 
@@ -104,6 +113,7 @@ func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {
 		c.sendEach(t, slices.Concat(c.before, [][]string{c.lock.release(c.key)}, c.after)...)
 	}
 	serveInPlace(t, other)
+	expect(t, elsewhere, ":1", "INCR", "status") // the reads show the paused proxy a write of the other one
 	paused.Thaw()
 
 	for _, c := range all {

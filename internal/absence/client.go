@@ -34,7 +34,8 @@ type Client struct {
 	read       time.Duration // when it read the present batch
 	arrived    time.Duration // when that batch may have arrived, at the earliest
 	backlog    time.Duration // how long the next batch may have waited for the reader
-	unread     time.Duration // see [Client.UnreadFor]
+	sent       time.Duration // when it reached the socket, at the earliest; see [Client.UnreadFor]
+	isUndated  bool          // sent is only the start of an absence
 	continues  bool          // it has read a part of the next batch together with the present one
 	receiving  *replacement  // since which input has arrived
 	firstInput time.Duration // when it read the first of that input
@@ -114,9 +115,10 @@ func (c *Client) Received(several bool) {
 	c.read = c.monitor.cfg.Clock.Now()
 	c.arrived = c.read - c.backlog
 	if c.isInner {
+		c.sent = c.read
 		return
 	}
-	c.unread = c.longestUnread(several)
+	c.sent, c.isUndated = c.date(several)
 	r := c.monitor.replaced.Load()
 	if r == c.follows.Load() || c.arrived < r.found {
 		return
@@ -129,22 +131,24 @@ func (c *Client) Received(several bool) {
 	}
 }
 
-// longestUnread returns how long a new batch may have waited for the reader, or never if that has no bound.
-func (c *Client) longestUnread(several bool) time.Duration {
+// date returns when a new batch reached the socket. The kernel knows only when the latest input
+// arrived, so several commands are undated, and count from the start of the absence.
+func (c *Client) date(several bool) (sent time.Duration, isUndated bool) {
 	isHeld := c.monitor.holds(0, c.read)
-	if !isHeld && !c.IsOutdated() {
-		return 0
+	switch {
+	case isHeld && several:
+		return c.monitor.absentSince(c.read), true
+	case !isHeld && !c.IsOutdated():
+		return c.read, false
+	case c.continues && c.isUndated:
+		return c.sent, true
 	}
-	if c.continues && c.unread == never {
-		return never
-	}
-	age := c.conn.InputAge()
+	latestInput := c.read - c.conn.InputAge()
 	// On a busy machine, the inquiry can end before the reader runs.
-	mayDateFromAbsence := isHeld || min(c.arrived, c.read-age) < c.monitor.replaced.Load().found+catchUpTime
-	if several && mayDateFromAbsence {
-		return never // the kernel knows only when the last command arrived
+	if r := c.monitor.replaced.Load(); several && min(c.arrived, latestInput) < r.found+catchUpTime {
+		return r.since, true
 	}
-	return age
+	return latestInput, false
 }
 
 // UnreadFor returns how long the present batch may have waited before [Client.ReadAt]. It is measured
@@ -153,7 +157,7 @@ func (c *Client) UnreadFor() time.Duration {
 	if c == nil {
 		return 0
 	}
-	return c.unread
+	return c.read - c.sent
 }
 
 // ReadAt returns the Clock time at which the reader read the present batch. Reader only.

@@ -153,6 +153,16 @@ func (m *Monitor) holds(db int, at time.Duration) bool {
 	return unnoticed || at >= time.Duration(m.heldFrom.Load())
 }
 
+// absentSince returns the start of the absence that [Monitor.holds] has found in database 0.
+func (m *Monitor) absentSince(now time.Duration) time.Duration {
+	unnoticed := now - m.database(0).gap(now)
+	since := min(unnoticed, time.Duration(m.heldFrom.Load())-Limit)
+	if r := m.replaced.Load(); r != nil && r.found >= now { // the inquiry has ended meanwhile
+		return min(since, r.since)
+	}
+	return since
+}
+
 // isInOutage reports whether the masters are unreachable, so that no inquiry can end soon. A pause
 // can cost the proxy its connections too, but it opens them again at once.
 func (m *Monitor) isInOutage(db int, now time.Duration) bool {

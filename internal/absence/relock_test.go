@@ -93,3 +93,20 @@ func TestWhichGrantsAReleaseMustSpare(t *testing.T) {
 		})
 	}
 }
+
+func TestLaterPauseDoesNotDateAReleaseFromAnEarlierOne(t *testing.T) {
+	s, p := newSite(2)
+	p[0].pause(4 * time.Second)
+	s.run(2 * time.Second)
+	lockCommand(p[1].connect())
+	s.run(time.Minute)
+
+	r := &busyReader{site: s}
+	r.client = p[0].Accept(r)
+	p[0].pause(1600 * ms)
+	r.send(1600 * ms)
+	r.read(2, false, 100*ms)
+	if from, to, waited := absence.RelockPeriod(r.client.In(0), r.client.ReadAt(), r.client.UnreadFor()); waited || p[0].replaced != 1 {
+		t.Errorf("after %d replacements, the release spares the locks from %v to %v; want one, and no lock", p[0].replaced, from, to)
+	}
+}

@@ -1,6 +1,9 @@
 package absence
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // A command that was sent during a cut arrives with TCP's next retransmission. The pauses between
 // retransmissions double, so that can take as long again as the cut has lasted.
@@ -22,6 +25,8 @@ type replacement struct {
 	delivered time.Duration // by then, everything that was sent during the absence has arrived
 	cutOff    bool          // the masters were silent, so the clients' closes may not have arrived either
 	timedOut  bool          // a command from this absence or an overlapping one can be delayed by RedissonTimeout
+
+	lateRenewals sync.Map // from lockName to lateRenewal; see renewals.go
 }
 
 func newReplacement(since, now time.Duration, cutOff bool, previous *replacement) *replacement {

@@ -19,6 +19,7 @@ import (
 //     was not replaced, or that the client still waits.
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
+//     An extension that has waited too does not count.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -121,11 +122,29 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 		return nil
 	}
 	for i := range r.Accessed {
-		if at, ok := w.releasesPeersLock(r, &r.Accessed[i], t.Arrived); ok && earliestRelock < at && at < latestRelock {
+		a := &r.Accessed[i]
+		at, ok := w.releasesPeersLock(r, a, t.Arrived)
+		if at = absence.TimelyRenewal(t.Origin, a.Key, at); ok && earliestRelock < at && at < latestRelock {
 			return errStale
 		}
+		w.noteLateRenewal(a, t)
 	}
 	return nil
+}
+
+// noteLateRenewal keeps a task that has waited through an absence from changing the age of a lock.
+func (w *workspace) noteLateRenewal(a *Access, t *Task) {
+	if !a.Written {
+		return
+	}
+	if a.wasFree() {
+		absence.ForgetLateRenewal(t.Origin, a.Key)
+		return
+	}
+	ttl, left := w.keys.Lifetime(a.Key)
+	if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
+		absence.NoteLateRenewal(t.Origin, a.Key, w.s.now(), absence.TimelyRenewal(t.Origin, a.Key, previous))
+	}
 }
 
 // releasesPeersLock reports whether a run has released a lock whose group another proxy has written after

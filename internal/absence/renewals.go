@@ -17,6 +17,12 @@ type lateRenewal struct {
 	previous time.Duration // the latest grant or renewal by any other command
 }
 
+// mayShowAs reports whether a lock's latest renewal can be this one. The masters date it when its round arrives.
+func (r lateRenewal) mayShowAs(latest time.Duration) bool {
+	const slowestRound = time.Second
+	return r.at-datingError <= latest && latest <= r.at+slowestRound
+}
+
 // NoteLateRenewal records that a command has renewed a lock at a Clock time. previous is the lock's
 // [TimelyRenewal] before that. [RelockPeriod] must apply to the command, as in the other functions here.
 func NoteLateRenewal(o Origin, key []byte, at, previous time.Duration) {
@@ -32,7 +38,7 @@ func ForgetLateRenewal(o Origin, key []byte) {
 // is the time that the lock itself shows.
 func TimelyRenewal(o Origin, key []byte, latest time.Duration) time.Duration {
 	noted, _ := o.replacement().lateRenewals.Load(lockName{o.db, string(key)})
-	if late, ok := noted.(lateRenewal); ok && (latest-late.at).Abs() <= datingError {
+	if late, ok := noted.(lateRenewal); ok && late.mayShowAs(latest) {
 		return late.previous
 	}
 	return latest

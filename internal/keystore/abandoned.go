@@ -123,7 +123,7 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	}
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
-		at, ok := w.releasesPeersLock(r, a, t.Arrived)
+		at, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread)
 		if at = absence.TimelyRenewal(t.Origin, a.Key, at); ok && earliestRelock < at && at < latestRelock {
 			return errStale
 		}

@@ -144,6 +144,8 @@ type simConn struct {
 	admitting  bool // the reader waits for that command to start, and reads nothing
 	unreadPing bool // a PING is on its way, or waits in the socket
 
+	closeRace closeRace // of its latest lock command
+
 	reply func(ok bool, err error) // nil unless the client waits
 }
 
@@ -179,7 +181,7 @@ func (c *simConn) close() {
 	if arrival > 0 {
 		arrival += c.front.closeDelay
 	}
-	s.AfterFunc(arrival, func() { c.closed = true })
+	s.AfterFunc(arrival, func() { c.closed, c.closeRace.closedAt = true, s.now })
 	c.front.proxy.AfterFunc(arrival, func() { c.gone = true })
 }
 
@@ -251,10 +253,11 @@ func (c *simConn) admit(command simCommand, arrived time.Duration) {
 	}
 	c.client.Served(false)
 	c.admitting = false
+	c.closeRace.startedInOutage = c.isHeldInOutage()
 	defer c.readPing()
 	command(p, caller, func(ok bool, err error) {
 		if ok {
-			c.applied = p.s.now
+			c.applied, c.closeRace.appliedOutdated = p.s.now, c.client.IsOutdated()
 		}
 		if !c.dead {
 			c.answer(ok, err)

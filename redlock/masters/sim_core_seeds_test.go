@@ -184,6 +184,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfDistantProxies/registers":    {100200054, 193779192},
 	"TestSimulationOfKeyspace/lock/delays":        {194304621},
 	"TestSimulationOfKeyspace/pair/losses":        {50161170},
+	"TestSimulationOfPauses":                      {1253},
 	"TestSimulationOfRacesAtARemoval":             {34, 155},
 	"TestSimulationOfRegisters":                   {95170480, 99600570, 100100160, 100300850},
 	"TestSimulationOfSharedTokens/short":          {99200068},
@@ -196,6 +197,7 @@ var defaultRegressionSeeds = map[string][]uint64{
 	"TestSimulationOfOverlappingRestarts/with_faults": {97300034},
 	"TestSimulationOfOKToStopAfterFaults":             {152977379},
 
+	"TestSimulationOfAbandonedReleases/host_cut":         {500148},
 	"TestSimulationOfAbandonedReleases/masters_cut":      {237, 6481},
 	"TestSimulationOfReleasesAbandonedAfterAnAbsence":    {17, 272, 353, 50161197, 50161277, 50161572, 50161617},
 	"TestSimulationOfReleasesBesideRenewals/short_stall": {6465},

@@ -102,6 +102,8 @@ type movingClient struct {
 	pings    bool          // it then sends a PING after a release that it has given up
 	unclosed *simConn      // on which it has given up a release
 	gaveUp   time.Duration // when a release last timed out
+	timedOut []*simConn    // on which releases have timed out
+	granted  time.Duration // when it last got the lock
 	called   time.Duration // when the latest call began
 	giveUp   func()        // makes that call time out, unless it has ended
 }
@@ -134,6 +136,7 @@ func (c *movingClient) call(command simCommand, then func(ok bool, err error)) {
 func (c *movingClient) lock(then func()) {
 	c.call(c.form.acquire(c.key, "me"), func(granted bool, _ error) {
 		if c.holds = granted; granted {
+			c.granted = c.now
 			c.count.grants++
 			then()
 		} else {
@@ -153,7 +156,7 @@ func (c *movingClient) unlock(then func()) {
 		}
 		if errors.Is(err, errTimeout) {
 			c.count.abandoned++
-			c.gaveUp = c.now
+			c.gaveUp, c.timedOut = c.now, append(c.timedOut, conn)
 			if c.lingers {
 				c.unclosed = conn
 			}
@@ -178,6 +181,8 @@ func (c *movingClient) relockAt(at time.Duration) {
 				c.site.countOnce(expected.LateRelease, c.key)
 			} else if granted && c.metUnclosedRelease() {
 				c.site.countOnce(expected.UnclosedRelease, c.key)
+			} else if granted && c.metRetransmittedRelease() {
+				c.site.countOnce(expected.RetransmittedRelease, c.key)
 			} else if granted || err != nil {
 				c.fault("%s: a rival for a held lock got %v, %v", c.key, granted, err)
 			}

@@ -114,6 +114,10 @@ const (
 	// one had missed an extension, so the lock lost its quorum before the extended TTL had passed.
 	UnextendedCopy Failure = "unextended copy" // avoided by consensus: reasoned
 
+	// OvertakenRelease: a release timed out while it was in flight to the masters. Its client's read overtook
+	// it and showed the token, and the release then freed the lock. One Redis has the same race.
+	OvertakenRelease Failure = "overtaken release"
+
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
 	// among them assumed that another had removed a majority, so it wrongly answered 0. A fix would
 	// send every release through another proxy to the register, although a lock needs no winner.
@@ -192,4 +196,13 @@ const (
 	// PostponedCopy: one proxy compensated a master's clock step after another's resync had copied a lock
 	// there. A resync never shortens a copy without a grant ID, so the copy outlives its TTL by that step.
 	PostponedCopy Failure = "postponed copy" // avoided by consensus: reasoned
+)
+
+// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
+// together with those that no check recognizes.
+const (
+	// RetransmittedRelease: after a cut, TCP delivered an abandoned release just before its proxy reached
+	// the masters again. The release started at once, so it did not wait for its client's delayed close.
+	// It freed that client's next lock, although the proxy had found that it was replaced.
+	RetransmittedRelease Failure = "retransmitted release"
 )

@@ -1,0 +1,189 @@
+package masters
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	presence "redlock-proxy/internal/absence"
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/membership"
+)
+
+// This file recognizes and reproduces two expected failures in which a release runs after it has timed out.
+
+// releaseRace is what the masters have executed since a client's release got an error.
+type releaseRace struct {
+	token string
+	key   *byte         // identifies the release's calls, as in sim.rounds
+	at    time.Duration // when the client got the error
+
+	read      membership.Bitset // have shown the token to a later read of that client
+	overtaken membership.Bitset // those of them on which the release has then deleted it
+	freed     bool              // the lock has lost its quorum to those deletes
+	counted   bool
+}
+
+// noteFailedRelease takes the key of the failed operation itself, not a copy.
+func (c *simClient) noteFailedRelease(key []byte) {
+	c.failedRelease = releaseRace{token: string(c.token), key: &key[0], at: c.s.now}
+}
+
+// observeFailedRelease follows a call on a master, for expectOvertakenRelease.
+func (s *sim) observeFailedRelease(g *simMessage, v *verdict) {
+	if _, round := g.call.Round(); !round {
+		return
+	}
+	table, master := g.call.Table, g.link.index
+	for _, c := range s.clients {
+		r := &c.failedRelease
+		if r.key == nil {
+			continue
+		}
+		isRead := string(table.Token) == r.token && !changes(table, redlock.Set, redlock.Expire, redlock.Delete)
+		wasInFlight := &table.Key[0] == r.key && g.at < r.at
+		switch {
+		case isRead && v.mine && g.at >= r.at:
+			r.read.Set(master)
+		case wasInFlight && v.applied && string(v.before.Value) == r.token:
+			r.overtaken |= r.read & (1 << master)
+			left, quorum := s.copiesOf(table.Key, r.token), len(s.members())/2+1
+			r.freed = r.freed || left < quorum && left+countOf(r.overtaken) >= quorum
+			if c.holds() && c.expectOvertakenRelease() {
+				c.until, c.visible = s.now, s.now
+			}
+		}
+	}
+}
+
+// expectOvertakenRelease recognizes [expected.OvertakenRelease] for a client that takes itself for the holder.
+func (c *simClient) expectOvertakenRelease() bool {
+	r := &c.failedRelease
+	if !r.freed || r.token != string(c.token) {
+		return false
+	}
+	if !r.counted {
+		r.counted = true
+		c.s.expectFailure(expected.OvertakenRelease, string(simKey))
+	}
+	return true
+}
+
+// readOvertakesRelease has a release time out on stalled masters, which then execute a read through
+// proxy 1 first. The client works on if it reads its token. afterError runs before that read.
+func readOvertakesRelease(afterError func(*simClient)) *sim {
+	return format4.run(1, func(c *simConfig) {
+		c.stage(func(s *sim) {
+			holder, rival := newSimClient(s, 0), newSimClient(s, 1)
+			holder.token, rival.token, s.clients = []byte("a"), []byte("rival"), []*simClient{holder, rival}
+			release := s.release("a")
+			release.Key = bytes.Clone(release.Key)
+			stall := s.cfg.times().Timeout() + millis(210) // outlasts the release, but not the connections
+
+			s.lasts(3000)
+			s.succeeds(10, 0, "the acquire", s.acquireForLong("a"))
+			s.at(100, func() {
+				s.stallMasters(stall, 0, 1, 2)
+				for master := range s.masters {
+					s.block(0, master, int(stall.Milliseconds())+10)
+				}
+			})
+			s.ask(millis(101), 0, release, func(out *redlock.Outcome) {
+				if out.Err == nil {
+					s.fault("the scene needs a release that times out, got %+v", out)
+				}
+				holder.noteFailedRelease(release.Key)
+				afterError(holder)
+				s.ask(0, 1, readSwap(holder.token), func(out *redlock.Outcome) {
+					if out.Case == redlock.CaseMine {
+						holder.entitle(s.now, millis(10), lastTTL, "own token read")
+					}
+				})
+			})
+			s.try(2500, 1, s.acquire("rival"), func() { rival.entitle(s.now, s.now, 100, "acquire") })
+		})
+		c.tokens = uniqueTokens
+	})
+}
+
+func TestSimulatedOvertakenRelease(t *testing.T) {
+	wantOnlyFailure(t, readOvertakesRelease(func(*simClient) {}), expected.OvertakenRelease)
+}
+
+// Each case changes one fact of the failing scene, so the second holder must be reported as a violation.
+func TestOvertakenReleaseRejectsNearMisses(t *testing.T) {
+	for name, change := range map[string]func(*simClient){
+		"another command deletes the lock":    func(c *simClient) { c.failedRelease.key = new(byte) },
+		"the release is sent after the error": func(c *simClient) { c.failedRelease.at = 0 },
+		"the read is sent before the error":   func(c *simClient) { c.failedRelease.at += time.Millisecond },
+	} {
+		t.Run(name, func(t *testing.T) { wantViolation(t, readOvertakesRelease(change), `but c0 holds "a"`) })
+	}
+}
+
+// closeWait is how long a replaced proxy lets a new command wait for its client's close after a cut.
+const closeWait = 250 * time.Millisecond
+
+// closeRace is how a connection's lock command has met the client's close.
+type closeRace struct {
+	startedInOutage bool          // it started while the proxy was absent and had no quorum
+	appliedOutdated bool          // it took effect after the proxy had found that it was replaced
+	closedAt        time.Duration // when the close reached the proxy's kernel, or 0
+}
+
+// isHeldInOutage reports whether the proxy is absent, and still cut off from the masters.
+func (c *simConn) isHeldInOutage() bool {
+	p := c.front.proxy
+	return p.quorum.Silence() >= presence.Limit && c.client.In(0).Held(p.Now())
+}
+
+// metRetransmittedRelease recognizes [expected.RetransmittedRelease]: an abandoned release has freed the
+// client's next lock, and the wait that it skipped would have shown the close.
+func (c *movingClient) metRetransmittedRelease() bool {
+	return slices.ContainsFunc(c.timedOut, func(conn *simConn) bool {
+		race := conn.closeRace
+		skippedWait := conn.heldBack && race.startedInOutage
+		freedNextLock := race.appliedOutdated && conn.applied > c.granted
+		missedClose := conn.applied < race.closedAt && race.closedAt <= conn.received+closeWait
+		return skippedWait && freedNextLock && missedClose
+	})
+}
+
+// retransmitRelease cuts off the host of proxy 0 for longer than its client waits for a release. That release
+// arrives as the cut ends, before the proxy has reconnected, and the close follows just within closeWait.
+// change runs long afterwards.
+func retransmitRelease(change func(*movingClient, *simConn)) *sim {
+	f := newProxyFault(6, 2, skips{})
+	f.length = 4 * time.Second
+	f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
+		conn := c.conn
+		c.relockAt(f.begins + time.Millisecond)
+		f.AfterFunc(f.begins+2*f.length-f.now, func() { change(c, conn) })
+	})
+	f.keepBusy(f.proxies[1])
+	return f.run(func(f *proxyFault) {
+		f.cutMasters()
+		front := f.proxies[0].front
+		front.blocked, front.closeDelay = f.now+f.length, closeWait-time.Millisecond
+	})
+}
+
+func TestSimulatedRetransmittedRelease(t *testing.T) {
+	wantOnlyFailure(t, retransmitRelease(func(*movingClient, *simConn) {}), expected.RetransmittedRelease)
+}
+
+// Each case changes one fact of the failing scene, so the second holder must be reported as a violation.
+func TestRetransmittedReleaseRejectsNearMisses(t *testing.T) {
+	for name, change := range map[string]func(*movingClient, *simConn){
+		"the release was not delayed":  func(_ *movingClient, conn *simConn) { conn.heldBack = false },
+		"the masters were back":        func(_ *movingClient, conn *simConn) { conn.closeRace.startedInOutage = false },
+		"the proxy was not replaced":   func(_ *movingClient, conn *simConn) { conn.closeRace.appliedOutdated = false },
+		"the close came first":         func(_ *movingClient, conn *simConn) { conn.closeRace.closedAt = conn.received },
+		"the close missed the wait":    func(_ *movingClient, conn *simConn) { conn.closeRace.closedAt += closeWait },
+		"the client locked afterwards": func(c *movingClient, conn *simConn) { c.granted = conn.applied + 1 },
+	} {
+		t.Run(name, func(t *testing.T) { wantViolation(t, retransmitRelease(change), "a rival for a held lock got true") })
+	}
+}

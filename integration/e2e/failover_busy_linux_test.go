@@ -126,3 +126,58 @@ func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {
 		wantReply(t, c.key, c.Conn, ":0")
 	}
 }
+
+// A reader joins a shared lock that the other proxy has just granted, and releases it beside another command.
+func TestReaderThatJoinsAfterAPauseReleasesItsShare(t *testing.T) {
+	t.Parallel()
+	const readLock = `local owners = redis.call('exists', KEYS[1])
+redis.call('hincrby', KEYS[1], ARGV[1], 1) redis.call('pexpire', KEYS[1], ARGV[2]) return owners`
+	const readUnlock = `if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end return redis.call('hdel', KEYS[1], ARGV[1])`
+	m := startMasters(t, 3)
+	paused, other := startProxy(t, m), startProxy(t, m)
+	reader, elsewhere := dial(t, paused.Addr), dial(t, other.Addr)
+	expect(t, reader, ":0", "EXISTS", "lock")
+
+	suspendProxy(t, paused)
+	serveInPlace(t, other)
+	expect(t, elsewhere, ":0", "EVAL", readLock, "1", "lock", "first", abandonedTTL)
+	time.Sleep(200 * time.Millisecond) // the proxy cannot tell whether a later grant has preceded its return
+	sendOnly(t, reader, []string{"EVAL", readLock, "1", "lock", "second", abandonedTTL})
+	paused.Thaw()
+
+	wantReply(t, "the acquire", reader, ":1")
+	sendOnly(t, reader, []string{"EVAL", readUnlock, "1", "lock", "second"}, []string{"PING"})
+	wantReply(t, "the release", reader, ":1")
+	expect(t, elsewhere, ":1", "HLEN", "lock")
+}
+
+// A client whose acquire has timed out sends a release after it, in case the acquire still runs.
+func TestReleaseUndoesAnAcquireThatHasWaitedWithIt(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	paused, delay := startDelayedProxy(t, m, "--consensus-keys", "*")
+	other := startProxy(t, m, "--consensus-keys", "*")
+	elsewhere, conns := dial(t, other.Addr), map[string]*harness.Conn{}
+	delay(80 * time.Millisecond) // on distant masters, the release with a token takes its own round
+	for key, lock := range reusedLocks {
+		conns[key] = dial(t, paused.Addr)
+		expect(t, conns[key], lock.granted, lock.acquire(key, "me")...)
+		expect(t, conns[key], ":1", lock.release(key)...)
+		expect(t, conns[key], ":0", "EXISTS", key)
+	}
+
+	suspendProxy(t, paused)
+	serveInPlace(t, other)
+	for key, lock := range reusedLocks {
+		expect(t, elsewhere, lock.granted, lock.acquire(key, "me")...)
+		expect(t, elsewhere, ":1", lock.release(key)...)
+		sendOnly(t, conns[key], lock.acquire(key, "me"), lock.release(key))
+	}
+	paused.Thaw()
+
+	for key, lock := range reusedLocks {
+		wantReply(t, key, conns[key], lock.granted)
+		wantReply(t, key, conns[key], ":1")
+		expect(t, elsewhere, ":0", "EXISTS", key)
+	}
+}

@@ -34,7 +34,7 @@ type Client struct {
 	read       time.Duration // when it read the present batch
 	arrived    time.Duration // when that batch may have arrived, at the earliest
 	backlog    time.Duration // how long the next batch may have waited for the reader
-	sent       time.Duration // when it reached the socket, at the earliest; see [Client.UnreadFor]
+	sent       time.Duration // when the present batch reached the socket, at the earliest
 	isUndated  bool          // sent is only the start of an absence
 	continues  bool          // it has read a part of the next batch together with the present one
 	receiving  *replacement  // since which input has arrived
@@ -47,7 +47,8 @@ type standing struct {
 	conn       Connection
 	usesLocks  atomic.Bool
 	isRedisson atomic.Bool
-	dropped    atomic.Bool // see [Client.isDropped]
+	dropped    atomic.Bool  // see [Client.isDropped]
+	unreadFor  atomic.Int64 // see [Client.UnreadFor]
 	// follows is the latest replacement that the connection's input is known to follow. The
 	// connection is outdated while the monitor has a later one.
 	follows atomic.Pointer[replacement]
@@ -115,10 +116,12 @@ func (c *Client) Received(several bool) {
 	c.read = c.monitor.cfg.Clock.Now()
 	c.arrived = c.read - c.backlog
 	if c.isInner {
-		c.sent = c.read
 		return
 	}
 	c.sent, c.isUndated = c.date(several)
+	if unread := int64(c.read - c.sent); c.unreadFor.Load() != unread {
+		c.unreadFor.Store(unread)
+	}
 	r := c.monitor.replaced.Load()
 	if r == c.follows.Load() || c.arrived < r.found {
 		return
@@ -152,12 +155,12 @@ func (c *Client) date(several bool) (sent time.Duration, isUndated bool) {
 }
 
 // UnreadFor returns how long the present batch may have waited before [Client.ReadAt]. It is measured
-// only after an absence, and is 0 otherwise. Reader only.
+// only after an absence, and is 0 otherwise. An in-process connection reports that of its client.
 func (c *Client) UnreadFor() time.Duration {
 	if c == nil {
 		return 0
 	}
-	return c.read - c.sent
+	return time.Duration(c.unreadFor.Load())
 }
 
 // ReadAt returns the Clock time at which the reader read the present batch. Reader only.

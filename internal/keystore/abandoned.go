@@ -19,7 +19,7 @@ import (
 //     was not replaced, or that the client still waits.
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
-//     An extension that has waited too does not count.
+//     An extension that has waited too does not count, nor does a late grant to the same connection.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -44,6 +44,8 @@ type Releaser interface {
 	// Releases reports whether the run has released the lock at a key, or one level of a reentrant
 	// lock, and has stored no other data. isString is the type that the key had.
 	Releases(key []byte, isString bool) bool
+	// Acquires reports whether the run has given the lock at a key a new owner, possibly beside others.
+	Acquires(key []byte) bool
 }
 
 // checkOrigin voids a run that may act on a lock which the proxy first saw after an absence.
@@ -123,27 +125,29 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	}
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
-		at, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread)
-		if at = absence.TimelyRenewal(t.Origin, a.Key, at); ok && earliestRelock < at && at < latestRelock {
-			return errStale
+		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
+			at, isOwnGrant := absence.TimelyRenewal(t.Origin, a.Key, latest)
+			if earliestRelock < at && at < latestRelock && !isOwnGrant {
+				return errStale
+			}
 		}
-		w.noteLateRenewal(a, t)
+		w.noteLateRenewal(r, a, t)
 	}
 	return nil
 }
 
-// noteLateRenewal keeps a task that has waited through an absence from changing the age of a lock.
-func (w *workspace) noteLateRenewal(a *Access, t *Task) {
+// noteLateRenewal records a grant or an extension by a task that has waited through an absence.
+func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	if !a.Written {
 		return
 	}
-	if a.wasFree() {
-		absence.ForgetLateRenewal(t.Origin, a.Key)
+	if script, ok := r.Reply.(Releaser); a.wasFree() || ok && script.Acquires(a.Key) {
+		absence.NoteLateGrant(t.Origin, a.Key, w.s.now())
 		return
 	}
 	ttl, left := w.keys.Lifetime(a.Key)
 	if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
-		absence.NoteLateRenewal(t.Origin, a.Key, w.s.now(), absence.TimelyRenewal(t.Origin, a.Key, previous))
+		absence.NoteLateExtension(t.Origin, a.Key, w.s.now(), previous)
 	}
 }
 

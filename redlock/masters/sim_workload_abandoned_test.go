@@ -56,6 +56,9 @@ var _ keystore.Releaser = scriptReply{}
 
 func (r scriptReply) Releases([]byte, bool) bool { return r.releases }
 
+// Acquires is false because these locks have one owner, so a new owner finds the key free.
+func (r scriptReply) Acquires([]byte) bool { return false }
+
 // lockScript is a client's script on one key.
 type lockScript func(*keyspace.Keys) scriptReply
 

@@ -33,6 +33,11 @@ func (r *Result) Releases(key []byte, isString bool) bool {
 	return !r.storesData && slices.ContainsFunc(r.Uses, func(u Use) bool { return u.release >= needed && bytes.Equal(u.Key, key) })
 }
 
+// Acquires implements [keystore.Releaser].
+func (r *Result) Acquires(key []byte) bool {
+	return slices.ContainsFunc(r.Uses, func(u Use) bool { return u.Action == Acquired && bytes.Equal(u.Key, key) })
+}
+
 // noteAddition follows a write that may store something. Lowering a reentrant lock stores nothing.
 func (k *trace) noteAddition(d *descriptor.Descriptor, args [][]byte) {
 	if !d.Does(descriptor.Stores | descriptor.Updates) {

@@ -80,14 +80,15 @@ func readOvertakesRelease(afterError func(*simClient)) *sim {
 			holder.token, rival.token, s.clients = []byte("a"), []byte("rival"), []*simClient{holder, rival}
 			release := s.release("a")
 			release.Key = bytes.Clone(release.Key)
-			stall := s.cfg.times().Timeout() + millis(210) // outlasts the release, but not the connections
+			// The masters refuse a late call, so the stall must end within the margin of that check.
+			stall := s.cfg.times().Timeout() + millis(202)
 
 			s.lasts(3000)
 			s.succeeds(10, 0, "the acquire", s.acquireForLong("a"))
 			s.at(100, func() {
 				s.stallMasters(stall, 0, 1, 2)
 				for master := range s.masters {
-					s.block(0, master, int(stall.Milliseconds())+10)
+					s.proxies[0].links[master].busy = s.now + stall + time.Microsecond
 				}
 			})
 			s.ask(millis(101), 0, release, func(out *redlock.Outcome) {

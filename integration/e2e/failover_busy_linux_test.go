@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // busyConnection is one that carries other commands around a release, as a shared connection does.
@@ -94,6 +95,29 @@ func TestOtherInputDoesNotHideALateRelease(t *testing.T) {
 		c.wantNoErrors(t, c.after)
 		c.lock.wantHeld(t, next, c.key)
 	}
+}
+
+// The returning proxy first extends the lock as it had left it, in an attempt that the masters reject.
+func TestRejectedExtensionDoesNotHideAGrantAtTheEndOfAPause(t *testing.T) {
+	tier.Set(t, tier.Timing) // the release must be read before the inquiry ends
+	m, lock := startMasters(t, 3), reusedLocks["hash"]
+	paused, other := startProxy(t, m), startProxy(t, m)
+	c, next := dial(t, paused.Addr), dial(t, other.Addr)
+	extend := []string{"PEXPIRE", "lock", abandonedTTL}
+	expect(t, c, lock.granted, lock.acquire("lock", "me")...)
+	expect(t, c, ":1", extend...)
+
+	suspendProxy(t, paused)
+	sendOnly(t, c, extend, lock.release("lock"))
+	serveInPlace(t, other)
+	lock.lockAgain(t, next, "lock")
+	paused.Thaw()
+
+	wantReply(t, "the extension", c, ":1")
+	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+		t.Errorf("the release got %s, %v", got, err)
+	}
+	lock.wantHeld(t, next, "lock")
 }
 
 // Nobody has given up here, so each release must take effect: one that has waited through the pause,

@@ -19,7 +19,7 @@ import (
 //     was not replaced, or that the client still waits.
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
-//     An extension that has waited too does not count, nor does a late grant to the same connection.
+//     An extension that has waited too does not count, nor does a late grant of a free lock to the same connection.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -120,11 +120,16 @@ func (w *workspace) checkLateRelease(r *run, t *Task) error {
 // the proxy was replaced.
 func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	earliestRelock, latestRelock, waited := absence.RelockPeriod(t.Origin, t.Arrived, t.Unread)
-	if !waited {
+	if isUndated := t.Arrived == 0; !waited || isUndated { // a blocking pop or a flush
 		return nil
 	}
+	previousRun := t.lastRunAfterAbsence // which had no effect, or the task would not run again
+	t.lastRunAfterAbsence = w.s.now()
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
+		if previousRun != 0 {
+			absence.WithdrawLateRenewal(t.Origin, a.Key, previousRun)
+		}
 		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
 			at, isOwnGrant := absence.TimelyRenewal(t.Origin, a.Key, latest)
 			if earliestRelock < at && at < latestRelock && !isOwnGrant {
@@ -141,13 +146,17 @@ func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	if !a.Written {
 		return
 	}
-	if script, ok := r.Reply.(Releaser); a.wasFree() || ok && script.Acquires(a.Key) {
-		absence.NoteLateGrant(t.Origin, a.Key, w.s.now())
-		return
-	}
-	ttl, left := w.keys.Lifetime(a.Key)
-	if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
-		absence.NoteLateExtension(t.Origin, a.Key, w.s.now(), previous)
+	script, isScript := r.Reply.(Releaser)
+	switch at := t.lastRunAfterAbsence; {
+	case a.wasFree():
+		absence.NoteLateGrant(t.Origin, a.Key, at)
+	case isScript && !a.IsString && script.Acquires(a.Key):
+		absence.NoteLateShare(t.Origin, a.Key, at)
+	default:
+		ttl, left := w.keys.Lifetime(a.Key)
+		if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
+			absence.NoteLateExtension(t.Origin, a.Key, at, previous)
+		}
 	}
 }
 

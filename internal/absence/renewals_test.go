@@ -1,0 +1,56 @@
+package absence_test
+
+import (
+	"testing"
+	"time"
+
+	"redlock-proxy/internal/absence"
+)
+
+// In each case, the lock shows a renewal at the time late. Another proxy had granted it at the time granted.
+func TestLateRenewalsDoNotChangeTheAgeOfALock(t *testing.T) {
+	const granted, late = 3 * time.Second, 5 * time.Second
+	key := []byte("lock")
+	for name, tt := range map[string]struct {
+		scene      func(own, other absence.Origin)
+		want       time.Duration
+		isOwnGrant bool
+	}{
+		"no record": {func(_, _ absence.Origin) {}, late, false},
+		"two extensions": {func(own, other absence.Origin) {
+			absence.NoteLateExtension(own, key, late-ms, granted)
+			absence.NoteLateExtension(other, key, late, late-ms)
+		}, granted, false},
+		"a timely renewal after an extension": {func(own, _ absence.Origin) {
+			absence.NoteLateExtension(own, key, granted+ms, granted)
+		}, late, false},
+		"a rejected attempt with two extensions": {func(own, _ absence.Origin) {
+			absence.NoteLateExtension(own, key, late, granted)
+			absence.NoteLateExtension(own, key, late+ms, granted)
+			absence.WithdrawLateRenewal(own, key, late)
+		}, late, false},
+		"a rejected attempt after an extension": {func(own, _ absence.Origin) {
+			absence.NoteLateExtension(own, key, late, granted)
+			absence.NoteLateGrant(own, key, late+ms)
+			absence.WithdrawLateRenewal(own, key, late+ms)
+		}, granted, false},
+		"a grant":                       {func(own, _ absence.Origin) { absence.NoteLateGrant(own, key, late) }, late, true},
+		"a grant to another connection": {func(_, other absence.Origin) { absence.NoteLateGrant(other, key, late) }, late, false},
+		"a share after an extension": {func(own, _ absence.Origin) {
+			absence.NoteLateExtension(own, key, late-ms, granted)
+			absence.NoteLateShare(own, key, late)
+		}, late, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, p := newSite(2)
+			own, other := p[0].connect().In(0), p[0].connect().In(0)
+			p[1].keepBusy()
+			p[0].pause(4 * time.Second)
+			s.run(5 * time.Second)
+			tt.scene(own, other)
+			if got, isOwnGrant := absence.TimelyRenewal(own, key, late); got != tt.want || isOwnGrant != tt.isOwnGrant {
+				t.Errorf("got %v, %v; want %v, %v", got, isOwnGrant, tt.want, tt.isOwnGrant)
+			}
+		})
+	}
+}

@@ -91,17 +91,38 @@ func (c *testConn) readReplies(n int) (replies, messages string) {
 }
 
 func TestUnreadLongReplyDoesNotDelayARelease(t *testing.T) {
-	redis, s, addr := runData(t)
+	redis := realredis.Run(t)
 	long := storePattern(redis, "long", longValueRepeats)
-	c, rival := dial(t, addr), dial(t, addr)
-	c.exchange("SET lock:a me NX PX 600000", "+OK")
-	c.send("GET long", "PING", "GET absent", "DEL lock:a")
+	var gate sync.Mutex // holds back the backend's replies
+	s, addr := serveBackend(t, relayWith(t, func() string { return redis.Addr }, func(to io.Writer, from io.Reader) {
+		_, _ = io.Copy(gatedWriter{to, &gate}, from) // it ends with either connection
+	}), patience)
+	c, rival, backend := dial(t, addr), dial(t, addr), dial(t, redis.Addr)
+	c.exchange("GET absent", "$-1", "SET lock:a me NX PX 600000", "+OK")
+	// A command that misses the start of a long reply needs another connection, and waits for that reply.
+	gate.Lock()
+	c.send("GET long", "PING", "STRLEN absent", "DEL lock:a")
+	eventually(t, "the backend has both commands", func() bool { return strings.Contains(backend.ask("INFO", "commandstats"), "cmdstat_strlen") })
+	gate.Unlock()
 	eventually(t, "the lock is free", func() bool { return rival.ask("EXISTS", "lock:a") == ":0\r\n" })
 	if held := s.memory.held.Load(); held < int64(len(long)/2) {
 		t.Errorf("%d bytes are counted for an unread reply of %d", held, len(long))
 	}
 	c.wantLongReply(long)
-	c.want("+PONG", "$-1", ":1")
+	c.want("+PONG", ":0", ":1")
+}
+
+// gatedWriter waits before each write while its gate is locked.
+type gatedWriter struct {
+	to   io.Writer
+	gate *sync.Mutex
+}
+
+func (w gatedWriter) Write(b []byte) (int, error) {
+	w.gate.Lock()
+	to := w.to
+	w.gate.Unlock()
+	return to.Write(b)
 }
 
 func TestStalledReaderOfALongReplyIsEvictedAlone(t *testing.T) {

@@ -31,6 +31,7 @@ func probeTimeout() time.Duration {
 type bystanders struct {
 	proxy          limitedProxy
 	holder, reader *harness.Conn
+	backendMayHang bool // see [loadTest]
 
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -80,7 +81,7 @@ func (b *bystanders) renew() error {
 func (b *bystanders) read() error { return expect(b.reader, `"value"`, "GET", "small") }
 
 // awaitAlone waits until the proxy has finished with the closed connections of a load. Their
-// commands still run, which takes minutes in a guest of the package vm.
+// commands still run, which takes minutes in a guest of the package vm. So may the backend's.
 func (b *bystanders) awaitAlone(t *testing.T) {
 	t.Helper()
 	const own = 3 // the holder, the reader, and the connection that asks
@@ -91,6 +92,14 @@ func (b *bystanders) awaitAlone(t *testing.T) {
 		}
 		return nil
 	}))
+	if b.backendMayHang {
+		must(t, harness.Eventually(time.Minute, func() error {
+			if got, err := harness.Do(b.proxy.Addr, "GET", "small"); got != `"value"` {
+				return fmt.Errorf("the backend still hangs: %s, %v", got, err)
+			}
+			return nil
+		}))
+	}
 }
 
 func (b *bystanders) probe() error {
@@ -122,7 +131,8 @@ func (b *bystanders) check(t *testing.T) {
 	close(b.stop)
 	b.running.Wait()
 	t.Logf("renewals: %v; reads: %v; probes: %v", b.renewals, b.reads, b.probes)
-	if b.reads.failed > 0 {
+	backendHung := b.backendMayHang && strings.Contains(b.proxy.Log(), "not responding")
+	if b.reads.failed > 0 && !backendHung {
 		t.Errorf("reads of a small value have failed: %v, %v", b.reads, b.reads.first)
 	}
 	if err := harness.Eventually(10*time.Second, b.renew); err != nil {

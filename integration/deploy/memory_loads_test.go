@@ -36,6 +36,8 @@ type loadTest struct {
 	name   string
 	before func(*testing.T, limitedProxy)
 	load   load
+	// hangsBackend says that Redis builds gigabytes of replies at once, which can take longer than --data-timeout.
+	hangsBackend bool
 }
 
 // TestClientsCannotExceedTheMemoryLimit runs each load against a proxy under a memory limit.
@@ -104,7 +106,7 @@ func otherLoads() []loadTest {
 		{name: "subscribers", load: subscribers},
 		{name: "stalled senders", load: stalledSenders},
 		{name: "half-sent commands", load: unanswered(8500, set("cache", 100_000)[:40_000])},
-		{name: "unread data", before: store(set("cache", mib)), load: unread(1000, 4, "GET", "cache")},
+		{name: "unread data", before: store(set("cache", mib)), load: unread(1000, 4, "GET", "cache"), hangsBackend: true},
 		{name: "unread locks", before: store(set("lock:big", mib)), load: unread(1000, 4, "GET", "lock:big")},
 		{name: "unread largest locks", before: store(set("lock:big", 16e6)), load: unread(60, 1, "GET", "lock:big")},
 		{name: "unread MGETs", before: storeLocks(10), load: unread(200, 4, mget(10)...)},
@@ -121,6 +123,7 @@ func (l loadTest) run(t *testing.T, p limitedProxy) (served int) {
 		l.before(t, p)
 	}
 	others := startBystanders(t, p)
+	others.backendMayHang = l.hangsBackend
 	defer others.check(t)
 	t.Run("load", func(t *testing.T) { // its connections end with it
 		served = l.load(t, p)

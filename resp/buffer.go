@@ -71,8 +71,9 @@ func (u *buffer) park() {
 	n := len(u.bytes())
 	switch {
 	case u.shared == nil || n > bigRead/4:
-	case n == 0:
-		u.move(0)
+	case n == 0: // move would do the same, but on arm64 its frame doubles the stack of an idle connection
+		bigBuffers.Put(u.shared)
+		u.data, u.shared, u.start = nil, nil, 0
 	default:
 		u.move(2*n + minRead)
 	}

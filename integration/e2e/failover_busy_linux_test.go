@@ -120,6 +120,33 @@ func TestRejectedExtensionDoesNotHideAGrantAtTheEndOfAPause(t *testing.T) {
 	lock.wantHeld(t, next, "lock")
 }
 
+// The returning proxy first releases the lock as it had left it, and grants it to another thread on the same
+// connection, in an attempt that the masters reject.
+func TestRejectedAcquireDoesNotExemptTheReleaseBeforeIt(t *testing.T) {
+	tier.Set(t, tier.Timing) // the other proxy's grant must closely precede that attempt
+	for kind, refused := range map[string]string{"hash": ":0", "del": "$-1"} {
+		t.Run(kind, func(t *testing.T) {
+			m, lock := startMasters(t, 3), reusedLocks[kind]
+			paused, other := startProxy(t, m, "--consensus-keys", "del"), startProxy(t, m, "--consensus-keys", "del")
+			c, next := dial(t, paused.Addr), dial(t, other.Addr)
+			expect(t, c, lock.granted, lock.acquire(kind, "me")...)
+			expect(t, c, ":1", "PEXPIRE", kind, abandonedTTL)
+
+			suspendProxy(t, paused)
+			sendOnly(t, c, lock.release(kind), lock.acquire(kind, "another thread"))
+			serveInPlace(t, other)
+			lock.lockAgain(t, next, kind)
+			paused.Thaw()
+
+			if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+				t.Errorf("the release got %s, %v", got, err)
+			}
+			wantReply(t, "the other thread's acquire", c, refused)
+			expect(t, next, ":1", lock.release(kind)...)
+		})
+	}
+}
+
 // Nobody has given up here, so each release must take effect: one that has waited through the pause,
 // and one of a lock that the other proxy grants afterwards.
 func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {

@@ -12,47 +12,43 @@ type lockName struct {
 	key string
 }
 
-// lateRenewal is the grant or extension of a lock by a command that has waited through an absence.
-type lateRenewal struct {
+// LateRenewal is the grant or extension of a lock by a command that has waited through an absence.
+type LateRenewal struct {
+	key     string
 	at      time.Duration
 	timely  time.Duration // the lock's latest grant or extension, not counting late extensions
 	grantee *standing     // the connection that has acquired the free lock late, or nil
-	earlier *lateRenewal  // of the same key, or nil
 }
 
 // mayShowAs reports whether a lock's latest renewal can be this one. The masters date it when its round arrives.
-func (r *lateRenewal) mayShowAs(latest time.Duration) bool {
+func (r LateRenewal) mayShowAs(latest time.Duration) bool {
 	const slowestRound = time.Second
 	return r.at-datingError <= latest && latest <= r.at+slowestRound
 }
 
-// NoteLateGrant records that a command has acquired a free lock.
-func NoteLateGrant(o Origin, key []byte, at time.Duration) {
-	o.note(key, lateRenewal{at: at, timely: at, grantee: o.client.standing})
+// LateGrant describes a command that acquires a free lock.
+func LateGrant(o Origin, key []byte, at time.Duration) LateRenewal {
+	return LateRenewal{key: string(key), at: at, timely: at, grantee: o.client.standing}
 }
 
-// NoteLateShare records that a command has joined the holders of a lock. A release on its connection
+// LateShare describes a command that joins the holders of a lock. A release on its connection
 // may be another holder's, so that connection is not the grantee.
-func NoteLateShare(o Origin, key []byte, at time.Duration) {
-	o.note(key, lateRenewal{at: at, timely: at})
+func LateShare(key []byte, at time.Duration) LateRenewal {
+	return LateRenewal{key: string(key), at: at, timely: at}
 }
 
-// NoteLateExtension records that a command has extended a lock. latest is the renewal that the lock
-// had shown until then.
-func NoteLateExtension(o Origin, key []byte, at, latest time.Duration) {
+// LateExtension describes a command that extends a lock. latest is the renewal that the lock
+// has shown until then.
+func LateExtension(o Origin, key []byte, at, latest time.Duration) LateRenewal {
 	renewal := o.renewalShownAs(key, latest)
 	renewal.at = at
-	o.note(key, renewal)
+	return renewal
 }
 
-// WithdrawLateRenewal forgets the renewal that was noted at a time, and those that have built on it.
-// Its attempt has failed, possibly because another proxy has granted the lock at nearly the same time.
-func WithdrawLateRenewal(o Origin, key []byte, at time.Duration) {
-	for r := o.lastNoted(key); r != nil && r.at >= at; r = r.earlier {
-		if r.at == at {
-			o.replacement().lateRenewals.Store(lockName{o.db, string(key)}, r.earlier)
-		}
-	}
+// Record remembers a renewal that the masters have stored. The record of a rejected attempt would hide
+// the grant of another proxy that has caused the rejection.
+func (r LateRenewal) Record(o Origin) {
+	o.replacement().lateRenewals.Store(lockName{o.db, r.key}, r)
 }
 
 // TimelyRenewal returns when a lock was last granted or extended, not counting late extensions. latest is
@@ -63,21 +59,10 @@ func TimelyRenewal(o Origin, key []byte, latest time.Duration) (at time.Duration
 }
 
 // renewalShownAs returns the record of a lock's latest renewal. Without one, that renewal was timely.
-func (o Origin) renewalShownAs(key []byte, latest time.Duration) lateRenewal {
-	if late := o.lastNoted(key); late != nil && late.mayShowAs(latest) {
-		return *late
+func (o Origin) renewalShownAs(key []byte, latest time.Duration) LateRenewal {
+	recorded, _ := o.replacement().lateRenewals.Load(lockName{o.db, string(key)})
+	if late, ok := recorded.(LateRenewal); ok && late.mayShowAs(latest) {
+		return late
 	}
-	return lateRenewal{timely: latest}
-}
-
-func (o Origin) note(key []byte, renewal lateRenewal) {
-	renewal.earlier = o.lastNoted(key)
-	o.replacement().lateRenewals.Store(lockName{o.db, string(key)}, &renewal)
-}
-
-// lastNoted returns a key's latest late renewal, or nil.
-func (o Origin) lastNoted(key []byte) *lateRenewal {
-	noted, _ := o.replacement().lateRenewals.Load(lockName{o.db, string(key)})
-	renewal, _ := noted.(*lateRenewal)
-	return renewal
+	return LateRenewal{key: string(key), timely: latest}
 }

@@ -18,27 +18,24 @@ func TestLateRenewalsDoNotChangeTheAgeOfALock(t *testing.T) {
 	}{
 		"no record": {func(_, _ absence.Origin) {}, late, false},
 		"two extensions": {func(own, other absence.Origin) {
-			absence.NoteLateExtension(own, key, late-ms, granted)
-			absence.NoteLateExtension(other, key, late, late-ms)
+			absence.LateExtension(own, key, late-ms, granted).Record(own)
+			absence.LateExtension(other, key, late, late-ms).Record(other)
 		}, granted, false},
 		"a timely renewal after an extension": {func(own, _ absence.Origin) {
-			absence.NoteLateExtension(own, key, granted+ms, granted)
+			absence.LateExtension(own, key, granted+ms, granted).Record(own)
 		}, late, false},
-		"a rejected attempt with two extensions": {func(own, _ absence.Origin) {
-			absence.NoteLateExtension(own, key, late, granted)
-			absence.NoteLateExtension(own, key, late+ms, granted)
-			absence.WithdrawLateRenewal(own, key, late)
+		"a rejected extension": {func(own, _ absence.Origin) {
+			absence.LateExtension(own, key, late, granted)
 		}, late, false},
-		"a rejected attempt after an extension": {func(own, _ absence.Origin) {
-			absence.NoteLateExtension(own, key, late, granted)
-			absence.NoteLateGrant(own, key, late+ms)
-			absence.WithdrawLateRenewal(own, key, late+ms)
+		"a rejected grant after an extension": {func(own, _ absence.Origin) {
+			absence.LateExtension(own, key, late, granted).Record(own)
+			absence.LateGrant(own, key, late+ms)
 		}, granted, false},
-		"a grant":                       {func(own, _ absence.Origin) { absence.NoteLateGrant(own, key, late) }, late, true},
-		"a grant to another connection": {func(_, other absence.Origin) { absence.NoteLateGrant(other, key, late) }, late, false},
+		"a grant":                       {func(own, _ absence.Origin) { absence.LateGrant(own, key, late).Record(own) }, late, true},
+		"a grant to another connection": {func(_, other absence.Origin) { absence.LateGrant(other, key, late).Record(other) }, late, false},
 		"a share after an extension": {func(own, _ absence.Origin) {
-			absence.NoteLateExtension(own, key, late-ms, granted)
-			absence.NoteLateShare(own, key, late)
+			absence.LateExtension(own, key, late-ms, granted).Record(own)
+			absence.LateShare(key, late).Record(own)
 		}, late, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,7 +26,7 @@ type replacement struct {
 	cutOff    bool          // the masters were silent, so the clients' closes may not have arrived either
 	timedOut  bool          // a command from this absence or an overlapping one can be delayed by RedissonTimeout
 
-	lateRenewals sync.Map // from lockName to *lateRenewal; see renewals.go
+	lateRenewals sync.Map // from lockName to LateRenewal; see renewals.go
 }
 
 func newReplacement(since, now time.Duration, cutOff bool, previous *replacement) *replacement {

@@ -123,13 +123,8 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	if isUndated := t.Arrived == 0; !waited || isUndated { // a blocking pop or a flush
 		return nil
 	}
-	previousRun := t.lastRunAfterAbsence // which had no effect, or the task would not run again
-	t.lastRunAfterAbsence = w.s.now()
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
-		if previousRun != 0 {
-			absence.WithdrawLateRenewal(t.Origin, a.Key, previousRun)
-		}
 		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
 			at, isOwnGrant := absence.TimelyRenewal(t.Origin, a.Key, latest)
 			if earliestRelock < at && at < latestRelock && !isOwnGrant {
@@ -141,22 +136,30 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	return nil
 }
 
-// noteLateRenewal records a grant or an extension by a task that has waited through an absence.
+// noteLateRenewal adds to a run its grant or extension of a lock. The task has waited through an absence.
 func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	if !a.Written {
 		return
 	}
 	script, isScript := r.Reply.(Releaser)
-	switch at := t.lastRunAfterAbsence; {
+	switch at := w.s.now(); {
 	case a.wasFree():
-		absence.NoteLateGrant(t.Origin, a.Key, at)
+		r.lateRenewals = append(r.lateRenewals, absence.LateGrant(t.Origin, a.Key, at))
 	case isScript && !a.IsString && script.Acquires(a.Key):
-		absence.NoteLateShare(t.Origin, a.Key, at)
+		r.lateRenewals = append(r.lateRenewals, absence.LateShare(a.Key, at))
 	default:
 		ttl, left := w.keys.Lifetime(a.Key)
 		if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
-			absence.NoteLateExtension(t.Origin, a.Key, at, previous)
+			r.lateRenewals = append(r.lateRenewals, absence.LateExtension(t.Origin, a.Key, at, previous))
 		}
+	}
+}
+
+// recordLateRenewals is called when a task's run has taken effect. The runs of one attempt must be
+// recorded in their order, and before any of their replies lets a client's next command start.
+func (r *run) recordLateRenewals(t *Task) {
+	for _, renewal := range r.lateRenewals {
+		renewal.Record(t.Origin)
 	}
 }
 

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -175,6 +177,58 @@ func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {
 		c.sendEach(t, c.lock.release(c.key), []string{"EXISTS", c.key})
 		wantReply(t, c.key, c.Conn, ":1")
 		wantReply(t, c.key, c.Conn, ":0")
+	}
+}
+
+// Redisson's watchdog extends many locks in one script, which the proxy stores key by key. Nobody has
+// given up here, so a release must also take effect between its own key's extension and the last one.
+func TestReleasesTakeEffectDuringALateExtensionOfManyLocks(t *testing.T) {
+	tier.Set(t, tier.Timing) // the extension must be stored within a second of its run
+	const extendAll = `for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[1]) end return 1`
+	const watchdogs, locksPerWatchdog, longestLead = 32, 8, 8
+	m, lock := startMasters(t, 3), reusedLocks["hash"]
+	paused, other := startProxy(t, m), startProxy(t, m)
+	elsewhere := dial(t, other.Addr)
+	var keys []string
+	var holders []busyConnection
+	for i := range watchdogs * locksPerWatchdog {
+		c := busyConnection{Conn: dial(t, paused.Addr), key: fmt.Sprint("lock:", i)}
+		for round := range i % longestLead { // these writes spread the releases over several rounds
+			c.before = append(c.before, []string{"INCR", fmt.Sprint("count:", i, ":", round)})
+		}
+		expect(t, elsewhere, lock.granted, lock.acquire(c.key, "me")...) // both proxies write the key
+		expect(t, elsewhere, ":1", lock.release(c.key)...)
+		expect(t, c.Conn, lock.granted, lock.acquire(c.key, "me")...)
+		keys, holders = append(keys, c.key), append(holders, c)
+	}
+	extensions := map[*harness.Conn][]string{}
+	for batch := range slices.Chunk(keys, locksPerWatchdog) {
+		watchdog := dial(t, paused.Addr)
+		expect(t, watchdog, "+PONG", "PING")
+		extensions[watchdog] = slices.Concat([]string{"EVAL", extendAll, strconv.Itoa(len(batch))}, batch, []string{abandonedTTL})
+	}
+
+	suspendProxy(t, paused)
+	serveInPlace(t, other)
+	for i := range holders {
+		expect(t, elsewhere, ":1", "INCR", fmt.Sprint("count:", i, ":0"))
+	}
+	for watchdog, extension := range extensions {
+		sendOnly(t, watchdog, extension)
+	}
+	for _, c := range holders {
+		sendOnly(t, c.Conn, append(slices.Clone(c.before), lock.release(c.key))...)
+	}
+	time.Sleep(200 * time.Millisecond) // so that the proxy knows that the commands have waited
+	paused.Thaw()
+
+	for watchdog := range extensions {
+		wantReply(t, "the extension", watchdog, ":1")
+	}
+	for _, c := range holders {
+		c.wantNoErrors(t, c.before)
+		wantReply(t, c.key, c.Conn, ":1")
+		expect(t, elsewhere, ":0", "EXISTS", c.key)
 	}
 }
 

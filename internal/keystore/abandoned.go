@@ -136,7 +136,7 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	return nil
 }
 
-// noteLateRenewal adds to a run its grant or extension of a lock. The task has waited through an absence.
+// noteLateRenewal notes a run's grant or extension of a lock. The task has waited through an absence.
 func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	if !a.Written {
 		return
@@ -144,22 +144,24 @@ func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	script, isScript := r.Reply.(Releaser)
 	switch at := w.s.now(); {
 	case a.wasFree():
-		r.lateRenewals = append(r.lateRenewals, absence.LateGrant(t.Origin, a.Key, at))
+		a.lateRenewal = new(absence.LateGrant(t.Origin, a.Key, at))
 	case isScript && !a.IsString && script.Acquires(a.Key):
-		r.lateRenewals = append(r.lateRenewals, absence.LateShare(a.Key, at))
+		a.lateRenewal = new(absence.LateShare(a.Key, at))
 	default:
 		ttl, left := w.keys.Lifetime(a.Key)
 		if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
-			r.lateRenewals = append(r.lateRenewals, absence.LateExtension(t.Origin, a.Key, at, previous))
+			a.lateRenewal = new(absence.LateExtension(t.Origin, a.Key, at, previous))
 		}
 	}
 }
 
-// recordLateRenewals is called when a task's run has taken effect. The runs of one attempt must be
-// recorded in their order, and before any of their replies lets a client's next command start.
-func (r *run) recordLateRenewals(t *Task) {
-	for _, renewal := range r.lateRenewals {
-		renewal.Record(t.Origin)
+// recordLateRenewals is called as soon as a task's writes to some keys have taken effect. The runs of one
+// attempt must be recorded in their order, and before any of their replies lets a client's next command start.
+func (t *Task) recordLateRenewals(stored []Access) {
+	for i := range stored {
+		if renewal := stored[i].lateRenewal; renewal != nil {
+			renewal.Record(t.Origin)
+		}
 	}
 }
 

@@ -149,6 +149,38 @@ func TestRejectedAcquireDoesNotExemptTheReleaseBeforeIt(t *testing.T) {
 	}
 }
 
+// The holder locks again through the other proxy after the returning one has stored its watchdog's
+// extension, while its first release still waits behind other commands.
+func TestStoredExtensionDoesNotHideALaterGrant(t *testing.T) {
+	tier.Set(t, tier.Timing) // the new grant must fall between two commands of the returning proxy
+	m, lock := startMasters(t, 3), reusedLocks["hash"]
+	paused, delay := startDelayedProxy(t, m)
+	other := startProxy(t, m)
+	watchdog, next := dial(t, paused.Addr), dial(t, other.Addr)
+	c := busyConnection{Conn: dial(t, paused.Addr), key: "lock"}
+	for round := range 6 {
+		c.before = append(c.before, []string{"INCR", fmt.Sprint("count:", round)})
+	}
+	extend := []string{"PEXPIRE", c.key, abandonedTTL}
+	expect(t, c.Conn, lock.granted, lock.acquire(c.key, "me")...)
+	delay(40 * time.Millisecond)
+	expect(t, watchdog, ":1", extend...)
+
+	suspendProxy(t, paused)
+	sendOnly(t, watchdog, extend)
+	sendOnly(t, c.Conn, append(slices.Clone(c.before), lock.release(c.key))...)
+	serveInPlace(t, other)
+	paused.Thaw()
+	wantReply(t, "the extension", watchdog, ":1")
+	lock.lockAgain(t, next, c.key)
+
+	c.wantNoErrors(t, c.before)
+	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+		t.Errorf("the release got %s, %v", got, err)
+	}
+	lock.wantHeld(t, next, c.key)
+}
+
 // Nobody has given up here, so each release must take effect: one that has waited through the pause,
 // and one of a lock that the other proxy grants afterwards.
 func TestBusyConnectionsReleaseTheirLocksAroundAPause(t *testing.T) {

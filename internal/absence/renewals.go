@@ -1,6 +1,10 @@
 package absence
 
-import "time"
+import (
+	"time"
+
+	"redlock-proxy/redlock/register/acceptor"
+)
 
 // An acquire or an extension can wait through an absence together with its release. A lock records only its
 // latest renewal, so that command would make the lock look like a successor's, and would hide a real grant.
@@ -12,35 +16,42 @@ type lockName struct {
 	key string
 }
 
+// Lock is a lock as a command has found it.
+type Lock struct {
+	Key         string
+	PeerVersion acceptor.Ballot // identifies the last write of another proxy to its group
+}
+
 // LateRenewal is the grant or extension of a lock by a command that has waited through an absence.
 type LateRenewal struct {
-	key     string
+	lock    Lock
 	at      time.Duration
 	timely  time.Duration // the lock's latest grant or extension, not counting late extensions
 	grantee *standing     // the connection that has acquired the free lock late, or nil
 }
 
 // mayShowAs reports whether a lock's latest renewal can be this one. The masters date it when its round arrives.
-func (r LateRenewal) mayShowAs(latest time.Duration) bool {
+func (r LateRenewal) mayShowAs(lock Lock, latest time.Duration) bool {
 	const slowestRound = time.Second
-	return r.at-datingError <= latest && latest <= r.at+slowestRound
+	peerMayHaveGranted := lock.PeerVersion != r.lock.PeerVersion
+	return !peerMayHaveGranted && r.at-datingError <= latest && latest <= r.at+slowestRound
 }
 
 // LateGrant describes a command that acquires a free lock.
-func LateGrant(o Origin, key []byte, at time.Duration) LateRenewal {
-	return LateRenewal{key: string(key), at: at, timely: at, grantee: o.client.standing}
+func LateGrant(o Origin, lock Lock, at time.Duration) LateRenewal {
+	return LateRenewal{lock: lock, at: at, timely: at, grantee: o.client.standing}
 }
 
 // LateShare describes a command that joins the holders of a lock. A release on its connection
 // may be another holder's, so that connection is not the grantee.
-func LateShare(key []byte, at time.Duration) LateRenewal {
-	return LateRenewal{key: string(key), at: at, timely: at}
+func LateShare(lock Lock, at time.Duration) LateRenewal {
+	return LateRenewal{lock: lock, at: at, timely: at}
 }
 
 // LateExtension describes a command that extends a lock. latest is the renewal that the lock
 // has shown until then.
-func LateExtension(o Origin, key []byte, at, latest time.Duration) LateRenewal {
-	renewal := o.renewalShownAs(key, latest)
+func LateExtension(o Origin, lock Lock, at, latest time.Duration) LateRenewal {
+	renewal := o.renewalShownAs(lock, latest)
 	renewal.at = at
 	return renewal
 }
@@ -48,21 +59,21 @@ func LateExtension(o Origin, key []byte, at, latest time.Duration) LateRenewal {
 // Record remembers a renewal that the masters have stored. The record of a rejected attempt would hide
 // the grant of another proxy that has caused the rejection.
 func (r LateRenewal) Record(o Origin) {
-	o.replacement().lateRenewals.Store(lockName{o.db, r.key}, r)
+	o.replacement().lateRenewals.Store(lockName{o.db, r.lock.Key}, r)
 }
 
 // TimelyRenewal returns when a lock was last granted or extended, not counting late extensions. latest is
 // the time that the lock itself shows. isOwnGrant says that the command's connection has acquired it late.
-func TimelyRenewal(o Origin, key []byte, latest time.Duration) (at time.Duration, isOwnGrant bool) {
-	renewal := o.renewalShownAs(key, latest)
+func TimelyRenewal(o Origin, lock Lock, latest time.Duration) (at time.Duration, isOwnGrant bool) {
+	renewal := o.renewalShownAs(lock, latest)
 	return renewal.timely, renewal.grantee == o.client.standing
 }
 
 // renewalShownAs returns the record of a lock's latest renewal. Without one, that renewal was timely.
-func (o Origin) renewalShownAs(key []byte, latest time.Duration) LateRenewal {
-	recorded, _ := o.replacement().lateRenewals.Load(lockName{o.db, string(key)})
-	if late, ok := recorded.(LateRenewal); ok && late.mayShowAs(latest) {
+func (o Origin) renewalShownAs(lock Lock, latest time.Duration) LateRenewal {
+	recorded, _ := o.replacement().lateRenewals.Load(lockName{o.db, lock.Key})
+	if late, ok := recorded.(LateRenewal); ok && late.mayShowAs(lock, latest) {
 		return late
 	}
-	return LateRenewal{key: string(key), timely: latest}
+	return LateRenewal{lock: lock, timely: latest}
 }

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/absence"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/register/acceptor"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -126,7 +127,7 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	for i := range r.Accessed {
 		a := &r.Accessed[i]
 		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
-			at, isOwnGrant := absence.TimelyRenewal(t.Origin, a.Key, latest)
+			at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest)
 			if earliestRelock < at && at < latestRelock && !isOwnGrant {
 				return errStale
 			}
@@ -144,15 +145,20 @@ func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 	script, isScript := r.Reply.(Releaser)
 	switch at := w.s.now(); {
 	case a.wasFree():
-		a.lateRenewal = new(absence.LateGrant(t.Origin, a.Key, at))
+		a.lateRenewal = new(absence.LateGrant(t.Origin, w.asFound(a), at))
 	case isScript && !a.IsString && script.Acquires(a.Key):
-		a.lateRenewal = new(absence.LateShare(a.Key, at))
+		a.lateRenewal = new(absence.LateShare(w.asFound(a), at))
 	default:
 		ttl, left := w.keys.Lifetime(a.Key)
 		if previous, known := w.renewed(a); known && ttl != 0 && left == ttl {
-			a.lateRenewal = new(absence.LateExtension(t.Origin, a.Key, at, previous))
+			a.lateRenewal = new(absence.LateExtension(t.Origin, w.asFound(a), at, previous))
 		}
 	}
+}
+
+// asFound returns the lock at a key that a run has used.
+func (w *workspace) asFound(a *Access) absence.Lock {
+	return absence.Lock{Key: string(a.Key), PeerVersion: w.history.peerVersion(a.Key)}
 }
 
 // recordLateRenewals is called as soon as a task's writes to some keys have taken effect. The runs of one
@@ -219,12 +225,16 @@ func (w *workspace) releases(r *run, a *Access) bool {
 type history interface {
 	// peerChanged returns [register.View.PeerChanged] of a key's group.
 	peerChanged(key []byte) time.Duration
+	// peerVersion returns [register.View.PeerVersion] of a key's group.
+	peerVersion(key []byte) acceptor.Ballot
 	// storedLifetime returns [keyspace.Keys.Lifetime] of a key as it was loaded. It decodes the key
 	// again, so that only late releases pay for it.
 	storedLifetime(key []byte) (ttl, left int64)
 }
 
 func (g *group) peerChanged([]byte) time.Duration { return g.view.PeerChanged }
+
+func (g *group) peerVersion([]byte) acceptor.Ballot { return g.view.PeerVersion }
 
 func (g *group) storedLifetime(key []byte) (ttl, left int64) {
 	stored, _ := Inspect(g.stored, g.storedAge, g.s.grace) // it has been decoded before
@@ -242,6 +252,13 @@ func (h snapshotHistory) peerChanged(key []byte) time.Duration {
 		return snap.peerChanged
 	}
 	return 0
+}
+
+func (h snapshotHistory) peerVersion(key []byte) acceptor.Ballot {
+	if snap := h.all[string(keyspace.Group(key))]; snap != nil {
+		return snap.peerVersion
+	}
+	return acceptor.Ballot{}
 }
 
 func (h snapshotHistory) storedLifetime(key []byte) (ttl, left int64) {

@@ -1,10 +1,6 @@
 package absence
 
-import (
-	"time"
-
-	"redlock-proxy/redlock/register/acceptor"
-)
+import "time"
 
 // An acquire or an extension can wait through an absence together with its release. A lock records only its
 // latest renewal, so that command would make the lock look like a successor's, and would hide a real grant.
@@ -16,10 +12,16 @@ type lockName struct {
 	key string
 }
 
+// Version identifies a write in the register by its ballot.
+type Version struct {
+	Time  int64
+	Proxy uint64
+}
+
 // Lock is a lock as a command has found it.
 type Lock struct {
 	Key         string
-	PeerVersion acceptor.Ballot // identifies the last write of another proxy to its group
+	PeerVersion Version // of the last write to its group by another proxy
 }
 
 // LateRenewal is the grant or extension of a lock by a command that has waited through an absence.

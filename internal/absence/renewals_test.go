@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"redlock-proxy/internal/absence"
-	"redlock-proxy/redlock/register/acceptor"
 )
 
 // In each case, the lock shows a renewal at the time late. Another proxy had granted it at the time granted.
 func TestLateRenewalsDoNotChangeTheAgeOfALock(t *testing.T) {
 	const granted, late = 3 * time.Second, 5 * time.Second
-	lock := absence.Lock{Key: "lock", PeerVersion: acceptor.Ballot{Time: 2, Proxy: 7}}
-	beforePeersWrite := absence.Lock{Key: "lock", PeerVersion: acceptor.Ballot{Time: 1, Proxy: 7}}
+	lock := absence.Lock{Key: "lock", PeerVersion: absence.Version{Time: 2, Proxy: 7}}
+	beforePeersWrite := absence.Lock{Key: "lock", PeerVersion: absence.Version{Time: 1, Proxy: 7}}
 	for name, tt := range map[string]struct {
 		scene      func(own, other absence.Origin)
 		want       time.Duration

@@ -158,7 +158,7 @@ func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 
 // asFound returns the lock at a key that a run has used.
 func (w *workspace) asFound(a *Access) absence.Lock {
-	return absence.Lock{Key: string(a.Key), PeerVersion: w.history.peerVersion(a.Key)}
+	return absence.Lock{Key: string(a.Key), PeerVersion: absence.Version(w.history.peerVersion(a.Key))}
 }
 
 // recordLateRenewals is called as soon as a task's writes to some keys have taken effect. The runs of one

@@ -67,6 +67,13 @@ func (c busyConnection) wantNoErrors(t *testing.T, commands [][]string) {
 	}
 }
 
+func wantRefusedAsLate(t *testing.T, name string, c *harness.Conn) {
+	t.Helper()
+	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+		t.Errorf("%s got %s, %v", name, got, err)
+	}
+}
+
 func TestOtherInputDoesNotHideALateRelease(t *testing.T) {
 	t.Parallel()
 	paused, other, all := startBusyConnections(t)
@@ -91,9 +98,7 @@ func TestOtherInputDoesNotHideALateRelease(t *testing.T) {
 
 	for _, c := range all {
 		c.wantNoErrors(t, c.before)
-		if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
-			t.Errorf("%s: the release got %s, %v", c.key, got, err)
-		}
+		wantRefusedAsLate(t, "the release of "+c.key, c.Conn)
 		c.wantNoErrors(t, c.after)
 		c.lock.wantHeld(t, next, c.key)
 	}
@@ -116,9 +121,7 @@ func TestRejectedExtensionDoesNotHideAGrantAtTheEndOfAPause(t *testing.T) {
 	paused.Thaw()
 
 	wantReply(t, "the extension", c, ":1")
-	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
-		t.Errorf("the release got %s, %v", got, err)
-	}
+	wantRefusedAsLate(t, "the release", c)
 	lock.wantHeld(t, next, "lock")
 }
 
@@ -140,9 +143,7 @@ func TestRejectedAcquireDoesNotExemptTheReleaseBeforeIt(t *testing.T) {
 			lock.lockAgain(t, next, kind)
 			paused.Thaw()
 
-			if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
-				t.Errorf("the release got %s, %v", got, err)
-			}
+			wantRefusedAsLate(t, "the release", c)
 			wantReply(t, "the other thread's acquire", c, refused)
 			expect(t, next, ":1", lock.release(kind)...)
 		})
@@ -175,9 +176,7 @@ func TestStoredExtensionDoesNotHideALaterGrant(t *testing.T) {
 	lock.lockAgain(t, next, c.key)
 
 	c.wantNoErrors(t, c.before)
-	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
-		t.Errorf("the release got %s, %v", got, err)
-	}
+	wantRefusedAsLate(t, "the release", c.Conn)
 	lock.wantHeld(t, next, c.key)
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"redlock-proxy/internal/absence"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/register/acceptor"
 	"redlock-proxy/resp/keyspace"
 )
 
@@ -158,7 +157,7 @@ func (w *workspace) noteLateRenewal(r *run, a *Access, t *Task) {
 
 // asFound returns the lock at a key that a run has used.
 func (w *workspace) asFound(a *Access) absence.Lock {
-	return absence.Lock{Key: string(a.Key), PeerVersion: absence.Version(w.history.peerVersion(a.Key))}
+	return absence.Lock{Key: string(a.Key), PeerVersion: w.history.lastPeerWrite(a.Key).version}
 }
 
 // recordLateRenewals is called as soon as a task's writes to some keys have taken effect. The runs of one
@@ -178,7 +177,7 @@ func (w *workspace) releasesPeersLock(r *run, a *Access, since time.Duration) (r
 		return 0, false
 	}
 	// A key does not record who has set its TTL, but its group records who has written it.
-	if w.history.peerChanged(a.Key) <= since {
+	if w.history.lastPeerWrite(a.Key).at <= since {
 		return 0, false
 	}
 	return w.renewed(a)
@@ -221,20 +220,24 @@ func (w *workspace) releases(r *run, a *Access) bool {
 	return false
 }
 
+// peerWrite is the last write to a group by another proxy. It is zero if there has been none.
+type peerWrite struct {
+	at      time.Duration   // see [register.View.PeerChanged]
+	version absence.Version // see [register.View.PeerVersion]
+}
+
 // history is what had happened to the keys of a workspace before its tasks ran.
 type history interface {
-	// peerChanged returns [register.View.PeerChanged] of a key's group.
-	peerChanged(key []byte) time.Duration
-	// peerVersion returns [register.View.PeerVersion] of a key's group.
-	peerVersion(key []byte) acceptor.Ballot
+	// lastPeerWrite returns another proxy's last write to a key's group.
+	lastPeerWrite(key []byte) peerWrite
 	// storedLifetime returns [keyspace.Keys.Lifetime] of a key as it was loaded. It decodes the key
 	// again, so that only late releases pay for it.
 	storedLifetime(key []byte) (ttl, left int64)
 }
 
-func (g *group) peerChanged([]byte) time.Duration { return g.view.PeerChanged }
-
-func (g *group) peerVersion([]byte) acceptor.Ballot { return g.view.PeerVersion }
+func (g *group) lastPeerWrite([]byte) peerWrite {
+	return peerWrite{at: g.view.PeerChanged, version: absence.Version(g.view.PeerVersion)}
+}
 
 func (g *group) storedLifetime(key []byte) (ttl, left int64) {
 	stored, _ := Inspect(g.stored, g.storedAge, g.s.grace) // it has been decoded before
@@ -247,18 +250,11 @@ type snapshotHistory struct {
 	all snapshots
 }
 
-func (h snapshotHistory) peerChanged(key []byte) time.Duration {
+func (h snapshotHistory) lastPeerWrite(key []byte) peerWrite {
 	if snap := h.all[string(keyspace.Group(key))]; snap != nil {
-		return snap.peerChanged
+		return snap.peerWrite
 	}
-	return 0
-}
-
-func (h snapshotHistory) peerVersion(key []byte) acceptor.Ballot {
-	if snap := h.all[string(keyspace.Group(key))]; snap != nil {
-		return snap.peerVersion
-	}
-	return acceptor.Ballot{}
+	return peerWrite{}
 }
 
 func (h snapshotHistory) storedLifetime(key []byte) (ttl, left int64) {

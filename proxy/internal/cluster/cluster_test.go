@@ -19,7 +19,7 @@ func proxy(host string, states ...string) discovery.Peer {
 	var p discovery.Peer
 	has := func(state string) bool { return strings.Contains(fmt.Sprint(states), state) }
 	p.Cluster, p.Serves, p.Draining, p.Starting = host+":1", discovery.Locks|discovery.Data, has("draining"), has("starting")
-	p.Seq = joinTime
+	p.Seq, p.Unconfirmed = joinTime, has("unconfirmed")
 	switch {
 	case has("joining"):
 		p.Seq = 0
@@ -60,6 +60,10 @@ func TestListedProxies(t *testing.T) {
 		"all draining":             {[]discovery.Peer{proxy("a", "draining"), proxy("b", "draining")}, "[a:1 b:1]"},
 		"without a quorum":         {[]discovery.Peer{proxy("a", "no quorum"), proxy("b")}, "[b:1]"},
 		"a shared outage":          {[]discovery.Peer{proxy("a", "no quorum"), proxy("b", "no quorum")}, "[a:1 b:1]"},
+		"a peer that may be dead":  {[]discovery.Peer{proxy("a", "no quorum"), proxy("b", "unconfirmed")}, "[a:1 b:1]"},
+		"two survivors":            {[]discovery.Peer{proxy("a", "no quorum"), proxy("b", "unconfirmed"), proxy("c", "no quorum")}, "[a:1 b:1 c:1]"},
+		"one peer has answered":    {[]discovery.Peer{proxy("a", "no quorum"), proxy("b", "unconfirmed"), proxy("c")}, "[b:1 c:1]"},
+		"draining while cut off":   {[]discovery.Peer{proxy("a", "draining", "no quorum"), proxy("b", "unconfirmed")}, "[b:1]"},
 		"the last process counts":  {[]discovery.Peer{proxy("a"), proxy("b", "starting"), proxy("b", "late")}, "[a:1]"},
 		"one address, shared by 2": {[]discovery.Peer{proxy("a"), proxy("a")}, "[a:1]"},
 	} {
@@ -81,16 +85,17 @@ func TestRedirects(t *testing.T) {
 		self, peer discovery.Peer
 		steps      []step
 	}{
-		"one slot per map":             {proxy("a"), proxy("b"), []step{{"b", Alone, ""}, {"a", Alone, movedA}, {"d", Alone, ""}}},
-		"only a command that is alone": {proxy("a"), proxy("b"), []step{{"a", InPipeline, ""}, {"a", InTransaction, ""}, {"a", Alone, movedA}}},
-		"no command overtakes":         {proxy("a"), proxy("b"), []step{{"a", Alone, movedA}, {"{a}x", InPipeline, movedA}, {"a", InTransaction, movedA}}},
-		"not while a proxy joins":      {proxy("a", "joining"), proxy("b"), []step{{"a", Alone, ""}}},
-		"not to a late peer":           {proxy("a"), proxy("b", "late"), []step{{"a", Alone, ""}}},
-		"every slot while draining":    {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, ""}, {"d", Alone, movedD}, {"b", InPipeline, movedB}}},
-		"eagerly without a quorum":     {proxy("a", "no quorum"), proxy("b", "late"), []step{{"a", InTransaction, ""}, {"a", InPipeline, movedA}, {"b", Alone, movedB}}},
-		"never a WATCH while draining": {proxy("a", "draining"), proxy("b"), []step{{"a", AtWatch, ""}, {"a", Alone, movedA}, {"a", AtWatch, ""}, {"a", AfterWatch, ""}}},
-		"a WATCH without a quorum":     {proxy("a", "no quorum"), proxy("b"), []step{{"a", AfterWatch, ""}, {"a", AtWatch, movedA}}},
-		"IPv6 without brackets":        {proxy("[::1]"), proxy("[::2]"), []step{{"a", Alone, "MOVED 15495 ::2:1"}}},
+		"one slot per map":               {proxy("a"), proxy("b"), []step{{"b", Alone, ""}, {"a", Alone, movedA}, {"d", Alone, ""}}},
+		"only a command that is alone":   {proxy("a"), proxy("b"), []step{{"a", InPipeline, ""}, {"a", InTransaction, ""}, {"a", Alone, movedA}}},
+		"no command overtakes":           {proxy("a"), proxy("b"), []step{{"a", Alone, movedA}, {"{a}x", InPipeline, movedA}, {"a", InTransaction, movedA}}},
+		"not while a proxy joins":        {proxy("a", "joining"), proxy("b"), []step{{"a", Alone, ""}}},
+		"not to a late peer":             {proxy("a"), proxy("b", "late"), []step{{"a", Alone, ""}}},
+		"every slot while draining":      {proxy("a", "draining"), proxy("b"), []step{{"a", InPipeline, ""}, {"b", Alone, movedB}, {"d", InPipeline, ""}, {"d", Alone, movedD}, {"b", InPipeline, movedB}}},
+		"eagerly without a quorum":       {proxy("a", "no quorum"), proxy("b", "late"), []step{{"a", InTransaction, ""}, {"a", InPipeline, movedA}, {"b", Alone, movedB}}},
+		"not to a peer that may be dead": {proxy("a", "no quorum"), proxy("b", "late", "unconfirmed"), []step{{"a", InPipeline, ""}, {"a", Alone, ""}, {"b", Alone, ""}}},
+		"never a WATCH while draining":   {proxy("a", "draining"), proxy("b"), []step{{"a", AtWatch, ""}, {"a", Alone, movedA}, {"a", AtWatch, ""}, {"a", AfterWatch, ""}}},
+		"a WATCH without a quorum":       {proxy("a", "no quorum"), proxy("b"), []step{{"a", AfterWatch, ""}, {"a", AtWatch, movedA}}},
+		"IPv6 without brackets":          {proxy("[::1]"), proxy("[::2]"), []step{{"a", Alone, "MOVED 15495 ::2:1"}}},
 	} {
 		n, r := nodeOf(test.self, test.peer), new(Redirector)
 		for i, s := range test.steps {

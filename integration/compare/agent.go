@@ -35,15 +35,20 @@ type library struct {
 	ttl       time.Duration
 	prefix    string // what the library adds to a lock's name
 	contended int    // how many keys its instances contend for
+	release   history.ReleaseKind
 }
 
+// shedlockKeys is high, because a repeated release does harm only if it meets a rival's lock.
+const shedlockKeys = 40
+
 var libraries = []library{
-	{"redisson", "java", redissonTTL, "", 6},
-	{"shedlock", "java", usualTTL, "job-lock:default:", 40}, // a repeated DEL does harm only if it meets a rival's lock
-	{"spring", "java", usualTTL, "registry:", 6},
-	{"redis-py", "python", usualTTL, "", 6},
-	{"redsync", "go", usualTTL, "", 6},
-	{"node-redlock", "node", usualTTL, "", 6},
+	{"redisson", "java", redissonTTL, "", 6, history.ByToken},
+	{"shedlock", "java", usualTTL, "job-lock:default:", shedlockKeys, history.ByDel},
+	{"shedlock-safe", "java", usualTTL, "job-lock:default:", shedlockKeys, history.ByToken}, // with safeUpdate
+	{"spring", "java", usualTTL, "registry:", 6, history.ByToken},
+	{"redis-py", "python", usualTTL, "", 6, history.ByToken},
+	{"redsync", "go", usualTTL, "", 6, history.ByToken},
+	{"node-redlock", "node", usualTTL, "", 6, history.ByToken},
 }
 
 // agentCommands use the libraries that the suites in clients/ install.

@@ -37,8 +37,8 @@ func TestManualCountsEveryCellOnce(t *testing.T) {
 func TestSummaryAddsCountsAndKeepsTheLongestTimes(t *testing.T) {
 	saved := savedResults{}
 	for w, line := range map[way]string{
-		viaHAProxy:  "3 | 1 / 2 / 3 / 4; 0.5 s, 9.0 s | baseline | 0 / 0 / 0 / 7; 4.0 s, 4.0 s | errors | passed |",
-		viaSentinel: "6 | 10 / 20 / 30 / 40; 1.5 s, 2.0 s | baseline | 5 / 0 / 0 / 0; 3.0 s, 6.0 s |  | passed |",
+		viaHAProxy:  "3 | 2 + 1 / 2 / 3 / 4; 0.5 s, 9.0 s | baseline | 0 + 0 / 0 / 0 / 7; 4.0 s, 4.0 s | errors | passed |",
+		viaSentinel: "6 | 0 + 10 / 20 / 30 / 40; 1.5 s, 2.0 s | baseline | 1 + 5 / 0 / 0 / 0; 3.0 s, 6.0 s |  | passed |",
 	} {
 		r, err := parseRow(line)
 		if err != nil {
@@ -46,7 +46,7 @@ func TestSummaryAddsCountsAndKeepsTheLongestTimes(t *testing.T) {
 		}
 		saved[cell{w, proxyKill, defaults}] = r
 	}
-	want := savedRow{9, figures{[harmCount]int{11, 22, 33, 44}, 1.5, 9}, figures{[harmCount]int{5, 0, 0, 7}, 4, 6}}
+	want := savedRow{9, figures{[harmCount]int{2, 11, 22, 33, 44}, 1.5, 9}, figures{[harmCount]int{1, 5, 0, 0, 7}, 4, 6}}
 	if got := saved.sum(summary{fault: proxyKill}); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}

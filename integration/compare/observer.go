@@ -34,7 +34,7 @@ func (o *observer) record(lib library, name string, call history.Call) {
 	defer o.mu.Unlock()
 	key := o.keys[lib.prefix+name]
 	if key == nil {
-		key = &history.Key{Library: lib.name}
+		key = &history.Key{Library: lib.name, Release: lib.release}
 		o.keys[lib.prefix+name] = key
 	}
 	key.Calls = append(key.Calls, call)

@@ -12,20 +12,25 @@ import (
 type harm int
 
 const (
-	secondHolders harm = iota
+	tokenHolders harm = iota // second holders of locks whose release compares their token
+	delHolders               // second holders of locks that are released with DEL
 	leftHeld
 	lostLocks
 	failedCalls
 	harmCount
 )
 
-func (h harm) String() string { return [...]string{"second holders", "left held", "lost", "errors"}[h] }
+func (h harm) String() string {
+	return [...]string{"second holders (token)", "second holders (DEL)", "left held", "lost", "errors"}[h]
+}
 
 func (h harm) in(key *history.Key) int {
 	found := false
 	switch h {
-	case secondHolders:
-		found = key.HadSecondHolder()
+	case tokenHolders:
+		found = key.Release == history.ByToken && key.HadSecondHolder()
+	case delHolders:
+		found = key.Release == history.ByDel && key.HadSecondHolder()
 	case leftHeld:
 		found = key.IsLeftHeld()
 	case lostLocks:
@@ -42,7 +47,7 @@ func (h harm) in(key *history.Key) int {
 // tally is what happened to the clients of some libraries.
 type tally struct {
 	counts      [harmCount]int
-	unexplained int // second holders without a listed cause
+	unexplained int // of the delHolders, those without a listed cause
 	grants      int
 	clientGap   time.Duration // the longest time in which one client got no grant
 }
@@ -57,7 +62,8 @@ func (t *tally) add(other tally) {
 }
 
 func (t tally) String() string {
-	return fmt.Sprintf("%d / %d / %d / %d", t.counts[secondHolders], t.counts[leftHeld], t.counts[lostLocks], t.counts[failedCalls])
+	c := t.counts
+	return fmt.Sprintf("%d + %d / %d / %d / %d", c[tokenHolders], c[delHolders], c[leftHeld], c[lostLocks], c[failedCalls])
 }
 
 // result is the outcome of one or more trials of a system. The zero value is empty.
@@ -112,7 +118,7 @@ func tallyOf(key *history.Key, fault history.Fault) (t tally) {
 	for h := range harmCount {
 		t.counts[h] = h.in(key)
 	}
-	if key.HasUnexplainedHolder(fault) {
+	if key.Release == history.ByDel && key.HasUnexplainedHolder(fault) {
 		t.unexplained = 1
 	}
 	for _, call := range key.Calls {

@@ -111,7 +111,9 @@ public final class Agent {
                 lettuce.destroy();
             });
         }
-        RedisLockProvider provider = new RedisLockProvider(lettuce);
+        RedisLockProvider provider = library.equals("shedlock-safe")
+                ? new RedisLockProvider.Builder(lettuce).safeUpdate(true).build()
+                : new RedisLockProvider(lettuce);
         return new Client(
                 key -> provider.lock(new LockConfiguration(Instant.now(), key, ttl, Duration.ZERO)).map(lock -> lock::unlock),
                 lettuce::destroy);

@@ -48,9 +48,19 @@ func (c Call) received(command wire.Command) bool {
 	return !command.Answered.IsZero() && command.Answered.Before(c.Ended)
 }
 
+// ReleaseKind is how a library releases its locks.
+type ReleaseKind int
+
+// The kinds of release.
+const (
+	ByToken ReleaseKind = iota // it compares the lock's token
+	ByDel
+)
+
 // Key is the history of a key.
 type Key struct {
 	Library  string
+	Release  ReleaseKind
 	Calls    []Call         // every grant has a later release
 	Commands []wire.Command // those of a call are in the order in which they were sent
 }

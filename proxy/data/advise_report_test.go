@@ -53,6 +53,19 @@ func TestAdviseDrainsTheProxiesThatItRestarts(t *testing.T) {
 	}
 }
 
+func TestAdviseWarnsOfAPlainDEL(t *testing.T) {
+	locks := []lockuse.Finding{{Pattern: "lock:*"}}
+	advice := adviceText(lockuse.Advice{Locks: locks, Unchecked: []string{"lock:job:*"}})
+	for _, want := range []string{`plain DEL: ["lock:job:*"]`, "Compare the token", "safeUpdate", "6.7.0"} {
+		if !strings.Contains(advice, want) {
+			t.Errorf("got %s, want %s", advice, want)
+		}
+	}
+	if advice := adviceText(lockuse.Advice{Locks: locks}); strings.Contains(advice, "plain DEL") {
+		t.Errorf("got %s, want no warning", advice)
+	}
+}
+
 func TestAdviseWarnsOfScriptsOnSeveralGroups(t *testing.T) {
 	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "slots:*"}}, Spanning: []string{"slots:*", "ticket:*"}})
 	if want := `without a common hash tag: ["slots:*" "ticket:*"]`; !strings.Contains(advice, want) {

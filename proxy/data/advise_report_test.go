@@ -53,6 +53,15 @@ func TestAdviseDrainsTheProxiesThatItRestarts(t *testing.T) {
 	}
 }
 
+func TestAdviseWarnsOfThePauseBeforeTheSteps(t *testing.T) {
+	intro, _, _ := strings.Cut(adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}}), "\n1. ")
+	for _, want := range []string{"pauses locking", "at least 3 s", "hash and sorted-set locks"} {
+		if !strings.Contains(intro, want) {
+			t.Errorf("got %s, want %s", intro, want)
+		}
+	}
+}
+
 func TestAdviseWarnsOfAPlainDEL(t *testing.T) {
 	locks := []lockuse.Finding{{Pattern: "lock:*"}}
 	advice := adviceText(lockuse.Advice{Locks: locks, Unchecked: []string{"lock:job:*"}})

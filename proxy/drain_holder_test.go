@@ -194,6 +194,70 @@ func TestDrainClosesALongTermHolderBetweenItsOtherLocks(t *testing.T) {
 	})
 }
 
+// A holder's cycle may be at any step when the last quarter begins.
+func TestDrainClosesALongTermHolderOutsideItsShortLocks(t *testing.T) {
+	jobs := map[string]func(round int) []string{
+		"with other commands": func(int) []string { return []string{acquireOf("job"), "INCR done", releaseOf("job")} },
+		"after a renewal": func(int) []string {
+			return []string{extending + " leader me 60000", acquireOf("job"), releaseOf("job")}
+		},
+		"nested":        func(int) []string { return nestedLocks(2) },
+		"deeply nested": func(int) []string { return nestedLocks(6) },
+		"nested in a new key": func(round int) []string {
+			job := fmt.Sprint("job", round)
+			return []string{acquireOf(job), acquireOf("inner"), releaseOf("inner"), releaseOf(job)}
+		},
+		"swapping a lock, like Quartz": func(round int) []string {
+			last, next := fmt.Sprint("trigger", round-1), fmt.Sprint("trigger", round)
+			return []string{acquireOf("guard"), "DEL " + last, acquireOf(next), releaseOf("guard")}
+		},
+	}
+	for name, job := range jobs {
+		for state, silence := range map[string]time.Duration{"busy": busyTime / 2, "idle": 2 * busyTime} {
+			for step := range job(2) {
+				t.Run(fmt.Sprint(name, "/", state, "/", step), func(t *testing.T) {
+					whileDraining(t, func(_ *testing.T, d drainLab) {
+						c := d.dial()
+						c.run(acquireOf("leader"))
+						d.pass(2)
+						time.Sleep(drainQuarter - silence)
+						c.run(job(1)...)
+						c.run(job(2)[:step]...)
+						d.pass(3)
+						c.run(job(2)[step:]...)
+						c.wantClosed()
+					})
+				})
+			}
+		}
+	}
+}
+
+// A key that suppresses duplicates looks like an outer lock, but the client lets it expire.
+func TestDrainDoesNotWaitForALockThatIsNeverReleased(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run(acquireOf("seen1"), acquireOf("job"), releaseOf("job"))
+		d.pass(3)
+		c.run(acquireOf("seen2"), acquireOf("job"), releaseOf("job"))
+		c.wantClosed()
+	})
+}
+
+func TestDrainStopsWaitingForAnOuterLock(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run(nestedLocks(1)...)
+		time.Sleep(3*drainQuarter - time.Millisecond)
+		c.run(acquireOf("leader"))
+		d.pass(3)
+		c.run(nestedLocks(1)...)
+		time.Sleep(drainQuarter / 2)
+		c.run(nestedLocks(1)...)
+		c.wantClosed()
+	})
+}
+
 // The client has reconnected since its acquire.
 func TestDrainKeepsAnExtendingClientConnected(t *testing.T) {
 	whileDraining(t, func(_ *testing.T, d drainLab) {
@@ -256,6 +320,20 @@ func TestDemotionClosesAHoldersConnection(t *testing.T) {
 		d.discoveryConfig().Demoted()
 		d.pass(2)
 		c.run("EXISTS a")
+		c.wantClosed()
+	})
+}
+
+func TestDemotionDoesNotWaitForAnOuterLock(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run(acquireOf("leader"))
+		d.pass(2)
+		c.run(nestedLocks(2)...)
+		d.pass(3)
+		c.run(acquireOf("outer"))
+		d.discoveryConfig().Demoted()
+		c.run("EXISTS outer")
 		c.wantClosed()
 	})
 }

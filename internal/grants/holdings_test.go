@@ -2,6 +2,7 @@ package grants
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -54,6 +55,43 @@ func TestHoldings(t *testing.T) {
 			if holds, settled := c.HoldsLock(), c.Settled(); holds != tt.holds || settled != tt.settled {
 				t.Errorf("got holds=%v settled=%v, want holds=%v settled=%v", holds, settled, tt.holds, tt.settled)
 			}
+		})
+	}
+}
+
+func TestMidCycleAfterAnInnerRelease(t *testing.T) {
+	outer, inner, earlier := lockNamed("outer"), lockNamed("inner"), lockNamed("earlier")
+	completed := func(c *tracked) { c.acquire(earlier); c.release(earlier) }
+	abandoned := func(c *tracked) { completed(c); c.acquire(earlier); time.Sleep(maxCycleTime) }
+	expire := func(c *tracked) {
+		c.all.Update(outer, func(g *Grant) { g.SetTTL(c.all.Now(), 1) })
+		time.Sleep(maxCycleTime / 2)
+	}
+	nothing := func(*tracked) {}
+	for name, tt := range map[string]struct {
+		before, after func(c *tracked)
+		want          bool
+	}{
+		"outer lock held":               {completed, nothing, true},
+		"outer lock released":           {completed, func(c *tracked) { c.release(outer) }, false},
+		"outer lock released elsewhere": {completed, func(c *tracked) { c.releaseElsewhere(outer) }, false},
+		"outer lock expired":            {completed, expire, false},
+		"outer lock held for long":      {completed, func(*tracked) { time.Sleep(maxCycleTime) }, false},
+		"no previous cycle":             {nothing, nothing, false},
+		"previous cycle not completed":  {abandoned, nothing, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &tracked{all: New()}
+				tt.before(c)
+				c.acquire(outer)
+				c.acquire(inner)
+				c.release(inner)
+				tt.after(c)
+				if got := c.MidCycle(); got != tt.want {
+					t.Errorf("got %v, want %v", got, tt.want)
+				}
+			})
 		})
 	}
 }

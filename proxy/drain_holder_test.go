@@ -258,6 +258,28 @@ func TestDrainStopsWaitingForAnOuterLock(t *testing.T) {
 	})
 }
 
+// A pool's PING keeps an idle connection open, because a command may follow it.
+func TestDrainWaitsForAReleaseOnACheckedConnection(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run("PING")
+		d.pass(3)
+		c.run("PING", acquireOf("a"), "INCR done", releaseOf("a"))
+		c.wantClosed()
+	})
+}
+
+func TestDemotionDoesNotWaitForAReleaseOnACheckedConnection(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run("PING")
+		d.discoveryConfig().Demoted()
+		d.pass(3)
+		c.run(acquireOf("a"))
+		c.wantClosed()
+	})
+}
+
 // The client has reconnected since its acquire.
 func TestDrainKeepsAnExtendingClientConnected(t *testing.T) {
 	whileDraining(t, func(_ *testing.T, d drainLab) {

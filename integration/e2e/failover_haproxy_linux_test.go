@@ -148,7 +148,7 @@ func TestHAProxyWaitsForAStalledProxy(t *testing.T) {
 
 func TestHAProxyDeliversTheRepliesOfADrainingProxy(t *testing.T) {
 	tier.Set(t, tier.Timing) // health checks must precede the end of a drain
-	s := startBalancedSite(t, "--drain-time", "5s")
+	s := startBalancedSite(t, "--drain-time", haproxyDrainTime.String())
 	waiter := dial(t, s.addr)
 	expect(t, waiter, "+OK", acquire("held", "mine", lockTTL)...)
 	s.expectActive(t, s.proxies[0])
@@ -156,7 +156,7 @@ func TestHAProxyDeliversTheRepliesOfADrainingProxy(t *testing.T) {
 	s.proxies[0].Signal(syscall.SIGTERM)
 	expect(t, waiter, "$-1", "REDLOCK", "LOCK", "held", "rival", lockTTL, "WAIT", "3000")
 	s.expectActive(t, s.proxies[1])
-	if code, err := s.proxies[0].Wait(soon); code != 0 || err != nil {
+	if code, err := s.proxies[0].Wait(haproxyDrainTime + soon); code != 0 || err != nil {
 		t.Fatalf("drain: exit code %d, %v", code, err)
 	}
 

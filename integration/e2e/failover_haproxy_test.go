@@ -10,10 +10,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/internal/tier"
 )
+
+// haproxyDrainTime is the --drain-time that haproxy.cfg recommends.
+const haproxyDrainTime = 15 * time.Second
 
 // startHAProxy runs the shipped configuration with the addresses of the proxies.
 // edits are further pairs of a text and its replacement.
@@ -67,7 +71,7 @@ func checkHAProxy(t *testing.T, edits ...string) {
 	m, backend := startMasters(t, 3), startRedis(t)
 	var proxies [3]*harness.Proxy
 	for i := range proxies {
-		proxies[i] = startProxy(t, m, "--drain-time", "5s", "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
+		proxies[i] = startProxy(t, m, "--drain-time", haproxyDrainTime.String(), "--data", backend.Addr(), "--lock-keys", "held,rolling:*")
 	}
 	haproxy, addr := startHAProxy(t, proxies, edits...)
 	expect(t, dial(t, addr), "+OK", acquire("held", "mine", lockTTL)...)
@@ -75,7 +79,7 @@ func checkHAProxy(t *testing.T, edits ...string) {
 	callers := startRollers(t, addr)
 	proxies[0].Signal(syscall.SIGTERM)
 	awaitHTTPStatus(t, proxies[0], "/readyz?any", http.StatusServiceUnavailable)
-	if code, err := proxies[0].Wait(soon); code != 0 || err != nil {
+	if code, err := proxies[0].Wait(haproxyDrainTime + soon); code != 0 || err != nil {
 		t.Errorf("drain: exit code %d, %v", code, err)
 	}
 	callers.finish(t)

@@ -7,12 +7,12 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 # Each entry is a program or file, then the package that provides it.
 debian_gate=(
 	redis-server:redis-server redis-cli:redis-tools git:git gcc:gcc /usr/include/stdio.h:libc6-dev
-	ip:iproute2 iptables:iptables systemd-analyze:systemd python3:python3 prometheus:prometheus
+	ip:iproute2 iptables:iptables systemd-analyze:systemd python3:python3 prometheus:prometheus haproxy:haproxy
 	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
 )
 debian_long=(
 	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
-	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java haproxy:haproxy
+	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
 	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
 	debootstrap:debootstrap systemd-nspawn:systemd-container
 	containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins openssl:openssl pgrep:procps

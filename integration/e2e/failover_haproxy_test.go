@@ -19,7 +19,7 @@ import (
 // haproxyDrainTime is the --drain-time that haproxy.cfg recommends.
 const haproxyDrainTime = 15 * time.Second
 
-// startHAProxy runs the shipped configuration with the addresses of the proxies.
+// startHAProxy runs the shipped configuration with the addresses of the proxies. The third may be nil.
 // edits are further pairs of a text and its replacement.
 func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*harness.Process, string) {
 	if _, err := exec.LookPath("haproxy"); err != nil {
@@ -36,7 +36,13 @@ func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*ha
 	for edit := range slices.Chunk(edits, 2) {
 		substitute(edit[0], edit[1])
 	}
+	if proxies[2] != nil {
+		substitute("# setenv PROXY_3", "setenv PROXY_3")
+	}
 	for i, p := range proxies {
+		if p == nil {
+			continue
+		}
 		_, port, _ := net.SplitHostPort(p.Metrics)
 		substitute(fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
 	}

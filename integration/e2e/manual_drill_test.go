@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
@@ -107,36 +106,4 @@ func startMastersByLoop(t *testing.T, loop string) {
 		shell(`for dir in "$TMPDIR"/*; do cd "$dir"; [ ! -S socket ] || redis-cli -s socket shutdown nosave; done`)
 	})
 	shell(`redis-server() { command redis-server "$@" --unixsocket socket --pidfile pid; }` + "\n" + loop)
-}
-
-// TestFailureDrill runs the checklist's drill on durable masters and two proxies with a password.
-// The test stops and starts the servers itself, in place of ssh and systemd.
-func TestFailureDrill(t *testing.T) {
-	t.Parallel()
-	const password = "secret"
-	m := startMasters(t, 3, syncedAOF...)
-	first, second := startProxy(t, m, "--requirepass", password), startProxy(t, m, "--requirepass", password)
-	addresses := strings.NewReplacer(
-		"proxy-1:6380", first.Addr, "-h proxy-1 -p 6380", cliAddress(t, first),
-		"proxy-2:6380", second.Addr, "-h proxy-2 -p 6380", cliAddress(t, second))
-	remote := map[string]func() error{
-		"ssh redis-1 systemctl stop redis-server":  m[0].Stop,
-		"ssh redis-1 systemctl start redis-server": m[0].Start,
-		"ssh proxy-1 systemctl stop redlock-proxy": func() error {
-			first.Signal(syscall.SIGTERM)
-			_, err := first.Wait(soon)
-			return err
-		},
-	}
-	forEachCommand(sectionCode(t, "../../docs/production.md", "Failure drill"), func(command string, want []string) {
-		if step := remote[command]; step == nil {
-			runDocumented(t, addresses.Replace(command), want, "REDISCLI_AUTH="+password, "REDLOCK_REQUIREPASS="+password)
-		} else if err := step(); err != nil {
-			t.Fatalf("%s: %v", command, err)
-		}
-		delete(remote, command)
-	})
-	for command := range remote {
-		t.Errorf("the drill lacks %q", command)
-	}
 }

@@ -79,7 +79,7 @@ func TestFailureDrill(t *testing.T) {
 
 	addresses := strings.NewReplacer(
 		"proxy-1:6380", first.Addr, "proxy-2:6380", second.Addr, "-h proxy-2 -p 6380", cliAddress(t, second),
-		"-p 6379", cliAddress(t, &harness.Proxy{Addr: balancer}), "/etc/redlock-proxy", dir)
+		"-p 6379", cliAddress(t, &harness.Proxy{Addr: balancer}), "-file password", "-file "+filepath.Join(dir, "password"))
 	remote := map[string]func() error{
 		"ssh redis-1 systemctl stop redis-server":  m[0].Stop,
 		"ssh redis-1 systemctl start redis-server": m[0].Start,
@@ -99,5 +99,9 @@ func TestFailureDrill(t *testing.T) {
 	})
 	for command := range remote {
 		t.Errorf("the drill lacks %q", command)
+	}
+	second.Metrics = "any:change-this-metrics-password@" + second.Metrics
+	if wait, err := second.Metric("redlock_proxy_recovery_wait_seconds"); err != nil || wait != 0 {
+		t.Errorf("got a recovery wait of %v s, %v; want 0 on durable masters", wait, err)
 	}
 }

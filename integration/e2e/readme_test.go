@@ -38,6 +38,7 @@ var notRun = map[string]string{
 	"redlock-proxy run":                 "needs remote hosts; run_linux_test.go starts its own proxies",
 	"command: [/redlock-proxy, run":     "needs a cluster; integration/deploy runs it as the image's entry point",
 	"sentinel = Sentinel":               "Python: clients/python/failover.py",
+	"new RedisLockProvider":             "Java: compare/agents/Agent.java",
 	"String[] sentinels":                "Java: TestManualShowsTheTestedRedissonConfiguration",
 	"redlock-proxy --cluster-listen":    "needs fixed ports; failover_cluster_test.go chooses its own",
 	"nodes = [ClusterNode":              "Python: clients/python/cluster.py",

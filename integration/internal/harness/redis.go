@@ -57,6 +57,13 @@ func StartKvrocks(program, dir string) (*Redis, error) {
 	return startOnFreePort(program, nil, dir, []string{"--workers", "2", "--log-dir", "stdout"})
 }
 
+// StartRedisFromFile starts a redis-server whose only settings are those of a file, which has to
+// make it listen on that port.
+func StartRedisFromFile(file string, port int) (*Redis, error) {
+	r := &Redis{Port: port, program: "redis-server", args: []string{file}}
+	return r, r.Start()
+}
+
 func startServer(program string, env []string, dir string, extra []string) (*Redis, error) {
 	return startOnFreePort(program, env, dir, append([]string{"--save", "", "--appendonly", "no", "--loglevel", "warning"}, extra...))
 }

@@ -1,4 +1,8 @@
-// Package expected is the one list of the product's failures that the checks find.
+// Package expected lists the product's failures that the checks recognize by their cause.
+//
+// The checks also excuse known limits without naming an entry: see sim_check_excuses_test.go in
+// redlock/masters, integration/torture/internal/excuse, and the repeated DEL in integration/compare.
+// The scenes of TestSimulatedUnrecognizedLimits reproduce limits that no check accepts.
 //
 // A check may attribute a finding to an entry only with evidence of the entry's cause on the same
 // key; any other finding fails the check. Each entry has a scene in the gate that must fail, so a
@@ -53,10 +57,6 @@ const (
 	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
 	LateRelease Failure = "late release"
 
-	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
-	// same token through another proxy. Its first proxy could not tell it from a client that still waited.
-	UnclosedRelease Failure = "unclosed release"
-
 	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
 	// transaction because the key was as WATCH had read it.
 	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned
@@ -64,7 +64,8 @@ const (
 
 // Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
 // With at most one fault, a second holder or a lost write is accepted only if Redis has the same race,
-// if --consensus-keys avoids it, or if it needs values that the production checklist excludes.
+// if --consensus-keys avoids it, or if it needs values that the production checklist excludes. The only
+// exception is UnclosedRelease, whose fix harmed clients that had done nothing wrong.
 // redlock/README.md has the reason for each entry under "Accepted costs".
 const (
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
@@ -117,6 +118,15 @@ const (
 	// OvertakenRelease: a release timed out while it was in flight to the masters. Its client's read overtook
 	// it and showed the token, and the release then freed the lock. One Redis has the same race.
 	OvertakenRelease Failure = "overtaken release"
+
+	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
+	// same token through another proxy. Its first proxy could not tell it from a client that still waited.
+	// Closing every connection of a replaced proxy would prevent it, but would fail the clients that do wait.
+	UnclosedRelease Failure = "unclosed release"
+
+	// ShortPause: a client gave up on the release of a hash lock, and locked again through another proxy, during
+	// a pause that was too short for an absence. One Redis has the same race. No check accepts it as a cause.
+	ShortPause Failure = "short pause"
 
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
 	// among them assumed that another had removed a majority, so it wrongly answered 0. A fix would

@@ -273,7 +273,7 @@ func TestDemotionDoesNotWaitForAReleaseOnACheckedConnection(t *testing.T) {
 	whileDraining(t, func(_ *testing.T, d drainLab) {
 		c := d.dial()
 		c.run("PING")
-		d.discoveryConfig().Demoted()
+		d.discoveryConfig().Demoted(true)
 		d.pass(3)
 		c.run(acquireOf("a"))
 		c.wantClosed()
@@ -339,9 +339,20 @@ func TestDemotionClosesAHoldersConnection(t *testing.T) {
 	whileDraining(t, func(_ *testing.T, d drainLab) {
 		c := d.dial()
 		c.run(acquireOf("a"))
-		d.discoveryConfig().Demoted()
+		d.discoveryConfig().Demoted(false)
 		d.pass(2)
 		c.run("EXISTS a")
+		c.wantClosed()
+	})
+}
+
+func TestOnlyIsolationClosesAnIdleHolder(t *testing.T) {
+	whileDraining(t, func(_ *testing.T, d drainLab) {
+		c := d.dial()
+		c.run(acquireOf("a"))
+		d.discoveryConfig().Demoted(false)
+		c.wantOpen()
+		d.discoveryConfig().Demoted(true)
 		c.wantClosed()
 	})
 }
@@ -354,7 +365,7 @@ func TestDemotionDoesNotWaitForAnOuterLock(t *testing.T) {
 		c.run(nestedLocks(2)...)
 		d.pass(3)
 		c.run(acquireOf("outer"))
-		d.discoveryConfig().Demoted()
+		d.discoveryConfig().Demoted(false)
 		c.run("EXISTS outer")
 		c.wantClosed()
 	})

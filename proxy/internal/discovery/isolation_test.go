@@ -89,3 +89,23 @@ func TestIsolatedProxy(t *testing.T) {
 		})
 	}
 }
+
+// The idle clients of a standby have not been sent elsewhere, and may release after the outage.
+func TestStandbyWithoutAQuorumIsNotDemotedAsIsolated(t *testing.T) {
+	var calls, isolations int
+	m := New(Config{SentinelAddr: "standby:1", Demoted: func(isolated bool) {
+		if calls++; isolated {
+			isolations++
+		}
+	}})
+	leader := Heartbeat{ID: "leader", Sentinel: "leader:1"}
+	leader.Epoch, leader.Serves = 1, Locks
+	m.election.hear(leader)
+	for range takeOverAfter {
+		m.election.tick(0)
+		m.checkDemotion()
+	}
+	if calls != 1 || isolations != 0 {
+		t.Errorf("got %d demotions, %d as isolated; want 1 and 0", calls, isolations)
+	}
+}

@@ -18,11 +18,13 @@ func serveDryRun(t *testing.T) (addr string) {
 func TestTheDryRunListsARequestAboveASizeLimit(t *testing.T) {
 	for name, earlier := range map[string][]string{"first command": nil, "later command": {"PING", "+PONG"}} {
 		t.Run(name, func(t *testing.T) {
-			addr := serveDryRun(t)
+			_, s, addr := runData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
 			c := dial(t, addr)
 			c.exchange(earlier...)
 			c.send(tooLargeHeader)
 			c.wantTooLarge()
+			// redcon closes a new connection before it tells the proxy why.
+			eventually(t, "the session has ended", func() bool { return len(s.list()) == 0 })
 			wantInStatus(t, addr, "already refuses as too large or unsupported: 1.", "--proto-max-bulk-len) (1)")
 			if failures := sayAll(t, addr, "REDLOCK FAILURES"); !strings.Contains(failures, " limit   protocol ") {
 				t.Errorf("got %s, want the reason limit", failures)

@@ -14,13 +14,8 @@ const (
 )
 
 // suspicions returns the counts that fail the cell if new trials confirm them.
-func (r row) suspicions() (all []comparison) {
-	for _, c := range r.compare(baselineSystem) {
-		if c.isClearlyWorse() && c.needsConfirmation() {
-			all = append(all, c)
-		}
-	}
-	return all
+func (r row) suspicions() []comparison {
+	return slices.DeleteFunc(r.regressions(), func(c comparison) bool { return !c.needsConfirmation() })
 }
 
 // confirms reports whether the row's trials show the difference that other trials have suggested.

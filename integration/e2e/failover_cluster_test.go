@@ -34,17 +34,20 @@ func startClusterProxies(t *testing.T, n int, masters []string, flags ...string)
 
 var nodeWithSlots = regexp.MustCompile(`[0-9a-f]{40} (\S+)@\d+ \S+ - 0 0 1 connected \d`)
 
+// nodesWithSlots returns the addresses to which a reply of CLUSTER NODES gives slots.
+func nodesWithSlots(reply string) (addresses []string) {
+	for _, node := range nodeWithSlots.FindAllStringSubmatch(reply, -1) {
+		addresses = append(addresses, node[1])
+	}
+	return addresses
+}
+
 // awaitNodes waits until CLUSTER NODES gives slots to exactly these addresses.
 func awaitNodes(t *testing.T, c *harness.Conn, want ...string) {
 	t.Helper()
 	want = slices.Sorted(slices.Values(want))
 	eventually(t, soon, func() error {
-		var got []string
-		reply := on(t, c, "CLUSTER", "NODES")
-		for _, node := range nodeWithSlots.FindAllStringSubmatch(reply, -1) {
-			got = append(got, node[1])
-		}
-		if !slices.Equal(got, want) {
+		if reply := on(t, c, "CLUSTER", "NODES"); !slices.Equal(nodesWithSlots(reply), want) {
 			return fmt.Errorf("got %s, want %v", reply, want)
 		}
 		return nil

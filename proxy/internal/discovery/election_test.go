@@ -117,12 +117,17 @@ func TestElection(t *testing.T) {
 			g.keeps(t, b)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			var g group
-			a, b, c := g.join("a"), g.join("b"), g.join("c")
-			g.keeps(t, c)
-			scenario(t, g, a, b, c)
-		})
+		t.Run(name, onThreeProxies(scenario))
+	}
+}
+
+// onThreeProxies returns a test that runs the scenario once c leads a and b.
+func onThreeProxies(scenario func(t *testing.T, g group, a, b, c *node)) func(*testing.T) {
+	return func(t *testing.T) {
+		var g group
+		a, b, c := g.join("a"), g.join("b"), g.join("c")
+		g.keeps(t, c)
+		scenario(t, g, a, b, c)
 	}
 }
 

@@ -81,12 +81,7 @@ func TestIsolatedProxy(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			var g group
-			a, b, c := g.join("a"), g.join("b"), g.join("c")
-			g.keeps(t, c)
-			scenario(t, g, a, b, c)
-		})
+		t.Run(name, onThreeProxies(scenario))
 	}
 }
 

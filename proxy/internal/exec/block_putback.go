@@ -3,6 +3,7 @@ package exec
 import (
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/internal/keystore"
@@ -16,6 +17,11 @@ import (
 // halfCloseTime tells a client that gives up from one that ends its output right after the
 // command, as nc does, and still reads the reply.
 const halfCloseTime = 20 * time.Millisecond
+
+// noteIfStays sets stayed after halfCloseTime, unless the client has left or the timer was stopped.
+func noteIfStays(stayed *atomic.Bool, hasLeft func() bool) *time.Timer {
+	return time.AfterFunc(halfCloseTime, func() { stayed.Store(!hasLeft()) })
+}
 
 // element is what a pop has certainly removed.
 type element struct {

@@ -13,6 +13,11 @@ func (b *bench) runOverview() (s section, err error) {
 	if s.notes, err = requireStores(); s.notes != nil || err != nil {
 		return s, err
 	}
+	versions, err := storeVersions()
+	if err != nil {
+		return s, err
+	}
+	s.notes = []string{versions}
 	all := *b
 	all.only = "" // each row needs its reference
 	err = b.withStores(b.dir, func(on storeServers) error {

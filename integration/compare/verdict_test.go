@@ -69,6 +69,19 @@ func TestUnconfirmedSuspicionPassesAndIsNamed(t *testing.T) {
 	}
 }
 
+func TestSecondHolderInANewTrialFailsItsCell(t *testing.T) {
+	for want, harmed := range map[string]tally{
+		"second holders of locks that compare their token: 1": {counts: [harmCount]int{tokenHolders: 1}},
+		"second holders without a listed cause: 1":            {unexplained: 1},
+	} {
+		r := row{cell: cell{fault: proxyKill}, confirmation: &row{}}
+		r.confirmation.add(buildSystem, resultOf(map[string]tally{"spring": harmed}))
+		if got := formatVerdict(r); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestSecondHoldersAreCountedByTheKindOfRelease(t *testing.T) {
 	call := func(client string, op history.Op, second int64) history.Call {
 		return history.Call{Client: client, Op: op, Began: time.Unix(second, 0), Ended: time.Unix(second, 1), Answer: history.Yes}

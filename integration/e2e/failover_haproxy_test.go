@@ -67,6 +67,19 @@ func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
 	})
 }
 
+// HAProxy's master process keeps its variables through a reload.
+func TestHAProxyForgetsARemovedProxy(t *testing.T) {
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		missing(t, "haproxy")
+	}
+	config := shippedFile(t, "haproxy.cfg", "proxy-1:6380", "127.0.0.1:6380", "proxy-2:6380", "127.0.0.1:6381")
+	check := exec.Command("haproxy", "-c", "-f", writeTestFile(t, filepath.Join(t.TempDir(), "haproxy.cfg"), config))
+	check.Env = append(check.Environ(), "PROXY_3=127.0.0.1:6382 invalid-option")
+	if out, err := check.CombinedOutput(); err != nil {
+		t.Errorf("HAProxy has read the earlier value of PROXY_3: %v\n%s", err, out)
+	}
+}
+
 func TestHAProxyConfiguration(t *testing.T) {
 	tier.Set(t, tier.Timing) // health checks must precede the end of a drain
 	t.Run("one active proxy", func(t *testing.T) { checkHAProxy(t) })

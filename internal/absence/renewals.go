@@ -59,9 +59,16 @@ func LateExtension(o Origin, lock Lock, at, latest time.Duration) LateRenewal {
 }
 
 // Record remembers a renewal that the masters have stored. The record of a rejected attempt would hide
-// the grant of another proxy that has caused the rejection.
-func (r LateRenewal) Record(o Origin) {
-	o.replacement().lateRenewals.Store(lockName{o.db, r.lock.Key}, r)
+// the grant of another proxy that has caused the rejection. arrived is the command's [Client.ReadAt].
+func (r LateRenewal) Record(o Origin, arrived time.Duration) {
+	latest, name := o.replacement(), lockName{o.db, r.lock.Key}
+	// A saturated connection can count as late indefinitely, so the records of its new locks would accumulate.
+	// They are not needed: a release that is read after the inquiry spares only older locks.
+	if followsInquiry := min(arrived, r.timely) >= latest.found; followsInquiry {
+		latest.lateRenewals.Delete(name)
+		return
+	}
+	latest.lateRenewals.Store(name, r)
 }
 
 // TimelyRenewal returns when a lock was last granted or extended, not counting late extensions. latest is

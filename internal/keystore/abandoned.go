@@ -165,7 +165,7 @@ func (w *workspace) asFound(a *Access) absence.Lock {
 func (t *Task) recordLateRenewals(stored []Access) {
 	for i := range stored {
 		if renewal := stored[i].lateRenewal; renewal != nil {
-			renewal.Record(t.Origin)
+			renewal.Record(t.Origin, t.Arrived)
 		}
 	}
 }

@@ -78,6 +78,9 @@ type grantLog struct {
 	overtaken membership.Bitset // executed the release before the acquire
 	recopied  membership.Bitset // executed the release before a copy from repair
 
+	stale       membership.Bitset // of recopied: a witness of that copy had executed the release since it was read
+	stalePinned membership.Bitset // of stale: a client has read the copy since, or its expiry has changed
+
 	asked, askedAgain membership.Bitset // were sent a delete, and more than one
 
 	releases []*simMessage // the executed calls of a client's release
@@ -153,9 +156,9 @@ func (s *sim) copiedAfterRelease(id redlock.GrantID) bool {
 	return log.crossed && missed != 0 && countOf(log.recopied|missed) > len(s.members())/2
 }
 
-// repairCrossesMissedRelease has proxy 1's repair reach m0 after proxy 0's repair and a release. That
-// release is still on its way to m1, and never reaches m2. A read keeps the copy from being taken back.
-func repairCrossesMissedRelease(s *sim) {
+// repairLearnsLateOfMissedRelease has proxy 1's repair reach m0 after proxy 0's repair and a release,
+// because m1's answer to its read is delayed. That release never reaches m2.
+func repairLearnsLateOfMissedRelease(s *sim) {
 	s.lasts(12_000)
 	s.succeeds(0, 0, "the acquire", s.acquireForLong("a"))
 	s.try(5, 1, readSwap([]byte("a"))) // so that its repair needs no pin
@@ -166,10 +169,16 @@ func repairCrossesMissedRelease(s *sim) {
 	s.at(60, func() { s.proxies[0].quorum.Heal(simKey) })
 	s.at(2000, func() { s.delayAnswers(1, 110, 1) })
 	s.at(2100, func() {
-		s.block(0, 1, 30)
 		s.cut(0, 2, 8000)
 		s.try(0, 0, s.release("a"), func() { s.end.release("a") })
 	})
+}
+
+// repairCrossesMissedRelease has that repair arrive while the release is still on its way to m1.
+// A read keeps the copy from being taken back.
+func repairCrossesMissedRelease(s *sim) {
+	s.at(2100, func() { s.block(0, 1, 30) })
+	repairLearnsLateOfMissedRelease(s)
 	s.try(2120, 1, readSwap([]byte("a")))
 }
 

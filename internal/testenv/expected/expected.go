@@ -142,6 +142,11 @@ const (
 	// that never got the release. It was not taken back, so the released lock stayed held until it expired.
 	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
 
+	// StaleRepair: a repair read a lock on one master just before its release there, and on another that
+	// never got the release. A slow answer delayed the repair's copy until after the release. A read or
+	// another repair then pinned that copy, so the released lock stayed held until it expired.
+	StaleRepair Failure = "stale repair" // avoided by consensus: reasoned
+
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"

@@ -1,0 +1,71 @@
+package masters
+
+import (
+	"slices"
+	"testing"
+
+	"redlock-proxy/internal/testenv/expected"
+	"redlock-proxy/redlock"
+)
+
+// This file recognizes [expected.StaleRepair].
+
+// repairRead identifies one proxy's background reads of a key on one master.
+type repairRead struct {
+	link *simLink
+	key  string
+}
+
+// observeStaleRepair follows a call on a master, after observeGrant.
+func (s *sim) observeStaleRepair(g *simMessage, v *verdict) {
+	t, master := g.call.Table, g.link.index
+	_, round := g.call.Round()
+	clientReads, expiryChanges := round && !v.applied, v.applied && t.Mine.Effect == redlock.Expire
+	switch {
+	case (clientReads || expiryChanges) && s.end.grants[v.before.ID].stale.Has(master):
+		log := s.end.grants[v.before.ID]
+		log.stalePinned.Set(master)
+		s.end.grants[v.before.ID] = log
+	case round:
+	case v.applied && t.Absent.Effect == redlock.Set && s.end.grants[t.Absent.ID].recopied.Has(master):
+		log := s.end.grants[t.Absent.ID]
+		witnessHasReleased := slices.ContainsFunc(log.removals, func(removal *simMessage) bool {
+			witness := removal.link.index
+			return witness != master && s.end.repairReads[repairRead{g.link.proxy.links[witness], string(t.Key)}] == t.Absent.ID
+		})
+		if witnessHasReleased {
+			log.stale.Set(master)
+			s.end.grants[t.Absent.ID] = log
+		}
+	case !v.applied:
+		s.end.repairReads[repairRead{g.link, string(t.Key)}] = v.before.ID
+	}
+}
+
+// repairedFromStaleRead reports whether a held grant owes its quorum to the masters that missed its
+// release, and to a stale copy that was pinned before its proxy could take it back.
+func (s *sim) repairedFromStaleRead(id redlock.GrantID) bool {
+	log := s.end.grants[id]
+	missed := log.stored &^ log.passed
+	return log.stalePinned != 0 && missed != 0 && countOf(log.stalePinned|missed) > len(s.members())/2
+}
+
+func TestSimulatedStaleRepair(t *testing.T) {
+	s := runChecked(func(s *sim) {
+		repairLearnsLateOfMissedRelease(s)
+		s.try(2120, 1, readSwap([]byte("a")))
+	})
+	wantOnlyFailure(t, s, expected.StaleRepair)
+}
+
+func TestSimulatedStaleCopyIsTakenBackWithoutAPin(t *testing.T) {
+	s := runChecked(repairLearnsLateOfMissedRelease)
+	wantViolation(t, s, "")
+	var stale int
+	for _, log := range s.end.grants {
+		stale += countOf(log.stale)
+	}
+	if stale != 1 || len(s.count.failures) != 0 {
+		t.Errorf("got %d stale copies and %v, want one copy and no failure", stale, s.count.failures)
+	}
+}

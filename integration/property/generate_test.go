@@ -167,6 +167,8 @@ func corrupt(t *rapid.T, c command) command {
 	case i > 0 && c[i].kind != "key" && !slices.Contains(operands["text"], c[i].text):
 		c[i] = bad
 		return c
+	case i > 0 && isOneOf(c.name(), "ZRANK ZREVRANK") && len(c) == 3:
+		// Before 7.2, Redis refuses to queue a fourth word. The forms with WITHSCORE cover a malformed one.
 	case i > 0 && c[len(c)-1].kind != "key":
 		return append(c, bad)
 	}

@@ -147,8 +147,13 @@ func (c *Client) date(several bool) (sent time.Duration, isUndated bool) {
 		return c.sent, true
 	}
 	latestInput := c.read - c.conn.InputAge()
+	if !several {
+		return latestInput, false
+	}
+	r := c.monitor.replaced.Load()
+	followsFreshBatch := c.sent >= r.found // TCP keeps the order, so this one is fresh too
 	// On a busy machine, the inquiry can end before the reader runs.
-	if r := c.monitor.replaced.Load(); several && min(c.arrived, latestInput) < r.found+catchUpTime {
+	if !followsFreshBatch && min(c.arrived, latestInput) < r.found+catchUpTime {
 		return r.since, true
 	}
 	return latestInput, false

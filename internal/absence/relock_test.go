@@ -70,6 +70,13 @@ func TestWhichGrantsAReleaseMustSpare(t *testing.T) {
 			r.send(ms)
 			r.read(1, false, 0)
 		}, false, false},
+		"in a transaction, after a fresh read": {func(r *busyReader) {
+			r.read(1, false, inquiry) // WATCH
+			r.send(ms)
+			r.read(1, false, 10*ms) // GET
+			r.send(ms)
+			r.read(3, false, 0)
+		}, false, false},
 		"sent with another command when the reader has caught up": {func(r *busyReader) {
 			r.read(2, false, inquiry)
 			r.send(500 * ms)

@@ -151,7 +151,8 @@ func (c *Client) date(several bool) (sent time.Duration, isUndated bool) {
 		return latestInput, false
 	}
 	r := c.monitor.replaced.Load()
-	followsFreshBatch := c.sent >= r.found // TCP keeps the order, so this one is fresh too
+	// TCP keeps the order of the batches. The earlier one's date is wrong only if it has filled a whole read.
+	followsFreshBatch := c.sent >= r.found
 	// On a busy machine, the inquiry can end before the reader runs.
 	if !followsFreshBatch && min(c.arrived, latestInput) < r.found+catchUpTime {
 		return r.since, true

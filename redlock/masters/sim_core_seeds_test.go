@@ -216,6 +216,7 @@ var regressionSeeds = map[string][]uint64{
 	"TestSimulationOfDistantProxies/registers":      {230000401, 230000344},
 	"TestSimulationOfSeveralKeys":                   {87, 79100449, 240000919},
 	"TestSimulationOfKeyspace/pair/delays":          {79100013},
+	"TestSimulationOfLargeValues/many_faults":       {20272391},
 	"TestSimulationOfLooseLocks/transaction":        {240002230},
 	"TestSimulationOfTwoMasters":                    {79300032, 230000096},
 	"TestSimulationOfKeyspace/transfer/master_down": {828},

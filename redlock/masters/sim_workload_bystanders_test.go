@@ -129,7 +129,7 @@ func (b *bystander) release(what string, swap redlock.Swap) {
 // releases its lock, which must leave nothing.
 func (s *sim) checkBystanders() {
 	var released []*bystander
-	wait := millis(140 + s.roundsMs(2)) // a master that had promised a rival needs repair
+	var mixedIDs bool
 	for _, b := range s.bystanders {
 		if s.now+time.Second > b.until {
 			b.token = "" // a delayed restart has outlasted the lock
@@ -138,14 +138,17 @@ func (s *sim) checkBystanders() {
 			if s.cfg.distance > 0 {
 				b.on(0) // the others are too far away for a command of two rounds
 			}
-			if s.hasMixedIDs(b.key) {
-				wait = millis(140 + s.roundsMs(4)) // repair reads an orphan three times
-			}
 			b.healthyFrom, released = s.now, append(released, b)
-			b.extend(func(bool) { b.release("release", unlockSwap(b.key, b.token)) })
+			b.extend(func(bool) {
+				mixedIDs = mixedIDs || s.hasMixedIDs(b.key) // the extension itself can remove IDs
+				b.release("release", unlockSwap(b.key, b.token))
+			})
 		}
 	}
-	s.runFor(wait)
+	s.runFor(millis(140 + s.roundsMs(2))) // a master that had promised a rival needs repair
+	if mixedIDs {
+		s.runFor(millis(s.roundsMs(2))) // repair reads an orphan three times
+	}
 	for _, b := range released {
 		for _, m := range s.members() {
 			if token, ttl := m.lockAt([]byte(b.key)); ttl != 0 && len(s.faults) == 0 {

@@ -20,7 +20,8 @@ type repairRead struct {
 func (s *sim) observeStaleRepair(g *simMessage, v *verdict) {
 	t, master := g.call.Table, g.link.index
 	_, round := g.call.Round()
-	clientReads, expiryChanges := round && !v.applied, v.applied && t.Mine.Effect == redlock.Expire
+	changesNothing := t.Absent.Effect == redlock.Keep && t.Mine.Effect == redlock.Keep && t.Other.Effect == redlock.Keep
+	clientReads, expiryChanges := round && changesNothing, v.applied && t.Mine.Effect == redlock.Expire
 	switch {
 	case (clientReads || expiryChanges) && s.end.grants[v.before.ID].stale.Has(master):
 		log := s.end.grants[v.before.ID]

@@ -151,17 +151,15 @@ func TestRejectedAcquireDoesNotExemptTheReleaseBeforeIt(t *testing.T) {
 }
 
 // The holder locks again through the other proxy after the returning one has stored its watchdog's
-// extension, while its first release still waits behind other commands.
+// extension, while its first release still waits behind another command.
 func TestStoredExtensionDoesNotHideALaterGrant(t *testing.T) {
-	tier.Set(t, tier.Timing) // the new grant must fall between two commands of the returning proxy
+	tier.Set(t, tier.Timing) // the new grant must follow the extension within a second
 	m, lock := startMasters(t, 3), reusedLocks["hash"]
 	paused, delay := startDelayedProxy(t, m)
 	other := startProxy(t, m)
 	watchdog, next := dial(t, paused.Addr), dial(t, other.Addr)
-	c := busyConnection{Conn: dial(t, paused.Addr), key: "lock"}
-	for round := range 6 {
-		c.before = append(c.before, []string{"INCR", fmt.Sprint("count:", round)})
-	}
+	// A command on another key delays the release only if it blocks.
+	c := busyConnection{Conn: dial(t, paused.Addr), key: "lock", before: [][]string{{"BLPOP", "proceed", "0"}}}
 	extend := []string{"PEXPIRE", c.key, abandonedTTL}
 	expect(t, c.Conn, lock.granted, lock.acquire(c.key, "me")...)
 	delay(40 * time.Millisecond)
@@ -174,6 +172,7 @@ func TestStoredExtensionDoesNotHideALaterGrant(t *testing.T) {
 	paused.Thaw()
 	wantReply(t, "the extension", watchdog, ":1")
 	lock.lockAgain(t, next, c.key)
+	expect(t, next, ":1", "RPUSH", "proceed", "1")
 
 	c.wantNoErrors(t, c.before)
 	wantRefusedAsLate(t, "the release", c.Conn)

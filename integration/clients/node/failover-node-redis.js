@@ -19,6 +19,11 @@ const client = createSentinel({
 });
 const report = (event) => console.log(name, event);
 client.on('error', (error) => report(`error ${error}`));
+// Version 5 dials a dead master forever, without an error, if it has asked a Sentinel that had
+// not yet noticed the failure. Its output then names that master twice.
+client.on('topology-change', ({ type, node }) => {
+  if (type === 'MASTER_CHANGE') report(`master ${node.host}:${node.port}`);
+});
 await client.connect();
 
 const acquire = async (key) => assert.equal(await client.set(key, 'token', { NX: true, PX: 600000 }), 'OK');

@@ -19,17 +19,10 @@ import (
 // haproxyDrainTime is the --drain-time that haproxy.cfg recommends.
 const haproxyDrainTime = 15 * time.Second
 
-func requireHAProxy(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("haproxy"); err != nil {
-		missing(t, "haproxy")
-	}
-}
-
 // startHAProxy runs the shipped configuration with the addresses of the proxies. The third may be nil.
 // edits are further pairs of a text and its replacement.
 func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*harness.Process, string) {
-	requireHAProxy(t)
+	tool(t, "haproxy")
 	addr, config := freeAddr(t), read(t, "../deploy/haproxy.cfg")
 	substitute := func(from, to string) {
 		if !strings.Contains(config, from) {
@@ -74,7 +67,7 @@ func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
 
 // HAProxy's master process keeps its variables through a reload.
 func TestHAProxyForgetsARemovedProxy(t *testing.T) {
-	requireHAProxy(t)
+	tool(t, "haproxy")
 	config := shippedFile(t, "haproxy.cfg", "proxy-1:6380", "127.0.0.1:6380", "proxy-2:6380", "127.0.0.1:6381")
 	check := exec.Command("haproxy", "-c", "-f", writeTestFile(t, filepath.Join(t.TempDir(), "haproxy.cfg"), config))
 	check.Env = append(check.Environ(), "PROXY_3=127.0.0.1:6382 invalid-option")

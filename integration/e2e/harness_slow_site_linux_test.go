@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"sync"
 	"testing"
 	"time"
@@ -23,9 +22,7 @@ type slowSite struct {
 
 func startSlowSite(t *testing.T, flags ...string) *slowSite {
 	t.Helper()
-	if _, err := exec.LookPath("gcc"); err != nil {
-		missing(t, "a C compiler")
-	}
+	tool(t, "gcc")
 	disk, err := harness.NewDisk(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

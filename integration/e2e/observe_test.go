@@ -27,17 +27,6 @@ const (
 	dashboardFile  = "../observe/dashboard.json"
 )
 
-// tool is the path of a program of Debian's package prometheus, which only CI
-// has to have.
-func tool(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		missing(t, name)
-	}
-	return path
-}
-
 // promtool runs promtool, which has to find no fault.
 func promtool(t *testing.T, input string, args ...string) {
 	t.Helper()

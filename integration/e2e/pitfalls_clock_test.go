@@ -24,12 +24,20 @@ func missing(t *testing.T, what string) {
 	t.Skipf("this machine lacks %s", what)
 }
 
+// tool returns the path of a program that the test needs.
+func tool(t *testing.T, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		missing(t, name)
+	}
+	return path
+}
+
 // newClocks returns wall clocks for masters that can be stepped.
 func newClocks(t *testing.T, n int) (clocks []*harness.Clock) {
 	t.Helper()
-	if _, err := exec.LookPath("gcc"); err != nil {
-		missing(t, "a C compiler")
-	}
+	tool(t, "gcc")
 	dir := t.TempDir()
 	shim, err := harness.BuildClockShim(dir)
 	if err != nil {

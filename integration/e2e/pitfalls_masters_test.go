@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -196,9 +195,7 @@ func TestAMasterWhoseNameDoesNotResolve(t *testing.T) {
 // without DNS.
 func withHosts(t *testing.T, hosts string) string {
 	t.Helper()
-	if _, err := exec.LookPath("unshare"); err != nil {
-		missing(t, "unshare")
-	}
+	tool(t, "unshare")
 	if os.Getuid() != 0 {
 		missing(t, "root's right to have an /etc/hosts of one's own")
 	}

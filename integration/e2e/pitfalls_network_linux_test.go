@@ -68,11 +68,8 @@ func inOwnNetwork(t *testing.T) bool {
 		}
 		return true
 	}
-	for _, program := range []string{"ip", "iptables"} {
-		if _, err := exec.LookPath(program); err != nil {
-			missing(t, program)
-		}
-	}
+	tool(t, "ip")
+	tool(t, "iptables")
 	if os.Getuid() != 0 {
 		missing(t, "root's right to make a network namespace")
 	}

@@ -34,3 +34,13 @@ func InputAge(socket net.Conn) (age time.Duration) {
 	}
 	return age
 }
+
+// InTransit reports whether a [Socket] has output that waits only for the network: the client's host
+// has not acknowledged it, but has room for more. It returns false if that is unknown, as it is for
+// everything but TCP on Linux 5.4 or later.
+func InTransit(socket net.Conn) (has bool) {
+	if raw := rawConn(socket); raw != nil {
+		_ = raw.Control(func(fd uintptr) { has = hasOutputInTransit(fd) }) // it fails if this side has closed
+	}
+	return has
+}

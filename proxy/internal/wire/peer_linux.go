@@ -31,3 +31,13 @@ func inputAge(fd uintptr) time.Duration {
 	}
 	return time.Duration(info.Last_data_recv) * time.Millisecond
 }
+
+func hasOutputInTransit(fd uintptr) bool {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return false
+	}
+	isUndelivered := info.Unacked > 0 || info.Notsent_bytes > 0
+	clientHasRoom := info.Snd_wnd > 0
+	return isUndelivered && clientHasRoom
+}

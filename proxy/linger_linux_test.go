@@ -88,6 +88,28 @@ func TestReplyOutlastsACutInWhichTheProxyCloses(t *testing.T) {
 	eventually(t, "the socket is closed after the acknowledgment", c.isClosedByProxy)
 }
 
+// A parting connection holds its last reply back for the FIN, so that reply is still unsent when the close begins.
+func TestLastReplyOfAPartingConnectionOutlastsACut(t *testing.T) {
+	t.Parallel()
+	q := newFakeQuorum()
+	s, addr := serve(t, Config{}, q)
+	c := dial(t, addr)
+	c.get(q, "k")
+	s.Part()
+	c.send("DEL k")
+	del := q.take(1)[0]
+	// Otherwise TCP holds the client's next command back until the cut ends.
+	eventually(t, "the command is acknowledged", func() bool { return !wire.InTransit(c.TCPConn) })
+	restore := cutInput(t, c)
+	done(del)
+	eventually(t, "the session has ended", func() bool { return len(s.list()) == 0 })
+	time.Sleep(4 * pipeline.LingerTime) // the length of the cut
+	c.send("DEL other")
+	restore()
+	c.want(":1")
+	c.wantEnd()
+}
+
 // After a cut, a reset reaches the client seconds before TCP retransmits the end of the connection.
 func TestCutDoesNotKeepASocketWithoutRepliesInTransit(t *testing.T) {
 	t.Parallel()

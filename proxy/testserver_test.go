@@ -26,6 +26,7 @@ func newTestServer(t *testing.T, change ...func(*Config)) (*Server, *admin.Clien
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(s.cancel) // ends its background work, as Shutdown does
 	return s, connect(s)
 }
 

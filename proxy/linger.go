@@ -16,7 +16,7 @@ import (
 // which during a cut lasts until TCP gives up. Its input is discarded, and is safe to send elsewhere.
 func (s *session) linger() {
 	defer s.srv.lingering.Done()
-	defer s.conn.Close()
+	defer func() { _ = s.conn.Close() }()
 	conn, socket := wire.Unguarded(s.conn), wire.Socket(s.conn)
 	// The FIN alone is no reason to wait: after a cut, a reset reaches the client sooner.
 	hadRepliesInTransit := wire.InTransit(socket)

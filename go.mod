@@ -1,6 +1,6 @@
 module redlock-proxy
 
-go 1.26.8
+go 1.27.5
 
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
@@ -14,7 +14,7 @@ require (
 	github.com/yuin/gopher-lua v1.1.2
 	github.com/zeebo/xxh3 v1.2.1
 	go.uber.org/goleak v1.3.0
-	golang.org/x/sys v0.50.0
+	golang.org/x/sys v0.51.0
 	golang.org/x/text v0.45.0
 )
 

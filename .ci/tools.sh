@@ -4,22 +4,25 @@
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 
+# Each entry is a program, then its minimum version. Debian's are too old, so these are not installed.
+toolchains_gate=(python3:3.15 gcc:16)
+toolchains_long=(node:26 javac:25 mvn:3.10 cargo:1.100)
+
 # Each entry is a program or file, then the package that provides it.
 debian_gate=(
-	redis-server:redis-server redis-cli:redis-tools git:git gcc:gcc /usr/include/stdio.h:libc6-dev
-	ip:iproute2 iptables:iptables systemd-analyze:systemd python3:python3 prometheus:prometheus haproxy:haproxy
+	redis-server:redis-server redis-cli:redis-tools git:git /usr/include/stdio.h:libc6-dev
+	ip:iproute2 iptables:iptables systemd-analyze:systemd prometheus:prometheus haproxy:haproxy
 	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
 )
 debian_long=(
-	tcc:tcc spin:spin node:nodejs npm:npm mvn:maven javac:default-jdk-headless cargo:cargo
-	etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
+	tcc:tcc spin:spin etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
 	buildah:buildah busybox:busybox-static chromium:chromium docker-compose:docker-compose
 	debootstrap:debootstrap systemd-nspawn:systemd-container
 	containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins openssl:openssl pgrep:procps
 	qemu-system-x86_64:qemu-system-x86 cpio:cpio qemu-aarch64-static:qemu-user-static
 )
 conda_programs=(
-	golangci-lint:golangci-lint=2.12.2 shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
+	shellcheck:shellcheck=0.11.0 ruff:ruff=0.16.9
 	helm:kubernetes-helm=4.2.0 biome:biome=2.4.10 actionlint:actionlint=1.7.12
 )
 redis6=redis-server=6.2.5
@@ -70,6 +73,18 @@ missing_packages() {
 		*) command -v "${entry%:*}" >/dev/null ;;
 		esac || echo "${entry##*:}"
 	done
+}
+
+# check_toolchains ENTRY... names each program that is absent or older than its minimum, and then fails.
+check_toolchains() {
+	local entry found status=0
+	for entry; do
+		found=$("${entry%:*}" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | sed -n 1p) || found=
+		printf '%s\n' "${entry#*:}" "$found" | sort --version-sort --check=quiet && continue
+		echo "${entry%:*} ${entry#*:} or later is required; found: ${found:-none}" >&2
+		status=1
+	done
+	return "$status"
 }
 
 install_debian() {
@@ -125,17 +140,18 @@ install_guest() (
 # require_tools gate|long INSTALL installs what is missing. With an empty INSTALL
 # it lists the packages and fails instead.
 require_tools() {
-	local debian=("${debian_gate[@]}") conda entry
+	local toolchains=("${toolchains_gate[@]}") debian=("${debian_gate[@]}") conda entry
 	mapfile -t conda < <(link_conda_programs)
 	conda+=("$TEST_REDIS8_SERVER:$redis8" "$TEST_VALKEY9_SERVER:$valkey9")
 	if [ "$1" = long ]; then
+		toolchains+=("${toolchains_long[@]}")
 		debian+=("${debian_long[@]}")
 		conda+=("$TEST_REDIS6_SERVER:$redis6" "$TEST_KVROCKS:$kvrocks")
 		for entry in "${kubernetes_programs[@]}"; do conda+=("$(conda_prefix "${entry#*:}")/bin/$entry"); done
 	fi
+	check_toolchains "${toolchains[@]}" || return
 	mapfile -t debian < <(missing_packages "${debian[@]}")
 	mapfile -t conda < <(missing_packages "${conda[@]}")
-	python3 -c 'import venv, ensurepip' 2>/dev/null || debian+=(python3-venv)
 	php --ri redis >/dev/null 2>&1 || debian+=(php-redis)
 	if [ -z "$2" ] && [ -n "${debian[*]}${conda[*]}" ]; then
 		echo "missing Debian packages: ${debian[*]:-none}" >&2

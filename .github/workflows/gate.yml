@@ -1,5 +1,5 @@
-# Runs the gate. .ci/run needs root on Debian, Go, micromamba and the full git history,
-# and installs everything else.
+# Runs the gate. .ci/run needs root on Debian, Go, Python, GCC, micromamba and the full git
+# history, and installs everything else.
 name: Gate
 
 on:
@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90 # every run starts with empty caches
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests create network, mount and PID namespaces, set iptables rules and use chroot.
       # They also orphan processes, which process 1 must reap.
       options: --privileged --init
@@ -36,4 +36,8 @@ jobs:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Install Python and GCC, because Debian's are too old
+        run: |
+          micromamba create --yes --prefix /opt/toolchains --override-channels --channel conda-forge python=3.15 gcc=16
+          echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - run: .ci/run

@@ -24,7 +24,7 @@ func buildShim(dir, name string, text []byte) (string, error) {
 	if err := os.WriteFile(source, text, 0o600); err != nil {
 		return "", err
 	}
-	if out, err := exec.Command("gcc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", shim, source).CombinedOutput(); err != nil {
+	if out, err := exec.Command("gcc", "-std=c23", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", shim, source).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("gcc %s: %w\n%s", source, err, out)
 	}
 	return shim, nil

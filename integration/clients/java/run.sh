@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 for tool in java javac mvn; do
 	if ! command -v "$tool" >/dev/null; then
-		echo "$tool is not installed (a JDK from 17 on, and Maven)" >&2
+		echo "$tool is not installed (JDK 25 or later, and Maven 3.10)" >&2
 		exit 77
 	fi
 done

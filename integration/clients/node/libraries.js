@@ -15,8 +15,6 @@
 //   close()
 //
 // keys has one name, or as many as the row's keys says. ttl is in milliseconds.
-// A note is printed with what passes.
-const NODE_22 = 'every release asks for Node 22; this one works on 20 too';
 
 const redlock5 = { module: 'redlock5', driver: 'ioredis' };
 const sesamecare = { module: '@sesamecare-oss/redlock', driver: 'ioredis6' };
@@ -38,12 +36,12 @@ export const libraries = [
   row('redis-lock', 'redis-lock', 'redis-lock'),
   row('node-redis-warlock', 'node-redis-warlock', 'node-redis-warlock'),
   row('simple-redis-mutex', 'simple-redis-mutex', 'simple-redis-mutex'),
-  row('redlock-universal', 'redlock-universal', 'redlock-universal', { note: NODE_22 }),
-  row('redlock-universal (batch of two)', 'redlock-universal', 'redlock-universal-batch', { keys: 2, note: NODE_22 }),
+  row('redlock-universal', 'redlock-universal', 'redlock-universal'),
+  row('redlock-universal (batch of two)', 'redlock-universal', 'redlock-universal-batch', { keys: 2 }),
   row('@microfleet/ioredis-lock', '@microfleet/ioredis-lock', 'ioredis-lock'),
 ];
 
 /** One row: its name, the package in node_modules and the adapter's file. */
-function row(library, packageName, adapter, { keys = 1, options = {}, note = '' } = {}) {
-  return { library, packageName, adapter, keys, options, note };
+function row(library, packageName, adapter, { keys = 1, options = {} } = {}) {
+  return { library, packageName, adapter, keys, options };
 }

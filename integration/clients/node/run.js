@@ -43,9 +43,9 @@ function together(group, scenario) {
 
 /** Prints what came out with the proxy, compared with the plain server. */
 function report(row, withProxy) {
-  const { library, packageName, note } = libraries[row];
+  const { library, packageName } = libraries[row];
   for (const [scenario, outcome] of withProxy) {
-    const { result, detail = note } = judge(outcome, plainly[row].get(scenario));
+    const { result, detail = '' } = judge(outcome, plainly[row].get(scenario));
     const line = { language: 'node', library, version: version(packageName), scenario, result, detail };
     console.log(JSON.stringify(line));
   }

@@ -6,14 +6,14 @@ cd "$(dirname "$0")"
 
 for tool in node npm; do
 	if ! command -v "$tool" >/dev/null; then
-		echo "$tool is not installed (Node 20 or newer is needed)" >&2
+		echo "$tool is not installed (Node 26 or newer is needed)" >&2
 		exit 77
 	fi
 done
 
 # Installed packages are kept while the lock file stays the same.
 if ! cmp -s package-lock.json node_modules/.installed-lock.json; then
-	npm ci --no-audit --no-fund --engine-strict=false >&2
+	npm ci --no-audit --no-fund >&2
 	cp package-lock.json node_modules/.installed-lock.json
 fi
 

@@ -2,14 +2,14 @@
 # The scenarios for the lock libraries of Python; ../README.md says what is
 # expected of such a suite. One virtual environment per version of redis-py,
 # filled from requirements/NAME.txt, which pip-compile made from NAME.in for
-# Python 3.11:
+# Python 3.15:
 #   pip-compile --generate-hashes --allow-unsafe --strip-extras --no-header -o NAME.txt NAME.in
 set -euo pipefail
 cd "$(dirname "$0")"
 
 python=${PYTHON:-python3}
-if ! "$python" -c 'import venv, ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
-	echo "$python: Python 3.11 or newer with the venv module is not installed (Debian: apt-get install python3-venv)" >&2
+if ! "$python" -c 'import venv, ensurepip, sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null; then
+	echo "$python: Python 3.15 or newer with the venv module is not installed" >&2
 	exit 77
 fi
 

@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 
 if ! command -v cargo >/dev/null || ! command -v cc >/dev/null; then
-	echo "cargo or a C linker is not installed (Rust from 1.88 on)" >&2
+	echo "cargo or a C linker is not installed (Rust 1.100 or later)" >&2
 	exit 77
 fi
 

@@ -44,7 +44,7 @@ var redislockFailures = []expectedFailure{
 
 func suites() []suite {
 	return []suite{
-		python("redis-py", "redis", "8.1.0", nil,
+		python("redis-py", "redis", "8.2.1", nil,
 			"tests/test_lock.py", "tests/test_asyncio/test_lock.py"),
 		pottery(),
 		// Without Sentinel, and a server at a socket of its own.

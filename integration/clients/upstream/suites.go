@@ -78,7 +78,9 @@ func pottery() suite {
 
 // pythonRedisLock starts a server for each test. It leaves out the repetitions under gevent and eventlet.
 func pythonRedisLock() suite {
-	s := python("python-redis-lock", "python_redis_lock", "4.0.1", nil,
+	// The suite treats warnings as errors, and Python warns of a fork in pytest's threaded workers.
+	const allowFork = "ignore:This process:DeprecationWarning"
+	s := python("python-redis-lock", "python_redis_lock", "4.0.1", nil, "-W", allowFork,
 		"tests", "-k", "not gevent and not eventlet", "-n", "4", "-o", "asyncio_default_fixture_loop_scope=function")
 	s.command = append([]string{"env", "PYTHONPATH=tests", "DJANGO_SETTINGS_MODULE=test_project.settings"}, s.command...)
 	s.startsRedis = true

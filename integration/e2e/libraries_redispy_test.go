@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -14,7 +15,11 @@ func redisPy(t *testing.T) string {
 	if out, err := install.CombinedOutput(); err != nil {
 		missing(t, "redis-py: "+string(out))
 	}
-	return "../clients/python/.venv-redis5/bin/python"
+	python, err := filepath.Abs("../clients/python/.venv-redis5/bin/python") // Python warns of ".." in its path
+	if err != nil {
+		t.Fatal(err)
+	}
+	return python
 }
 
 func TestRedisPyLock(t *testing.T) {

@@ -5,14 +5,14 @@
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/redlock-proxy
 
 # Each entry is a program, then its minimum version. Debian's are too old, so these are not installed.
-toolchains_gate=(python3:3.15 gcc:16)
+toolchains_gate=(python3:3.15 gcc:16 rustfmt:1.8)
 toolchains_long=(node:26 javac:25 mvn:3.10 cargo:1.100)
 
 # Each entry is a program or file, then the package that provides it.
 debian_gate=(
 	redis-server:redis-server redis-cli:redis-tools git:git /usr/include/stdio.h:libc6-dev
 	ip:iproute2 iptables:iptables systemd-analyze:systemd prometheus:prometheus haproxy:haproxy
-	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle rustfmt:rustfmt
+	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle
 )
 debian_long=(
 	tcc:tcc spin:spin etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java

@@ -1,5 +1,5 @@
-# Runs the gate. .ci/run needs root on Debian, Go, Python, GCC, micromamba and the full git
-# history, and installs everything else.
+# Runs the gate. .ci/run needs root on Debian, Go, Python, GCC, rustfmt, micromamba and the
+# full git history, and installs everything else.
 name: Gate
 
 on:
@@ -36,8 +36,8 @@ jobs:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Install Python and GCC, because Debian's are too old
+      - name: Install Python, GCC and rustfmt, because Debian's are too old
         run: |
-          micromamba create --yes --prefix /opt/toolchains --override-channels --channel conda-forge python=3.15 gcc=16
+          micromamba create --yes --prefix /opt/toolchains --override-channels --channel conda-forge python=3.15 gcc=16 rust
           echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - run: .ci/run

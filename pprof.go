@@ -7,7 +7,7 @@ import (
 )
 
 // setUpProfiles returns the handler for --pprof, or nil if that is off. It omits cmdline, because
-// the command line can contain passwords.
+// os.Args can contain passwords.
 //
 // Importing net/http/pprof adds its routes to [http.DefaultServeMux]. This program never serves that
 // mux, but one that embeds the proxy may, so no other package may have the import.

@@ -64,6 +64,9 @@ func (p *parser) unknownVariable(name string) {
 // emptyValue leaves the default in force, which is what an unset variable
 // in a compose file comes to. For a password that would be a silent hole.
 func (p *parser) emptyValue(o *option, source string) {
+	if o.name == "masters" {
+		p.emptyMasters = source
+	}
 	if o.secret {
 		p.warn("%s is set but empty: no password is used", source)
 	}

@@ -45,6 +45,30 @@ func (p *parser) addMasters(s string) error {
 	return nil
 }
 
+// checkLostMasters refuses embedded masters if a setting shows that real ones were meant, unless
+// --embedded-masters asks for them. The proxy would grant the locks that the other proxies' clients hold.
+func (p *parser) checkLostMasters() {
+	const remedy = "list them in --masters or REDLOCK_MASTERS, or set REDLOCK_EMBEDDED_MASTERS=5 to keep locks in this process's memory only"
+	evidence := []string{"masters-username", "masters-password", "masters-password-file"}
+	if !p.serves() || p.option("embedded-masters").given {
+		p.unused("without --masters", evidence...)
+		return
+	}
+	if p.emptyMasters != "" {
+		p.fault(p.emptyMasters, errors.New("lists no masters; "+remedy))
+		return
+	}
+	if p.Data == nil || p.Data.TLS == nil { // a data backend uses these files too
+		evidence = append(evidence, "masters-tls-ca-cert-file", "masters-tls-cert-file")
+	}
+	for _, name := range evidence {
+		if o := p.option(name); o.given && o.text != "" {
+			p.fault(o.source, errors.New("is set, but there are no masters; "+remedy))
+			return
+		}
+	}
+}
+
 // checkCredentials warns about redis://secret@host, where some clients read the
 // user part as a password.
 func (p *parser) checkCredentials(name string, m *Master) {

@@ -114,7 +114,7 @@ func TestSettingsWithoutEffectAreWarnedOf(t *testing.T) {
 		args []string
 		want []string
 	}{
-		{[]string{"--masters-password=x"}, []string{"--masters-password has no effect without --masters"}},
+		{[]string{"--embedded-masters=3", "--masters-password=x"}, []string{"--masters-password has no effect without --masters"}},
 		{[]string{"--masters=a,b,c", "--masters-tls-ca-cert-file=ca"}, []string{"--masters-tls-ca-cert-file has no effect without a rediss:// master"}},
 		{[]string{"--masters=a,b,rediss://c", "--masters-tls-ca-cert-file=ca"}, nil},
 		{[]string{"--log-locks=*", "--log-level=error"}, []string{"--log-locks has no effect with --log-level error"}},
@@ -124,6 +124,32 @@ func TestSettingsWithoutEffectAreWarnedOf(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(c.Warnings, tt.want) {
 			t.Errorf("%q: got %q, %v, want %q", tt.args, c.Warnings, err, tt.want)
 		}
+	}
+}
+
+func TestLostMastersAreRefused(t *testing.T) {
+	certificate, _ := selfSigned(t)
+	read := files(map[string]string{"ca": certificate, "pass": "secret"})
+	for _, variable := range []string{
+		"REDLOCK_MASTERS=", `REDLOCK_MASTERS=""`, "REDLOCK_MASTERS_USERNAME=proxy", "REDLOCK_MASTERS_PASSWORD=x",
+		"REDLOCK_MASTERS_PASSWORD_FILE=pass", "REDLOCK_MASTERS_TLS_CA_CERT_FILE=ca",
+	} {
+		for line, refused := range map[string]bool{
+			"": true, "--print-config": true, "redis-server": true,
+			"healthcheck": false, "advise a:1": false, "--embedded-masters=3": false, "--masters=a,b,c": false,
+		} {
+			_, err := Parse(strings.Fields(line), []string{variable}, read)
+			if refused != (err != nil) || refused && !strings.Contains(err.Error(), "REDLOCK_EMBEDDED_MASTERS=5") {
+				t.Errorf("%s %s: got %v, want refused: %v", variable, line, err, refused)
+			}
+		}
+	}
+	wantFault := "--masters: lists no masters"
+	if got := faultsOf(t, []string{"--masters="}, "REDLOCK_MASTERS=a,b,c"); !strings.HasPrefix(got[0], wantFault) {
+		t.Errorf("an empty flag: got %q, want %q", got, wantFault)
+	}
+	if _, err := Parse([]string{"--data=rediss://cache", "--masters-tls-ca-cert-file=ca"}, nil, read); err != nil {
+		t.Errorf("a CA for the data backend: %v", err)
 	}
 }
 

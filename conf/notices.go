@@ -15,6 +15,6 @@ func (c *Config) Notices() []Notice {
 	}
 	return append(slices.Clip(c.notices), Notice{
 		Problem: "Locks are in this process's memory only: a restart loses them, and a second proxy would grant the same locks.",
-		Action:  "For production, set --masters or REDLOCK_MASTERS (now unset or empty) to 3 or 5 independent Redis servers.",
+		Action:  "For production, set --masters or REDLOCK_MASTERS to 3 or 5 independent Redis servers.",
 	})
 }

@@ -43,7 +43,7 @@ func sentinelOptions(p *parser) []*option {
 		{group: g, name: "sentinel-user", arg: "name", def: "default", verbatim: true, set: p.userName("sentinel-user", &s.User),
 			usage: "user name for the Sentinel password"},
 		{group: g, name: "sentinel-password", secret: true, arg: "password", set: text(&s.Password),
-			usage: "password for the Sentinel port; visible in the process list, so prefer the file"},
+			usage: "password for the Sentinel port"},
 		{group: g, name: "sentinel-password-file", arg: "path", set: text(&s.passwordPath),
 			usage: "file with the Sentinel password; reloaded on change and on SIGHUP"},
 		{group: g, name: "sentinel-tls", arg: "true|false", set: parsed(&s.TLS, yesNo),

@@ -72,7 +72,9 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 }
 
 func (s *Server) statusServer() *status.Server {
-	return status.NewServer(s.journal, status.Options{Page: s.cfg.StatusPage, Password: s.cfg.StatusPassword, OpTimeout: s.cfg.OpTimeout, Profiles: s.cfg.StatusProfiles})
+	return status.NewServer(s.journal, status.Options{
+		Page: s.cfg.StatusPage, LocalPage: s.cfg.StatusPageLocal, Password: s.cfg.StatusPassword, OpTimeout: s.cfg.OpTimeout, Profiles: s.cfg.StatusProfiles,
+	})
 }
 
 // shutdown ends the server first: meanwhile /readyz still says that it is going

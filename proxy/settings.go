@@ -89,6 +89,9 @@ type Config struct {
 	StatusPage     bool   // serve the page at / of the status server
 	StatusPassword string // for the page and the metrics; empty: none
 
+	// StatusPageLocal serves the page only to this machine.
+	StatusPageLocal bool
+
 	// StatusProfiles, if set, serves /debug/pprof/ on the status server, behind StatusPassword.
 	StatusProfiles http.Handler
 

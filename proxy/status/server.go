@@ -32,6 +32,7 @@ type Server struct {
 // Options are what a [Server] shows, and to whom.
 type Options struct {
 	Page      bool          // the page at /
+	LocalPage bool          // other machines do not get it
 	Password  string        // for the page and the metrics; empty: none
 	OpTimeout time.Duration // after which a command fails
 	Profiles  http.Handler  // serves /debug/pprof/, behind the password; nil: off
@@ -48,8 +49,12 @@ func NewServer(j *Journal, o Options) *Server {
 	mux.HandleFunc("GET /readyz", t.readyz)
 	if o.Page {
 		t.page = newStatusPage(t.ctx, j, o.OpTimeout)
-		mux.Handle("GET /{$}", t.guarded(t.page.ServeHTTP))
-		mux.Handle("GET /live", t.guarded(t.page.live))
+		page, live := t.page.ServeHTTP, t.page.live
+		if o.LocalPage {
+			page, live = localOnly(page), localOnly(live)
+		}
+		mux.Handle("GET /{$}", t.guarded(page))
+		mux.Handle("GET /live", t.guarded(live))
 	} else {
 		mux.HandleFunc("GET /{$}", index)
 	}
@@ -85,6 +90,19 @@ func (s *Server) guarded(h http.HandlerFunc) http.Handler {
 		}
 		h(w, r)
 	})
+}
+
+// localOnly admits this machine, which includes kubectl port-forward. Other loopback addresses do not
+// count, because Istio relays the requests of other pods from 127.0.0.6.
+func localOnly(h http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if host, _, _ := net.SplitHostPort(r.RemoteAddr); host != "127.0.0.1" && host != "::1" {
+			plain(w, http.StatusForbidden, "The status page shows key names, so only the proxy's own machine gets it. "+
+				"Open it at 127.0.0.1, as with kubectl port-forward, or set --metrics-password-file. To show it to everyone, set --status-page=true.")
+			return
+		}
+		h(w, r)
+	}
 }
 
 // untilShutdown cancels a handler's requests at Shutdown, which would otherwise wait for them.

@@ -8,6 +8,7 @@ func (s *Server) watchData() {
 		s.moves.Join(s.cfg.Locks.Bus())
 		go s.moves.Watch(s.ctx, s.cfg.Logger)
 		go s.dropStrandedClients()
+		s.moves.AwaitFirstScan()
 	}
 }
 

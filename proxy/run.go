@@ -20,8 +20,8 @@ import (
 // process gets SIGHUP, or when it has changed. After ctx the server goes on for
 // c.DrainTime while /readyz says that it is going away. Then no new clients are
 // taken, what is in flight may finish for c.ShutdownTimeout, and nil is returned if
-// everything did. A proxy of a named application returns an error before it serves if
-// its patterns conflict with those of the running proxies.
+// everything did. Run returns an error before it serves if the proxy's patterns conflict with
+// those of its application's running proxies.
 func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, status string)) error {
 	relaxed := heap.Relax(c.MaxMemory)
 	fitClients(&c)
@@ -42,9 +42,9 @@ func Run(ctx context.Context, c Config, ports *Ports, ready func(plain, secure, 
 			go func() { failed <- accept(port) }()
 		}
 	}
+	server.watchData()
 	pages := server.statusServer()
 	serve(ports.status, pages.Serve)
-	server.watchData()
 	ready(c.Listen, c.TLSListen, c.StatusAddr)
 	for _, n := range c.Notices {
 		server.cfg.Logger.Warn(n.Problem + " " + n.Action)

@@ -13,13 +13,13 @@ const changePatterns = `Restore the previous patterns, or change them in this or
   2. Restart the proxies with the new patterns.
   3. Run REDLOCK MOVE MASTERS.
 Append CARRY to both commands to carry held locks and counters.
-If this proxy serves another application, give it another --application.`
+If this proxy serves another application, give it its own --application.`
 
 // checkPatterns returns an error if this proxy would be the first of its application to serve
 // with other patterns, unless all locks are on the backend. That stops an unsafe rollout.
+// All proxies without a name count as one application.
 func (s *Server) checkPatterns(ctx context.Context) error {
-	// Unnamed proxies may serve different applications, and embedded masters share no phase.
-	if s.data == nil || s.data.Routing().Application == "" || s.cfg.EmbeddedMasters > 0 {
+	if s.data == nil || s.cfg.EmbeddedMasters > 0 { // embedded masters share no phase
 		return nil
 	}
 	peer, err := s.data.ConflictingPeer(ctx)
@@ -29,8 +29,8 @@ func (s *Server) checkPatterns(ctx context.Context) error {
 	if peer == "" {
 		return nil
 	}
-	conflict := fmt.Sprintf("not starting: the proxy of application %q that connects to the data backend from %.100q "+
-		"has other --lock-keys or --data-keys, so a lock could have two holders", s.data.Routing().Application, peer)
+	conflict := fmt.Sprintf("not starting: the proxy that connects to the data backend from %.100q has other --lock-keys or --data-keys, "+
+		"so a lock could have two holders", peer)
 	switch term, err := s.moves.Await(ctx, moving.Patience); {
 	case err != nil:
 		return fmt.Errorf("%s.\nNo majority of the masters says where the locks are. If step 1 is complete, check the masters and start again.\n%s", conflict, changePatterns)

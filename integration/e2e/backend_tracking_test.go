@@ -27,7 +27,7 @@ type trackingSite struct {
 func startTrackingSite(t *testing.T, flags ...string) *trackingSite {
 	s, m := &trackingSite{t: t, backend: startBackend(t)}, startMasters(t, 1)
 	s.proxy = startProxy(t, m, append(dataBackendFlags(s.backend), flags...)...)
-	s.writer = dial(t, startProxy(t, m, dataBackendFlags(s.backend)...).Addr)
+	s.writer = dial(t, startProxy(t, m, append(dataBackendFlags(s.backend), "--application", "writer")...).Addr) // flags may change the patterns
 	return s
 }
 

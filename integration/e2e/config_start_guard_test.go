@@ -16,7 +16,7 @@ func awaitAnnounced(t *testing.T, backend *harness.Redis, n int) {
 	})
 }
 
-// wantStartRefused starts a proxy of the application "shop", and returns its output.
+// wantStartRefused starts a proxy of the application "shop", unless the flags name another, and returns its output.
 func wantStartRefused(t *testing.T, m masters, backend *harness.Redis, flags ...string) string {
 	t.Helper()
 	code, out := runProxy(t, nil, append([]string{
@@ -46,6 +46,17 @@ func TestRolloutWithOtherPatternsStops(t *testing.T) {
 	if log := old.Log(); strings.Contains(log, "two holders") {
 		t.Errorf("a safe rollout is reported: %s", log)
 	}
+}
+
+func TestUnnamedRolloutWithOtherPatternsStops(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startRedis(t)
+	old := startWithPatterns(t, m, backend, "lock:*")
+	awaitAnnounced(t, backend, 1)
+	wantStartRefused(t, m, backend, "--application=", "--lock-keys", "lock:*,job:*")
+	startWithPatterns(t, m, backend, "lock:*")
+	eventually(t, soon, func() error { return moved(t, old.Addr, "DATA") })
+	startWithPatterns(t, m, backend, "lock:*,job:*")
 }
 
 func TestStartingProxyIsNotAnnounced(t *testing.T) {

@@ -76,7 +76,9 @@ func TestPatternsThatDifferAreReported(t *testing.T) {
 	t.Parallel()
 	const metric, problem = "lock_keys_differ", "has other --lock-keys"
 	m, backend := startMasters(t, 3), startBackend(t)
+	backend.Kill() // a proxy that can compare the patterns does not start
 	old, changed := startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*,job:*")
+	noError(t, backend.Start())
 	awaitHazard(t, old, metric, problem, true)
 	awaitFinding(t, old, wantedFinding{"lock_keys_differ", "unsafe", problem, "Run REDLOCK MOVE DATA"})
 	awaitHazard(t, changed, metric, problem, true)
@@ -96,7 +98,7 @@ func TestLocksOnTheBackendAreReported(t *testing.T) {
 	direct := dial(t, backend.Addr())
 	expect(t, direct, "+OK", "SELECT", "3")
 	expect(t, direct, "+OK", acquire("lock:held", "first", lockTTL)...)
-	p := startWithPatterns(t, startMasters(t, 3), backend, "lock:*")
+	p := startWithPatterns(t, startUsedMasters(t), backend, "lock:*")
 	awaitHazard(t, p, metric, problem, true)
 	awaitFinding(t, p, wantedFinding{"lock_keys_on_backend", "unsafe", problem, "Run REDLOCK MOVE DATA"})
 	eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })

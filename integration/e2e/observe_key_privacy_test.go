@@ -29,7 +29,8 @@ func TestRoutesHideTheKeysOfAMigration(t *testing.T) {
 	t.Parallel()
 	backend := startRedis(t)
 	do(t, backend.Addr(), "XADD", "lock:private", "*", "f", "1")
-	p := startProxy(t, startMasters(t, 3), "--status-page=false", "--data", backend.Addr(), "--lock-keys", "lock:*")
+	p := startProxy(t, startUsedMasters(t), "--status-page=false", "--data", backend.Addr(), "--lock-keys", "lock:*")
 	awaitReplyParts(t, p, "REDLOCK STATUS", "has keys that match --lock-keys", "lock:private")
+	expectPart(t, do(t, p.Addr, acquire("lock:private", "token", lockTTL)...), heldOnBackend)
 	hidesKeys(t, p)
 }

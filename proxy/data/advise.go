@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"redlock-proxy/proxy/internal/keyshape"
 	"redlock-proxy/proxy/internal/lockuse"
 	"redlock-proxy/redlock/dial"
 )
@@ -141,7 +140,7 @@ func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, s
 		for _, key := range keys {
 			a.seen.Stored(key.Text, false)
 		}
-		return lockTTLs(c, keys, keyshape.SoundsLikeLock, func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
+		return lockTTLs(c, lockKeysOf(keys, soundsLikeLock), func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
 	})
 	if errors.Is(err, enough) {
 		return nil

@@ -31,7 +31,7 @@ func TestAdviseAndTheManualGiveTheSameSteps(t *testing.T) {
 		return found
 	}
 	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}})
-	got, want := steps(strings.ReplaceAll(advice, "--application NAME", "--application shop")), steps(section)
+	got, want := steps(advice), steps(section)
 	if len(got) == 0 || !slices.Equal(got, want) {
 		t.Errorf("advise has\n%q\nthe manual has\n%q", got, want)
 	}

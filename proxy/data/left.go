@@ -45,9 +45,15 @@ func (l *Left) String() string {
 	return text
 }
 
-// Locks tells of all locks that are on this server, in whatever database.
+// Locks tells of all locks that are on this server, in whatever database. It remembers them for
+// [Redis.KnowsLock].
 func (r *Redis) Locks(ctx context.Context) (string, error) {
-	return r.keysMatching(ctx, r.isLockItself)
+	var left Left
+	err := r.eachLock(ctx, r.isLockItself, func(db int, key string, ttl time.Duration) {
+		left.Add(key, ttl)
+		r.known.add(lockName{db, key}, ttl)
+	})
+	return left.unless(err)
 }
 
 // LocksUnder is Locks for the keys that are locks by any of these routings, and their companions.
@@ -56,32 +62,31 @@ func (r *Redis) LocksUnder(ctx context.Context, routings []Routing) (string, err
 	for _, routing := range routings {
 		matchers = append(matchers, routing.Matcher())
 	}
-	return r.keysMatching(ctx, matchers...)
+	isLock := func(key []byte) bool {
+		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches(key) })
+	}
+	var left Left
+	err := r.eachLock(ctx, isLock, func(_ int, key string, ttl time.Duration) { left.Add(key, ttl) })
+	return left.unless(err)
 }
 
-func (r *Redis) keysMatching(ctx context.Context, matchers ...func([]byte) bool) (string, error) {
-	isLock := func(key string) bool {
-		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches([]byte(key)) })
-	}
-	conn, err := r.open(ctx)
-	if err != nil {
-		return "", r.unreachable(err)
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	c, left := dial.Conn{Conn: conn}, &Left{}
-	info, err := require(&c, "INFO", "keyspace")
+// unless returns the text of a scan's result, or the error that has ended the scan.
+func (l *Left) unless(err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, db := range databasesOf(info.Text) {
-		err := scan(ctx, &c, db, 1, time.Time{}, func(keys []dial.Reply) error {
-			_ = c.SetDeadline(time.Now().Add(time.Minute))
-			return lockTTLs(&c, keys, isLock, left.Add)
-		})
-		if err != nil {
-			return "", err
-		}
+	return l.String(), nil
+}
+
+func (r *Redis) eachLock(ctx context.Context, isLock func(key []byte) bool, note func(db int, key string, ttl time.Duration)) error {
+	conn, err := r.open(ctx)
+	if err != nil {
+		return r.unreachable(err)
 	}
-	return left.String(), nil
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	c := &dial.Conn{Conn: conn}
+	return scanAll(ctx, c, 1, time.Minute, func(db int, keys []dial.Reply) error {
+		return lockTTLs(c, lockKeysOf(keys, isLock), func(key string, ttl time.Duration) { note(db, key, ttl) })
+	})
 }

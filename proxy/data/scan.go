@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,14 +21,18 @@ func databasesOf(info string) (databases []string) {
 }
 
 // scan shows the keys of a database, some at a time, all of them or until a time. After each
-// it pauses for so many times as long as it took.
+// it pauses for so many times as long as it took. Without pauses, it asks for larger pages.
 func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, until time.Time, see func(keys []dial.Reply) error) error {
 	if _, err := c.Do([]string{"SELECT", db}); err != nil {
 		return err
 	}
+	count := "100"
+	if pause == 0 {
+		count = "1000"
+	}
 	for cursor := "0"; ; {
 		begun := time.Now()
-		replies, err := c.Do([]string{"SCAN", cursor, "COUNT", "100"})
+		replies, err := c.Do([]string{"SCAN", cursor, "COUNT", count})
 		if err != nil {
 			return err
 		}
@@ -45,22 +50,50 @@ func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, unt
 	}
 }
 
-// lockTTLs calls note with the remaining time of each key that is a lock; without an expiry it
-// is negative.
-func lockTTLs(c *dial.Conn, keys []dial.Reply, isLock func(key string) bool, note func(key string, ttl time.Duration)) error {
-	var asked [][]string
-	for _, key := range keys {
-		if isLock(key.Text) {
-			asked = append(asked, []string{"PTTL", key.Text})
+// scanAll is scan for every database. The server has the timeout for each page.
+func scanAll(ctx context.Context, c *dial.Conn, pause, timeout time.Duration, see func(db int, keys []dial.Reply) error) error {
+	info, err := require(c, "INFO", "keyspace")
+	if err != nil {
+		return err
+	}
+	extend := func() { _ = c.SetDeadline(time.Now().Add(timeout)) } // if this fails, so does the next command
+	for _, database := range databasesOf(info.Text) {
+		db, _ := strconv.Atoi(database) // SELECT rejects any other name
+		extend()
+		err := scan(ctx, c, database, pause, time.Time{}, func(keys []dial.Reply) error {
+			extend()
+			return see(db, keys)
+		})
+		if err != nil {
+			return err
 		}
 	}
-	if len(asked) == 0 {
+	return nil
+}
+
+func lockKeysOf(page []dial.Reply, isLock func(key []byte) bool) (names []string) {
+	for _, key := range page {
+		if isLock([]byte(key.Text)) {
+			names = append(names, key.Text)
+		}
+	}
+	return names
+}
+
+// lockTTLs calls note with the remaining time of each key that exists; without an expiry it
+// is negative.
+func lockTTLs(c *dial.Conn, keys []string, note func(key string, ttl time.Duration)) error {
+	if len(keys) == 0 {
 		return nil
+	}
+	asked := make([][]string, len(keys))
+	for i, key := range keys {
+		asked[i] = []string{"PTTL", key}
 	}
 	replies, err := c.Do(asked...)
 	for i, ttl := range replies {
 		if ms := ttl.Int(); ms != -2 { // or it has ended
-			note(asked[i][1], time.Duration(ms)*time.Millisecond)
+			note(keys[i], time.Duration(ms)*time.Millisecond)
 		}
 	}
 	return err

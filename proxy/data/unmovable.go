@@ -38,12 +38,3 @@ func findUnmovable(ctx context.Context, c *dial.Conn, isLock func(key []byte) bo
 	}
 	return nil
 }
-
-func lockKeysOf(page []dial.Reply, isLock func(key []byte) bool) (names []string) {
-	for _, key := range page {
-		if isLock([]byte(key.Text)) {
-			names = append(names, key.Text)
-		}
-	}
-	return names
-}

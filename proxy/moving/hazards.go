@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/proxy/data"
@@ -17,12 +18,6 @@ import (
 // on the data backend. The proxy cannot always prevent either, but it reports both.
 
 const (
-	// The backend is scanned again after rescanSoon if it had lock keys, otherwise after
-	// rescanRarely, and in both cases after at least scanPace times the scan's duration.
-	rescanSoon   = 3 * time.Second
-	rescanRarely = 10 * time.Minute
-	scanPace     = 20
-
 	reconnectPause = time.Second
 	deniedPause    = time.Minute
 )
@@ -40,6 +35,9 @@ type findings struct {
 	differing []string // addresses of proxies
 	left      string   // lock keys, see [data.Left]
 	scanned   *Term    // in which they were found
+
+	scanning  atomic.Pointer[Term] // to which the keys of [data.Redis.KnowsLock] belong
+	firstScan chan struct{}        // closed when the first scan has ended, or is not due
 }
 
 // Hazards says whether proxies differ in their patterns, and whether the backend has lock keys
@@ -73,7 +71,7 @@ func (f *findings) leftBehind(t *Term) string {
 	if f.left == "" || f.scanned != t {
 		return ""
 	}
-	return " Lock keys on it: " + f.left + "."
+	return " Lock keys on it: " + f.left + ". Their acquires are refused."
 }
 
 // Watch looks for hazards until ctx ends.
@@ -82,6 +80,8 @@ func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 	defer tasks.Wait()
 	tasks.Go(func() { m.watchPeers(ctx, log) })
 	tasks.Go(func() { m.watchBackend(ctx, log) })
+	tasks.Go(func() { m.recheckBackend(ctx) })
+	tasks.Go(func() { m.completeFirstPhase(ctx, log) })
 	tasks.Go(func() { m.requestScripts(ctx) })
 	m.watchOldProxy(ctx)
 }
@@ -104,37 +104,5 @@ func (m *Moves) watchPeers(ctx context.Context, log *slog.Logger) {
 			pause = deniedPause
 		}
 		dial.Pause(ctx, pause)
-	}
-}
-
-// watchBackend scans for lock keys while locks are on the masters, first when that term begins.
-func (m *Moves) watchBackend(ctx context.Context, log *slog.Logger) {
-	var scanned *Term
-	var due time.Time
-	var warning sync.Once
-	for ; ctx.Err() == nil && len(m.LockKeys()) > 0; dial.Pause(ctx, lease/2) {
-		t, begun := m.Present(), time.Now()
-		if _, up := m.Redis.State(); !up {
-			continue
-		}
-		if t == nil || t.Place() != membership.OnMasters {
-			continue
-		}
-		if t == scanned && begun.Before(due) { // a new term is scanned at once
-			continue
-		}
-		left, err := m.Locks(ctx)
-		pause := rescanSoon
-		switch {
-		case err != nil && ctx.Err() == nil:
-			warning.Do(func() { log.Warn("cannot scan the data backend for lock keys (logged once)", "error", err) })
-			pause = deniedPause
-		case left == "":
-			pause = rescanRarely
-		}
-		scanned, due = t, time.Now().Add(max(pause, scanPace*time.Since(begun)))
-		m.findings.mu.Lock()
-		m.findings.left, m.findings.scanned = left, t
-		m.findings.mu.Unlock()
 	}
 }

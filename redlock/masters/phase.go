@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -49,6 +50,28 @@ func (c *Cluster) Begin(phase membership.Phase) error {
 		return errRecords
 	}
 	return nil
+}
+
+// askFirstPhase calls [Config.FirstPhase] once a bootstrap waits only for that. s.mu is held.
+func (s *reconciler) askFirstPhase(ctx context.Context, a *membership.Plan) {
+	ask := s.firstPhase
+	if ask == nil || a.Statuses[0].Cause != membership.ChecksBackend {
+		return
+	}
+	s.firstPhase = nil
+	s.ended.Go(func() {
+		phase := ask(ctx)
+		if ctx.Err() != nil { // the answer may rest on an incomplete scan
+			return
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !s.config.Seen { // otherwise another proxy has decided
+			s.config.Phase = max(s.config.Phase, phase)
+		}
+		s.config.AwaitsPhase = false
+		s.changed()
+	})
 }
 
 // askAgain is how old a record may be that is asked for.

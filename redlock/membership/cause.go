@@ -51,6 +51,8 @@ const (
 	HangsUp // it accepts connections and closes them, as a relay in front of a stopped server does
 
 	WrongName // it has no record of this quorum, but a master has that of a quorum with another name
+
+	ChecksBackend // it is empty, and the bootstrap waits to learn whether the data backend has locks
 )
 
 // Way is how a master that may have lost locks came to vote again.

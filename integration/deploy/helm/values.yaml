@@ -25,11 +25,10 @@ consensusKeys: []
 
 # Proxy settings by environment variable, such as REDLOCK_MAX_TTL: 1h. They override
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
-# For a new installation with a data backend, name the application and write patterns as one string:
-#   {REDLOCK_DATA: "redis://cache:6379", REDLOCK_APPLICATION: shop, REDLOCK_LOCK_KEYS: "lock:*,job:*"}
+# For a data backend, write the patterns as one string:
+#   {REDLOCK_DATA: "redis://cache:6379", REDLOCK_LOCK_KEYS: "lock:*,job:*"}
 # Before you set or change REDLOCK_LOCK_KEYS or REDLOCK_DATA_KEYS on a running system, run REDLOCK MOVE DATA,
-# and afterwards REDLOCK MOVE MASTERS. Otherwise a lock can have two holders. REDLOCK_APPLICATION stops
-# such a rollout at its first pod; add it in a rollout of its own. See docs/migration.md.
+# and afterwards REDLOCK MOVE MASTERS. Otherwise the rollout's first pod refuses to start. See docs/migration.md.
 env: {}
 extraEnv: [] # Kubernetes EnvVar entries, for valueFrom
 envFrom: []
@@ -85,7 +84,7 @@ cluster:
 # The rules name ports, so they block the clients of a service mesh. See "Service meshes" in docs/platforms.md.
 networkPolicy:
   enabled: false
-  statusFrom: [] # port 9100: metrics and the status page, which shows lock names; default: no pod
+  statusFrom: [] # port 9100: metrics and health checks; default: no pod
   clientsFrom: [] # the other ports; default: everyone, even where another policy denies all
 
 # The proxy sizes its heap and client buffers from the memory limit. Avoid a CPU

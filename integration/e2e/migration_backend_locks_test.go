@@ -1,0 +1,182 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
+)
+
+const (
+	heldOnBackend = "-ERR redlock-proxy: this lock also exists on the data backend"
+
+	hashAcquire = `if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
+redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], 60000)`
+	hashRelease = `if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
+redis.call('hincrby', KEYS[1], ARGV[1], -1) return redis.call('del', KEYS[1])`
+	acquireOrRenew = `local holder = redis.call('get', KEYS[1])
+if holder == ARGV[1] then return redis.call('pexpire', KEYS[1], 60000) end
+if holder then return 0 end
+redis.call('set', KEYS[1], ARGV[1], 'PX', 60000) return 1`
+)
+
+// startUsedMasters returns masters that have served a proxy without a data backend.
+func startUsedMasters(t *testing.T) masters {
+	t.Helper()
+	m := startMasters(t, 3)
+	startProxy(t, m).Kill()
+	return m
+}
+
+func awaitScanned(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	awaitReplyParts(t, p, "REDLOCK STATUS", "Their acquires are refused.")
+}
+
+func TestNewQuorumLeavesHeldLocksOnTheBackend(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	direct := dial(t, backend.Addr())
+	expect(t, direct, "+OK", "SELECT", "3")
+	expect(t, direct, "+OK", acquire("lock:held", "direct", lockTTL)...)
+	first, second := startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*")
+	a, b := dial(t, first.Addr), dial(t, second.Addr)
+	for _, c := range []*harness.Conn{a, b} {
+		expect(t, c, "+OK", "SELECT", "3")
+		expect(t, c, "$-1", acquire("lock:held", "rival", lockTTL)...)
+	}
+	expect(t, a, "+OK", acquire("lock:new", "proxied", lockTTL)...)
+	expect(t, direct, "$-1", acquire("lock:new", "direct", lockTTL)...)
+	says(t, first, "locks start on the data backend", "REDLOCK MOVE MASTERS CARRY")
+	awaitReplyParts(t, second, "REDLOCK STATUS", "Every lock is on the data backend", "Run REDLOCK MOVE MASTERS")
+
+	noError(t, direct.Close())
+	awaitReplyParts(t, second, "REDLOCK MOVE MASTERS CARRY", "Locks are on the masters")
+	expect(t, b, "$-1", acquire("lock:held", "rival", lockTTL)...)
+	expect(t, b, ":1", release("lock:held", "direct")...)
+	expect(t, b, "+OK", acquire("lock:held", "rival", lockTTL)...)
+}
+
+func TestNewQuorumStartsOnTheMastersUnlessItFindsALock(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(*testing.T, *harness.Redis){
+		"a cache without locks": func(t *testing.T, r *harness.Redis) {
+			do(t, r.Addr(), "EVAL", "for i = 1, 5000 do redis.call('set', 'cache:' .. i, i) end", "0")
+		},
+		"an excluded key": func(t *testing.T, r *harness.Redis) { do(t, r.Addr(), "SET", "lock:cached", "v") },
+		"SCAN is denied": func(t *testing.T, r *harness.Redis) {
+			do(t, r.Addr(), "SET", "lock:unseen", "v")
+			do(t, r.Addr(), "ACL", "SETUSER", "default", "-scan")
+		},
+		"the backend is down": func(_ *testing.T, r *harness.Redis) { r.Kill() },
+		"the backend hangs":   func(_ *testing.T, r *harness.Redis) { r.Freeze() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			backend := startBackend(t)
+			prepare(t, backend)
+			p := startWithPatterns(t, startMasters(t, 3), backend, "lock:*", "--data-keys", "lock:cached")
+			expect(t, dial(t, p.Addr), "+OK", acquire("lock:a", "token", lockTTL)...)
+			if info := do(t, p.Addr, "INFO", "redlock"); !strings.Contains(info, "phase:masters") {
+				t.Errorf("want the locks on the masters: %s", info)
+			}
+		})
+	}
+}
+
+func TestLockOnAnAddedBackendIsNotGranted(t *testing.T) {
+	t.Parallel()
+	m, backend := startUsedMasters(t), startBackend(t)
+	direct := dial(t, backend.Addr())
+	expect(t, direct, "+OK", acquire("lock:held", "direct", lockTTL)...)
+	expect(t, direct, "+OK", "SET", "lock:stale", "without a TTL")
+	proxies := []*harness.Proxy{startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*")}
+	for _, p := range proxies {
+		awaitScanned(t, p)
+		c := dial(t, p.Addr)
+		for _, args := range [][]string{
+			acquire("lock:held", "rival", lockTTL),
+			acquire("lock:stale", "rival", lockTTL),
+			{"SETNX", "lock:held", "rival"},
+			{"GETSET", "lock:held", "rival"},
+			{"INCR", "lock:held"},
+			{"REDLOCK", "LOCK", "lock:held", "rival", lockTTL},
+			{"EVAL", hashAcquire, "1", "lock:held", "rival"},
+			{"EVAL", acquireOrRenew, "1", "lock:held", "rival"},
+			{"EVAL", "return redis.call('set', 'lock:' .. ARGV[1], 'rival', 'NX', 'PX', 60000)", "0", "held"},
+		} {
+			expectPart(t, on(t, c, args...), heldOnBackend)
+		}
+		expect(t, c, "+OK", "MULTI")
+		expectPart(t, on(t, c, "SETNX", "lock:held", "rival"), heldOnBackend)
+		expectPart(t, on(t, c, "EXEC"), "-EXECABORT")
+		expect(t, c, ":0", "EXISTS", "lock:held", "lock:stale")
+		expect(t, c, ":0", release("lock:held", "rival")...)
+		expect(t, c, ":0", "EVAL", hashRelease, "1", "lock:held", "rival")
+
+		expect(t, c, "+OK", acquire("lock:"+p.Addr, "token", lockTTL)...)
+		expect(t, c, "+OK", "SELECT", "1")
+		expect(t, c, "+OK", acquire("lock:held", "another database", lockTTL)...)
+		expect(t, c, ":1", "DEL", "lock:held")
+	}
+
+	expect(t, direct, ":1", release("lock:held", "direct")...)
+	awaitReplyAt(t, "+OK", proxies[0].Addr, acquire("lock:held", "rival", lockTTL)...)
+	expect(t, direct, ":1", "DEL", "lock:stale")
+	awaitReplyAt(t, "+OK", proxies[1].Addr, acquire("lock:stale", "rival", lockTTL)...)
+}
+
+func TestFirstAcquireAfterAStartMeetsTheBackendsLock(t *testing.T) {
+	tier.Set(t, tier.Timing) // a starting proxy waits for its scan only briefly
+	m, backend := startUsedMasters(t), startBackend(t)
+	do(t, backend.Addr(), "EVAL", "for i = 1, 5000 do redis.call('set', 'cache:' .. i, i) end", "0")
+	do(t, backend.Addr(), acquire("lock:held", "direct", lockTTL)...)
+	for range 10 {
+		p := startUnreadyProxy(t, m.addrs(), "--data", backend.Addr(), "--lock-keys", "lock:*")
+		expectPart(t, do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...), heldOnBackend)
+		p.Kill()
+	}
+}
+
+func TestHoldersKeepLocksThatAlsoExistOnTheBackend(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	before := dial(t, startProxy(t, m).Addr)
+	expect(t, before, "+OK", acquire("lock:string", "holder", lockTTL)...)
+	expect(t, before, ":1", "EVAL", hashAcquire, "1", "lock:hash", "holder")
+	expect(t, before, ":1", "INCR", "lock:counter")
+	do(t, backend.Addr(), "MSET", "lock:string", "stale", "lock:hash", "stale", "lock:counter", "7")
+	p := startWithPatterns(t, m, backend, "lock:*")
+	awaitScanned(t, p)
+
+	c := dial(t, p.Addr)
+	expect(t, c, ":1", extend("lock:string", "holder", lockTTL)...)
+	expect(t, c, ":1", "EVAL", acquireOrRenew, "1", "lock:string", "holder")
+	expect(t, c, ":1", release("lock:string", "holder")...)
+	expect(t, c, ":2", "INCR", "lock:counter")
+	expect(t, c, ":1", "DEL", "lock:counter")
+	expect(t, c, ":1", "EVAL", hashAcquire, "1", "lock:hash", "holder")
+	expect(t, c, ":0", "EVAL", hashAcquire, "1", "lock:hash", "rival")
+
+	c.Queue("EVAL", hashRelease, "1", "lock:hash", "holder")
+	c.Queue("EVAL", hashAcquire, "1", "lock:hash", "rival")
+	noError(t, c.Flush())
+	for _, want := range []string{":1", heldOnBackend} {
+		got, err := c.Read()
+		noError(t, err)
+		expectPart(t, got, want)
+	}
+}
+
+func TestKnownLockEndsWithItsTTLWhileTheBackendIsDown(t *testing.T) {
+	t.Parallel()
+	m, backend := startUsedMasters(t), startBackend(t)
+	do(t, backend.Addr(), acquire("lock:short", "direct", "3000")...)
+	do(t, backend.Addr(), acquire("lock:long", "direct", "600000")...)
+	p := startWithPatterns(t, m, backend, "lock:*")
+	awaitScanned(t, p)
+	backend.Kill()
+	awaitReplyAt(t, "+OK", p.Addr, acquire("lock:short", "rival", lockTTL)...)
+	expectPart(t, do(t, p.Addr, acquire("lock:long", "rival", lockTTL)...), heldOnBackend)
+}

@@ -1,0 +1,56 @@
+package forward
+
+import (
+	"slices"
+	"strconv"
+
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/exec"
+)
+
+var errHeldOnBackend = fault.New(fault.Migration, "ERR redlock-proxy: this lock also exists on the data backend, so it may be held there; "+
+	"run REDLOCK MOVE DATA, or delete the key on the backend if nobody uses it. See REDLOCK STATUS")
+
+// checkBackendLocks keeps the routed command from creating a key on the masters that is known to exist
+// on the data backend. A key that the masters already have stays usable, so that its holder can extend it.
+func (c *Conn) checkBackendLocks(args [][]byte) *fault.Error {
+	if !c.cfg.Moves.MayKnowBackendLocks(c.term) {
+		return nil
+	}
+	locks, derived, _ := c.locksOf(args)
+	known := slices.DeleteFunc(append(locks, derived...), func(key string) bool { return !c.cfg.Redis.KnowsLock(c.client.DB, key) })
+	if len(known) == 0 {
+		return nil
+	}
+	if is(args, "redlock") && is(args[1:], "lock") {
+		return errHeldOnBackend
+	}
+	cmd, errText := c.parse(args)
+	if errText != "" && !cmd.NeedsKeys() { // the masters' side rejects it
+		return nil
+	}
+	switch may, only := exec.Creates(cmd); {
+	case only:
+		return errHeldOnBackend
+	case may:
+		return c.requireOnMasters(known)
+	}
+	return nil
+}
+
+func (c *Conn) requireOnMasters(keys []string) *fault.Error {
+	c.pipe.AwaitEmpty() // an earlier command may be a release
+	conn, err := c.lookupConn(data.Locks)
+	if err != nil {
+		return c.lookupError(data.Locks, err)
+	}
+	replies, err := conn.Ask(append([]string{"EXISTS"}, keys...))
+	if err != nil {
+		return c.lookupError(data.Locks, err)
+	}
+	if replies[0] != ":"+strconv.Itoa(len(keys))+"\r\n" {
+		return errHeldOnBackend
+	}
+	return nil
+}

@@ -17,24 +17,30 @@ import (
 )
 
 // cutInput makes a client's kernel drop every packet that arrives for it, until restore is called.
+// It demands a higher TTL than packets have, which needs no privilege, unlike a socket filter.
 func cutInput(t *testing.T, c *testConn) (restore func()) {
 	t.Helper()
-	control := func(set func(fd int) error) {
-		raw, err := c.SyscallConn()
-		if err != nil {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	setMinTTL := func(ttl int) {
+		var optErr error
+		err := raw.Control(func(fd uintptr) { optErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, ttl) })
+		if err := errors.Join(err, optErr); err != nil {
 			t.Fatal(err)
 		}
-		var optErr error
-		if err := raw.Control(func(fd uintptr) { optErr = set(int(fd)) }); err != nil || optErr != nil {
-			t.Fatal(err, optErr)
-		}
 	}
-	dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-	control(func(fd int) error {
-		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
-	})
-	return func() {
-		control(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) })
+	setMinTTL(255)
+	return func() { setMinTTL(0) }
+}
+
+// outlastLingerTime keeps a cut for longer than the proxy keeps a socket without replies in transit.
+func outlastLingerTime(c *testConn) {
+	c.t.Helper()
+	time.Sleep(4 * pipeline.LingerTime)
+	if wire.PeerOf(c.TCPConn) != wire.PeerOpen {
+		c.t.Fatal("the end of the connection has passed the cut")
 	}
 }
 
@@ -80,8 +86,8 @@ func (c cutConnection) isClosedByProxy() bool {
 func TestReplyOutlastsACutInWhichTheProxyCloses(t *testing.T) {
 	t.Parallel()
 	c := closeDuringCut(t, true)
-	time.Sleep(4 * pipeline.LingerTime) // the length of the cut
-	c.send("DEL other")                 // the quorum's check fails the test if this runs
+	outlastLingerTime(c.testConn)
+	c.send("DEL other") // the quorum's check fails the test if this runs
 	c.restore()
 	c.want(":1")
 	c.wantEnd()
@@ -103,7 +109,7 @@ func TestLastReplyOfAPartingConnectionOutlastsACut(t *testing.T) {
 	restore := cutInput(t, c)
 	done(del)
 	eventually(t, "the session has ended", func() bool { return len(s.list()) == 0 })
-	time.Sleep(4 * pipeline.LingerTime) // the length of the cut
+	outlastLingerTime(c)
 	c.send("DEL other")
 	restore()
 	c.want(":1")

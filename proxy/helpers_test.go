@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -74,13 +73,10 @@ func startOn(t testing.TB, s *Server, ln net.Listener) (addr string) {
 	t.Cleanup(func() { runningServers.Add(-1) })
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln) }()
-	t.Cleanup(func() {
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		s.Shutdown(ctx)
-		if err := <-served; err != nil {
-			t.Errorf("Serve: %v", err)
-		}
+	ended := t.Context() // is canceled before the cleanup, so Shutdown closes the connections at once
+	testenv.Cleanup(t, func() error {
+		s.Shutdown(ended)
+		return <-served
 	})
 	return ln.Addr().String()
 }

@@ -37,6 +37,7 @@ func command(ctx context.Context, args ...string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, os.Args[0], args...)
 	cmd.Env = env
+	cmd.SysProcAttr = testenv.DieWithParent()
 	return cmd
 }
 

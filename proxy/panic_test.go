@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/status"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
@@ -171,6 +172,7 @@ func TestPanicOfTheEngine(t *testing.T) {
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestPanicOfTheEngine$")
 	cmd.Env = append(os.Environ(), inside+"=1")
+	cmd.SysProcAttr = testenv.DieWithParent()
 	out, err := cmd.CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "panic: injected") || !strings.Contains(string(out), "goroutine ") {
 		t.Errorf("got %v, want a panic:\n%s", err, out)

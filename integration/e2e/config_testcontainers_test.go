@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 const readyLine = "* Ready to accept connections\n"
@@ -20,6 +22,7 @@ func startUntilReadyLine(t *testing.T, addr string, args ...string) {
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env = []string{"REDLOCK_LISTEN=" + addr, "REDLOCK_PROTECTED_MODE=false"}
+	cmd.SysProcAttr = testenv.DieWithParent()
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -86,6 +89,7 @@ func TestProxyServesIfNobodyReadsTheReadyLine(t *testing.T) {
 			addr := freeAddr(t)
 			cmd := exec.CommandContext(t.Context(), binary, "--listen", addr)
 			cmd.Stdout, cmd.Env = w, []string{}
+			cmd.SysProcAttr = testenv.DieWithParent()
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // Server is a real redis-server of one test. One that has an address only was not
@@ -25,25 +27,32 @@ type Server struct {
 // to disk, unless args, which come last, say so.
 func Run(t testing.TB, args ...string) *Server {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("needs redis-server (Debian: apt-get install redis-server)")
-	}
+	skipWithoutServer(t)
 	port := freePort(t)
 	s := &Server{t: t, Addr: "127.0.0.1:" + port}
 	s.args = append([]string{"--bind", "127.0.0.1", "--port", port,
 		"--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--loglevel", "warning"}, args...)
+	t.Cleanup(s.Kill) // also if it never answers
 	s.Start()
-	t.Cleanup(s.Kill)
 	return s
+}
+
+func skipWithoutServer(t testing.TB) {
+	t.Helper()
+	if _, err := exec.LookPath("redis-server"); err != nil && os.Getenv("CI") == "" {
+		t.Skip("needs redis-server (Debian: apt-get install redis-server)")
+	}
 }
 
 // Start runs the server again that was killed.
 func (s *Server) Start() {
 	s.t.Helper()
-	s.cmd = exec.Command("redis-server", s.args...)
-	if err := s.cmd.Start(); err != nil {
+	cmd := exec.Command("redis-server", s.args...)
+	cmd.SysProcAttr = testenv.DieWithParent()
+	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
+	s.cmd = cmd
 	Await(s.t, "redis-server "+s.Addr, func() bool {
 		return strings.HasPrefix(s.Try("PING"), "+PONG") || strings.HasPrefix(s.Try("PING"), "-NOAUTH")
 	})

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"redlock-proxy/internal/testenv"
 )
 
 // Process is a running child process. Its output is kept for the report of a
@@ -26,7 +28,7 @@ func Start(program string, args []string, env ...string) (*Process, error) {
 	p := &Process{cmd: exec.Command(program, args...), log: &logBuffer{}, done: make(chan struct{})}
 	p.cmd.Env = slices.Concat(environ(), releaseEnv(program), env)
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
-	p.cmd.SysProcAttr = dieWithParent()
+	p.cmd.SysProcAttr = testenv.DieWithParent()
 	started := make(chan error)
 	go p.run(started)
 	if err := <-started; err != nil {

@@ -24,8 +24,12 @@ step_apidiff() { # compatibility of the exported Go API with the last release
 	integration/apidiff.sh
 }
 
-step_unit() { # the README's test command
-	go test ./...
+step_unit() { # the README's test command, without root's privileges
+	if [ "$EUID" = 0 ]; then
+		.ci/test-as-nobody ./...
+	else
+		go test ./...
+	fi
 }
 
 step_redis8() { # the unit tests that compare replies with a real server, with Redis 8

@@ -93,7 +93,8 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	for _, release := range []string{
 		harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease,
-		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.UnanchoredRelease, harness.LastRelease,
+		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.UnanchoredRelease,
+		harness.RDBPreambleRelease, harness.LastRelease,
 	} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
 	}
@@ -122,7 +123,9 @@ func checkChartUpgrade(t *testing.T, release string) {
 			case *corev1.ConfigMap:
 				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "With these a master votes at once after a restart.",
 					"These make a master durable. If it restarts alone, it is still resynchronized before it votes.", 1)
-				o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "# Locks are small.", withoutPreamble+"# Locks are small.", 1)
+				if !strings.Contains(o.Data["redis.conf"], withoutPreamble) {
+					o.Data["redis.conf"] = strings.Replace(o.Data["redis.conf"], "# Locks are small.", withoutPreamble+"# Locks are small.", 1)
+				}
 			}
 		}
 		adoptPlacement(t, want, values)

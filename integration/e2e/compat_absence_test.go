@@ -75,7 +75,7 @@ func keepWithdrawnVote(t *testing.T, writer, reader string) {
 	m[0].Kill()
 	noError(t, m[2].Start())
 	waitStanding(t, p.Addr, m[2], "delayed restart")
-	wantReplyWith(t, p, "-NOQUORUM", "GET", "missed")
+	wantReplyWith(t, p, "NOQUORUM ", "GET", "missed")
 
 	noError(t, m[0].Start())
 	for _, r := range m {

@@ -40,6 +40,7 @@ func deploymentsByRelease() map[string]deployment {
 		harness.NoConsensusRelease: format4,
 		harness.NoHandoverRelease:  consensus,
 		harness.UnanchoredRelease:  watched,
+		harness.RDBPreambleRelease: watched,
 		harness.LastRelease:        watched,
 	}
 }

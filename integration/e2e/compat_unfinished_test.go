@@ -93,7 +93,7 @@ func keepPlaceholders(t *testing.T, writer, reader string) {
 	}
 	waitReply(t, m[2:], ":1", "EXISTS", membershipRecordKey)
 	beside := startReady(t, reader, m)
-	wantReplyWith(t, beside, "-NOQUORUM", "GET", "decided")
+	wantReplyWith(t, beside, "NOQUORUM ", "GET", "decided")
 	p.Kill()
 
 	c := dial(t, beside.Addr)

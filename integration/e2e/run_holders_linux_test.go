@@ -261,7 +261,8 @@ func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
-	stateTests{"slots": keepSlots}.upgradeFrom(t, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.UnanchoredRelease)
+	stateTests{"slots": keepSlots}.upgradeFrom(t, harness.NoConsensusRelease, harness.NoHandoverRelease,
+		harness.UnanchoredRelease, harness.RDBPreambleRelease)
 }
 
 // keepSlots lets one version's runner wait for a slot that another's holds. If they named the

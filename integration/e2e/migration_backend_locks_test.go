@@ -31,7 +31,7 @@ func startUsedMasters(t *testing.T) masters {
 
 func awaitScanned(t *testing.T, p *harness.Proxy) {
 	t.Helper()
-	awaitReplyParts(t, p, "REDLOCK STATUS", "Their acquires are refused.")
+	awaitReplyParts(t, p, "REDLOCK STATUS", "their acquires are refused.")
 }
 
 func TestNewQuorumLeavesHeldLocksOnTheBackend(t *testing.T) {
@@ -130,11 +130,12 @@ func TestLockOnAnAddedBackendIsNotGranted(t *testing.T) {
 func TestFirstAcquireAfterAStartMeetsTheBackendsLock(t *testing.T) {
 	tier.Set(t, tier.Timing) // a starting proxy waits for its scan only briefly
 	m, backend := startUsedMasters(t), startBackend(t)
-	do(t, backend.Addr(), "EVAL", "for i = 1, 5000 do redis.call('set', 'cache:' .. i, i) end", "0")
+	do(t, backend.Addr(), "EVAL", "for i = 1, 100000 do redis.call('set', 'cache:' .. i, i) end", "0")
 	do(t, backend.Addr(), acquire("lock:held", "direct", lockTTL)...)
 	for range 10 {
 		p := startUnreadyProxy(t, m.addrs(), "--data", backend.Addr(), "--lock-keys", "lock:*")
 		expectPart(t, do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...), heldOnBackend)
+		expect(t, dial(t, p.Addr), "+OK", acquire("lock:"+p.Addr, "token", lockTTL)...)
 		p.Kill()
 	}
 }
@@ -179,4 +180,21 @@ func TestKnownLockEndsWithItsTTLWhileTheBackendIsDown(t *testing.T) {
 	backend.Kill()
 	awaitReplyAt(t, "+OK", p.Addr, acquire("lock:short", "rival", lockTTL)...)
 	expectPart(t, do(t, p.Addr, acquire("lock:long", "rival", lockTTL)...), heldOnBackend)
+}
+
+// A backend that is loading its data, or busy with a script, answers with errors too.
+func TestKnownLockOutlastsErrorRepliesOfTheBackend(t *testing.T) {
+	t.Parallel()
+	m, backend := startUsedMasters(t), startBackend(t)
+	do(t, backend.Addr(), acquire("lock:held", "direct", "600000")...)
+	p := startWithPatterns(t, m, backend, "lock:*")
+	awaitScanned(t, p)
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-pttl")
+	eventually(t, soon, func() error {
+		if got := do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...); !strings.HasPrefix(got, heldOnBackend) {
+			t.Fatalf("a rival got %s", got)
+		}
+		stats := do(t, backend.Addr(), "INFO", "commandstats")
+		return errorUnless(matches(`cmdstat_pttl:[^\\]*rejected_calls=([3-9]|\d\d)`, stats), "too few checks have failed: "+stats)
+	})
 }

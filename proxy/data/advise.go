@@ -130,9 +130,8 @@ func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
 }
 
 func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, shares int) error {
-	const pause = 4 // times the duration of a SCAN
 	left, enough := maxScannedKeys/shares, errors.New("enough keys")
-	err := scan(ctx, c, db, pause, time.Now().Add(maxScanTime/time.Duration(shares)), func(keys []dial.Reply) error {
+	err := scan(ctx, c, db, pace{pause: 4}, time.Now().Add(maxScanTime/time.Duration(shares)), func(keys []dial.Reply) error {
 		if left <= 0 {
 			return enough
 		}
@@ -140,7 +139,11 @@ func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, s
 		for _, key := range keys {
 			a.seen.Stored(key.Text, false)
 		}
-		return lockTTLs(c, lockKeysOf(keys, soundsLikeLock), func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
+		err := lockTTLs(c, lockKeysOf(keys, soundsLikeLock), func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
+		if _, denied := errors.AsType[*DeniedError](err); denied { // the advice needs no TTLs
+			return nil
+		}
+		return err
 	})
 	if errors.Is(err, enough) {
 		return nil

@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,11 +36,8 @@ type knownLocks struct {
 
 // add notes a key with its remaining time, which is negative without a TTL.
 func (k *knownLocks) add(name lockName, ttl time.Duration) {
-	if ttl == 0 { // also the result if PTTL is denied, in which case the key's end would never be seen
-		return
-	}
 	var expiry time.Time
-	if ttl > 0 {
+	if ttl >= 0 {
 		expiry = time.Now().Add(ttl)
 	}
 	k.mu.Lock()
@@ -92,13 +90,14 @@ func (r *Redis) KnowsLock(db int, key string) bool {
 // ForgetLocks forgets the keys that [Redis.Locks] has found.
 func (r *Redis) ForgetLocks() { r.known.remove(func(lockName, time.Time) bool { return true }) }
 
-// RecheckLocks forgets the known locks that no longer exist. If the server does not answer, it goes by
-// the TTLs that it has last seen.
+// RecheckLocks forgets the known locks that no longer exist. If the server does not tell, as while it
+// loads its data, it goes by the TTLs that it has last seen.
 func (r *Redis) RecheckLocks(ctx context.Context) {
 	gone := map[lockName]bool{}
 	err := withConn(ctx, r.open, func(c *dial.Conn) error {
-		for db, keys := range r.known.byDatabase() {
-			if err := r.recheck(c, db, keys, gone); err != nil {
+		keys := r.known.byDatabase()
+		for _, db := range slices.Sorted(maps.Keys(keys)) {
+			if err := r.recheck(c, db, keys[db], gone); err != nil {
 				return err
 			}
 		}
@@ -115,8 +114,10 @@ func (r *Redis) RecheckLocks(ctx context.Context) {
 
 // recheck updates the TTLs of some keys, and adds those that do not exist to gone.
 func (r *Redis) recheck(c *dial.Conn, db int, keys []string, gone map[lockName]bool) error {
-	if _, err := query(c, dial.Timeout, "SELECT", strconv.Itoa(db)); err != nil { // like the scan, it ignores a refusal
-		return err
+	if db > 0 { // the connection starts in database 0, which needs no permission for SELECT
+		if _, err := require(c, "SELECT", strconv.Itoa(db)); err != nil {
+			return err
+		}
 	}
 	for _, key := range keys {
 		gone[lockName{db, key}] = true
@@ -124,7 +125,7 @@ func (r *Redis) recheck(c *dial.Conn, db int, keys []string, gone map[lockName]b
 	for page := range slices.Chunk(keys, 1000) {
 		_ = c.SetDeadline(time.Now().Add(dial.Timeout)) // if this fails, so does the next command
 		err := lockTTLs(c, page, func(key string, ttl time.Duration) {
-			gone[lockName{db, key}] = ttl == 0
+			delete(gone, lockName{db, key})
 			r.known.add(lockName{db, key}, ttl)
 		})
 		if err != nil {

@@ -86,7 +86,8 @@ func (r *Redis) eachLock(ctx context.Context, isLock func(key []byte) bool, note
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c := &dial.Conn{Conn: conn}
-	return scanAll(ctx, c, 1, time.Minute, func(db int, keys []dial.Reply) error {
+	// Right after the start, clients wait for the scan.
+	return scanAll(ctx, c, pace{pause: 1, from: r.opened.Add(time.Second)}, time.Minute, func(db int, keys []dial.Reply) error {
 		return lockTTLs(c, lockKeysOf(keys, isLock), func(key string, ttl time.Duration) { note(db, key, ttl) })
 	})
 }

@@ -20,18 +20,28 @@ func databasesOf(info string) (databases []string) {
 	return databases
 }
 
-// scan shows the keys of a database, some at a time, all of them or until a time. After each
-// it pauses for so many times as long as it took. Without pauses, it asks for larger pages.
-func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, until time.Time, see func(keys []dial.Reply) error) error {
+// pace says how a scan shares the server with its clients.
+type pace struct {
+	pause time.Duration // after each page, as a multiple of the page's duration
+	from  time.Time     // the pauses begin at this time
+}
+
+// next returns the size of the next page, and the pause after it.
+func (p pace) next() (count string, pause time.Duration) {
+	if p.pause == 0 || time.Now().Before(p.from) {
+		return "1000", 0
+	}
+	return "100", p.pause
+}
+
+// scan shows the keys of a database, some at a time, all of them or until a time.
+func scan(ctx context.Context, c *dial.Conn, db string, p pace, until time.Time, see func(keys []dial.Reply) error) error {
 	if _, err := c.Do([]string{"SELECT", db}); err != nil {
 		return err
 	}
-	count := "100"
-	if pause == 0 {
-		count = "1000"
-	}
 	for cursor := "0"; ; {
 		begun := time.Now()
+		count, pause := p.next()
 		replies, err := c.Do([]string{"SCAN", cursor, "COUNT", count})
 		if err != nil {
 			return err
@@ -51,7 +61,7 @@ func scan(ctx context.Context, c *dial.Conn, db string, pause time.Duration, unt
 }
 
 // scanAll is scan for every database. The server has the timeout for each page.
-func scanAll(ctx context.Context, c *dial.Conn, pause, timeout time.Duration, see func(db int, keys []dial.Reply) error) error {
+func scanAll(ctx context.Context, c *dial.Conn, p pace, timeout time.Duration, see func(db int, keys []dial.Reply) error) error {
 	info, err := require(c, "INFO", "keyspace")
 	if err != nil {
 		return err
@@ -60,7 +70,7 @@ func scanAll(ctx context.Context, c *dial.Conn, pause, timeout time.Duration, se
 	for _, database := range databasesOf(info.Text) {
 		db, _ := strconv.Atoi(database) // SELECT rejects any other name
 		extend()
-		err := scan(ctx, c, database, pause, time.Time{}, func(keys []dial.Reply) error {
+		err := scan(ctx, c, database, p, time.Time{}, func(keys []dial.Reply) error {
 			extend()
 			return see(db, keys)
 		})
@@ -92,6 +102,9 @@ func lockTTLs(c *dial.Conn, keys []string, note func(key string, ttl time.Durati
 	}
 	replies, err := c.Do(asked...)
 	for i, ttl := range replies {
+		if ttl.IsError() {
+			return &DeniedError{Command: "PTTL", Reply: ttl.Text}
+		}
 		if ms := ttl.Int(); ms != -2 { // or it has ended
 			note(keys[i], time.Duration(ms)*time.Millisecond)
 		}

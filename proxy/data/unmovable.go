@@ -21,7 +21,7 @@ func findUnmovable(ctx context.Context, c *dial.Conn, isLock func(key []byte) bo
 		var survey movable.Survey
 		db, _ := strconv.Atoi(database) // SELECT rejects any other name
 		reported := map[string]bool{}   // SCAN may repeat a key
-		err := scan(ctx, c, database, 1, until, func(page []dial.Reply) error {
+		err := scan(ctx, c, database, pace{pause: 1}, until, func(page []dial.Reply) error {
 			_ = c.SetDeadline(time.Now().Add(time.Minute)) // if this fails, so does the next command
 			keys, err := survey.Measure(c.Do, db, lockKeysOf(page, isLock))
 			for _, key := range keys {

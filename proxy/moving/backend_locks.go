@@ -27,7 +27,7 @@ const (
 	firstScanWait = 500 * time.Millisecond
 )
 
-// MayKnowBackendLocks reports whether [Moves.KnowsLock] applies to a term, and is true for any key.
+// MayKnowBackendLocks reports whether [data.Redis.KnowsLock] applies to a term, and is true for any key.
 func (m *Moves) MayKnowBackendLocks(t *Term) bool {
 	return m.KnowsAnyLock() && m.findings.scanning.Load() == t
 }

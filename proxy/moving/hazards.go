@@ -56,8 +56,8 @@ func (m *Moves) Hazards() (patterns, backend Hazard) {
 	if f.left != "" && f.scanned == t {
 		backend = Hazard{
 			Problem: "A lock can have two holders: the data backend has keys that match --lock-keys.",
-			Action: "Run REDLOCK MOVE DATA, make all clients use the proxies, then run REDLOCK MOVE MASTERS. " +
-				"If nobody uses these keys, delete them on the backend.",
+			Action: "Run REDLOCK MOVE DATA, make all clients use the proxies, then run REDLOCK MOVE MASTERS CARRY. " +
+				"If they are stale locks, and not counters, delete them on the backend instead.",
 		}
 	}
 	return patterns, backend
@@ -71,7 +71,7 @@ func (f *findings) leftBehind(t *Term) string {
 	if f.left == "" || f.scanned != t {
 		return ""
 	}
-	return " Lock keys on it: " + f.left + ". Their acquires are refused."
+	return " Lock keys on it: " + f.left + ". While they exist there, their acquires are refused."
 }
 
 // Watch looks for hazards until ctx ends.

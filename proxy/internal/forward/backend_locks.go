@@ -10,7 +10,7 @@ import (
 )
 
 var errHeldOnBackend = fault.New(fault.Migration, "ERR redlock-proxy: this lock also exists on the data backend, so it may be held there; "+
-	"run REDLOCK MOVE DATA, or delete the key on the backend if nobody uses it. See REDLOCK STATUS")
+	"migrate it with REDLOCK MOVE DATA and then REDLOCK MOVE MASTERS CARRY. See REDLOCK STATUS")
 
 // checkBackendLocks keeps the routed command from creating a key on the masters that is known to exist
 // on the data backend. A key that the masters already have stays usable, so that its holder can extend it.

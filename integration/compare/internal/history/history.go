@@ -134,8 +134,13 @@ func (k *Key) Errors() (n int) {
 // repeated a release, then its own first command may have removed the lock.
 func (k *Key) mayHaveRunTwice(call Call) bool {
 	return slices.ContainsFunc(k.commandsDuring(call), func(c wire.Command) bool {
-		return !c.Arrived.IsZero() && !call.received(c) || strings.HasPrefix(c.Reply, "-NOQUORUM")
+		return !c.Arrived.IsZero() && !call.received(c) || lacksQuorum(c.Reply)
 	})
+}
+
+// lacksQuorum also recognizes the reply of releases up to 0.11.0, which lacks the code UNAVAILABLE.
+func lacksQuorum(reply string) bool {
+	return strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") || strings.HasPrefix(reply, "-NOQUORUM")
 }
 
 func (k *Key) commandsDuring(call Call) (commands []wire.Command) {

@@ -78,7 +78,8 @@ type Config struct {
 	AllowFlush bool          // serve FLUSHDB and FLUSHALL
 
 	// ReplyUnavailable gives the code UNAVAILABLE to errors about a missing quorum or a migration.
-	// phpredis throws on it, but returns false for NOQUORUM and ERR.
+	// phpredis throws on it, but returns false for NOQUORUM and ERR, which these errors have otherwise.
+	// The program sets it by default. NOQUORUM is then the second word.
 	ReplyUnavailable bool
 
 	WaitKeys string        // pattern of the keys whose acquires wait for their turn
@@ -112,7 +113,7 @@ type Config struct {
 	Metrics *Metrics
 }
 
-// unavailableCode returns the code that replaces NOQUORUM on a port, or "".
+// unavailableCode returns the code that precedes NOQUORUM on a port, or "".
 func (c *Config) unavailableCode(clusterPort bool) string {
 	switch {
 	case clusterPort && c.Cluster.ReplyDown:

@@ -154,7 +154,7 @@ func TestFreshKeyIsNeverDenied(t *testing.T) {
 			for n := 0; !stop.Load() && !t.Failed(); n++ {
 				key := fmt.Sprintf("job:%d:%d", worker, n)
 				reply, err := c.Do("SET", key, key, "NX", "EX", "86400")
-				if reply != "+OK" && !strings.HasPrefix(reply, "-NOQUORUM") {
+				if reply != "+OK" && !strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") {
 					t.Errorf("SET %s NX: got %s, %v; want OK or NOQUORUM", key, reply, err)
 				}
 				time.Sleep(rand.N(20 * time.Millisecond))

@@ -114,7 +114,7 @@ func TestSharedRoundWithoutAQuorumFailsEveryCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range commands {
-		if reply, err := c.Read(); !strings.HasPrefix(reply, "-NOQUORUM") {
+		if reply, err := c.Read(); !strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") {
 			t.Fatalf("%s: got %s, %v, want NOQUORUM", args, reply, err)
 		}
 	}

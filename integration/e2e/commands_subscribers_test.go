@@ -71,8 +71,8 @@ func TestSubscribersAreCountedAcrossProxies(t *testing.T) {
 	awaitReplyWith(t, dial(t, b.Addr), " :1]", "PUBSUB", "NUMSUB", "lock")
 
 	m[1].Kill()
-	expectPart(t, do(t, b.Addr, "PUBSUB", "NUMSUB", "lock"), "-NOQUORUM PUBSUB")
-	expectPart(t, do(t, b.Addr, "PUBSUB", "CHANNELS"), "-NOQUORUM PUBSUB")
+	expectPart(t, do(t, b.Addr, "PUBSUB", "NUMSUB", "lock"), "-UNAVAILABLE NOQUORUM PUBSUB")
+	expectPart(t, do(t, b.Addr, "PUBSUB", "CHANNELS"), "-UNAVAILABLE NOQUORUM PUBSUB")
 	addSubscribers(t, "subscribe", "lock", b)
 }
 
@@ -119,7 +119,7 @@ func TestDataBackendCountsOnlyItsOwnChannelsWithoutAQuorum(t *testing.T) {
 	a, b := startProxy(t, m, flags...), startProxy(t, m, flags...)
 	m[0].Kill()
 	for _, p := range []*harness.Proxy{a, b} {
-		expectPart(t, do(t, p.Addr, "PUBSUB", "NUMSUB", "lock:jobs"), "-NOQUORUM")
+		expectPart(t, do(t, p.Addr, "PUBSUB", "NUMSUB", "lock:jobs"), "-UNAVAILABLE NOQUORUM")
 	}
 	checkSubscribers(t, "news", a, b)
 }

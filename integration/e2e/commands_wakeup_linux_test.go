@@ -191,7 +191,7 @@ func TestOvertakenWaiterOfAStalledProxyIsWoken(t *testing.T) {
 	s.expectElement(waiter)
 }
 
-const errStalled = "-NOQUORUM the proxy stalled"
+const errStalled = "-UNAVAILABLE NOQUORUM the proxy stalled"
 
 // stallPastASignal blocks two clients, and suspends their proxy until their element has expired.
 func (s *wakeupSite) stallPastASignal() (waiters []*harness.Conn) {

@@ -69,7 +69,7 @@ func (c busyConnection) wantNoErrors(t *testing.T, commands [][]string) {
 
 func wantRefusedAsLate(t *testing.T, name string, c *harness.Conn) {
 	t.Helper()
-	if got, err := c.Read(); !strings.HasPrefix(got, "-NOQUORUM too slow") {
+	if got, err := c.Read(); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM too slow") {
 		t.Errorf("%s got %s, %v", name, got, err)
 	}
 }

@@ -149,7 +149,7 @@ func TestReplacedProxySparesTheNextHashLockOfAnOpenConnection(t *testing.T) {
 	lock.lockAgain(t, next, "job")
 	paused.Thaw()
 
-	wantReply(t, "the release", old, "-NOQUORUM too slow: the command has waited for so long that its lock may have a new holder; the outcome is unknown")
+	wantReply(t, "the release", old, "-UNAVAILABLE NOQUORUM too slow: the command has waited for so long that its lock may have a new holder; the outcome is unknown")
 	lock.wantHeld(t, next, "job")
 }
 

@@ -54,7 +54,7 @@ func TestEachCauseReachesEverySurface(t *testing.T) {
 			"script":      {append([]string{"EVAL", "return redis.call('" + strings.Join(words, "','") + "')", strconv.Itoa(len(keys))}, keys...)},
 			"transaction": {{"MULTI"}, strings.Fields(cmp.Or(tt.queued, tt.command)), {"EXEC"}},
 		} {
-			p := startUnreadyProxy(t, tt.masters, append(tt.flags, "--noquorum-code", "unavailable")...)
+			p := startUnreadyProxy(t, tt.masters, tt.flags...)
 			want := cmp.Or(map[string]string{"no_quorum": "-UNAVAILABLE", "migration": "migrating"}[tt.cause], ":0")
 			awaitReplyWith(t, dial(t, p.Addr), want, "EXISTS", "lock:a")
 			cases = append(cases, func() {

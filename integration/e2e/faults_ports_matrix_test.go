@@ -167,7 +167,7 @@ func (s *portSite) checkPorts(t *testing.T, o portOutage) {
 	named, _ := awaitLeader(t, s.proxies)
 	for port, addr := range map[string]string{"client": s.proxies[0].Addr, "sentinel": named.Addr, "cluster": s.clusters[0]} {
 		t.Run(port, func(t *testing.T) {
-			checkSide(t, addr, "lock", o.locksFail, "-NOQUORUM")
+			checkSide(t, addr, "lock", o.locksFail, "-UNAVAILABLE")
 			if o.backend {
 				checkSide(t, addr, "data", o.dataFail, "-LOADING")
 			}

@@ -80,6 +80,6 @@ func TestErrorIsQuickWithAMajorityDown(t *testing.T) {
 		{"INCR", "counter"}, {"INCR", "new"}, {"HGET", "hash", "mine"}, {"EVAL", holdHash, "1", "hash", lockTTL, "mine"},
 		{"REDLOCK", "LOCK", "fenced", "mine", lockTTL},
 	} {
-		expectWithin(t, quickly, c, "-NOQUORUM", args...)
+		expectWithin(t, quickly, c, "-UNAVAILABLE NOQUORUM", args...)
 	}
 }

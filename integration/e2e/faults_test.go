@@ -77,7 +77,7 @@ func checkNoQuorum(t *testing.T, p *harness.Proxy, key, token string) {
 		c := dial(t, p.Addr)
 		all.Go(func() {
 			if got, err := c.Do(args...); err != nil || !orNoQuorum(got) {
-				t.Errorf("%s %s: got %s, error %v, want -NOQUORUM …", args[0], key, got, err)
+				t.Errorf("%s %s: got %s, error %v, want -UNAVAILABLE NOQUORUM …", args[0], key, got, err)
 			}
 		})
 	}

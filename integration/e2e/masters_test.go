@@ -54,8 +54,8 @@ func TestUnfitMastersAreNamedAndDoNotVote(t *testing.T) {
 				t.Errorf("the log has not one line that says what to do: %q", got)
 			}
 			// No quorum was ever admitted, as not all masters are masters.
-			if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") {
-				t.Errorf("acquire: got %s, want -NOQUORUM …", got)
+			if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") {
+				t.Errorf("acquire: got %s, want -UNAVAILABLE NOQUORUM …", got)
 			}
 		})
 	}
@@ -110,8 +110,8 @@ func TestAMasterWithoutMemory(t *testing.T) {
 	// One more without memory: no majority can take a lock, and that is said.
 	do(t, m[2].Addr(), "CONFIG", "SET", "maxmemory-policy", "noeviction")
 	do(t, m[2].Addr(), "CONFIG", "SET", "maxmemory", "1")
-	if got := on(t, c, acquire("oom", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") || !strings.Contains(got, "OOM") {
-		t.Errorf("acquire with two masters out of memory: got %s, want -NOQUORUM … OOM …", got)
+	if got := on(t, c, acquire("oom", "t", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") || !strings.Contains(got, "OOM") {
+		t.Errorf("acquire with two masters out of memory: got %s, want -UNAVAILABLE NOQUORUM … OOM …", got)
 	}
 	m.waitEmpty(t, soon)
 }
@@ -126,7 +126,7 @@ func TestAProxyThatListsTooFewMasters(t *testing.T) {
 	expect(t, c, "+OK", acquire("k", "t", lockTTL)...) // by three of five
 	expect(t, c, ":1", release("k", "t")...)
 	m[2].Kill()
-	if got := on(t, c, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") || !strings.Contains(got, "not among this proxy's --masters") {
+	if got := on(t, c, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") || !strings.Contains(got, "not among this proxy's --masters") {
 		t.Errorf("acquire with two masters of five: got %s", got)
 	}
 }

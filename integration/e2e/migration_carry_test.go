@@ -139,7 +139,7 @@ func (o *keyOwner) round(renewals int) (err error) {
 	for i := range renewals + 1 {
 		reply, err := o.conn.Read()
 		switch n, _ := strconv.Atoi(strings.TrimPrefix(reply, ":")); {
-		case err != nil || reply == closingError || strings.HasPrefix(reply, "-NOQUORUM"):
+		case err != nil || reply == closingError || orNoQuorum(reply):
 			_ = o.conn.Close()
 			o.conn = nil
 			return fmt.Errorf("%s: %s", o.lock, fmt.Sprint(reply, " ", err))

@@ -44,8 +44,8 @@ func TestAnAddressThatLeadsToTwoServers(t *testing.T) {
 	if got := standingOf(t, q.Addr, others[0]); !strings.Contains(got, "different servers") {
 		t.Errorf("what is the matter with the old server is not said: %s", got)
 	}
-	if got := on(t, past, acquire("old", "old", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") {
-		t.Errorf("one of three and an old server: got %s, want -NOQUORUM …", got)
+	if got := on(t, past, acquire("old", "old", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") {
+		t.Errorf("one of three and an old server: got %s, want -UNAVAILABLE NOQUORUM …", got)
 	}
 	elsewhere[2].LoseRequests(false)
 	elsewhere[0].Retarget(spare.Addr()) // looked up again, without a loss

@@ -160,7 +160,7 @@ func moveLocksUnderLoad(t *testing.T, flags ...string) {
 			return err
 		})
 	}
-	answers("-ERR redlock-proxy: the locks of this quorum are on another Redis")
+	answers("-UNAVAILABLE redlock-proxy: the locks of this quorum are on another Redis")
 	load := contend(8, p.Addr, other.Addr, old.Addr())
 	expect(t, dial(t, old.Addr()), "+OK", acquire("lock:held", "mine", lockTTL)...)
 	held()

@@ -217,7 +217,7 @@ func TestLostMajorityIsExplainedOnce(t *testing.T) {
 	}
 	awaitFinding(t, p, wantedFinding{"quorum", "outage", "delayed restart until", "REDLOCK ADMIT ALL FORCE"})
 	for _, command := range [][]string{acquire("b", "mine", lockTTL), {"INCR", "counter"}} {
-		expectPart(t, do(t, p.Addr, command...), "-NOQUORUM 3 of 3 masters answered and 0 agreed")
+		expectPart(t, do(t, p.Addr, command...), "-UNAVAILABLE NOQUORUM 3 of 3 masters answered and 0 agreed")
 	}
 }
 

@@ -95,7 +95,7 @@ func TestMastersWithoutMemoryAreNotWell(t *testing.T) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
-	if got := on(t, c, acquire("new", "mine", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") || !strings.Contains(got, m[0].Addr()) || strings.Count(got, ": rejects new locks: "+words) != 1 || strings.Contains(got, " 0 of 3") {
+	if got := on(t, c, acquire("new", "mine", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") || !strings.Contains(got, m[0].Addr()) || strings.Count(got, ": rejects new locks: "+words) != 1 || strings.Contains(got, " 0 of 3") {
 		t.Errorf("acquire: %s", got)
 	}
 	expect(t, c, ":1", extend("held", "mine", lockTTL)...)

@@ -246,7 +246,7 @@ func checkDeadline(t *testing.T, p *harness.Proxy, m masters, key string, happen
 	m[0].Thaw()
 	m[1].Thaw()
 	if err != nil || !orNoQuorum(got) {
-		t.Errorf("acquire: got %s, error %v, want -NOQUORUM …", got, err)
+		t.Errorf("acquire: got %s, error %v, want -UNAVAILABLE NOQUORUM …", got, err)
 	}
 	if want := 3 * opTimeout; took < want*9/10 || took > want+opTimeout {
 		t.Errorf("acquire: answered after %v, want %v", took, want)

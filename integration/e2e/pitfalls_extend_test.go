@@ -106,7 +106,7 @@ func TestAFailedExtendLeavesTheLock(t *testing.T) {
 	m[0].Freeze()
 	m[1].Freeze()
 	if got := on(t, c, extend("held", "mine", "600000")...); !orNoQuorum(got) {
-		t.Errorf("extend: got %s, want -NOQUORUM …", got)
+		t.Errorf("extend: got %s, want -UNAVAILABLE NOQUORUM …", got)
 	}
 	time.Sleep(20 * time.Millisecond) // by so much a master may take what is late for being in time
 	m[0].Thaw()

@@ -141,7 +141,7 @@ func acquireInVain(t *testing.T, c *harness.Conn, locks int) {
 	}
 	for range locks {
 		if got, err := c.Read(); err != nil || !orNoQuorum(got) {
-			t.Errorf("acquire: got %s, error %v, want -NOQUORUM …", got, err)
+			t.Errorf("acquire: got %s, error %v, want -UNAVAILABLE NOQUORUM …", got, err)
 		}
 	}
 }

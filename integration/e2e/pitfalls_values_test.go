@@ -184,7 +184,7 @@ func TestNoGrantThatIsOverAlready(t *testing.T) {
 				t.Errorf("TTL %s ms: the lock was granted but expired early", ttl)
 			}
 		case !orNoQuorum(got):
-			t.Errorf("TTL %s ms over masters that are 40 ms away: got %s, want +OK or -NOQUORUM …", ttl, got)
+			t.Errorf("TTL %s ms over masters that are 40 ms away: got %s, want +OK or -UNAVAILABLE NOQUORUM …", ttl, got)
 		case on(t, c, "EXISTS", "far:"+ttl) != ":0":
 			t.Errorf("TTL %s ms: the lock that was refused is there", ttl)
 		}

@@ -93,6 +93,11 @@ func covers(text, literal string) bool {
 // TestTheReadmeHasEveryError that clients can be answered, and no other.
 func TestTheReadmeHasEveryError(t *testing.T) {
 	told := tableUnder(t, "| Error | Cause and action |")
+	// The sources have each error without the code UNAVAILABLE, which is added when it is sent.
+	asInSources := strings.NewReplacer("UNAVAILABLE NOQUORUM ", "NOQUORUM ", "UNAVAILABLE ", "ERR ")
+	for i := range told {
+		told[i] = asInSources.Replace(told[i])
+	}
 	all := literals(t)
 	for _, literal := range all {
 		if !errorText.MatchString(literal) || notErrors.MatchString(literal) {

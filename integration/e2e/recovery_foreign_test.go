@@ -69,7 +69,7 @@ func TestTwoMastersRespectDirectLocks(t *testing.T) {
 	denied, c := on(t, direct, acquire("own", "second", lockTTL)...), dial(t, p.Addr)
 	for _, key := range []string{"before", "{tag}during"} {
 		expect(t, c, denied, acquire(key, "second", lockTTL)...)
-		if got := on(t, c, "GETSET", key, "second"); !strings.HasPrefix(got, "-NOQUORUM") {
+		if got := on(t, c, "GETSET", key, "second"); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM") {
 			t.Errorf("GETSET %s: got %s, want NOQUORUM", key, got)
 		}
 		expect(t, direct, ":1", release(key, "first")...)

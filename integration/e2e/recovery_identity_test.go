@@ -77,7 +77,7 @@ func TestOldFailoverHidesNoLaterLoss(t *testing.T) {
 	promoteCopies(t, m[:2], stale)
 	p = startUnreadyProxy(t, m.addrs())
 	waitStanding(t, p.Addr, m[0], "delayed restart")
-	expectPart(t, do(t, p.Addr, acquire("later", "rival", hourTTL)...), "-NOQUORUM")
+	expectPart(t, do(t, p.Addr, acquire("later", "rival", hourTTL)...), "-UNAVAILABLE NOQUORUM")
 }
 
 // Without a record, a new connection finds "original". The old ones must agree with it.

@@ -35,7 +35,7 @@ func TestIOThreadsCostOnlyRedis8ItsDurability(t *testing.T) {
 			}
 			p = startUnreadyProxy(t, m.addrs())
 			driveUntilStatus(t, p, func() {
-				expectPart(t, do(t, p.Addr, acquire("new", "other", lockTTL)...), "-NOQUORUM")
+				expectPart(t, do(t, p.Addr, acquire("new", "other", lockTTL)...), "-UNAVAILABLE NOQUORUM")
 			}, "delayed restart")
 			expectPart(t, do(t, p.Addr, "REDLOCK", "STATUS"), "io-threads")
 		})

@@ -274,8 +274,8 @@ func TestFirstStartWithAMasterMissing(t *testing.T) {
 	m := startMasters(t, 3)
 	m[1].Kill()
 	p := startUnreadyProxy(t, m.addrs())
-	if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") {
-		t.Errorf("acquire at a first start without a master: got %s, want -NOQUORUM …", got)
+	if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") {
+		t.Errorf("acquire at a first start without a master: got %s, want -UNAVAILABLE NOQUORUM …", got)
 	}
 	if code, body, err := p.Get("/readyz"); code != 503 || !strings.Contains(body, m[1].Addr()) {
 		t.Errorf("/readyz: got %d %q, error %v, want 503 and the missing master's name", code, body, err)
@@ -297,8 +297,8 @@ func TestMastersWithDataNeedAWord(t *testing.T) {
 	do(t, m[0].Addr(), "SET", "old", "data", "PX", lockTTL)
 	p := startUnreadyProxy(t, m.addrs())
 	waitStanding(t, p.Addr, m[0], "bootstrap needs empty masters")
-	if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-NOQUORUM ") {
-		t.Errorf("acquire before ADMIT ALL: got %s, want -NOQUORUM …", got)
+	if got := do(t, p.Addr, acquire("k", "t", lockTTL)...); !strings.HasPrefix(got, "-UNAVAILABLE NOQUORUM ") {
+		t.Errorf("acquire before ADMIT ALL: got %s, want -UNAVAILABLE NOQUORUM …", got)
 	}
 	admit(t, p.Addr, "ALL")
 	if err := p.WaitReady(soon); err != nil {

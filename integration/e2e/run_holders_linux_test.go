@@ -159,7 +159,7 @@ func TestRunSkipsASlotWithoutAQuorum(t *testing.T) {
 	m[2].Kill()
 	expect(t, dial(t, addr), "+OK", "SET", "job", "orphan", "NX", "PX", "600000")
 	expect(t, dial(t, m[1].Addr()), ":1", "DEL", "job")
-	if reply := do(t, addr, "GET", "job"); !strings.HasPrefix(reply, "-NOQUORUM") {
+	if reply := do(t, addr, "GET", "job"); !strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") {
 		t.Fatalf("the masters agree on slot 1: %s", reply)
 	}
 	holdSlot(t, 2, holdersFlags(urls, 2)...)

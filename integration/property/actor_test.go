@@ -190,7 +190,7 @@ func (a *actor) isCutShort(r reply) bool {
 func (a *actor) compareWithRedis(mastersMayFail bool) (compared int) {
 	affected := func(i int) bool {
 		got, name := a.replies[i], a.commands[i][0]
-		lacksQuorum := got.failed() && strings.HasPrefix(got.text, "NOQUORUM")
+		lacksQuorum := got.failed() && strings.HasPrefix(got.text, "UNAVAILABLE NOQUORUM ")
 		// A pop takes nothing for a client that may have left.
 		gaveUp := a.ending != finishes && a.ending != quits && isOneOf(name, blockingCommands) && got.null
 		if a.isUnsentAcquire(i) {

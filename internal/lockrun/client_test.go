@@ -45,6 +45,8 @@ func TestEachCauseIsNewsOnce(t *testing.T) {
 		{"a:1", "no reply within 125ms", false},
 		{"a:1", "NOQUORUM one master is down", true},
 		{"a:1", "NOQUORUM another master is slow", false},
+		{"a:2", "UNAVAILABLE NOQUORUM one master is down", true},
+		{"a:2", "UNAVAILABLE NOQUORUM another master is slow", false},
 	} {
 		if got := l.isNews(&proxyError{address: c.proxy, cause: errors.New(c.text)}); got != c.want {
 			t.Errorf("%s, %s: got %v, want %v", c.proxy, c.text, got, c.want)

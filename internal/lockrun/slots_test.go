@@ -46,7 +46,7 @@ func slotServer(t *testing.T, acquires map[string]string, released chan<- string
 }
 
 func TestUndecidedSlotIsReleasedAndSkipped(t *testing.T) {
-	const unknown, denied, granted = "-NOQUORUM the outcome is unknown", "$-1", ":7"
+	const unknown, denied, granted = "-UNAVAILABLE NOQUORUM the outcome is unknown", "$-1", ":7"
 	for _, last := range []string{granted, denied} {
 		released := make(chan string, 10)
 		addr := slotServer(t, map[string]string{"job": unknown, "{job}:2": denied, "{job}:3": last}, released)

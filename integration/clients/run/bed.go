@@ -15,7 +15,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// proxyFlags is empty, except with -outage or -consensus.
+// proxyFlags is empty, except with -consensus.
 var proxyFlags []string
 
 // healTimeout bounds how long a master may take to vote again.

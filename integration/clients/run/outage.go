@@ -10,9 +10,9 @@ import (
 // With -outage, the suites play one other scenario: without a quorum, a library may answer
 // instead of failing only where it does so when Redis is down.
 
-// runOutage runs that scenario with the error code that the manual recommends for PHP.
+// runOutage runs that scenario.
 func runOutage(suites []suite, b builder, o options, expected []expectation) error {
-	scenarios, proxyFlags = []string{"no-quorum"}, append(proxyFlags, "--noquorum-code", "unavailable")
+	scenarios = []string{"no-quorum"}
 	b.env = []string{"OUTAGE=1"}
 	results, problems := runAll(suites, b, o)
 	sortResults(results)

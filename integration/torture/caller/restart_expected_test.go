@@ -25,7 +25,7 @@ func TestForgottenRestartStillStopsLocking(t *testing.T) {
 		}
 		return nil
 	})
-	wantReply(t, servers.Proxies[0].Addr, "-NOQUORUM", "SET", "free", "b", "NX", "PX", "60000")
+	wantReply(t, servers.Proxies[0].Addr, "-UNAVAILABLE NOQUORUM", "SET", "free", "b", "NX", "PX", "60000")
 }
 
 func TestSurvivingProxyReadmitsARestartedMasterBesideAFlushedOne(t *testing.T) {

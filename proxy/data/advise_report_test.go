@@ -81,3 +81,13 @@ func TestAdviseWarnsOfScriptsOnSeveralGroups(t *testing.T) {
 		t.Errorf("got %s, want %s", advice, want)
 	}
 }
+
+func TestAdviseMentionsTheLimitOfDataWaitWithEveryOffer(t *testing.T) {
+	const want = "A lock command on the same connection ends the wait"
+	found := []lockuse.Finding{{Pattern: "lock:*"}}
+	for _, advice := range []lockuse.Advice{{Locks: found}, {Unverified: found}, {Possible: []lockuse.Set{found}}} {
+		if got := adviceText(advice); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}

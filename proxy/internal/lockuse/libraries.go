@@ -38,19 +38,6 @@ var libraries = []library{
 	{reason: queueOf("Huey"), shapes: regexp.MustCompile(`^huey\.(redis|schedule|results)\.`)},
 }
 
-// phpShapes matches the default key names of phpredis's sessions and of Laravel.
-var phpShapes = regexp.MustCompile(`PHPREDIS_SESSION:|laravel[_:-]`)
-
-// hasPHPKeys reports whether a PHP application uses the server.
-func hasPHPKeys(all map[string]*family) bool {
-	for shape := range all {
-		if phpShapes.MatchString(shape) {
-			return true
-		}
-	}
-	return false
-}
-
 // markStaying gives each family that is a job queue, or belongs to one of the libraries, its reason to stay.
 func markStaying(all map[string]*family) {
 	prefixes := queuePrefixes(all)

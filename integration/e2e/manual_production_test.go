@@ -24,7 +24,8 @@ func shippedFile(t *testing.T, name string, edits ...string) string {
 	return strings.NewReplacer(edits...).Replace(text)
 }
 
-func startShippedMaster(t *testing.T, password string) *harness.Redis {
+// installMasterConfig writes the shipped redis.conf with a free port, and returns its path.
+func installMasterConfig(t *testing.T, password string) (file string, port int) {
 	t.Helper()
 	port, err := harness.FreePort()
 	if err != nil {
@@ -33,7 +34,12 @@ func startShippedMaster(t *testing.T, password string) *harness.Redis {
 	dir := t.TempDir()
 	config := shippedFile(t, "redis.conf", "bind 0.0.0.0", "bind 127.0.0.1", "port 6379", fmt.Sprint("port ", port),
 		"/var/lib/redis", dir, "change-this-masters-password", password)
-	master, err := harness.StartRedisFromFile(writeTestFile(t, filepath.Join(dir, "redis.conf"), config), port)
+	return writeTestFile(t, filepath.Join(dir, "redis.conf"), config), port
+}
+
+func startShippedMaster(t *testing.T, password string) *harness.Redis {
+	t.Helper()
+	master, err := harness.StartRedisFromFile(installMasterConfig(t, password))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,3 +12,6 @@ files["redlock/masters/internal/codec/grant.lua"] = { ignore = { "211" } }
 files["redlock/masters/internal/codec/leaf.lua"] = { ignore = { "211" } }
 -- Its variables are used by register.lua, which is the body of its function.
 files["redlock/masters/internal/codec/steps.lua"] = { unused = false }
+
+-- HAProxy runs this script.
+files["integration/deploy/haproxy.lua"] = { std = "lua53", read_globals = { "core" } }

@@ -30,6 +30,7 @@ type balancedSite struct {
 	links   [3][]*harness.Relay // from each proxy to a majority of the masters
 	haproxy *harness.Process
 	addr    string
+	oldLog  int // the length of HAProxy's log at its last reload
 }
 
 func startBalancedSite(t *testing.T, flags ...string) *balancedSite {
@@ -41,17 +42,22 @@ func startBalancedSite(t *testing.T, flags ...string) *balancedSite {
 	}
 	s.haproxy, s.addr = startHAProxy(t, s.proxies, "mode tcp", "mode tcp\n    option log-health-checks")
 	t.Cleanup(func() { t.Log(s.haproxy.Log()) })
-	// Until a server has passed a check, one failure marks it down.
+	s.awaitFirstChecks(t)
+	return s
+}
+
+// awaitFirstChecks waits until the first proxy has passed its checks. Until then, one failure marks it down.
+func (s *balancedSite) awaitFirstChecks(t *testing.T) {
+	t.Helper()
 	for _, backend := range regexp.MustCompile(`(?m)^backend (\w+)`).FindAllStringSubmatch(read(t, "../deploy/haproxy.cfg"), -1) {
 		s.awaitLog(t, " "+backend[1]+"/proxy-1 succeeded")
 	}
-	return s
 }
 
 func (s *balancedSite) awaitLog(t *testing.T, text string) {
 	t.Helper()
 	eventually(t, soon, func() error {
-		return errorUnless(strings.Contains(s.haproxy.Log(), text), "HAProxy has not logged: "+text)
+		return errorUnless(strings.Contains(s.haproxy.Log()[s.oldLog:], text), "HAProxy has not logged: "+text)
 	})
 }
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,43 +16,67 @@ import (
 	"redlock-proxy/integration/internal/tier"
 )
 
-// haproxyDrainTime is the --drain-time that haproxy.cfg recommends.
+// haproxyDrainTime is the --drain-time of redlock-proxy.env.
 const haproxyDrainTime = 15 * time.Second
 
-// startHAProxy runs the shipped configuration with the addresses of the proxies. The third may be nil.
-// edits are further pairs of a text and its replacement.
-func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*harness.Process, string) {
-	tool(t, "haproxy")
-	addr, config := freeAddr(t), read(t, "../deploy/haproxy.cfg")
-	substitute := func(from, to string) {
-		if !strings.Contains(config, from) {
-			t.Fatalf("haproxy.cfg lacks %q", from)
-		}
-		config = strings.ReplaceAll(config, from, to)
-	}
-	substitute("127.0.0.1:6379", addr)
-	for edit := range slices.Chunk(edits, 2) {
-		substitute(edit[0], edit[1])
-	}
+// haproxyConfig returns the shipped configuration with the addresses of the proxies. A nil proxy keeps
+// its line. edits are further pairs of a text and its replacement.
+func haproxyConfig(t *testing.T, addr string, proxies [3]*harness.Proxy, edits ...string) string {
+	t.Helper()
+	edits = append(slices.Clone(edits), "127.0.0.1:6379", addr)
 	if proxies[2] != nil {
-		substitute("# setenv PROXY_3", "setenv PROXY_3")
+		edits = append(edits, "# setenv PROXY_3", "setenv PROXY_3")
 	}
 	for i, p := range proxies {
-		if p == nil {
-			continue
+		if p != nil {
+			_, port, _ := net.SplitHostPort(p.Metrics)
+			edits = append(edits, fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
 		}
-		_, port, _ := net.SplitHostPort(p.Metrics)
-		substitute(fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
 	}
-	process, err := harness.Start("haproxy", []string{"-db", "-f", writeTestFile(t, filepath.Join(t.TempDir(), "haproxy.cfg"), config)})
+	return shippedFile(t, "haproxy.cfg", edits...)
+}
+
+// haproxyDir returns a directory that, unlike t.TempDir, the user haproxy can enter. Its path is
+// short enough for a socket.
+func haproxyDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "haproxy")
+	noError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	noError(t, os.Chmod(dir, 0o755))
+	return dir
+}
+
+// installHAProxyConfig writes the configuration to dir, and returns its path.
+func installHAProxyConfig(t *testing.T, dir, config string) string {
+	t.Helper()
+	tool(t, "haproxy")
+	file, err := harness.WriteHAProxyConfig(dir, "../deploy", config)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return file
+}
+
+// startHAProxy runs the result of [haproxyConfig], and returns the address for clients.
+func startHAProxy(t *testing.T, proxies [3]*harness.Proxy, edits ...string) (*harness.Process, string) {
+	t.Helper()
+	addr := freeAddr(t)
+	process, err := harness.StartHAProxy(installHAProxyConfig(t, haproxyDir(t), haproxyConfig(t, addr, proxies, edits...)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitHAProxy(t, process, addr)
+	return process, addr
+}
+
+// awaitHAProxy waits until HAProxy passes on a command, and stops it at the end of the test.
+func awaitHAProxy(t *testing.T, process *harness.Process, addr string) {
+	t.Helper()
 	t.Cleanup(process.Kill)
 	if err := harness.Eventually(soon, func() error { _, err := harness.Do(addr, "PING"); return err }); err != nil {
 		t.Fatalf("%v\n%s", err, process.Log())
 	}
-	return process, addr
 }
 
 func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
@@ -67,9 +91,8 @@ func awaitHTTPStatus(t *testing.T, p *harness.Proxy, path string, want int) {
 
 // HAProxy's master process keeps its variables through a reload.
 func TestHAProxyForgetsARemovedProxy(t *testing.T) {
-	tool(t, "haproxy")
 	config := shippedFile(t, "haproxy.cfg", "proxy-1:6380", "127.0.0.1:6380", "proxy-2:6380", "127.0.0.1:6381")
-	check := exec.Command("haproxy", "-c", "-f", writeTestFile(t, filepath.Join(t.TempDir(), "haproxy.cfg"), config))
+	check := exec.Command("haproxy", "-c", "-f", installHAProxyConfig(t, haproxyDir(t), config))
 	check.Env = append(check.Environ(), "PROXY_3=127.0.0.1:6382 invalid-option")
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("HAProxy has read the earlier value of PROXY_3: %v\n%s", err, out)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-var identity = regexp.MustCompile(`\b(user|group) haproxy\b`)
+var identity = regexp.MustCompile(`(?m)^ *(user|group) .*`)
 
 // WriteHAProxyConfig writes haproxy.cfg to dir, and returns its path. The configuration then loads
 // the script from deployDir, the directory of the shipped files, and uses dir for /var/lib/haproxy.

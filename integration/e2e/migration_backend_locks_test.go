@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	heldOnBackend = "-ERR redlock-proxy: this lock also exists on the data backend"
+	heldOnBackend = "-UNAVAILABLE redlock-proxy: this lock also exists on the data backend"
 
 	hashAcquire = `if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
 redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], 60000)`

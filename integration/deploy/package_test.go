@@ -42,6 +42,7 @@ func TestPackageUnderSystemd(t *testing.T) {
 		"RPM":             func(h *systemdHost) { h.followChecklist(rpmPackage) },
 		"unresolved name": (*systemdHost).startBeforeNamesResolve,
 		"taken port":      (*systemdHost).startOnTakenPort,
+		"skipped masters": (*systemdHost).startWithSkippedMasters,
 		"RPM scriptlets":  (*systemdHost).failInScriptlets,
 		"dynamic user":    func(h *systemdHost) { h.upgradeAndPurge(installDynamicUser, debianPackage.install) },
 		"upgrade": func(h *systemdHost) {
@@ -277,5 +278,15 @@ func (h *systemdHost) startOnTakenPort() {
 	h.run("systemctl start --no-block redlock-proxy")
 	h.await(serviceLog, "restart counter is at 7")
 	h.run("systemctl stop rival")
+	h.checkLocks(cli, "after")
+}
+
+// startWithSkippedMasters lists the masters in a line that systemd ignores.
+func (h *systemdHost) startWithSkippedMasters() {
+	h.run(debianPackage.install)
+	h.resolveMasters()
+	h.run("echo 'export " + mastersSetting + "' >/etc/redlock-proxy/env; systemctl start --no-block redlock-proxy")
+	h.await(serviceLog, "REDLOCK_MASTERS: lists no masters")
+	h.configure(mastersSetting, "REDLOCK_MASTERS_PASSWORD=old")
 	h.checkLocks(cli, "after")
 }

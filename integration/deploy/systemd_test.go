@@ -54,6 +54,10 @@ func TestSystemdUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkDrainFits(t, env["REDLOCK_DRAIN_TIME"], grace)
+	if masters, set := env["REDLOCK_MASTERS"]; !set || masters != "" {
+		t.Error("the unit must set an empty list of masters, so that the proxy does not start without the environment file's")
+	}
+	env["REDLOCK_MASTERS"] = "a,b,c"
 	checkSettings(t, env)
 }
 

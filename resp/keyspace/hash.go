@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"math"
 	"strconv"
 	"strings"
 
@@ -80,11 +79,11 @@ func hincrBy(k *Keys, args [][]byte) Reply {
 }
 
 func hincrByFloat(k *Keys, args [][]byte) Reply {
-	by, ok := parseFloat(args[3])
+	by, ok := parseLongDouble(args[3])
 	switch {
 	case !ok:
 		return fault(notFloat)
-	case math.IsInf(by, 0):
+	case by.IsInf():
 		return fault("ERR value is NaN or Infinity")
 	}
 	sum, errText := floatSumOf(hget(k, args), args[3], "ERR hash value is not a float")

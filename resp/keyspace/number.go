@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"math"
 	"math/big"
 	"strconv"
@@ -51,17 +52,55 @@ func parseFloat(b []byte) (f float64, ok bool) {
 	return f, err == nil && !math.IsNaN(f)
 }
 
-// addFloats adds as INCRBYFLOAT does, with the 64 bits of precision of a C long double,
-// and writes as it does, with up to 17 decimals. Both were read by parseFloat, and are finite.
-func addFloats(a, b []byte) (sum []byte, ok bool) {
-	const precision = 64
-	x, _, errX := big.ParseFloat(string(a), 0, precision, big.ToNearestEven)
-	y, _, errY := big.ParseFloat(string(b), 0, precision, big.ToNearestEven)
-	if errX != nil || errY != nil {
+// A C long double on x86-64 has this many bits of precision, and rounds a number to zero
+// unless it exceeds this power of two.
+const (
+	longDoublePrecision = 64
+	longDoubleUnderflow = -16446
+)
+
+// parseLongDouble parses an operand of INCRBYFLOAT, within the range of a float64 or infinite. Like
+// Redis, it refuses a number that underflows. Adding one would take time that grows with its exponent.
+func parseLongDouble(b []byte) (x *big.Float, ok bool) {
+	f, ok := parseFloat(b)
+	if !ok {
 		return nil, false
 	}
-	if f, _ := x.Add(x, y).Float64(); math.IsInf(f, 0) {
+	x = new(big.Float).SetPrec(longDoublePrecision)
+	if math.IsInf(f, 0) || f == 0 && hasZeroMantissa(b) {
+		return x.SetFloat64(f), true
+	}
+	if _, _, err := x.Parse(string(b), 0); err != nil {
 		return nil, false
+	}
+	if f != 0 {
+		return x, true
+	}
+	underflow := new(big.Float).SetMantExp(big.NewFloat(1), longDoubleUnderflow)
+	return x, new(big.Float).Abs(x).Cmp(underflow) > 0
+}
+
+// hasZeroMantissa reports whether a valid number is zero, whatever its exponent.
+func hasZeroMantissa(b []byte) bool {
+	exponent := "eE"
+	if bytes.ContainsAny(b, "xX") {
+		exponent = "pP"
+	}
+	rest := bytes.TrimLeft(b, "+-0.xX")
+	return len(rest) == 0 || strings.IndexByte(exponent, rest[0]) >= 0
+}
+
+// addFloats adds y to x, and writes the sum as INCRBYFLOAT does, with up to 17 decimals. It fails
+// if the sum is not finite.
+func addFloats(x, y *big.Float) (sum []byte, ok bool) {
+	if x.IsInf() || y.IsInf() { // Add panics for opposite infinities
+		return nil, false
+	}
+	switch f, _ := x.Add(x, y).Float64(); {
+	case math.IsInf(f, 0):
+		return nil, false
+	case math.Abs(f) < 1e-18: // Text would first compute up to 16,000 decimals
+		return []byte("0"), true
 	}
 	text := x.Text('f', 17)
 	text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")

@@ -45,6 +45,9 @@ func New(cause Cause, text string) *Error {
 	return &Error{cause, text}
 }
 
+// Internal is the reply to a command that has panicked. Redis would have served it.
+var Internal = New(Unsupported, "ERR internal error: the command has failed; please report this bug")
+
 // Invalid is New for a client's own mistake.
 func Invalid(text string) *Error { return New(Client, text) }
 

@@ -9,6 +9,7 @@
 //     found there is adopted before the task runs (adopt.go). A late grant is then only extended (late_grant.go).
 //   - Only the keys that a task uses count. If it uses one that was not loaded, its result is
 //     discarded and it runs again (run.go).
+//   - A task that panics fails alone, and writes nothing (run.go).
 //   - A key is absent once its TTL ends. A task that writes after finding that waits for the
 //     end of its grace (expiry.go).
 //   - Tasks on one group share the register's rounds (group.go). Tasks that must keep their

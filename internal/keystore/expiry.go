@@ -28,7 +28,10 @@ func (w *workspace) runHidingExpired(r *run, t *Task) error {
 			r.Accessed[i].Hidden = w.keys.Hide(r.Accessed[i].Key)
 		}
 	}
-	r.Reply, r.hides = t.Run(w.keys), false
+	err := w.call(r, t)
+	if r.hides = false; err != nil {
+		return err
+	}
 	if ms := w.keys.Unhide(); ms > 0 && w.keys.Changed() && !w.s.r.Off.Grace {
 		return inGrace(ms)
 	}

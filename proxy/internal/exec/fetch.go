@@ -60,7 +60,7 @@ func (j *job) isAcquire() bool {
 	}
 	var written [][]byte
 	keys := locktrace.EmptyDatabase(func(key []byte) { written = append(written, bytes.Clone(key)) })
-	j.cmd.RunOn(keys, 2)
+	j.engine.runOutside(&j.cmd, keys, 2)
 	return slices.ContainsFunc(written, func(key []byte) bool {
 		ttl, _ := keys.Lifetime(key)
 		value, _ := keys.Lock(key)

@@ -77,7 +77,7 @@ func (j *job) inspected() {
 	if seen.State.Kind == redlock.Text {
 		keys = keyspace.NewString(name, seen.State.Value, seen.State.TTL)
 	}
-	ran := j.cmd.RunOn(keys, j.slot.Proto)
+	ran := j.engine.runOutside(&j.cmd, keys, j.slot.Proto)
 	if ran.Changed {
 		j.slot.Fail(errLockAndMore)
 		return

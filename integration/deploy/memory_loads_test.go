@@ -101,6 +101,7 @@ func burstsOfLargeCommands() []loadTest {
 // otherLoads fill socket buffers with short commands, incomplete commands or unread replies. Under
 // cgroup v2, the limit needs additional room for those.
 func otherLoads() []loadTest {
+	storeHash := store(harness.Command("HSET", "lock:big", "f", filler(900_000)))
 	return []loadTest{
 		{name: "pipelined lock writes", load: writes(1500, ping, 40, set("lock:big", 20_000))},
 		{name: "subscribers", load: subscribers},
@@ -112,7 +113,8 @@ func otherLoads() []loadTest {
 		{name: "unread MGETs", before: storeLocks(10), load: unread(200, 4, mget(10)...)},
 		{name: "largest MGETs", before: storeLocks(mostLocks), load: writes(20, ping, 4, harness.Command(mget(mostLocks)...))},
 		{name: "unread largest MGETs", before: storeLocks(mostLocks), load: unreadInTurn(8, mget(mostLocks)...)},
-		{name: "unread hashes", before: store(harness.Command("HSET", "lock:big", "f", filler(900_000))), load: unread(1000, 4, "HGETALL", "lock:big")},
+		{name: "unread hashes", before: storeHash, load: unread(1000, 4, "HGETALL", "lock:big")},
+		{name: "unread hashes after a stall", before: storeHash, load: unreadAfterStall(1000, "HGETALL", "lock:big")},
 		{name: "unread script replies", load: unread(1000, 4, "EVAL", "redis.call('exists',KEYS[1]) return string.rep('x',1000000)", "1", "lock:big")},
 		{name: "unread echoes", load: unread(1000, 4, "ECHO", filler(mib))},
 	}
@@ -192,6 +194,20 @@ func writes(clients int, first []byte, each int, command []byte) load {
 // unread is a load in which each client pipelines a command, and reads nothing.
 func unread(clients, each int, command ...string) load {
 	return unanswered(clients, bytes.Repeat(harness.Command(command...), each))
+}
+
+// unreadAfterStall is unread with one command per client, sent while the masters pause. The commands
+// then fill the queue of their group, which otherwise depends on the machine's speed.
+func unreadAfterStall(clients int, command ...string) load {
+	return func(t *testing.T, p limitedProxy) int {
+		connections := connect(t, p.Addr, clients, ping)
+		for _, master := range p.masters {
+			expectEach(t, master, "+OK", []string{"CLIENT", "PAUSE", "300"})
+		}
+		burst(connections, 0, same(harness.Command(command...)))
+		time.Sleep(idleTime)
+		return 0
+	}
 }
 
 // unreadInTurn is a load in which one client after another sends a command, and reads only the start of the reply.

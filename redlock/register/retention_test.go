@@ -83,3 +83,27 @@ func TestStalledMasterKeepsNoReplies(t *testing.T) {
 		})
 	}
 }
+
+// Done may copy its reply to a client, which takes time. Only that copy is counted afterwards.
+func TestTurnDropsEachReplyItHasHandedOut(t *testing.T) {
+	s := newRivals(rules.Off{})
+	var delivered []weak.Pointer[[64]byte]
+	run := func([]byte, time.Duration) Result { return Result{Reply: new([64]byte)} }
+	done := func(r Result, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		runtime.GC()
+		for i, reply := range delivered {
+			if reply.Value() != nil {
+				t.Errorf("reply %d is still in memory when reply %d is delivered", i, len(delivered))
+			}
+		}
+		delivered = append(delivered, weak.Make(r.Reply.(*[64]byte)))
+	}
+	const ops = 4 // the first has its own turn, and the others share one
+	for range ops {
+		s.registers[0].Do(&Op{Group: []byte("key"), ReadOnly: true, Run: run, Done: done})
+	}
+	s.runUntil(func() bool { return len(delivered) == ops })
+}

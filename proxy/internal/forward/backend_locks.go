@@ -6,7 +6,6 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/data"
-	"redlock-proxy/proxy/internal/exec"
 )
 
 var errHeldOnBackend = fault.New(fault.Migration, "ERR redlock-proxy: this lock also exists on the data backend, so it may be held there; "+
@@ -30,7 +29,7 @@ func (c *Conn) checkBackendLocks(args [][]byte) *fault.Error {
 	if errText != "" && !cmd.NeedsKeys() { // the masters' side rejects it
 		return nil
 	}
-	switch may, only := exec.Creates(cmd); {
+	switch may, only := c.locks.Creates(cmd); {
 	case only:
 		return errHeldOnBackend
 	case may:

@@ -157,7 +157,7 @@ func (o offered) addRunSettings(t *testing.T, program string) {
 
 func acceptsVariable(program, name string) bool {
 	cmd := exec.Command(program, "--print-config")
-	cmd.Env = []string{name + "="}
+	cmd.Env = []string{name + "=", "REDLOCK_EMBEDDED_MASTERS=5"} // which allows an empty list of masters
 	return cmd.Run() == nil
 }
 

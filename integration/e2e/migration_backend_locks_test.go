@@ -182,19 +182,65 @@ func TestKnownLockEndsWithItsTTLWhileTheBackendIsDown(t *testing.T) {
 	expectPart(t, do(t, p.Addr, acquire("lock:long", "rival", lockTTL)...), heldOnBackend)
 }
 
-// A backend that is loading its data, or busy with a script, answers with errors too.
+// startReloadableBackend returns a backend for beginLoading, with the lock lock:held.
+func startReloadableBackend(t *testing.T) *harness.Redis {
+	t.Helper()
+	backend := startRedis(t, "--enable-debug-command", "yes", "--loading-process-events-interval-bytes", "1024",
+		"--key-load-delay", "100000", "--rdbcompression", "no")
+	do(t, backend.Addr(), "EVAL", "for i = 1, 1000 do redis.call('set', 'cache:' .. i, string.rep('v', 2000)) end", "0")
+	do(t, backend.Addr(), acquire("lock:held", "direct", "600000")...)
+	return backend
+}
+
+// beginLoading makes a backend load its data for 100 s, unless its key-load-delay is removed.
+func beginLoading(t *testing.T, backend *harness.Redis) {
+	t.Helper()
+	sendNow(t, backend.Addr(), "DEBUG", "RELOAD")
+	awaitReplyAt(t, "-LOADING", backend.Addr(), "GET", "x")
+}
+
 func TestKnownLockOutlastsErrorRepliesOfTheBackend(t *testing.T) {
 	t.Parallel()
+	for name, provoke := range map[string]func(*testing.T, *harness.Redis){
+		"LOADING": beginLoading,
+		"NOPERM":  func(t *testing.T, r *harness.Redis) { do(t, r.Addr(), "ACL", "SETUSER", "default", "-pttl") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, backend := startUsedMasters(t), startReloadableBackend(t)
+			p := startWithPatterns(t, m, backend, "lock:*")
+			awaitScanned(t, p)
+			provoke(t, backend)
+			eventually(t, soon, func() error {
+				if got := do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...); !strings.HasPrefix(got, heldOnBackend) {
+					t.Fatalf("a rival got %s", got)
+				}
+				stats := do(t, backend.Addr(), "INFO", "commandstats")
+				return errorUnless(matches(`cmdstat_pttl:[^\\]*rejected_calls=([3-9]|\d\d)`, stats), "too few checks have failed: "+stats)
+			})
+		})
+	}
+}
+
+func TestBackendIsScannedSoonAfterItHasLoaded(t *testing.T) {
+	t.Parallel()
+	m, backend := startUsedMasters(t), startReloadableBackend(t)
+	beginLoading(t, backend)
+	p := startWithPatterns(t, m, backend, "lock:*")
+	says(t, p, "cannot scan the data backend", "LOADING")
+	do(t, backend.Addr(), "CONFIG", "SET", "key-load-delay", "0")
+	awaitScanned(t, p)
+	expectPart(t, do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...), heldOnBackend)
+}
+
+func TestScanPassesOverLocksThatItMayNotRead(t *testing.T) {
+	t.Parallel()
 	m, backend := startUsedMasters(t), startBackend(t)
-	do(t, backend.Addr(), acquire("lock:held", "direct", "600000")...)
+	do(t, backend.Addr(), "EVAL", "for i = 1, 5000 do redis.call('set', 'lock:neighbor:' .. i, i) end", "0")
+	do(t, backend.Addr(), acquire("lock:own:held", "direct", lockTTL)...)
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "resetkeys", "~lock:own:*")
 	p := startWithPatterns(t, m, backend, "lock:*")
 	awaitScanned(t, p)
-	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-pttl")
-	eventually(t, soon, func() error {
-		if got := do(t, p.Addr, acquire("lock:held", "rival", lockTTL)...); !strings.HasPrefix(got, heldOnBackend) {
-			t.Fatalf("a rival got %s", got)
-		}
-		stats := do(t, backend.Addr(), "INFO", "commandstats")
-		return errorUnless(matches(`cmdstat_pttl:[^\\]*rejected_calls=([3-9]|\d\d)`, stats), "too few checks have failed: "+stats)
-	})
+	expectPart(t, do(t, p.Addr, acquire("lock:own:held", "rival", lockTTL)...), heldOnBackend)
+	expect(t, dial(t, p.Addr), "+OK", acquire("lock:neighbor:1", "token", lockTTL)...) // its end could not be seen
 }

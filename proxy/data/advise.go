@@ -139,11 +139,7 @@ func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, s
 		for _, key := range keys {
 			a.seen.Stored(key.Text, false)
 		}
-		err := lockTTLs(c, lockKeysOf(keys, soundsLikeLock), func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
-		if _, denied := errors.AsType[*DeniedError](err); denied { // the advice needs no TTLs
-			return nil
-		}
-		return err
+		return lockTTLs(c, lockKeysOf(keys, soundsLikeLock), func(key string, ttl time.Duration) { a.seen.Stored(key, ttl < 0) })
 	})
 	if errors.Is(err, enough) {
 		return nil

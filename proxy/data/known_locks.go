@@ -36,8 +36,11 @@ type knownLocks struct {
 
 // add notes a key with its remaining time, which is negative without a TTL.
 func (k *knownLocks) add(name lockName, ttl time.Duration) {
+	if ttl == 0 { // the proxy may not read the key, and would never see its end
+		return
+	}
 	var expiry time.Time
-	if ttl >= 0 {
+	if ttl > 0 {
 		expiry = time.Now().Add(ttl)
 	}
 	k.mu.Lock()
@@ -90,11 +93,11 @@ func (r *Redis) KnowsLock(db int, key string) bool {
 // ForgetLocks forgets the keys that [Redis.Locks] has found.
 func (r *Redis) ForgetLocks() { r.known.remove(func(lockName, time.Time) bool { return true }) }
 
-// RecheckLocks forgets the known locks that no longer exist. If the server does not tell, as while it
+// RecheckLocks forgets the known locks that no longer exist. Where the server does not tell, as while it
 // loads its data, it goes by the TTLs that it has last seen.
 func (r *Redis) RecheckLocks(ctx context.Context) {
 	gone := map[lockName]bool{}
-	err := withConn(ctx, r.open, func(c *dial.Conn) error {
+	_ = withConn(ctx, r.open, func(c *dial.Conn) error { // the monitor reports an outage
 		keys := r.known.byDatabase()
 		for _, db := range slices.Sorted(maps.Keys(keys)) {
 			if err := r.recheck(c, db, keys[db], gone); err != nil {
@@ -105,31 +108,29 @@ func (r *Redis) RecheckLocks(ctx context.Context) {
 	})
 	now := time.Now()
 	r.known.remove(func(name lockName, expiry time.Time) bool {
-		if err == nil {
-			return gone[name]
-		}
-		return !expiry.IsZero() && now.After(expiry)
+		return gone[name] || !expiry.IsZero() && now.After(expiry)
 	})
 }
 
-// recheck updates the TTLs of some keys, and adds those that do not exist to gone.
+// recheck updates the TTLs of some keys, and marks those that do not exist in gone.
 func (r *Redis) recheck(c *dial.Conn, db int, keys []string, gone map[lockName]bool) error {
 	if db > 0 { // the connection starts in database 0, which needs no permission for SELECT
 		if _, err := require(c, "SELECT", strconv.Itoa(db)); err != nil {
 			return err
 		}
 	}
-	for _, key := range keys {
-		gone[lockName{db, key}] = true
-	}
 	for page := range slices.Chunk(keys, 1000) {
 		_ = c.SetDeadline(time.Now().Add(dial.Timeout)) // if this fails, so does the next command
+		exists := map[string]bool{}
 		err := lockTTLs(c, page, func(key string, ttl time.Duration) {
-			delete(gone, lockName{db, key})
+			exists[key] = true
 			r.known.add(lockName{db, key}, ttl)
 		})
 		if err != nil {
 			return err
+		}
+		for _, key := range page {
+			gone[lockName{db, key}] = !exists[key]
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ func (p Routing) Matcher() func(key []byte) bool {
 	return (&Redis{cfg: Config{LockKeys: p.LockKeys, DataKeys: p.DataKeys}}).IsLock
 }
 
-// DeniedError is the backend's error reply to a command of the proxy's own.
+// DeniedError is the backend's lasting refusal of a command of the proxy's own.
 type DeniedError struct{ Command, Reply string }
 
 func (e *DeniedError) Error() string { return e.Command + ": " + e.Reply }
@@ -52,7 +52,20 @@ func (e *DeniedError) Error() string { return e.Command + ": " + e.Reply }
 func require(c *dial.Conn, args ...string) (dial.Reply, error) {
 	reply, err := query(c, dial.Timeout, args...)
 	if err == nil && reply.IsError() {
-		err = &DeniedError{Command: strings.Join(args[:2], " "), Reply: reply.Text}
+		err = replyError(strings.Join(args[:2], " "), reply)
 	}
 	return reply, err
+}
+
+func replyError(command string, reply dial.Reply) error {
+	if isDenial(reply) {
+		return &DeniedError{Command: command, Reply: reply.Text}
+	}
+	return fmt.Errorf("%s: %s", command, reply.Text)
+}
+
+// isDenial tells a forbidden or unknown command from a passing state, such as LOADING or BUSY.
+func isDenial(reply dial.Reply) bool {
+	code := dial.ErrorCode(reply.Text)
+	return code == "NOPERM" || code == "ERR"
 }

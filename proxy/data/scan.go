@@ -2,7 +2,6 @@ package data
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -48,7 +47,7 @@ func scan(ctx context.Context, c *dial.Conn, db string, p pace, until time.Time,
 		}
 		e := replies[0].Elements()
 		if len(e) != 2 {
-			return fmt.Errorf("SCAN: %s", replies[0])
+			return replyError("SCAN", replies[0])
 		}
 		if err := see(e[1].Elements()); err != nil {
 			return err
@@ -91,7 +90,7 @@ func lockKeysOf(page []dial.Reply, isLock func(key []byte) bool) (names []string
 }
 
 // lockTTLs calls note with the remaining time of each key that exists; without an expiry it
-// is negative.
+// is negative. It is 0 for a key that the proxy may not read, which may not exist.
 func lockTTLs(c *dial.Conn, keys []string, note func(key string, ttl time.Duration)) error {
 	if len(keys) == 0 {
 		return nil
@@ -102,8 +101,8 @@ func lockTTLs(c *dial.Conn, keys []string, note func(key string, ttl time.Durati
 	}
 	replies, err := c.Do(asked...)
 	for i, ttl := range replies {
-		if ttl.IsError() {
-			return &DeniedError{Command: "PTTL", Reply: ttl.Text}
+		if ttl.IsError() && !isDenial(ttl) {
+			return replyError("PTTL", ttl)
 		}
 		if ms := ttl.Int(); ms != -2 { // or it has ended
 			note(keys[i], time.Duration(ms)*time.Millisecond)

@@ -2,10 +2,12 @@ package moving
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
+	"redlock-proxy/proxy/data"
 	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/membership"
 )
@@ -76,11 +78,16 @@ func (s *scanner) scanIfDue(ctx context.Context) {
 		return
 	}
 	left, err := s.Locks(ctx)
-	pause := rescanSoon
-	switch {
-	case err != nil && ctx.Err() == nil:
+	if err != nil && ctx.Err() == nil {
 		s.warning.Do(func() { s.log.Warn("cannot scan the data backend for lock keys (logged once)", "error", err) })
+	}
+	pause := rescanSoon
+	switch _, denied := errors.AsType[*data.DeniedError](err); {
+	case denied:
 		pause = deniedPause
+	case err != nil: // the backend may be loading its locks, so the last result stays
+		s.due = time.Now().Add(reconnectPause)
+		return
 	case left == "":
 		pause = rescanRarely
 	}
@@ -93,12 +100,12 @@ func (s *scanner) scanIfDue(ctx context.Context) {
 // recheckBackend lets a lock be granted soon after it has ended on the backend. The next scan of a
 // large backend can be minutes away.
 func (m *Moves) recheckBackend(ctx context.Context) {
-	for pause := recheckInterval; ctx.Err() == nil; dial.Pause(ctx, pause) {
+	for ctx.Err() == nil {
 		begun := time.Now()
 		if m.KnowsAnyLock() {
 			m.RecheckLocks(ctx)
 		}
-		pause = recheckInterval + time.Since(begun)
+		dial.Pause(ctx, recheckInterval+time.Since(begun))
 	}
 }
 

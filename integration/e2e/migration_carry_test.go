@@ -196,7 +196,9 @@ func TestCarryStopsBesideAnOldOrSilentProxy(t *testing.T) {
 	s.killCoordinator("MASTERS")
 	old = s.start(program)
 	awaitFinding(t, s.a, wantedFinding{"carry_stopped", "unsafe", "stopped carrying", "Upgrade or stop"})
-	refused("release 0.4.0", "GET", "lock:idle:999")
+	if reply := do(t, s.a.Addr, "GET", "lock:idle:999"); !matches(`^-UNAVAILABLE .*release 0\.4\.0`, reply) {
+		t.Errorf("GET: got %s, want UNAVAILABLE with the old release as the reason", reply)
+	}
 	refused("release 0.4.0", "REDLOCK", "MOVE", "MASTERS")
 	old.Kill()
 	s.carry("MASTERS")

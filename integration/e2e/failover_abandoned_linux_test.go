@@ -17,11 +17,6 @@ import (
 const (
 	abandonedTTL = "600000"
 	replacedLog  = "another proxy has served while this one was paused or cut off"
-
-	reentrantLock = `if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
-redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], ARGV[2])`
-	reentrantUnlock = `if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
-if redis.call('hincrby', KEYS[1], ARGV[1], -1) == 0 then redis.call('del', KEYS[1]) end return 1`
 )
 
 // reusedLock is a way to lock whose release cannot tell two locks of one client apart.

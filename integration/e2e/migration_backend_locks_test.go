@@ -11,10 +11,10 @@ import (
 const (
 	heldOnBackend = "-UNAVAILABLE redlock-proxy: this lock also exists on the data backend"
 
-	hashAcquire = `if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
-redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], 60000)`
-	hashRelease = `if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
-redis.call('hincrby', KEYS[1], ARGV[1], -1) return redis.call('del', KEYS[1])`
+	reentrantLock = `if redis.call('exists', KEYS[1]) == 1 and redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
+redis.call('hincrby', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], ARGV[2])`
+	reentrantUnlock = `if redis.call('hexists', KEYS[1], ARGV[1]) == 0 then return 0 end
+if redis.call('hincrby', KEYS[1], ARGV[1], -1) == 0 then redis.call('del', KEYS[1]) end return 1`
 	acquireOrRenew = `local holder = redis.call('get', KEYS[1])
 if holder == ARGV[1] then return redis.call('pexpire', KEYS[1], 60000) end
 if holder then return 0 end
@@ -102,7 +102,7 @@ func TestLockOnAnAddedBackendIsNotGranted(t *testing.T) {
 			{"GETSET", "lock:held", "rival"},
 			{"INCR", "lock:held"},
 			{"REDLOCK", "LOCK", "lock:held", "rival", lockTTL},
-			{"EVAL", hashAcquire, "1", "lock:held", "rival"},
+			{"EVAL", reentrantLock, "1", "lock:held", "rival", lockTTL},
 			{"EVAL", acquireOrRenew, "1", "lock:held", "rival"},
 			{"EVAL", "return redis.call('set', 'lock:' .. ARGV[1], 'rival', 'NX', 'PX', 60000)", "0", "held"},
 		} {
@@ -113,7 +113,7 @@ func TestLockOnAnAddedBackendIsNotGranted(t *testing.T) {
 		expectPart(t, on(t, c, "EXEC"), "-EXECABORT")
 		expect(t, c, ":0", "EXISTS", "lock:held", "lock:stale")
 		expect(t, c, ":0", release("lock:held", "rival")...)
-		expect(t, c, ":0", "EVAL", hashRelease, "1", "lock:held", "rival")
+		expect(t, c, ":0", "EVAL", reentrantUnlock, "1", "lock:held", "rival")
 
 		expect(t, c, "+OK", acquire("lock:"+p.Addr, "token", lockTTL)...)
 		expect(t, c, "+OK", "SELECT", "1")
@@ -145,7 +145,7 @@ func TestHoldersKeepLocksThatAlsoExistOnTheBackend(t *testing.T) {
 	m, backend := startMasters(t, 3), startBackend(t)
 	before := dial(t, startProxy(t, m).Addr)
 	expect(t, before, "+OK", acquire("lock:string", "holder", lockTTL)...)
-	expect(t, before, ":1", "EVAL", hashAcquire, "1", "lock:hash", "holder")
+	expect(t, before, ":1", "EVAL", reentrantLock, "1", "lock:hash", "holder", lockTTL)
 	expect(t, before, ":1", "INCR", "lock:counter")
 	do(t, backend.Addr(), "MSET", "lock:string", "stale", "lock:hash", "stale", "lock:counter", "7")
 	p := startWithPatterns(t, m, backend, "lock:*")
@@ -157,11 +157,12 @@ func TestHoldersKeepLocksThatAlsoExistOnTheBackend(t *testing.T) {
 	expect(t, c, ":1", release("lock:string", "holder")...)
 	expect(t, c, ":2", "INCR", "lock:counter")
 	expect(t, c, ":1", "DEL", "lock:counter")
-	expect(t, c, ":1", "EVAL", hashAcquire, "1", "lock:hash", "holder")
-	expect(t, c, ":0", "EVAL", hashAcquire, "1", "lock:hash", "rival")
+	expect(t, c, ":1", "EVAL", reentrantLock, "1", "lock:hash", "holder", lockTTL)
+	expect(t, c, ":0", "EVAL", reentrantLock, "1", "lock:hash", "rival", lockTTL)
+	expect(t, c, ":1", "EVAL", reentrantUnlock, "1", "lock:hash", "holder") // the holder has entered twice
 
-	c.Queue("EVAL", hashRelease, "1", "lock:hash", "holder")
-	c.Queue("EVAL", hashAcquire, "1", "lock:hash", "rival")
+	c.Queue("EVAL", reentrantUnlock, "1", "lock:hash", "holder")
+	c.Queue("EVAL", reentrantLock, "1", "lock:hash", "rival", lockTTL)
 	noError(t, c.Flush())
 	for _, want := range []string{":1", heldOnBackend} {
 		got, err := c.Read()

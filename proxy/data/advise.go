@@ -131,7 +131,7 @@ func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
 
 func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, shares int) error {
 	left, enough := maxScannedKeys/shares, errors.New("enough keys")
-	err := scan(ctx, c, db, pace{pause: 4}, time.Now().Add(maxScanTime/time.Duration(shares)), func(keys []dial.Reply) error {
+	err := scan(ctx, c, db, pace{pause: 4, until: time.Now().Add(maxScanTime / time.Duration(shares))}, func(keys []dial.Reply) error {
 		if left <= 0 {
 			return enough
 		}

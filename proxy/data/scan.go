@@ -19,10 +19,11 @@ func databasesOf(info string) (databases []string) {
 	return databases
 }
 
-// pace says how a scan shares the server with its clients.
+// pace says how a scan shares the server with its clients, and when it gives up.
 type pace struct {
 	pause time.Duration // after each page, as a multiple of the page's duration
 	from  time.Time     // the pauses begin at this time
+	until time.Time     // unless it is zero, a database gets no further page after this time
 }
 
 // next returns the size of the next page, and the pause after it.
@@ -33,8 +34,8 @@ func (p pace) next() (count string, pause time.Duration) {
 	return "100", p.pause
 }
 
-// scan shows the keys of a database, some at a time, all of them or until a time.
-func scan(ctx context.Context, c *dial.Conn, db string, p pace, until time.Time, see func(keys []dial.Reply) error) error {
+// scan shows the keys of a database, some at a time.
+func scan(ctx context.Context, c *dial.Conn, db string, p pace, see func(keys []dial.Reply) error) error {
 	if _, err := c.Do([]string{"SELECT", db}); err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func scan(ctx context.Context, c *dial.Conn, db string, p pace, until time.Time,
 		if err := see(e[1].Elements()); err != nil {
 			return err
 		}
-		if cursor = e[0].Text; cursor == "0" || !until.IsZero() && time.Now().After(until) {
+		if cursor = e[0].Text; cursor == "0" || !p.until.IsZero() && time.Now().After(p.until) {
 			return ctx.Err()
 		}
 		dial.Pause(ctx, pause*time.Since(begun)) // between half of it and all
@@ -69,7 +70,7 @@ func scanAll(ctx context.Context, c *dial.Conn, p pace, timeout time.Duration, s
 	for _, database := range databasesOf(info.Text) {
 		db, _ := strconv.Atoi(database) // SELECT rejects any other name
 		extend()
-		err := scan(ctx, c, database, p, time.Time{}, func(keys []dial.Reply) error {
+		err := scan(ctx, c, database, p, func(keys []dial.Reply) error {
 			extend()
 			return see(db, keys)
 		})

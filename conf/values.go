@@ -69,7 +69,7 @@ func number(dst *int, low, high int) func(string) error {
 
 // setClockDrift takes 500 and 500ppm.
 func (p *parser) setClockDrift(s string) error {
-	if err := number(&p.ClockDriftPPM, 1, maxDriftPPM)(strings.TrimSpace(strings.TrimSuffix(s, "ppm"))); err != nil {
+	if err := number(&p.DriftPPM, 1, maxDriftPPM)(strings.TrimSpace(strings.TrimSuffix(s, "ppm"))); err != nil {
 		return fmt.Errorf("%w; it is in parts per million, like 500 or 500ppm", err)
 	}
 	return nil

@@ -26,7 +26,7 @@ func serveBackend(t *testing.T, address string, timeout time.Duration, change ..
 		t.Fatal(err)
 	}
 	t.Cleanup(locks.Close)
-	backend := data.Open(data.Config{Addr: direct.Addr{Address: address}, LockKeys: []string{"lock:*"}, Timeout: timeout, Logger: quiet})
+	backend := data.Open(data.Config{Addr: direct.Addr{Address: address}, LockKeys: []string{"lock:*"}, DataTimeout: timeout, Logger: quiet})
 	t.Cleanup(backend.Close)
 	eventually(t, "the backend is probed", func() bool { return backend.AwaitCommands() == nil })
 	cfg := Config{Locks: locks, Data: backend, OpTimeout: opTimeout, Logger: quiet}

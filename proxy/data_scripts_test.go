@@ -73,7 +73,7 @@ func TestScriptsOutliveAFailoverOfTheBackend(t *testing.T) {
 
 func TestCallsThatWaitedForTheBackendFindTheirScript(t *testing.T) {
 	t.Parallel()
-	backend, s, addr := runData(t, withKeys(t, data.Config{LockKeys: []string{"lock:*"}, Wait: patience}))
+	backend, s, addr := runData(t, withKeys(t, data.Config{LockKeys: []string{"lock:*"}, DataWait: patience}))
 	script := countingScript("")
 	dial(t, addr).exchange(evalOf(script, "1 n"), ":1")
 	backend.Kill()

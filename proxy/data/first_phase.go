@@ -20,7 +20,7 @@ func (r *Redis) FirstPhase(ctx context.Context) membership.Phase {
 		if !r.CanMigrate() {
 			return nil
 		}
-		return scanAll(ctx, c, pace{}, r.cfg.Timeout, func(_ int, keys []dial.Reply) error {
+		return scanAll(ctx, c, pace{}, r.cfg.DataTimeout, func(_ int, keys []dial.Reply) error {
 			if len(lockKeysOf(keys, r.isLockItself)) > 0 {
 				return errFoundLock
 			}

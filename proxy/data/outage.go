@@ -8,9 +8,9 @@ import (
 )
 
 // WaitState reports whether the backend is usable, or else the window during which commands should wait
-// for it, if there is one. Without [Config.Wait], it reports neither. It is for use within this module.
+// for it, if there is one. Without [Config.DataWait], it reports neither. It is for use within this module.
 func (r *Redis) WaitState() (usable bool, window context.Context) {
-	if r.cfg.Wait == 0 {
+	if r.cfg.DataWait == 0 {
 		return false, nil
 	}
 	return r.outages.State()

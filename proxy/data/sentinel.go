@@ -13,13 +13,6 @@ import (
 	"redlock-proxy/redlock/dial"
 )
 
-// Sentinel says how to discover the backend's primary.
-type Sentinel struct {
-	Name               string   // of the monitored primary
-	Addresses          []string // host:port of each Sentinel
-	Username, Password string   // for the Sentinels, not for the primary
-}
-
 // discovery is the primary's address, or the reason why it is unknown.
 type discovery struct {
 	address string
@@ -53,7 +46,7 @@ func (r *Redis) setPrimary(found discovery) {
 	case old == nil:
 		close(r.discovered)
 	case old.address != "" && old.address != found.address:
-		r.cfg.Logger.Warn("data backend failed over", "name", r.cfg.Sentinel.Name, "from", old.address, "to", found.address)
+		r.cfg.Logger.Warn("data backend failed over", "name", r.cfg.DataSentinel.Name, "from", old.address, "to", found.address)
 		r.conns.retireBefore(time.Now())
 		r.changes.Add(1)
 		if cancel := r.reprobe.Load(); cancel != nil {
@@ -64,7 +57,7 @@ func (r *Redis) setPrimary(found discovery) {
 
 // resolve returns the address to connect to.
 func (r *Redis) resolve(ctx context.Context) (string, error) {
-	if r.cfg.Sentinel == nil {
+	if r.cfg.DataSentinel == nil {
 		return r.cfg.Addr.Address, nil
 	}
 	select {
@@ -90,7 +83,7 @@ func (r *Redis) openCandidate(ctx context.Context, address string) (net.Conn, er
 // sentinelOptions makes rueidis dial through this package, so that reloaded passwords and
 // certificates apply.
 func (r *Redis) sentinelOptions(ctx context.Context) rueidis.ClientOption {
-	s, dialer := r.cfg.Sentinel, net.Dialer{Timeout: dial.AnswerTimeout, KeepAlive: time.Second}
+	s, dialer := r.cfg.DataSentinel, net.Dialer{Timeout: dial.AnswerTimeout, KeepAlive: time.Second}
 	toSentinel := new(tls.Config) // only tells DialCtxFn which kind of server it dials
 	return rueidis.ClientOption{
 		InitAddress: s.Addresses,

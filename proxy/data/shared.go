@@ -41,7 +41,7 @@ func (r *Redis) retireShared() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.shared {
-		c.retire(r.cfg.Timeout)
+		c.retire(r.cfg.DataTimeout)
 	}
 	clear(r.shared)
 }

@@ -15,7 +15,7 @@ func recordGrants(s *Server, n int, ttl int64) {
 	c := status.Command{Client: connect(s), Read: time.Now(), Ops: make([]redlock.Op, 1), Outs: []redlock.Outcome{{Applied: true}}}
 	for i := range n {
 		c.Ops[0].Swap = redlock.Swap{Key: []byte(strconv.Itoa(i)), Absent: redlock.Leaf{Effect: redlock.Set, Value: []byte("t"), TTL: ttl}}
-		s.journal.Answered(&c, c.Read)
+		s.journal.Replying(&c, c.Read)
 	}
 }
 

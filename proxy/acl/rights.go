@@ -83,7 +83,7 @@ func (r *Rights) mayTouch(key []byte, read, write bool) bool {
 // MaySee reports whether a key may be listed.
 func (r *Rights) MaySee(key string) bool { return r.mayTouch([]byte(key), false, false) }
 
-// MayReadAll reports whether every key may be read. It is for use within this module.
+// MayReadAll reports whether every key may be read.
 func (r *Rights) MayReadAll() bool {
 	return r.allKeys || slices.ContainsFunc(r.keys, func(k keyRule) bool { return k.read && k.pattern == "*" })
 }

@@ -16,7 +16,7 @@ func TestSlowlog(t *testing.T) {
 	for key, took := range testenv.Sorted(map[string]time.Duration{"slow": 12 * time.Millisecond, "fast": 9 * time.Millisecond}) {
 		ops := make([]redlock.Op, 1)
 		ops[0].Swap.Key = []byte(key)
-		s.cfg.Journal.Answered(&status.Command{Client: c, Kind: commands.KindAcquire, Read: now.Add(-took), Ops: ops, Outs: make([]redlock.Outcome, 1)}, now)
+		s.cfg.Journal.Replied(&status.Command{Client: c, Kind: commands.KindAcquire, Read: now.Add(-took), Ops: ops, Outs: make([]redlock.Outcome, 1)}, now)
 	}
 	for _, test := range []struct{ line, want string }{
 		{"SLOWLOG LEN", ":1\r\n"},

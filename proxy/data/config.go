@@ -23,7 +23,7 @@ type reach struct {
 }
 
 // CutsOff returns the parameter of a CONFIG SET whose value would keep the proxy from connecting,
-// or "". It may ask the server. It is for use within this module.
+// or "". It may ask the server.
 func CutsOff(ctx context.Context, r *Redis, pairs [][]byte) string {
 	var seen *reach
 	for ; len(pairs) > 1; pairs = pairs[2:] {

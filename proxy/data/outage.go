@@ -8,7 +8,7 @@ import (
 )
 
 // WaitState reports whether the backend is usable, or else the window during which commands should wait
-// for it, if there is one. Without [Config.DataWait], it reports neither. It is for use within this module.
+// for it, if there is one. Without [Config.DataWait], it reports neither.
 func (r *Redis) WaitState() (usable bool, window context.Context) {
 	if r.cfg.DataWait == 0 {
 		return false, nil

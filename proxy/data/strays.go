@@ -37,18 +37,6 @@ type strays struct {
 // ScriptJudge judges the script that a command calls. known is false if its text is unknown.
 type ScriptJudge func() (step lockuse.Step, known bool)
 
-// NoteStray is [Redis.NoteForwarded] outside a transaction, for a caller that only knows whether
-// a script is a lock script.
-func (r *Redis) NoteStray(args [][]byte, isLock func() (is, known bool)) {
-	r.NoteForwarded(args, nil, func() (lockuse.Step, bool) {
-		is, known := isLock()
-		if is {
-			return lockuse.Locks, known
-		}
-		return lockuse.NoStep, known
-	})
-}
-
 // NoteForwarded reports a command on non-lock keys if it uses one as a lock. watched is a key
 // that its transaction watches, or nil. judge is called until it knows a script.
 func (r *Redis) NoteForwarded(args [][]byte, watched []byte, judge ScriptJudge) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"log/slog"
 	"testing"
+
+	"redlock-proxy/proxy/internal/lockuse"
 )
 
 // BenchmarkNoteStray measures what the detection of unprotected locks adds to a forwarded command.
@@ -13,7 +15,7 @@ func BenchmarkNoteStray(b *testing.B) {
 			r, args := &Redis{cfg: Config{Logger: slog.New(slog.DiscardHandler)}}, bytes.Fields([]byte(line))
 			b.ReportAllocs()
 			for b.Loop() {
-				r.NoteStray(args, func() (bool, bool) { return false, true })
+				r.NoteForwarded(args, nil, func() (lockuse.Step, bool) { return lockuse.NoStep, true })
 			}
 		})
 	}

@@ -99,7 +99,7 @@ type contendedCount struct {
 	Count   uint64 // denied acquires in the last one to two minutes, at most
 	Surplus uint64 // Count less this is the least it can be
 	Clients uint64 // see denied
-	Digest  uint64 `json:",omitzero"` // see digestOf; release 0.7.0 sends none
+	Digest  uint64 `json:",omitzero"` // see digestOf
 }
 
 func (k *contendedCount) id() wantedKey { return wantedKey{k.DB, k.Key, k.Digest} }
@@ -124,18 +124,14 @@ func (c *contended) top(n int, now time.Time) (all []contendedCount) {
 	return mostContended(all, n)
 }
 
-// mostContended adds up the counts of each key, and returns the n largest. A count without a digest
-// may belong to any key with its name, so those keys share one sum.
+// mostContended adds up the counts of each key, and returns the n largest.
 func mostContended(counts []contendedCount, n int) []contendedCount {
 	sums := map[wantedKey]contendedCount{}
-	for _, k := range slices.SortedFunc(slices.Values(counts), byDigest) { // those without one come first
-		id := k.id().in(sums)
-		sum := sums[id]
-		sums[id] = contendedCount{k.DB, k.Key, sum.Count + k.Count, sum.Surplus + k.Surplus, sum.Clients | k.Clients, id.digest}
+	for _, k := range counts {
+		sum := sums[k.id()]
+		sums[k.id()] = contendedCount{k.DB, k.Key, sum.Count + k.Count, sum.Surplus + k.Surplus, sum.Clients | k.Clients, k.Digest}
 	}
 	return slices.SortedFunc(maps.Values(sums), func(a, b contendedCount) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB), byDigest(a, b))
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), cmp.Compare(a.DB, b.DB), cmp.Compare(a.Digest, b.Digest))
 	})[:min(n, len(sums))]
 }
-
-func byDigest(a, b contendedCount) int { return cmp.Compare(a.Digest, b.Digest) }

@@ -2,7 +2,7 @@
 // page, health, and what went wrong lately.
 //
 //	journal := status.New(status.Config{Locks: cluster, Clients: clients, …})
-//	journal.Answered(&command, now) // and its other verbs, as things happen
+//	journal.Replied(&command, now) // and its other verbs, as things happen
 //	server := status.NewServer(journal, status.Options{Page: true})
 //	err := server.Serve(ln) // /, /metrics, /healthz, /readyz
 //

@@ -205,8 +205,8 @@ func (j *Journal) report(n int, through string, others []note) report {
 // askReports asks the other proxies for n entries of each list. gap is a suffix for the list's title.
 func (j *Journal) askReports(n int) (answers []note, gap string) {
 	answers, complete := j.ask(note{Entries: n}, reportPatience)
-	if !complete || slices.ContainsFunc(answers, func(a note) bool { return a.Report.Lately == nil }) {
-		gap = "; INCOMPLETE: a proxy did not answer or runs an older release, or there is no quorum"
+	if !complete {
+		gap = "; INCOMPLETE: a proxy did not answer, or there is no quorum"
 	}
 	return answers, gap
 }

@@ -23,7 +23,7 @@ type largestGroup struct {
 }
 
 // NoteGroup records the size of a group that a command has used. ttl returns the milliseconds
-// until its last key expires. It is for use within this module.
+// until its last key expires.
 func (j *Journal) NoteGroup(db int, name []byte, size int, ttl func() int64) {
 	g := &j.largest
 	if size <= largeGroupSize && g.size.Load() <= largeGroupSize {

@@ -74,7 +74,7 @@ const (
 	reportPatience = 500 * time.Millisecond
 )
 
-// ask sends a question that names no keys. Release 0.6.0 answers it at once, without a Report or Times.
+// ask sends a question that names no keys.
 func (j *Journal) ask(question note, patience time.Duration) (answers []note, complete bool) {
 	if question.ID, question.Keys = rand.Text(), [][]byte{}; j.others != nil {
 		answers, complete, _ = j.others.Ask(question, patience)

@@ -128,7 +128,7 @@ func TestMasksHideValues(t *testing.T) {
 func TestAgeOfLocksGrantedHere(t *testing.T) {
 	j := newJournal(locktest.Three())
 	answer := func(swap redlock.Swap, out redlock.Outcome, after time.Duration) {
-		j.Answered(&Command{Client: somebody{}, Ops: []redlock.Op{{Swap: swap}}, Outs: []redlock.Outcome{out}}, j.started.Add(after))
+		j.Replying(&Command{Client: somebody{}, Ops: []redlock.Op{{Swap: swap}}, Outs: []redlock.Outcome{out}}, j.started.Add(after))
 	}
 	extend := redlock.Swap{Key: []byte("a"), Token: []byte("token"), HasToken: true, Mine: redlock.Leaf{Effect: redlock.Expire, TTL: 30_000}}
 	answer(acquireOf("a", "token"), redlock.Outcome{Applied: true, Case: redlock.CaseAbsent}, 10*time.Second)
@@ -170,7 +170,8 @@ func TestNotingDoesNotAllocate(t *testing.T) {
 		ops, outs := []redlock.Op{{Swap: test.swap}}, []redlock.Outcome{test.out}
 		if n := testing.AllocsPerRun(100, func() {
 			c := Command{Client: somebody{}, Kind: test.kind, Read: now, Ops: ops, Outs: outs}
-			j.Answered(&c, now)
+			j.Replying(&c, now)
+			j.Replied(&c, now)
 		}); n != 0 {
 			t.Errorf("%d: %v allocations, want none", i, n)
 		}
@@ -191,7 +192,8 @@ func BenchmarkNoting(b *testing.B) {
 			c := Command{Client: somebody{}, Kind: commands.KindAcquire, Read: now, Ops: ops, Outs: []redlock.Outcome{out}}
 			b.ReportAllocs()
 			for b.Loop() {
-				j.Answered(&c, now)
+				j.Replying(&c, now)
+				j.Replied(&c, now)
 			}
 		})
 	}

@@ -46,15 +46,6 @@ type wantedKey struct {
 	digest uint64 // see digestOf
 }
 
-// in returns the key's index in sums, which lacks the digest if its name has a shared sum.
-func (k wantedKey) in(sums map[wantedKey]contendedCount) wantedKey {
-	name := wantedKey{db: k.db, key: k.key}
-	if _, shared := sums[name]; shared {
-		return name
-	}
-	return k
-}
-
 // showLocks lists held locks before free ones, each by contention and then by
 // remaining TTL.
 func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, now time.Time) {
@@ -76,7 +67,7 @@ func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, 
 			more = "+"
 		}
 		row, key := j.viewLock(d, l, now), []byte(l.Key)
-		id := wantedKey{d.db, quote(string(shown(key))), digestOf(key)}.in(wanted)
+		id := wantedKey{d.db, quote(string(shown(key))), digestOf(key)}
 		if k, denied := wanted[id]; denied {
 			row.denied, row.Denied = k.Count, k.shown()
 			delete(wanted, id)

@@ -8,7 +8,7 @@ import (
 	"redlock-proxy/redlock/health"
 )
 
-// These texts also come from proxies of release 0.4.0, through the masters.
+// These texts also come from other proxies, through the masters.
 func TestInfoOmitsTheKeysOfAStopReason(t *testing.T) {
 	for reason, want := range map[string]string{
 		`the masters differ (keys: 2, such as "a\") secret") and are being repaired`:   "the masters differ (keys: 2) and are being repaired",

@@ -39,9 +39,8 @@ func (n *Node) Map() *Map {
 	return n.current.Load()
 }
 
-// IsLeftOut reports whether the map gives this proxy no slots. It is not a method, because
-// package admin exposes Node, whose methods are therefore a part of the released API.
-func IsLeftOut(n *Node) bool {
+// IsLeftOut reports whether the map gives this proxy no slots.
+func (n *Node) IsLeftOut() bool {
 	m := n.current.Load()
 	return m != nil && m.isLeftOut()
 }

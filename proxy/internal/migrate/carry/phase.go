@@ -2,7 +2,7 @@ package carry
 
 import "redlock-proxy/redlock/membership"
 
-// Earlier releases read only a phase's place, so two numbers in each block can mean more.
+// The membership record stores only a phase's number, so two numbers in each block mean a carry.
 const (
 	block     = 1 << 16
 	toData    = block/2 + membership.ToData

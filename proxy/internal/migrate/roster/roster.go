@@ -15,7 +15,7 @@ import (
 	"redlock-proxy/internal/clientlist"
 )
 
-// Plain must not begin with "redlock-proxy:". Release 0.4.0 could read the rest as a digest.
+// Plain is the name of a connection that announces nothing.
 const Plain = "redlock-proxy-data"
 
 // ProxyServer is the field "server" in a proxy's reply to HELLO on a connection named [Plain].

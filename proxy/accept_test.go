@@ -133,7 +133,7 @@ func parsed(words ...string) redcon.Command {
 }
 
 func TestRepliesOfABatchAreOneWrite(t *testing.T) {
-	s := newServer(Config{}, func(int) (quorum, error) { return &instantQuorum{}, nil })
+	s := newFakeServer(Config{}, &instantQuorum{})
 	client, server := net.Pipe()
 	sess := newSession(s, resp.NewGuard(server, resp.Limits{}))
 	if !s.enter(sess) {

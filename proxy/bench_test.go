@@ -18,13 +18,12 @@ type instantQuorum struct {
 	work chan *redlock.Op
 }
 
-func (q *instantQuorum) Fence(_, _ []byte, _ bool, done func(int64, error)) { done(1, nil) }
-func (*instantQuorum) Grace(int64) int64                                    { return 0 }
-func (q *instantQuorum) Now() time.Duration                                 { return 1 }
-func (q *instantQuorum) Claim(*redlock.Op) bool                             { return true }
-func (q *instantQuorum) Settle(*redlock.Op)                                 {}
-func (q *instantQuorum) Abandon(*redlock.Op)                                {}
-func (q *instantQuorum) Join(_, _ *redlock.Op, _ time.Duration) bool        { return false }
+func (*instantQuorum) Grace(int64) int64                             { return 0 }
+func (q *instantQuorum) Now() time.Duration                          { return 1 }
+func (q *instantQuorum) Claim(*redlock.Op) bool                      { return true }
+func (q *instantQuorum) Settle(*redlock.Op)                          {}
+func (q *instantQuorum) Abandon(*redlock.Op)                         {}
+func (q *instantQuorum) Join(_, _ *redlock.Op, _ time.Duration) bool { return false }
 func (q *instantQuorum) Start(op *redlock.Op, _ time.Duration) {
 	if q.work != nil {
 		q.work <- op

@@ -6,7 +6,7 @@ import (
 )
 
 func TestTakingOverALockIsNotReportedAsCaching(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, addr string) {
+	inBothStages(t, func(t *testing.T, addr string) {
 		c := dialReal(t, addr)
 		warned := func() bool { return strings.Contains(c.say(t, "REDLOCK STATUS"), "cache entries") }
 		if wantReplies(t, c, "SETNX lock 1800000000.1 → :1", "GETSET lock 1800000000.2 → $12\r\n1800000000.1", "SET lock 1800000000.3 GET → $12\r\n1800000000.2"); warned() {

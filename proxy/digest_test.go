@@ -9,7 +9,7 @@ import (
 // Redis 8.8 sends the old value and then the error, which shifts all later replies.
 func TestMalformedDigestWithGetHasOneReply(t *testing.T) {
 	const rejected = "-" + keyspace.BadDigest
-	inBothFormats(t, func(t *testing.T, addr string) {
+	inBothStages(t, func(t *testing.T, addr string) {
 		c := dialReal(t, addr)
 		wantReplies(t, c, "SET absent v IFDEQ x GET → $-1", "SET lock 1 NX EX 600 → +OK", "INCR counter → :1")
 		for _, key := range []string{"lock", "counter"} {

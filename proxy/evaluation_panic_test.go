@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 )
@@ -20,10 +19,10 @@ const (
 )
 
 // withExplosions runs f in virtual time, with a server in which a script can cause a panic.
-func withExplosions(t *testing.T, format stage.Stage, f func(c roundCounter, log *logText)) {
+func withExplosions(t *testing.T, f func(c roundCounter, log *logText)) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := &heldClock{Clock: redlock.SystemClock()}
-		locks, err := masters.Open(masters.Config{Embedded: 3, FirstStage: &format, Clock: clock, Logger: slog.New(slog.DiscardHandler)})
+		locks, err := masters.Open(masters.Config{Embedded: 3, Clock: clock, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,7 +70,7 @@ func TestPanicInTheRegisterFailsOnlyItsCommand(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withExplosions(t, stage.Unified, func(c roundCounter, log *logText) {
+			withExplosions(t, func(c roundCounter, log *logText) {
 				const count = "HINCRBY {g}h n 1"
 				subscriber := newKeeper(c.t, c.s)
 				subscriber.pipe("SUBSCRIBE news")
@@ -95,7 +94,7 @@ func TestPanicInTheRegisterFailsOnlyItsCommand(t *testing.T) {
 func TestPanicSparesOtherClientsOfItsTurn(t *testing.T) {
 	for name, other := range map[string]string{"one group": "{g}other", "transaction": "other"} {
 		t.Run(name, func(t *testing.T) {
-			withExplosions(t, stage.Unified, func(c roundCounter, _ *logText) {
+			withExplosions(t, func(c roundCounter, _ *logText) {
 				const add = "redis.call('incr',KEYS[2]) local n=redis.call('incr',KEYS[1]) "
 				c.clock.until.Store(int64(c.clock.Now() + time.Nanosecond)) // all commands arrive before the first runs
 				var clients []*keeper
@@ -117,9 +116,9 @@ func TestPanicSparesOtherClientsOfItsTurn(t *testing.T) {
 	}
 }
 
-// In record format 3, a script on a string lock runs on a read of it, outside the register.
+// The register adopts the lock in the round in which the script panics.
 func TestPanicOnAStringLockFailsOnlyItsCommand(t *testing.T) {
-	withExplosions(t, stage.Split, func(c roundCounter, log *logText) {
+	withExplosions(t, func(c roundCounter, log *logText) {
 		c.a.say("SET k me NX PX 30000", "+OK")
 		c.a.say(evalOf("if redis.pcall('hlen',KEYS[1])~=0 then "+explode+" end", "1 k"), internalError)
 		c.a.say("DEL k", ":1")
@@ -129,7 +128,7 @@ func TestPanicOnAStringLockFailsOnlyItsCommand(t *testing.T) {
 
 // The reply to a script on the model is built after its write, so only closing the connection undoes that.
 func TestPanicOnTheModelClosesOnlyItsConnection(t *testing.T) {
-	withExplosions(t, stage.Unified, func(c roundCounter, log *logText) {
+	withExplosions(t, func(c roundCounter, log *logText) {
 		c.a.send(evalOf("redis.call('set',KEYS[1],'me','nx','px',30000) "+explode, "1 k"))
 		c.a.wantEnd()
 		c.b.say("SET k other NX PX 30000", "+OK")
@@ -138,7 +137,7 @@ func TestPanicOnTheModelClosesOnlyItsConnection(t *testing.T) {
 }
 
 func TestRepeatedPanicsDoNotFloodTheLog(t *testing.T) {
-	withExplosions(t, stage.Unified, func(c roundCounter, log *logText) {
+	withExplosions(t, func(c roundCounter, log *logText) {
 		for round := range 2 {
 			for range 10 {
 				c.a.say(evalOf("redis.call('hlen',KEYS[1]) "+explode, "1 k"), internalError)

@@ -9,7 +9,6 @@ const (
 	errElsewhere         = "ERR redlock-proxy: locks are on the Redis of --data, or migrating; complete REDLOCK MOVE MASTERS before using this command"
 	errExecAborted       = "EXECABORT Transaction discarded because of previous errors."
 	lookAgain            = time.Second
-	errLockAndMore       = "ERR redlock-proxy: the key is a lock stored as a string and cannot be modified in place; run REDLOCK UPGRADE"
 	errNotPlain          = "WRONGTYPE the key holds a collection; use another key for REDLOCK LOCK, FENCE and KEEP"
 	errNotHeld           = "ERR the token does not hold this lock: acquire it first with REDLOCK LOCK key token ttl-ms"
 	errWatchUnknown      = "NOQUORUM the transaction was not run: its WATCH had no quorum; retry from WATCH"

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -45,18 +44,6 @@ func newFakeQuorum() *fakeQuorum {
 	q := &fakeQuorum{states: map[*redlock.Op]string{}}
 	q.changed.L = &q.mu
 	return q
-}
-
-// Fence gives the number 7 to "holder".
-func (q *fakeQuorum) Fence(_, token []byte, _ bool, done func(int64, error)) {
-	switch string(token) {
-	case "holder":
-		done(7, nil)
-	case "unlucky":
-		done(0, errors.New("nobody answers"))
-	default:
-		done(0, nil)
-	}
 }
 
 func (q *fakeQuorum) Grace(int64) int64 { return 60 }

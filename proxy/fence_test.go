@@ -1,11 +1,14 @@
 package proxy
 
 import (
-	"strings"
 	"testing"
 
+	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock"
 )
+
+// noFencingToken is the reply for the token "unlucky"; see [registerMaster.Fence].
+const noFencingToken = "-NOQUORUM …; fake: connection refused"
 
 func TestFencingNumberIsTheReply(t *testing.T) {
 	const (
@@ -34,64 +37,65 @@ func TestFencingNumberIsTheReply(t *testing.T) {
 		{"REDLOCK LOCK k holder 30000 WAIT 1s", badWait, false, ""},
 		{"REDLOCK LOCK k holder 30000 WAIT 86400001", badWait, false, ""},
 		{"REDLOCK LOCK k holder 0 WAIT 1", "-ERR invalid expire time in 'redlock|lock' command", false, ""},
-		{"REDLOCK FENCE k unlucky", "-NOQUORUM nobody answers", false, "unlucky"},
+		{"REDLOCK FENCE k unlucky", noFencingToken, false, "unlucky"},
 	} {
 		t.Run(tt.command+" "+tt.there, func(t *testing.T) {
-			q := newFakeQuorum()
-			q.start = func(op *redlock.Op) {
-				op.Outcome = redlock.Outcome{Applied: tt.applied}
-				if tt.there != "" {
-					op.Outcome.Case, op.Outcome.State = redlock.CaseOther, redlock.State{Kind: redlock.Text, Value: []byte(tt.there), TTL: 1000}
+			serveVirtual(t, Config{}, func(t *testing.T, s virtualServer) {
+				s.q.start = func(op *redlock.Op) {
+					op.Outcome = redlock.Outcome{Applied: tt.applied}
+					if tt.there != "" {
+						op.Outcome.Case, op.Outcome.State = redlock.CaseOther, redlock.State{Kind: redlock.Text, Value: []byte(tt.there), TTL: 1000}
+					}
+					op.Done(op)
 				}
-				op.Done(op)
-			}
-			_, addr := serve(t, Config{}, q)
-			if got := talk(t, addr).say(tt.command); strings.TrimSuffix(got, "\r\n") != tt.want {
-				t.Errorf("%s: %q, want %q", tt.command, got, tt.want)
-			}
-			q.check(t)
+				c := s.dial()
+				c.send(tt.command)
+				if got := c.reply(); !locktest.Like(got, tt.want) {
+					t.Errorf("%s: %q, want %q", tt.command, got, tt.want)
+				}
+			})
 		})
 	}
+}
+
+// wantHeldWithoutAToken grants an acquire of the token "unlucky". The command must fail, and leave the lock held.
+func wantHeldWithoutAToken(t *testing.T, s virtualServer, command string) {
+	t.Helper()
+	c := s.dial()
+	c.send(command)
+	done(s.q.take(1)[0])
+	if got := c.reply(); !locktest.Like(got, noFencingToken) {
+		t.Errorf("got %q, want %q", got, noFencingToken)
+	}
+	s.q.await(t, 1, 0)
 }
 
 // A retry through another proxy may have found the lock, so it must not be released.
 func TestLockWithoutAFencingTokenStaysHeld(t *testing.T) {
 	for _, wait := range []string{"", " WAIT 60000"} {
 		t.Run(wait, func(t *testing.T) {
-			q := newFakeQuorum()
-			_, addr := serve(t, Config{}, q)
-			c := talk(t, addr)
-			c.send("REDLOCK LOCK k unlucky 30000" + wait)
-			done(q.take(1)[0])
-			if got := c.read(); got != "-NOQUORUM nobody answers\r\n" {
-				t.Errorf("%q", got)
-			}
-			q.await(t, 1, 0)
+			serveVirtual(t, Config{}, func(t *testing.T, s virtualServer) {
+				wantHeldWithoutAToken(t, s, "REDLOCK LOCK k unlucky 30000"+wait)
+			})
 		})
 	}
 }
 
 // While nobody answered it may have been held for too long to be promised, and is taken again.
 func TestRepeatedLockWithoutAFencingTokenFails(t *testing.T) {
-	q := newFakeQuorum()
-	late := true
-	q.claim = func(op *redlock.Op, _ bool) bool {
-		if !late {
-			return true
+	serveVirtual(t, Config{}, func(t *testing.T, s virtualServer) {
+		q, late := s.q, true
+		q.claim = func(op *redlock.Op, _ bool) bool {
+			if !late {
+				return true
+			}
+			late = false
+			q.mu.Lock()
+			q.states[op] = "started"
+			q.mu.Unlock()
+			go done(op)
+			return false
 		}
-		late = false
-		q.mu.Lock()
-		q.states[op] = "started"
-		q.mu.Unlock()
-		go done(op)
-		return false
-	}
-	_, addr := serve(t, Config{}, q)
-	c := talk(t, addr)
-	c.send("REDLOCK LOCK k unlucky 30000")
-	done(q.take(1)[0])
-	if got := c.read(); got != "-NOQUORUM nobody answers\r\n" {
-		t.Errorf("%q", got)
-	}
-	q.await(t, 1, 0)
+		wantHeldWithoutAToken(t, s, "REDLOCK LOCK k unlucky 30000")
+	})
 }

@@ -38,7 +38,7 @@ func serveAny(t testing.TB, cfg Config, q quorum) (*Server, string) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return serveOn(t, newServer(cfg, func(int) (quorum, error) { return q, nil }))
+	return serveOn(t, newFakeServer(cfg, q))
 }
 
 // serveLocks starts a server over cfg.Locks.

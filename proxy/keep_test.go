@@ -55,7 +55,7 @@ func keepStory(t *testing.T, f func(t *testing.T, s *Server)) {
 	keepStoryAt(t, stage.Unified, f)
 }
 
-// keepStoryAt is keepStory in a given record format.
+// keepStoryAt is keepStory at a given stage.
 func keepStoryAt(t *testing.T, first stage.Stage, f func(t *testing.T, s *Server)) {
 	synctest.Test(t, func(t *testing.T) {
 		locks, err := masters.Open(masters.Config{Embedded: 3, FirstStage: &first, Logger: slog.New(slog.DiscardHandler)})
@@ -143,7 +143,7 @@ func TestTheHolderIsToldBeforeItsLockCanLapse(t *testing.T) {
 							op.Done(op)
 						})
 					}
-					s := newServer(Config{Logger: slog.New(slog.DiscardHandler)}, func(int) (quorum, error) { return q, nil })
+					s := newFakeServer(Config{Logger: slog.New(slog.DiscardHandler)}, q)
 					holder := newKeeper(t, s)
 					holder.send(fmt.Sprintf("REDLOCK KEEP lock a %d", lease.Milliseconds()))
 					line, err := holder.replies.ReadString('\n')
@@ -175,7 +175,7 @@ func pausedProxy(t *testing.T, then string, answered time.Duration) {
 			op.Outcome = redlock.Outcome{Applied: true, Case: redlock.CaseMine}
 			op.Done(op)
 		}
-		s := newServer(Config{Logger: slog.New(slog.DiscardHandler)}, func(int) (quorum, error) { return q, nil })
+		s := newFakeServer(Config{Logger: slog.New(slog.DiscardHandler)}, q)
 		holder := newKeeper(t, s)
 		holder.send("REDLOCK KEEP lock a 9000")
 		time.Sleep(time.Second)

@@ -53,13 +53,11 @@ func TestThousandLocksAreTakenAllOrNothing(t *testing.T) {
 	for key := range strings.FieldsSeq(n.keys()) {
 		transaction = append(transaction, "SET "+key+" c NX EX 600")
 	}
-	eachFormat(t, func(t *testing.T, first stage.Stage) {
-		ours, redis := flushingProxy(t, first, threeServers(t)), dialReal(t, startRedis(t))
-		wantSameReplies(t, ours, redis, "SET lock999 b NX EX 600", n.acquire("a"), exists, "DEL lock999",
-			n.acquire("a"), n.acquire("b"), n.ifHeld("a", "'expire', k, 900"), "DEL lock3", n.release("b"), n.release("a"), exists)
-		wantSameReplies(t, ours, redis, append(transaction, "EXEC", n.release("c"))...)
-		wantReplies(t, ours, (n+1).acquire("a")+" → -ERR redlock-proxy: this script uses more than 1000 keys", exists+" → :0")
-	})
+	ours, redis := flushingProxy(t, stage.Unified, threeServers(t)), dialReal(t, startRedis(t))
+	wantSameReplies(t, ours, redis, "SET lock999 b NX EX 600", n.acquire("a"), exists, "DEL lock999",
+		n.acquire("a"), n.acquire("b"), n.ifHeld("a", "'expire', k, 900"), "DEL lock3", n.release("b"), n.release("a"), exists)
+	wantSameReplies(t, ours, redis, append(transaction, "EXEC", n.release("c"))...)
+	wantReplies(t, ours, (n+1).acquire("a")+" → -ERR redlock-proxy: this script uses more than 1000 keys", exists+" → :0")
 }
 
 func TestThousandLocksMayIncludeAKeyOfTheRegister(t *testing.T) {

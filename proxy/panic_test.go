@@ -28,6 +28,7 @@ func serveFaulty(t *testing.T, q quorum) (s *Server, log *logText, addr string) 
 		}
 		return q, nil
 	})
+	addFakeRegister(s)
 	_, addr = serveOn(t, s)
 	return s, log, addr
 }

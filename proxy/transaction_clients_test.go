@@ -11,7 +11,7 @@ import (
 
 // eachMasters runs a test over masters in memory and over real ones.
 func eachMasters(t *testing.T, run func(t *testing.T, addr string)) {
-	t.Run("embedded", func(t *testing.T) { inBothFormats(t, run) })
+	t.Run("embedded", func(t *testing.T) { inBothStages(t, run) })
 	t.Run("redis", func(t *testing.T) {
 		var addrs []masters.Addr
 		for range 3 {

@@ -27,7 +27,7 @@ func serveVirtual(t *testing.T, cfg Config, f func(t *testing.T, s virtualServer
 		cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 		q, ln := newFakeQuorum(), &pipeListener{conns: make(chan net.Conn)}
 		t.Cleanup(func() { q.check(t) })
-		s := newServer(cfg, func(int) (quorum, error) { return q, nil })
+		s := newFakeServer(cfg, q)
 		startOn(t, s, ln)
 		f(t, virtualServer{s, t, q, ln})
 	})

@@ -2,11 +2,17 @@ package proxy
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
+	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/redlock/masters"
+	"redlock-proxy/redlock/register"
+	"redlock-proxy/resp/keyspace"
 )
 
 // resetAll works like reset_all of python-redis-lock.
@@ -58,6 +64,57 @@ func TestLockInTheRegisterIsFencedAndKept(t *testing.T) {
 		wantReplies(t, dialReal(t, addr), "HSET k field 1 → :1", "DEL k → :1", "REDLOCK LOCK k first 600000 → :", "DEL k → :1",
 			"SET k me NX PX 600000 → +OK", "REDLOCK FENCE k me → :", "REDLOCK KEEP k me 600000 WAIT 1 → +AGAIN")
 	})
+}
+
+func TestFreeLockHasNoFencingToken(t *testing.T) {
+	inBothStages(t, func(t *testing.T, addr string) {
+		wantReplies(t, dialReal(t, addr), "REDLOCK FENCE k me → $-1", "REDLOCK FENCE {tag}k me → $-1")
+	})
+}
+
+// serveUnconverted starts a server at the stage Converting. Its register has run some commands under
+// record format 3, so their tagged keys are not frozen.
+func serveUnconverted(t *testing.T, commands ...string) (addr string) {
+	t.Helper()
+	quiet := slog.New(slog.DiscardHandler)
+	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, Logger: quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(locks.Close)
+	q, err := locks.DB(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	older := register.New(q)
+	older.Stage = func() stage.Stage { return stage.Split }
+	for _, command := range commands {
+		args, stored := locktest.Words(command), make(chan error, 1)
+		keystore.New(q, older).Do(&keystore.Task{
+			Keys: args[1:2],
+			Run:  func(keys *keyspace.Keys) any { return keys.Do(args, time.Now()) },
+			Done: func(_ keystore.Result, err error) { stored <- err },
+		})
+		if err := <-stored; err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := locks.Register(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Stage = func() stage.Stage { return stage.Converting }
+	_, addr = serveLocks(t, Config{Locks: locks, OpTimeout: opTimeout, Logger: quiet})
+	return addr
+}
+
+func TestUnconvertedTaggedKeyIsFound(t *testing.T) {
+	for _, step := range []string{
+		"GET {g}k → $1\r\n5", "MGET other {g}k → *2\r\n$-1\r\n$1\r\n5", "EXISTS {g}k → :1", "INCR {g}k → :6", "PEXPIRE {g}k 600000 → :1",
+		"DEL {g}k → :1", "DELEX {g}k IFEQ 5 → :1", "REDLOCK FENCE {g}k 5 → :", "REDLOCK FENCE {g}k other → $-1",
+	} {
+		wantReplies(t, dialReal(t, serveUnconverted(t, "INCRBY {g}k 5")), step)
+	}
 }
 
 func TestRegisterCommandsOnLocksAreLikeRealRedis(t *testing.T) {

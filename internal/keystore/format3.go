@@ -8,10 +8,10 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock/register"
-	"redlock-proxy/resp/keyspace"
 )
 
-// This file has what only record format 3, and the upgrade from it, need.
+// This file has what only record format 3, and the upgrade from it, need. A server runs no task
+// under format 3, so its clients get none of these errors; the simulation does.
 
 var (
 	// ErrTaggedLock is [register.ErrString] for a tagged key, under record format 3.
@@ -19,6 +19,8 @@ var (
 	// ErrSplit says that a task was handed over while the record format was unknown, and that
 	// it is format 3.
 	ErrSplit = errors.New("the record format of the masters was not known yet; try again")
+
+	errNoTransactions = fault.New(fault.Unsupported, "ERR redlock-proxy: record format 3 has no transactions over several groups")
 )
 
 // excludeLock keeps tasks from creating a second value beside a string lock.
@@ -26,12 +28,6 @@ func (g *group) excludeLock(grant *register.Grant) {
 	if grant.Held && g.Keys.LifeOf(grant.Key) == 0 {
 		g.exclude(grant.Key, ErrTaggedLock)
 	}
-}
-
-// needsUpgrade refuses a transaction on some keys.
-func needsUpgrade(keys keyMap) error {
-	groups := keys.groups()
-	return fault.New(fault.Unsupported, keyspace.OtherGroup(keys.keys(groups[len(groups)-1])[0], []byte(groups[0])))
 }
 
 // Convert freezes the keys of a group that was written under record format 3. Where a string

@@ -15,8 +15,8 @@
 // command is not asked of a quorum but run on them:
 //
 //	if cmd.NeedsKeys() || errText == "" && cmd.Counts() {
-//		group, errText := cmd.Group()
-//		// … somebody keeps the keys of the group …
+//		names, errText := cmd.Touches()
+//		// … somebody loads the keys of their groups …
 //		ran := cmd.RunOn(keys, proto) // any number of times
 //	}
 //

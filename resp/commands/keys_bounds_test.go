@@ -11,7 +11,7 @@ import (
 func evalOnKeys(keys *keyspace.Keys, text string, argv ...string) string {
 	var c Command
 	testEnv().Parse(&c, words(append([]string{"EVAL", text, "1", "g"}, argv...)), 0)
-	return string(c.RunOn(keys, 2).Reply)
+	return string(c.RunOn(scoped(keys), 2).Reply)
 }
 
 // A command may hash, compare or copy its arguments, so a loop over a long one could take minutes.

@@ -33,10 +33,7 @@ func (s *stored) do(t testing.TB, proto int, args []string) (reply string) {
 
 func (s *stored) run(t testing.TB, proto int, c *Command) (reply string) {
 	t.Helper()
-	group, fault := c.Group()
-	if fault != "" {
-		return "-" + fault + "\r\n"
-	}
+	group, _ := c.Group()
 	if len(group) > 0 && string(group) != string(s.group) {
 		t.Fatalf("the group is %q", group)
 	}
@@ -44,12 +41,18 @@ func (s *stored) run(t testing.TB, proto int, c *Command) (reply string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := c.RunOn(keys, proto)
+	r := c.RunOn(scoped(keys), proto)
 	if r.Changed {
 		s.value = keys.Encode(nil)
 	}
 	s.published = append(s.published, r.Published...)
 	return string(r.Reply)
+}
+
+// scoped lets commands use keys of any group, as the keystore does.
+func scoped(keys *keyspace.Keys) *keyspace.Keys {
+	keys.SetScope(&keyspace.Scope{Use: func([]byte) {}, Write: func([]byte) {}})
+	return keys
 }
 
 func newStored(group string) *stored {
@@ -106,7 +109,7 @@ func TestWhoNeedsKeys(t *testing.T) {
 	for _, test := range []struct {
 		args  []string
 		needs bool
-		group string // or the beginning of an error
+		group string // empty if there are several
 	}{
 		{[]string{"GET", "a"}, false, "a"},
 		{[]string{"SET", "x{a}", "1"}, false, "a"},
@@ -114,14 +117,15 @@ func TestWhoNeedsKeys(t *testing.T) {
 		{[]string{"HSET", "a", "f"}, false, "a"},
 		{[]string{"INCR", "{a}:x"}, true, "a"},
 		{[]string{"MSET", "{a}:x", "1", "{a}:y", "2"}, true, "a"},
-		{[]string{"MSET", "x", "1", "y", "2"}, true, "ERR the key 'y' is not in the group {x}"},
+		{[]string{"MSET", "x", "1", "y", "2"}, true, ""},
 		{[]string{"EVAL", "return redis.call('get', KEYS[1])", "1", "a"}, false, "a"},
 		{[]string{"EVAL", "return redis.call('hget', KEYS[1], 'f')", "1", "a"}, true, "a"},
 		{[]string{"EVAL", "return redis.call('hget', '{b}a', 'f')", "0"}, true, "b"},
-		{[]string{"EVAL", "return redis.call('hget', KEYS[1], 'f')", "2", "a", "b"}, true, "ERR the key 'b' is not in the group {a}"},
+		{[]string{"EVAL", "return redis.call('hget', KEYS[1], 'f')", "2", "a", "b"}, true, ""},
 		{[]string{"EVAL", "return redis.call('xadd', KEYS[1], 'f')", "1", "a"}, false, "a"},
 		{[]string{"EVAL", "return redis.call('lpush', KEYS[1], 'x')", "1", "a"}, true, "a"},
-		{[]string{"EVAL", "redis.call('lpush', KEYS[2], 'x') redis.call('expire', KEYS[2], 5) return redis.call('del', KEYS[1])", "2", "a", "{a}w"}, false, "a"},
+		{[]string{"EVAL", signalReset, "2", "a", "{a}w"}, false, "a"},
+		{[]string{"EVAL", "redis.call('lpush', KEYS[2], 'x') redis.call('expire', KEYS[2], 5) return redis.call('del', KEYS[1])", "2", "a", "{a}w"}, true, "a"},
 		{[]string{"EVAL", "redis.call('lpush', KEYS[2], 'x') return redis.call('del', KEYS[1])", "2", "a", "{a}w"}, true, "a"},
 	} {
 		var c Command
@@ -129,9 +133,8 @@ func TestWhoNeedsKeys(t *testing.T) {
 		if c.NeedsKeys() != test.needs || test.needs && fault == "" {
 			t.Errorf("%q needs keys: %v, %q", test.args, c.NeedsKeys(), fault)
 		}
-		group, errText := c.Group()
-		if string(group) != test.group && (errText == "" || !strings.HasPrefix(errText, test.group)) {
-			t.Errorf("%q: group %q, %q", test.args, group, errText)
+		if group, ok := c.Group(); string(group) != test.group || ok != (test.group != "") {
+			t.Errorf("%q: group %q, %v", test.args, group, ok)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (l *lockModel) start(assume premise) {
 	l.keys, l.index = l.keys[:0], nil
 	for i := range l.lists {
 		k := &l.lists[i]
-		k.length, k.stays, k.expires = lengthUnknown, false, false
+		k.length, k.stays = lengthUnknown, false
 	}
 }
 

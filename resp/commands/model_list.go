@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"strings"
 
-	"redlock-proxy/internal/fault"
-	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/lua"
 )
 
@@ -21,15 +19,12 @@ import (
 // A key is a list if one of the runs that a plan needs pushes to it. Otherwise,
 // and for all other commands, there is nothing at a key that was pushed to.
 
-// In record format 4 that shortcut serves only the signal of python-redis-lock: the script
+// That shortcut serves only the signal of python-redis-lock: the script
 // deletes the list, pushes signalElement and sets signalTTL. Other scripts store their elements.
 const (
 	signalElement = "1"
 	signalTTL     = 1000
 )
-
-// storesLists reports whether the register can run a script on both locks and lists.
-func (m *machine) storesLists() bool { return m.env.Unified != nil && m.env.Unified(m.model.db) }
 
 // maxScriptLists bounds the lists that one script pushes to. Libraries have one;
 // each costs another run.
@@ -46,19 +41,16 @@ func (m *machine) needsList(key []byte, format string, args ...any) error {
 
 // modelList is a list as a script sees it during one run.
 type modelList struct {
-	db      int
-	key     []byte
-	length  int64 // of it now; or one of the following
-	stays   bool  // it was pushed to, and has been given no expiry since
-	expires bool  // it was given one
+	db     int
+	key    []byte
+	length int64 // of it now: 0, 1 or lengthUnknown
+	stays  bool  // it was pushed to, and has been given no expiry since
 
 	signaled bool // the run that was answered last left an element in it
 }
 
-const (
-	lengthUnknown int64 = -1 // it may not exist at all
-	lengthSome    int64 = -2 // it exists, with what it held before
-)
+// lengthUnknown is the length of a list that the run has not deleted. It may not exist at all.
+const lengthUnknown int64 = -1
 
 // list returns the list of that name, nil if it is not known to be one.
 func (l *lockModel) list(key []byte) *modelList {
@@ -86,12 +78,11 @@ func modelPush(m *machine, args [][]byte) (lua.Value, error) {
 	switch {
 	case err != nil:
 		return lua.Value{}, err
-	case list != nil && (list.length != 0 || len(args) != 3 || string(args[2]) != signalElement) && m.storesLists():
+	case list != nil && (list.length != 0 || len(args) != 3 || string(args[2]) != signalElement):
 		return lua.Value{}, m.needsList(key, "stores elements in %.64q", key)
 	case list != nil:
-		return list.push(args[0], int64(len(args)-2)), nil
-	case len(l.lists) == maxScriptLists && m.listed != nil && !m.storesLists(): // nor do the keys of one group serve it
-		return lua.Value{}, m.refuseFor(fault.Limit, "pushes to more than %d lists; release fewer locks per call (python-redis-lock: use reset() instead of reset_all())", maxScriptLists)
+		list.length, list.stays = 1, true
+		return lua.Num(1), nil
 	case len(l.lists) == maxScriptLists:
 		return lua.Value{}, m.needsList(key, "pushes to more than %d lists", maxScriptLists)
 	case m.env.reserves(key):
@@ -101,23 +92,13 @@ func modelPush(m *machine, args [][]byte) (lua.Value, error) {
 	return lua.Value{}, errList
 }
 
-func (k *modelList) push(command []byte, n int64) lua.Value {
-	k.stays = !k.expires
-	if k.length < 0 {
-		k.length = lengthSome
-		return unlearnable(command)
-	}
-	k.length += n
-	return lua.Num(float64(k.length))
-}
-
 // filled reports whether the current run has left an element in the list.
-func (k *modelList) filled() bool { return k.length > 0 || k.length == lengthSome }
+func (k *modelList) filled() bool { return k.length > 0 }
 
 // remove is DEL. The number is how many it deletes.
 func (k *modelList) remove(command []byte) lua.Value {
 	n := k.count(command)
-	k.length, k.stays, k.expires = 0, false, false
+	k.length, k.stays = 0, false
 	return n
 }
 
@@ -132,24 +113,10 @@ func (k *modelList) count(command []byte) lua.Value {
 	return lua.Num(1)
 }
 
-// expire is EXPIRE and its like. Nobody knows whether a condition on the TTL is
-// met, for a list that exists.
-func (k *modelList) expire(command []byte, ttl int64, flags keyspace.ExpireFlags) lua.Value {
-	n := k.count(command)
-	if k.stays && flags == 0 {
-		k.stays, k.expires = false, true
-	}
-	switch {
-	case k.length == 0:
-	case flags != 0:
-		n = unlearnable(command)
-		if ttl <= 0 {
-			k.length = lengthUnknown
-		}
-	case ttl <= 0:
-		k.length = 0
-	}
-	return n
+// expire is EXPIRE and its like, with signalTTL.
+func (k *modelList) expire(command []byte) lua.Value {
+	k.stays = false
+	return k.count(command)
 }
 
 // unlearnable is a number that depends on what a list was before.

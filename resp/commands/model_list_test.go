@@ -3,6 +3,7 @@ package commands
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,23 +11,29 @@ import (
 
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/redlock"
+	"redlock-proxy/resp/keyspace"
 	"redlock-proxy/resp/realredis"
 )
 
 // Scripts that wake up waiters through the list KEYS[2], "sig", in words of our
 // own. ARGV are the token and the TTL.
 const (
-	signalRelease = `if redis.call('get', KEYS[1]) == ARGV[1] then
+	// signal is all that the model does to a list. Any other push needs the register.
+	signal        = ` redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], 1000) `
+	signalRelease = `if redis.call('get', KEYS[1]) == ARGV[1] then` + signal + `return redis.call('del', KEYS[1]) end return 0`
+	signalReset   = `redis.call('unlink', KEYS[2]) redis.call('rpush', KEYS[2], 1) redis.call('expire', KEYS[2], 1) return redis.call('del', KEYS[1])`
+
+	storingRelease = `if redis.call('get', KEYS[1]) == ARGV[1] then
 		redis.call('del', KEYS[2]) redis.call('rpush', KEYS[2], 'go') redis.call('pexpire', KEYS[2], 900)
 		return redis.call('del', KEYS[1])
 	end return 0`
-	signalReset = `redis.call('unlink', KEYS[2]) redis.call('lpush', KEYS[2], 1, 2) redis.call('expire', KEYS[2], 1) return redis.call('del', KEYS[1])`
+	storingReset = `redis.call('unlink', KEYS[2]) redis.call('lpush', KEYS[2], 1, 2) redis.call('expire', KEYS[2], 1) return redis.call('del', KEYS[1])`
 )
 
 // listScripts are such scripts, and what else may be done to a list.
 func listScripts() (cases []scriptCase) {
 	for _, text := range []string{
-		signalRelease, signalReset,
+		signalRelease, signalReset, storingRelease, storingReset,
 		// the lock first
 		`if redis.call('get', KEYS[1]) ~= ARGV[1] then return 1 end redis.call('del', KEYS[1]) redis.call('del', KEYS[2]) redis.call('lpush', KEYS[2], 1) redis.call('pexpire', KEYS[2], ARGV[2]) return 0`,
 		// no DEL, no expiry
@@ -61,14 +68,16 @@ func listScripts() (cases []scriptCase) {
 		`if redis.call('get', KEYS[1]) == ARGV[1] and redis.call('get', 'second') == '2' then redis.call('lpush', KEYS[2], 1) return redis.call('del', KEYS[1], 'second') end return 0`,
 		`for i = 1, 5 do redis.call('del', KEYS[2] .. i) redis.call('lpush', KEYS[2] .. i, i) redis.call('expire', KEYS[2] .. i, 1) end return redis.call('del', KEYS[1])`,
 	} {
-		cases = append(cases, scriptCase{letExpire(text), []string{"k", "sig"}, []string{"tok", "30000"}})
+		for _, text := range []string{text, "redis.call('del', KEYS[2]) " + text} { // the model pushes only to an empty list
+			cases = append(cases, scriptCase{letExpire(text), []string{"k", "sig"}, []string{"tok", "30000"}})
+		}
 	}
 	return cases
 }
 
-// letExpire is a script that in the end gives the list an expiry.
+// letExpire is a script that in the end gives the list the expiry of a signal.
 func letExpire(text string) string {
-	return "local r = (function()\n" + text + "\nend)() redis.call('pexpire', KEYS[2], 60000) return r"
+	return "local r = (function()\n" + text + "\nend)() redis.call('pexpire', KEYS[2], 1000) return r"
 }
 
 // listSetups are what the list may be before the script.
@@ -78,29 +87,49 @@ var listSetups = [][][]string{
 	{{"DEL", "sig"}, {"RPUSH", "sig", "a"}},
 }
 
-// compareLists runs scripts on every state of lock and list. Whatever the list
-// was, the reply and the lock must be as in Redis, or the script is refused.
-func compareLists(t *testing.T, conn *realredis.Conn, proto int, cases []scriptCase) (refused int) {
+// compareLists runs scripts on every state of lock and list. Whatever the list was, the reply and
+// the lock must be as in Redis. It returns how many runs the model served, and how many needed keys.
+func compareLists(t *testing.T, conn *realredis.Conn, proto int, cases []scriptCase) (onModel, onKeys int) {
 	t.Helper()
-	for _, c := range runScripts(t, conn, proto, cases, listSetups...) {
-		switch {
-		case strings.HasPrefix(c.ours.reply, "-ERR redlock-proxy: this script "):
-			refused++
-		case !sameScriptReply(c.ours.reply, c.real.reply) || !sameAfterScript(c):
-			t.Errorf("RESP%d on %s: %q\nreal %+v\nours %+v", proto, c.start.name, c.args, c.real, c.ours)
+	for _, list := range listSetups {
+		for _, c := range runScripts(t, conn, proto, cases, list) {
+			if strings.HasPrefix(c.ours.reply, "-ERR redlock-proxy: this script ") {
+				onKeys++
+				c.ours = c.runOnKeys(t, list)
+				c.real.reply = c.server.Reconcile(c.ours.reply, c.real.reply)
+			} else {
+				onModel++
+			}
+			if !sameScriptReply(c.ours.reply, c.real.reply) || !sameAfterScript(c) {
+				t.Errorf("RESP%d on %s after %q: %q\nreal %+v\nours %+v", proto, c.start.name, list, c.args, c.real, c.ours)
+			}
 		}
 	}
-	return refused
+	t.Logf("RESP%d: %d runs on the model, %d on keys", proto, onModel, onKeys)
+	return onModel, onKeys
+}
+
+// runOnKeys is the command in the register, after some other commands.
+func (c *comparison) runOnKeys(t *testing.T, after [][]string) result {
+	s := newStored("k")
+	s.env.Scripts = comparedScripts
+	keys := scoped(keyspace.New(s.group, nil))
+	var replies []string
+	for _, args := range slices.Concat(c.start.setup(), after, [][]string{c.args, {"TYPE", "k"}, {"PTTL", "k"}, {"GET", "k"}}) {
+		var cmd Command
+		if errText := s.env.Parse(&cmd, words(args), 0); errText != "" && !cmd.NeedsKeys() {
+			t.Fatalf("%q: %s", args, errText)
+		}
+		replies = append(replies, string(cmd.RunOn(keys, c.proto).Reply))
+	}
+	return realResult(replies[len(replies)-4:])
 }
 
 func TestScriptsThatPushAreLikeRealRedis(t *testing.T) {
 	addr := realredis.Run(t).Addr
 	for _, proto := range []int{2, 3} {
-		n := compareLists(t, realredis.Dial(t, addr, proto), proto, listScripts())
-		// Of two locks one of which is a list no swap can expect both, and one
-		// script fails before it has given its list an expiry.
-		if n > (2+len(scriptStates))*len(listSetups) {
-			t.Errorf("RESP%d: %d refused", proto, n)
+		if onModel, onKeys := compareLists(t, realredis.Dial(t, addr, proto), proto, listScripts()); onModel < onKeys/3 {
+			t.Errorf("RESP%d: nearly all runs need keys", proto)
 		}
 	}
 }
@@ -110,7 +139,7 @@ func TestScriptsThatPushAreLikeRealRedis(t *testing.T) {
 func randomListScripts(seed uint64, n int) (cases []scriptCase) {
 	const push = "redis.call('lpush', KEYS[2], 1)\n"
 	w := &writer{Rand: rand.New(rand.NewPCG(seed, 1))}
-	for range n {
+	for i := range n {
 		body := ""
 		for range 2 + w.IntN(4) {
 			body += w.listStatement() + "\n"
@@ -121,10 +150,22 @@ func randomListScripts(seed uint64, n int) (cases []scriptCase) {
 			body = strings.ReplaceAll(body, "return ", "local n = ") + push
 		}
 		body += "return " + w.pick("0", w.listLock(), w.list())
+		if i%3 != 0 {
+			body = onlySignals.Replace(body)
+		}
 		cases = append(cases, scriptCase{letExpire(body), []string{"k", "sig"}, []string{"tok", "30000"}})
 	}
 	return cases
 }
+
+// pushToEmpty is an expression for the only push that the model serves.
+const pushToEmpty = `(redis.call('del', KEYS[2]) and redis.call('lpush', KEYS[2], 1))`
+
+// onlySignals turns the pushes and expiries of a random script into those of a signal.
+var onlySignals = strings.NewReplacer(
+	`redis.call('lpush', KEYS[2], 1)`, "assert"+pushToEmpty, `redis.call('rpush', KEYS[2], ARGV[1], 'x')`, "assert"+pushToEmpty,
+	`KEYS[2], 7000)`, `KEYS[2], 1000)`, `KEYS[2], 0)`, `KEYS[2], 1)`, `KEYS[2], 9, 'GT')`, `KEYS[2], 1)`,
+)
 
 func (w *writer) list() string {
 	return w.pick(`redis.call('del', KEYS[2])`, `redis.call('del', KEYS[2], KEYS[1])`, `redis.call('lpush', KEYS[2], 1)`, `redis.call('rpush', KEYS[2], ARGV[1], 'x')`,
@@ -154,12 +195,8 @@ func (w *writer) listStatement() string {
 
 func TestRandomScriptsThatPushAreLikeRealRedis(t *testing.T) {
 	conn := realredis.Dial(t, realredis.Run(t).Addr, 2)
-	cases := randomListScripts(1, 600)
-	refused := compareLists(t, conn, 2, cases)
-	all := len(cases) * len(scriptStates) * len(listSetups)
-	t.Logf("%d runs, %d refused", all, refused)
-	if refused > all*3/4 {
-		t.Error("nearly all are refused")
+	if onModel, onKeys := compareLists(t, conn, 2, randomListScripts(1, 600)); onModel < onKeys/3 {
+		t.Error("nearly all runs need keys")
 	}
 }
 
@@ -171,10 +208,10 @@ func TestListsThatAreOnlyWrittenTakeNoPartInTheSwap(t *testing.T) {
 	}{
 		{"release", signalRelease, "k tok: absent keep, mine delete, other keep, wrong keep", KindRelease},
 		{"reset", signalReset, "k -: absent keep, mine keep, other delete, wrong delete", KindDelete},
-		{"deleted first", `redis.call('del', KEYS[2]) if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('lpush', KEYS[2], 1) redis.call('expire', KEYS[2], 5) redis.call('del', KEYS[1]) end`,
+		{"deleted first", `redis.call('del', KEYS[2]) if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('lpush', KEYS[2], 1) redis.call('expire', KEYS[2], 1) redis.call('del', KEYS[1]) end`,
 			"k tok: absent keep, mine delete, other keep, wrong keep", KindRelease},
 		{"pushed to by the last case only", `if redis.call('exists', KEYS[1]) == 0 then redis.call('del', KEYS[2]) return end
-			if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('lpush', KEYS[2], 1) redis.call('expire', KEYS[2], 5) redis.call('pexpire', KEYS[1], ARGV[2]) end`,
+			if redis.call('get', KEYS[1]) == ARGV[1] then` + signal + `redis.call('pexpire', KEYS[1], ARGV[2]) end`,
 			"k tok: absent keep, mine expire 30000, other keep, wrong keep", KindExtend},
 	} {
 		var c Command
@@ -188,53 +225,64 @@ func TestListsThatAreOnlyWrittenTakeNoPartInTheSwap(t *testing.T) {
 	}
 }
 
+// signalToListI signals the list whose name ends with the variable i.
+const signalToListI = ` redis.call('del', 'sig' .. i) redis.call('lpush', 'sig' .. i, 1) redis.call('expire', 'sig' .. i, 1) `
+
 func TestListsAreRefusedWhereOneCouldTell(t *testing.T) {
 	const reply = " returns for a list, which depends on the list's contents; a script on string locks can use a list only to wake waiters; nothing was changed"
 	const other = `pushes to "sig" and uses it in commands other than DEL and EXPIRE; a script on string locks`
+	const stores = `stores elements in "sig"; a script on string locks`
+	const push = ` redis.call('del', 'sig') redis.call('lpush', 'sig', 1) `
 	e := testEnv()
 	e.Reserved = "redlock:"
 	for _, tt := range []struct{ text, want string }{
 		// as a string
-		{`redis.call('lpush', 'sig', 1) return redis.call('get', 'sig')`, other},
-		{`redis.call('get', 'sig') redis.call('lpush', 'sig', 1)`, other},
+		{push + `return redis.call('get', 'sig')`, other},
+		{`redis.call('get', 'sig')` + push, other},
 		{`redis.call('set', 'sig', 'x', 'PX', 5) redis.call('rpush', 'sig', 1)`, other},
-		{`if redis.call('exists', 'k', 'sig') == 0 then redis.call('lpush', 'sig', 1) end`, other},
-		{`redis.call('lpush', 'sig', 1) redis.call('ttl', 'sig')`, other},
-		{`redis.call('lpush', 'sig', 1) redis.pcall('type', 'sig')`, other},
-		{`redis.call('lpush', 'sig', 1) redis.call('persist', 'sig')`, other},
-		{`redis.call('lpush', 'sig', 1) redis.call('mget', 'k', 'sig')`, other},
-		{`if redis.call('get', 'k') == 'tok' then redis.call('lpush', 'sig', 1) else redis.call('get', 'sig') end`, other},
-		{`redis.call('lpush', KEYS[1], 1) return redis.call('del', KEYS[1]) .. redis.call('get', KEYS[1])`, `pushes to "k" and uses it`},
+		{`if redis.call('exists', 'k', 'sig') == 0 then` + push + `end`, other},
+		{push + `redis.call('ttl', 'sig')`, other},
+		{push + `redis.pcall('type', 'sig')`, other},
+		{push + `redis.call('persist', 'sig')`, other},
+		{push + `redis.call('mget', 'k', 'sig')`, other},
+		{`if redis.call('get', 'k') == 'tok' then` + push + `else redis.call('get', 'sig') end`, other},
+		{`redis.call('del', KEYS[1]) redis.call('lpush', KEYS[1], 1) return redis.call('del', KEYS[1]) .. redis.call('get', KEYS[1])`, `pushes to "k" and uses it`},
+		// pushes that are no signal
+		{`redis.call('del', 'k') return redis.call('lpush', 'sig', 1)`, stores},
+		{`redis.call('del', 'k') return {redis.call('rpush', 'sig', 1)}`, stores},
+		{`if redis.call('get', 'k') == 'tok' then redis.call('del', 'k') return redis.call('lpush', 'sig', 1) end`, stores},
+		{`redis.call('del', 'k', 'sig') redis.call('lpush', 'sig', 2) redis.call('expire', 'sig', 1)`, stores},
+		{`redis.call('del', 'k', 'sig') redis.call('lpush', 'sig', 1, 1) redis.call('expire', 'sig', 1)`, stores},
+		{push + `redis.call('expire', 'sig', 1) redis.call('lpush', 'sig', 1) return redis.call('del', 'k')`, stores},
+		{push + `redis.call('expire', 'sig', 5) return redis.call('del', 'k')`, stores},
+		{push + `redis.call('expire', 'sig', 1, 'XX') return redis.call('del', 'k')`, stores},
+		{`redis.call('get', 'k')` + push + `return redis.call('pexpire', 'sig', 1000, 'GT')`, stores},
 		// replies that depend on what was there
-		{`redis.call('del', 'k') return redis.call('lpush', 'sig', 1)`, "uses what LPUSH" + reply},
-		{`redis.call('del', 'k') return {redis.call('rpush', 'sig', 1)}`, "uses what RPUSH" + reply},
-		{`local n = redis.call('unlink', 'sig', 'k') redis.call('lpush', 'sig', 1) return n`, "uses what UNLINK" + reply},
-		{`if redis.call('del', 'sig') == 1 then redis.call('del', 'k') end redis.call('lpush', 'sig', 1)`, "uses what DEL" + reply},
-		{`if redis.call('get', 'k') == 'tok' then redis.call('del', 'k') return redis.call('lpush', 'sig', 1) end`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') local n = redis.call('pexpire', 'sig', 5) redis.call('lpush', 'sig', 1) return n + 1`, "uses what PEXPIRE" + reply},
-		{`redis.call('get', 'k') local n = redis.call('lpush', 'sig', 1) return tostring(n)`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') local n = redis.call('lpush', 'sig', 1) for i = 1, n do end`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') local n = redis.call('lpush', 'sig', 1) if n > 1 then return 1 end`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') local n = redis.call('lpush', 'sig', 1) redis.call('set', 'k', n, 'PX', 5)`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') local n = redis.call('lpush', 'sig', 1) local t = {} t[n] = 1`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') redis.call('lpush', 'sig', 1) error(redis.call('lpush', 'sig', 1))`, "uses what LPUSH" + reply},
-		{`redis.call('get', 'k') redis.call('del', 'sig') redis.call('lpush', 'sig', 1) return redis.call('pexpire', 'sig', 5, 'GT')`, "uses what PEXPIRE" + reply},
+		{`local n = redis.call('unlink', 'sig', 'k')` + push + `redis.call('expire', 'sig', 1) return n`, "uses what UNLINK" + reply},
+		{`if redis.call('del', 'sig') == 1 then redis.call('del', 'k') end` + push, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('pexpire', 'sig', 1000)` + push + `return n + 1`, "uses what PEXPIRE" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `redis.call('expire', 'sig', 1) return {n}`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `return tostring(n)`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `for i = 1, n do end`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `if n > 1 then return 1 end`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `redis.call('set', 'k', n, 'PX', 5)`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `local t = {} t[n] = 1`, "uses what DEL" + reply},
+		{`redis.call('get', 'k') local n = redis.call('del', 'sig')` + push + `error(n)`, "uses what DEL" + reply},
 		// other commands of lists
-		{`redis.call('get', 'k') redis.call('lpush', 'sig', 1) redis.call('lpop', 'sig')`, "calls 'LPOP'"},
+		{`redis.call('get', 'k')` + push + `redis.call('lpop', 'sig')`, "calls 'LPOP'"},
 		{`redis.call('get', 'k') redis.call('blpop', 'sig', 0)`, "calls 'BLPOP'"},
 		{`redis.call('get', 'k') redis.call('lrange', 'sig', 0, -1)`, "calls 'LRANGE'"},
 		{`redis.call('get', 'k') redis.call('llen', 'sig')`, "calls 'LLEN'"},
 		{`redis.call('get', 'k') redis.call('lpushx', 'sig', 1)`, "calls 'LPUSHX'"},
 		{`for _, k in ipairs(redis.call('keys', 'lock:*')) do redis.call('lpush', k, 1) end`, "calls 'KEYS'"},
 		// bounds
-		{`redis.call('lpush', 'sig', 1)`, `pushes to "sig" without using a lock; a script on string locks`},
+		{push, `pushes to "sig" without using a lock; a script on string locks`},
 		{`redis.call('get', 'k') redis.call('lpush', 'redlock:x', 1)`, "uses a key with the reserved prefix 'redlock:'"},
-		{`for i = 1, 8 do redis.call('lpush', 'sig' .. i, i) redis.call('expire', 'sig' .. i, 5) end return redis.call('del', 'k')`, ""},
-		{`redis.call('lpush', 'sig', 1) return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
-		{`redis.call('lpush', 'sig', 1) redis.call('expire', 'sig', 5, 'XX') return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
-		{`redis.call('lpush', 'sig', 1) redis.call('expire', 'sig', 5) redis.call('lpush', 'sig', 2) return redis.call('del', 'k')`, ""},
-		{`if redis.call('get', 'k') == 'tok' then redis.call('lpush', 'sig', 1) end`, `pushes to "sig" without setting a TTL`},
-		{`for i = 1, 9 do redis.call('lpush', 'sig' .. i, i) end return redis.call('del', 'k')`, "pushes to more than 8 lists"},
+		{`for i = 1, 8 do` + signalToListI + `end return redis.call('del', 'k')`, ""},
+		{push + `return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
+		{push + `redis.call('expire', 'sig', 1)` + push + `return redis.call('del', 'k')`, `pushes to "sig" without setting a TTL`},
+		{`if redis.call('get', 'k') == 'tok' then` + push + `end`, `pushes to "sig" without setting a TTL`},
+		{`for i = 1, 9 do` + signalToListI + `end return redis.call('del', 'k')`, "pushes to more than 8 lists"},
 	} {
 		var c Command
 		errText := e.Parse(&c, words([]string{"EVAL", tt.text, "1", "k"}), 0)
@@ -243,6 +291,9 @@ func TestListsAreRefusedWhereOneCouldTell(t *testing.T) {
 		}
 		if want := "ERR redlock-proxy: this script " + tt.want; tt.want == "" || !strings.HasPrefix(errText, want) {
 			t.Errorf("%s:\n got %s\nwant %s", tt.text, errText, want)
+		}
+		if strings.Contains(errText, noLists) && !c.NeedsKeys() {
+			t.Errorf("%s: is refused, and does not move to the register", tt.text)
 		}
 	}
 }
@@ -260,7 +311,7 @@ func TestListsAreFoundWhenTheLockIsKnown(t *testing.T) {
 		if v and string.sub(v, 1, 3) == ARGV[1] then redis.call('lpush', KEYS[2], 1) redis.call('expire', KEYS[2], 1) %s end return 0`
 	for end, want := range map[string]string{
 		`return redis.call('del', KEYS[1])`:                                   ":1\r\n",
-		`redis.call('del', KEYS[1]) return redis.call('lpush', 'sig2', 1)`:    "-ERR redlock-proxy: this script uses what LPUSH returns for a list",
+		`redis.call('del', KEYS[1]) return redis.call('lpush', 'sig2', 1)`:    "-ERR redlock-proxy: this script stores elements in \"sig2\"",
 		`redis.call('del', KEYS[1]) redis.call('set', KEYS[2], 'x', 'PX', 5)`: `-ERR redlock-proxy: this script pushes to "sig" and uses it`,
 	} {
 		m := held(redlock.Text, "tok:1", 500)
@@ -308,7 +359,7 @@ func TestListsInTransactions(t *testing.T) {
 func TestListsCostBoundedTime(t *testing.T) {
 	begin := time.Now()
 	var c Command
-	text := `for i = 1, 8 do for j = 1, 2300 do end redis.call('lpush', 'sig' .. i, 1) redis.call('expire', 'sig' .. i, 1) end return redis.call('del', 'k')`
+	text := `for i = 1, 8 do for j = 1, 2300 do end` + signalToListI + `end return redis.call('del', 'k')`
 	if errText := testEnv().Parse(&c, words([]string{"EVAL", text, strconv.Itoa(0)}), 0); errText != "" {
 		t.Error(errText)
 	}

@@ -224,10 +224,10 @@ func modelExpireBy(u keyspace.Unit, command string) modelRun {
 		}
 		if list, err := m.findList(args[1]); err != nil {
 			return lua.Value{}, err
-		} else if list != nil && (ttl != signalTTL || flags != 0) && m.storesLists() {
+		} else if list != nil && (ttl != signalTTL || flags != 0) {
 			return lua.Value{}, m.needsList(args[1], "stores elements in %.64q", args[1])
 		} else if list != nil {
-			return list.expire(args[0], ttl, flags), nil
+			return list.expire(args[0]), nil
 		}
 		k, err := m.touch(args[1])
 		if err != nil || !k.exists() {

@@ -82,7 +82,7 @@ func inspectingScripts() []string {
 		mine(`return redis.call("expire", KEYS[1], -1)`), mine(`return redis.call("pexpire", KEYS[1], "x")`), mine(`return redis.call("pexpire", KEYS[1], 1.5)`), mine(`return redis.call("pexpire", KEYS[1], nil)`),
 		mine(`return redis.call("pexpire", KEYS[1], 1e14)`), mine(`return redis.call("pexpire", KEYS[1])`), mine(`return redis.call("del", KEYS[1], KEYS[1])`), mine(`return redis.call("del", KEYS[2])`),
 		mine(`return redis.call("del", "x")`), mine(`return redis.call("persist", KEYS[1])`), mine(`redis.call("publish", KEYS[1], "x") return redis.call("del", KEYS[1])`),
-		mine(`redis.call("lpush", KEYS[2], 1) redis.call("expire", KEYS[2], 1) return redis.call("del", KEYS[1])`), mine(`return redis.call("get", KEYS[2])`), mine(`return redis.call("time")`),
+		mine(`redis.call("del", KEYS[2]) redis.call("lpush", KEYS[2], 1) redis.call("expire", KEYS[2], 1) return redis.call("del", KEYS[1])`), mine(`return redis.call("get", KEYS[2])`), mine(`return redis.call("time")`),
 		`redis.call("select", ARGV[2]) ` + mine(`return redis.call("del", KEYS[1])`), `redis.setresp(3) ` + mine(`return redis.call("del", KEYS[1])`), mine(`return redis.call("hget", KEYS[1], "x")`),
 		`return redis.call("set", KEYS[1], ARGV[1], "KEEPTTL")`, `return redis.call("set", KEYS[1], ARGV[1], "GET")`, `return redis.call("set", KEYS[1], ARGV[1], "PXAT", ARGV[2])`,
 		`return redis.call("set", KEYS[1], ARGV[1], "NX", "XX")`, `return redis.call("set", KEYS[1], ARGV[1], "PX", 5, "EX", 5)`, `return redis.call("set", KEYS[1], ARGV[1], "PX")`, `return redis.call("set", KEYS[1], 5)`,

@@ -48,7 +48,6 @@ func TestStoresAndScansAreBounded(t *testing.T) {
 		{"zinterstore g 2 g g", ":600"}, // replacing a key needs no room
 		{"zinterstore g 2 g g", ":600"},
 		{"zunionstore g 1000" + strings.Repeat(" g", 1000), "-ERR redlock-proxy: the input keys"},
-		{"zunionstore g 1 other", "-ERR the key 'other' is not in the group"},
 		{"zscan g 0 match *" + strings.Repeat("a", 500) + "b", "-ERR redlock-proxy: the MATCH pattern"},
 	} {
 		reply := keys.Do(words(strings.Fields(test.line)), time.Now())

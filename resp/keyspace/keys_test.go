@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -142,12 +143,16 @@ func TestPushedAreTheKeysThatGotElements(t *testing.T) {
 	}
 }
 
-func TestKeyOfAnotherGroupIsAnError(t *testing.T) {
-	k := New([]byte("a"), nil)
-	for _, command := range []string{"GET b", "MSET a 1 b 2", "RENAME a b", "LMOVE a b LEFT LEFT", "DEL a {a}b {b}a"} {
-		r := k.Do(words(strings.Fields(command)), time.Now())
-		if r.Kind != Error || !strings.Contains(string(r.Text), "is not in the group {a}") || k.Changed() {
-			t.Errorf("%s: %s", command, r.Text)
+// The owner of the scope must learn of each key, or it would not load its group.
+func TestScopeLearnsOfKeysInOtherGroups(t *testing.T) {
+	for command, want := range map[string]string{
+		"GET b": "b", "MSET a 1 b 2": "a b", "RENAME a b": "a b", "LMOVE a b LEFT LEFT": "a b", "DEL a {a}b {b}a": "a {a}b {b}a", "ZUNIONSTORE a 1 b": "a b",
+	} {
+		k, used := New([]byte("a"), nil), map[string]bool{}
+		k.SetScope(&Scope{Use: func(name []byte) { used[string(name)] = true }, Write: func([]byte) {}})
+		k.Do(words(strings.Fields(command)), time.Now())
+		if got := strings.Join(slices.Sorted(maps.Keys(used)), " "); got != want {
+			t.Errorf("%s: used %q, want %q", command, got, want)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type Guard struct {
 	net.Conn
 	// Reserve, if set before the first read, may delay the growth of the buffer beyond 32 KiB. It calls take
 	// with step, which suffices to read on, or with whole, which suffices for what the command has announced.
-	// take reports that size to [Limits.Held]. An error ends the input. It is for use within this module.
+	// take reports that size to [Limits.Held]. An error ends the input.
 	Reserve func(step, whole int, take func(size int)) error
 
 	policy *policy
@@ -110,7 +110,7 @@ func (g *Guard) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// Peek waits like [Guard.Read], and returns how many bytes are ready. It is for use within this module.
+// Peek waits like [Guard.Read], and returns how many bytes are ready.
 func (g *Guard) Peek() (n int, err error) {
 	defer g.panicked(&err)
 	err = g.await()

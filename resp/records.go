@@ -59,7 +59,7 @@ func (r *Records) Await() (can bool, err error) {
 	return true, nil
 }
 
-// Buffered reports whether input has been read but not handed over. It is for use within this module.
+// Buffered reports whether input has been read but not handed over.
 func (r *Records) Buffered() bool { return len(r.unread.bytes()) > 0 }
 
 // Read reads what fits of one record.

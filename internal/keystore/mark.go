@@ -14,7 +14,7 @@ import (
 // therefore leaves a mark on a consensus key, and EXEC requires it. Any write of the key removes the
 // mark. All watchers of a key share one mark, which also keeps the key frozen.
 //
-// A mark is stored as the note of a grant that never existed, so release 0.8.0 keeps and ignores it.
+// A mark is stored as the note of a grant that never existed.
 
 // Mark names one mark. A key's next mark has another ID.
 type Mark struct {

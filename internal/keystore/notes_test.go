@@ -18,7 +18,8 @@ func TestNotesSurviveEncoding(t *testing.T) {
 		{Key: []byte("c"), Life: 9},
 		{Key: []byte{}, Life: 9},
 	}
-	stored := Contents{Keys: keyspace.NewString([]byte("b"), []byte("x"), 9), meta: metadata{Intent: &intent{ID: 1}}}
+	stored := Contents{Keys: keyspace.New([]byte("b"), nil), meta: metadata{Intent: &intent{ID: 1}}}
+	stored.Keys.SetLock([]byte("b"), keyspace.Lock{Token: []byte("x"), TTL: 9, Left: 9})
 	for _, n := range added {
 		stored.meta.Notes = addNote(stored.meta.Notes, n)
 	}

@@ -20,5 +20,5 @@ func (m *machine) endLargeRun() {
 }
 
 // RanLarge reports whether a run of the command's script has used much memory, so that
-// [Command.Reply] may build a large reply. It is for use within this module.
+// [Command.Reply] may build a large reply.
 func (c *Command) RanLarge() bool { return c.isScript && c.plan.ranLarge }

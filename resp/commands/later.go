@@ -20,7 +20,7 @@ func (c *Command) Later() (keys [][]byte) {
 }
 
 // VisitLater passes each key of [Command.Later] to named if the command has it as an argument, and
-// to derived if a script builds it. The key is valid only during that call. It is for use within this module.
+// to derived if a script builds it. The key is valid only during that call.
 func (c *Command) VisitLater(named, derived func(key []byte)) {
 	switch hasOneRound := !c.MayLearn && !c.NeedsKeys() && !c.Counts(); {
 	case hasOneRound:

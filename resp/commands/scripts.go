@@ -169,7 +169,7 @@ func (s *Scripts) get(sha []byte) *script {
 // Exists reports whether a SHA1 is known, without counting as a use.
 func (s *Scripts) Exists(sha []byte) bool { return s.find(sha) != nil }
 
-// Text returns the script with a SHA1, or "" if it is not known. It is for use within this module.
+// Text returns the script with a SHA1, or "" if it is not known.
 func (s *Scripts) Text(sha []byte) string {
 	if script := s.find(sha); script != nil {
 		return script.text

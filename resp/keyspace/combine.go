@@ -10,15 +10,6 @@ import (
 // a command that names a large key several times can exceed it.
 const maxCombined = 2 * maxSize
 
-// SourcesOf returns the keys that ZINTERSTORE or ZUNIONSTORE reads, and nil for
-// any other command. [AccessOf] covers only their destination.
-func SourcesOf(args [][]byte) [][]byte {
-	if len(args) == 0 {
-		return nil
-	}
-	return commandOf(args[0]).Keys.CountedIn(args)
-}
-
 // combination is a parsed ZINTERSTORE or ZUNIONSTORE.
 type combination struct {
 	sources   []source

@@ -95,7 +95,7 @@ func (u Unit) Remaining(n int64, command string, wall func() time.Time) (ms int6
 }
 
 // ParseExpire reads EXPIRE or a similar command, whose time is in this unit. ms is as in
-// [Unit.Remaining]. It is for use within this module.
+// [Unit.Remaining].
 func (u Unit) ParseExpire(args [][]byte, command string, wall func() time.Time) (ms int64, flags ExpireFlags, errText string) {
 	if flags, errText = ParseExpireFlags(args[3:]); errText != "" {
 		return 0, 0, errText
@@ -109,7 +109,6 @@ func (u Unit) ParseExpire(args [][]byte, command string, wall func() time.Time) 
 }
 
 // Report converts the milliseconds that a key has left to this unit, as TTL and similar commands do.
-// It is for use within this module.
 func (u Unit) Report(ms int64, wall func() time.Time) int64 {
 	if ms == redlock.NoTTL {
 		return -1

@@ -173,7 +173,8 @@ func TestGroupIsBounded(t *testing.T) {
 }
 
 func TestPlainLockAmongOtherTypes(t *testing.T) {
-	k := NewString([]byte("a"), []byte("token"), 5000)
+	k := New([]byte("a"), nil)
+	k.SetLock([]byte("a"), Lock{Token: []byte("token"), TTL: 5000, Left: 5000, Plain: true})
 	if got := do(t, k, "EXISTS a") + do(t, k, "PTTL a") + do(t, k, "GET a"); got != ":1\r\n:5000\r\n$5\r\ntoken\r\n" {
 		t.Errorf("%q", got)
 	}

@@ -2,7 +2,6 @@ package keyspace
 
 // Linger makes the lists and sorted sets for which awaited returns true live for at least ms
 // milliseconds, if this operation gave them an element or a TTL. keyType is what TYPE returns.
-// It is for use within this module.
 func (k *Keys) Linger(ms int64, awaited func(name []byte, keyType string) bool) {
 	if !k.changed {
 		return

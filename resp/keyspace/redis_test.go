@@ -131,10 +131,12 @@ func (r *chooser) command(names []string) []string {
 	for len(args) < n {
 		args = append(args, r.word(name, len(args)))
 	}
-	for i, a := 1, AccessOf(words(args)); i <= a.Last; i += a.Step {
-		args[i] = r.key()
+	if len(args) > 1 {
+		for i := 1; i <= c.Keys.LastIn(c.withoutLastValue(words(args))); i += c.Keys.Step {
+			args[i] = r.key()
+		}
 	}
-	for i := range SourcesOf(words(args)) {
+	for i := range c.Keys.CountedIn(words(args)) {
 		args[3+i] = r.key()
 	}
 	return args

@@ -66,7 +66,6 @@ type frame struct {
 type Machine struct {
 	Host Host
 	// Large, if set, precedes each allocation of a run that has made more than 64 KiB. It may wait.
-	// It is for use within this module.
 	Large func()
 	// Seed is the state of math.random after each Start. Runs that must reach
 	// the same result need the same seed.

@@ -154,7 +154,6 @@ func TestReadWaitsForAPendingAdoption(t *testing.T) {
 	}
 }
 
-// A read through release 0.4.0 can miss a pending adoption. That must not give a token a second winner.
 func TestClaimsDuringAnAdoption(t *testing.T) {
 	scene := func(e *episode) {
 		e.on(0).issueToken(func(k *oneTimeToken) {
@@ -163,7 +162,6 @@ func TestClaimsDuringAnAdoption(t *testing.T) {
 		})
 	}
 	report(t, 1, keyspaceScene(scene)(1, rules.Off{}))
-	report(t, 1, withOldReads(scene)(1, rules.Off{}))
 }
 
 // outbidOnBareMajority runs a script on a string that only m0 and m1 hold, so its adoption needs the

@@ -55,7 +55,7 @@ func missedMasterWasBack(release []*simMessage, passed membership.Bitset) bool {
 
 func TestSimulatedLateAcquire(t *testing.T) {
 	copies := 0
-	s := format4.run(1, func(c *simConfig) {
+	s := runSeed(1, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			s.at(90, func() { s.block(0, 1, 300); s.cut(1, 2, never) })
 			s.try(100, 0, s.acquireForLong("a"))

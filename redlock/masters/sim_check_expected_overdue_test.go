@@ -67,7 +67,7 @@ func (c *simClient) expectUnextendedCopy(quorumEnds time.Duration) {
 }
 
 func TestSimulatedUnextendedCopy(t *testing.T) {
-	wantOnlyFailure(t, format4.run(123784584, withRegisters), expected.UnextendedCopy)
+	wantOnlyFailure(t, runSeed(123784584, withRegisters), expected.UnextendedCopy)
 }
 
 // The copy on m0 ends early, and the one on m1 does not. A clock step can cause that too.
@@ -81,7 +81,7 @@ func TestUnextendedCopyNeedsAMissedExtension(t *testing.T) {
 		"neither copy was extended":         {0b00, false},
 	} {
 		var recognized []bool
-		format4.run(1, func(c *simConfig) {
+		runSeed(1, func(c *simConfig) {
 			c.stage(func(s *sim) {
 				s.at(100, func() {
 					client := newSimClient(s, 0)
@@ -129,7 +129,7 @@ func (c *simClient) isOverdueAfterDuel(extend redlock.Swap, err error) bool {
 }
 
 func TestSimulatedDuelDelaysAnExtend(t *testing.T) {
-	s := format4.run(123784267, func(c *simConfig) {
+	s := runSeed(123784267, func(c *simConfig) {
 		c.onlySlow(slowFaults["disks"])
 		c.several = true
 	})

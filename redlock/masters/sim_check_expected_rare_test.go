@@ -35,7 +35,7 @@ func (s *sim) noteLostCounters() {
 // A majority and the only proxy fail together, after m2 has missed a counter's only write.
 func TestSimulatedForgottenCounter(t *testing.T) {
 	value := "unread"
-	s := format4.run(1, func(c *simConfig) {
+	s := runSeed(1, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			e := newEpisode(s)
 			s.lasts(40_000)
@@ -162,7 +162,7 @@ func (c *simClient) readSummedAttempts() bool {
 
 // The first attempt gets only m2 and a later one only m0, and both answers are late.
 func TestSimulatedSummedAttempts(t *testing.T) {
-	s := format4.run(1, func(c *simConfig) {
+	s := runSeed(1, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			client := newSimClient(s, 0)
 			client.token, s.clients = []byte("a"), []*simClient{client}
@@ -190,7 +190,7 @@ func TestSimulatedSummedAttempts(t *testing.T) {
 
 // The attempt gets m0 and m2, but its proxy does not hear m2, and gives way to a copy on m1.
 func TestSimulatedUnpinnedGrant(t *testing.T) {
-	s := format4.run(1, func(c *simConfig) {
+	s := runSeed(1, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			client := newSimClient(s, 0)
 			client.token, s.clients = []byte("a"), []*simClient{client}

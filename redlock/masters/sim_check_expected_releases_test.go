@@ -74,7 +74,7 @@ func (c *simClient) expectOvertakenRelease() bool {
 // readOvertakesRelease has a release time out on stalled masters, which then execute a read through
 // proxy 1 first. The client works on if it reads its token. afterError runs before that read.
 func readOvertakesRelease(afterError func(*simClient)) *sim {
-	return format4.run(1, func(c *simConfig) {
+	return runSeed(1, func(c *simConfig) {
 		c.stage(func(s *sim) {
 			holder, rival := newSimClient(s, 0), newSimClient(s, 1)
 			holder.token, rival.token, s.clients = []byte("a"), []byte("rival"), []*simClient{holder, rival}

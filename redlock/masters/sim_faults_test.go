@@ -113,6 +113,9 @@ func (s *sim) revive(slot int) {
 			return
 		}
 		p := newSimProxy(s, slot)
+		if slot == len(s.proxies) {
+			s.proxies = append(s.proxies, nil)
+		}
 		s.proxies[slot] = p
 		s.note("p%d starts anew", slot)
 		for _, l := range p.links {

@@ -156,7 +156,7 @@ func TestSimulationOfCompletionsCatches(t *testing.T) {
 		"one of two keys left":    func(c *simConfig) { c.stage(pairHalfCompleted); c.off.Overtaken, c.several = true, true },
 		"loser freezes the key": func(c *simConfig) {
 			c.stage(loserLeavesFirst)
-			c.off.Cleared, c.catch.onlyFormat4 = true, "format 3 freezes no keys"
+			c.off.Cleared = true
 		},
 	})
 }

@@ -61,7 +61,6 @@ func TestReleaseDoesNotRunAfterAProxyPause(t *testing.T) {
 	catches(t, map[string]func(*simConfig){"pause not counted": func(c *simConfig) {
 		c.stage(pauseDuringRelease)
 		c.tokens, c.off.Paused = constantToken, true
-		c.catch.onlyFormat4 = "format 3 never hands a release over to the register"
 	}})
 }
 

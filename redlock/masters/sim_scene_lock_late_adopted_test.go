@@ -122,7 +122,7 @@ func TestSimulatedLateGrantOfAFrozenKey(t *testing.T) {
 func TestSimulatedLateGrantOnSlowMasters(t *testing.T) {
 	runSchedules(t, 2, func(seed uint64) *sim {
 		var got redlock.Outcome
-		s := format4.run(seed, func(c *simConfig) {
+		s := runSeed(seed, func(c *simConfig) {
 			c.stage(func(s *sim) { s.at(100, func() { lateGrantMeetsFreeze(s, func(out redlock.Outcome) { got = out }) }) })
 			c.timeouts, c.length, c.unique, c.skip.scrub = defaultTimeouts, millis(12_000), false, true
 		})

@@ -87,7 +87,7 @@ func TestSimulatedLateShortening(t *testing.T) {
 func TestSimulatedConcurrentShortenings(t *testing.T) {
 	for seed := range uint64(60) {
 		applied := 0
-		s := format4.run(seed, func(c *simConfig) {
+		s := runSeed(seed, func(c *simConfig) {
 			c.stage(func(s *sim) {
 				s.try(100, 0, s.acquireForLong("a"))
 				for proxy := range 2 {

@@ -36,7 +36,7 @@ func TestSimulatedSurvivorWaitsForAnotherProxysLock(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			granted := false
-			s := format4.run(1, func(c *simConfig) {
+			s := runSeed(1, func(c *simConfig) {
 				c.stage(func(s *sim) { tt.history(s, loseAllAfterGrant(50, func() { granted = true })) })
 				c.skip.announce, c.skip.recovery.Recent = tt.silent, tt.forgetful
 			})
@@ -59,7 +59,7 @@ func TestRecentTTLLastsOneOrTwoPeriods(t *testing.T) {
 }
 
 func TestAnnouncementsAreParsedStrictly(t *testing.T) {
-	s := format4.run(1, func(c *simConfig) { c.stage(func(*sim) {}) })
+	s := runSeed(1, func(c *simConfig) { c.stage(func(*sim) {}) })
 	r := s.proxies[0].reconciler
 	for _, payload := range []string{"", "x", "9999999", `-9999999 "k"`, `9999999 "k`, `99999999999999999999 "k"`} {
 		if r.hearRaise(0, payload); r.expectedWait() > time.Minute {
@@ -220,7 +220,7 @@ func TestSimulatedMeasurementOfAPromiseWithoutExpiry(t *testing.T) {
 					got = longest
 				}
 			}
-			s := format4.run(1, func(c *simConfig) {
+			s := runSeed(1, func(c *simConfig) {
 				c.stage(func(s *sim) { s.at(100, func() { s.proxies[0].Start(func() { measure(s) }) }) })
 				c.skip.scrub = true
 			})

@@ -264,7 +264,7 @@ func acceptAfterDeadline(s *sim) {
 	s.AfterFunc(100*time.Millisecond, func() { s.increment(0, map[any]bool{}) })
 	s.AfterFunc(limit+millis(750), func() {
 		m := s.masters[0] // repair may have stored an empty group
-		if r := m.recordAt("count"); r != nil && (s.cfg.format == format3 && len(r.Value) > 0 || m.groupOf("count").Keys.Life() > 0) {
+		if m.recordAt("count") != nil && m.groupOf("count").Keys.Life() > 0 {
 			s.fault("a write took effect after its deadline")
 		}
 	})

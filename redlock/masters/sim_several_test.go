@@ -21,9 +21,9 @@ func TestSimulationOfSeveralKeys(t *testing.T) {
 // TestSimulationOfSeveralKeysCatches is TestSimulationCatches for them.
 func TestSimulationOfSeveralKeysCatches(t *testing.T) {
 	tests := map[string]func(*simConfig){
-		"blind undo by value":                 func(c *simConfig) { c.stage(renewalFails); c.off.CarefulUndo, c.catch.withoutIDs = true, true },
+		"blind undo by value":                 func(c *simConfig) { c.stage(renewalFails); c.off.CarefulUndo, c.withoutIDs = true, true },
 		"no generation and no identity check": func(c *simConfig) { c.stage(lockSurvives(oneFlush)); c.skip.votes = true },
-		"undo by value, whosever copy it is":  func(c *simConfig) { c.stage(retryAdoptsCopy); c.off.Window, c.catch.withoutIDs = true, true },
+		"undo by value, whosever copy it is":  func(c *simConfig) { c.stage(retryAdoptsCopy); c.off.Window, c.withoutIDs = true, true },
 		"no slack":                            func(c *simConfig) { c.stage(slowGrant); c.off.Slack = true },
 		"unknown merged as absent":            func(c *simConfig) { c.off.Unknown = true },
 	}

@@ -9,7 +9,7 @@
 // fix must delete the entry. docs/limits.md describes their effects, and also lists the open bugs.
 //
 // "Avoided by consensus" marks the failures that do not affect a key which every proxy lists in
-// --consensus-keys, in record format 4. "Simulated" means that the single-fault simulation finds the
+// --consensus-keys. "Simulated" means that the single-fault simulation finds the
 // failure without the flag, and not with it. "Reasoned" means that no check compares the two modes,
 // but the failure needs a Redlock copy, which such a key never gets.
 package expected
@@ -190,12 +190,8 @@ const (
 	UnsentAcquire Failure = "unsent acquire" // avoided by consensus: reasoned
 )
 
-// Older modes: only in record format 3, or without grant IDs. The default mode is their remedy.
+// Without grant IDs: the cost of --unique-tokens. Leaving that option unset is their remedy.
 const (
-	// ErasedVote: in record format 3, a GETSET found its key free on a quorum, but a rival's release
-	// had deleted the key on one of those masters in between. The next client finds it free too.
-	ErasedVote Failure = "erased vote"
-
 	// OvertakenGrant: under --unique-tokens, another command changed a key before its SET NX was
 	// decided. Without a grant ID, the proxy cannot tell whether that SET created the key.
 	OvertakenGrant Failure = "overtaken grant" // avoided by consensus: reasoned
@@ -211,6 +207,13 @@ const (
 	// PostponedCopy: one proxy compensated a master's clock step after another's resync had copied a lock
 	// there. A resync never shortens a copy without a grant ID, so the copy outlives its TTL by that step.
 	PostponedCopy Failure = "postponed copy" // avoided by consensus: reasoned
+)
+
+// Before the upgrade: only a proxy of release 0.11.0 is affected, while it follows record format 3.
+const (
+	// ErasedVote: a GETSET found its key free on a quorum, but a rival's release had deleted the
+	// key on one of those masters in between. The next client finds it free too.
+	ErasedVote Failure = "erased vote"
 )
 
 // Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",

@@ -9,7 +9,7 @@ package redlock
 // register, as GETDEL does. If the register adopts the grant, its first delete wins. Otherwise
 // the hinted one does.
 
-// claimable marks such an ID. The register's own IDs have it too, and release 0.4.0 ignores it.
+// claimable marks such an ID. The register's own IDs have it too.
 const claimable GrantID = 1 << 62
 
 // mark returns the bits to set in the IDs of the operation's grants.

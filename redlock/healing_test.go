@@ -433,7 +433,7 @@ func TestHowLongSomethingIsOwed(t *testing.T) {
 	}
 }
 
-// An old proxy has removed a lock's grant ID from a majority, so a release leaves the last copy.
+// A lock has no grant ID on a majority, so a release leaves the last copy.
 func TestReleaseHandsACopyThatKeptItsIDToRepair(t *testing.T) {
 	for tagged := range 3 {
 		h := newHandDriven(t, 3)

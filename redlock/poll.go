@@ -37,7 +37,7 @@ func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answe
 }
 
 // AskOnce is Ask for a caller that paces large values itself. Unless whole is set, a master may
-// answer with [Answer.Withheld] and no vote. It is for use within this module.
+// answer with [Answer.Withheld] and no vote.
 func (p *Poll) AskOnce(group []byte, s *acceptor.Step, whole bool, deadline time.Duration, answer func(place int, a Answer)) {
 	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole}, answer)
 }

@@ -59,7 +59,6 @@ func (r *round) shorten(out *Outcome) (aim Swap, ok bool) {
 
 // Extension holds the TTLs that an earlier round of an operation may have given to locks. Once one
 // has run out, a later round that misses a lock does not show that the client was no holder.
-// It is for use within this module.
 type Extension struct {
 	Locks []Grant
 	ends  time.Duration // Clock time

@@ -14,7 +14,7 @@ import (
 // copy may lack the grant. They get none meanwhile, because repair leaves frozen keys alone.
 
 // SetAdopter sets the function that makes the register decide the grants at a key. It must be called
-// before the first operation, and is for use within this module.
+// before the first operation.
 func (q *Quorum) SetAdopter(adopt func(key []byte, done func(decided bool))) { q.adopt = adopt }
 
 // vouch is the last stage of a completion that a freeze has shut out. No offer is in flight.
@@ -40,7 +40,7 @@ func (c *completion) vouch(decided bool) {
 }
 
 // Vouches reports whether this proxy knows that a grant holds its key, although the masters at some
-// places have no copy. It is for use within this module.
+// places have no copy.
 func (p *Poll) Vouches(g Grant, lacking membership.Bitset) bool {
 	return p.q.anyCompletion(g.Key, func(c *completion) bool {
 		return c.grant.token == string(g.Token) && c.grant.id == g.ID && c.explains(p.voters, lacking)

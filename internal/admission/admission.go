@@ -101,6 +101,3 @@ func (g *Gate) Serialize(retry func()) func() {
 		retry()
 	}
 }
-
-// Wait blocks until there is room, and reserves nothing. It is part of the released API.
-func (g *Gate) Wait() { g.Reserve(0, Ordinary, nil) }

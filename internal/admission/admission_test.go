@@ -210,14 +210,3 @@ func TestUnusedLimitIsReset(t *testing.T) {
 		}
 	}
 }
-
-func TestWaitReservesNothing(t *testing.T) {
-	withFullGate(t, func(t *testing.T, g *Gate) {
-		began := g.now()
-		time.AfterFunc(5*ms, func() { g.Leave(false, began, 0, slack) })
-		g.Wait()
-		if waited := g.now() - began; waited != 5*ms || g.Full() {
-			t.Errorf("waited %v, full %v; want 5ms and room", waited, g.Full())
-		}
-	})
-}

@@ -9,8 +9,7 @@
 //     A master that lacks the presence says nothing about that proxy.
 //   - A subscription is confirmed when a quorum has its seats and the presence. [Merge] drops a
 //     subscriber only if a quorum denies it, so the later of two subscribers counts both.
-//   - A connection without seats counts as one subscriber. It belongs to a direct client, or to a
-//     proxy of release 0.5.0 or earlier.
+//   - A connection without seats counts as one subscriber. It belongs to a direct client.
 package seats
 
 import (

@@ -19,18 +19,13 @@ const (
 // breach is what a server said against the rules. It ends the connection.
 type breach string
 
-func (b breach) Error() string {
-	if b == ErrOutOfStep { // the constant's value is part of the released API
-		return "protocol error: unexpected reply"
-	}
-	return string(b)
-}
+func (b breach) Error() string { return string(b) }
 
 const (
 	errTooLong   = breach("protocol error: replies exceed 64 MB")
 	errTooMany   = breach("protocol error: unexpected array")
 	errLength    = breach("protocol error: bulk string exceeds its declared length")
-	ErrOutOfStep = breach("something else was answered than asked")
+	ErrOutOfStep = breach("protocol error: unexpected reply")
 )
 
 // Framer finds where a reply ends, before anybody parses it. Of one that is not all

@@ -80,7 +80,7 @@ func TestHealth(t *testing.T) {
 		if tt.name == "one that is no member does not matter" {
 			size = 3
 		}
-		if got, want := Of(tt.masters, size, size/2+1), (Summary{tt.tone, tt.sentence, tt.step, tt.ready}); got != want {
+		if got, want := summaryOf(tt.masters, size, size/2+1), (Summary{tt.tone, tt.sentence, tt.step, tt.ready}); got != want {
 			t.Errorf("%s:\n got %+v\nwant %+v", tt.name, got, want)
 		}
 	}
@@ -90,7 +90,7 @@ func TestHealth(t *testing.T) {
 func TestEveryCauseHasARemedyOrHeals(t *testing.T) {
 	for c := membership.Pending; c <= membership.NoMember; c++ {
 		r := masterIn("c", c, "OOM why")
-		h := Of([]Master{well("a"), well("b"), r}, 3, 2)
+		h := summaryOf([]Master{well("a"), well("b"), r}, 3, 2)
 		if strings.Contains(h.Step, ": .") || strings.Contains(h.Sentence, "()") {
 			t.Errorf("cause %d: %+v", c, h)
 		}
@@ -211,11 +211,15 @@ func TestEveryOutageHasAReason(t *testing.T) {
 				continue // the sentence then counts the members that are not listed
 			}
 			masters := []Master{masterIn("a", first, "why"), masterIn("b", others, "why"), masterIn("c", others, "why")}
-			got := Of(masters, 3, 2)
+			got := summaryOf(masters, 3, 2)
 			explained := strings.Contains(got.Sentence, "why") || strings.Contains(got.Sentence, "the same server")
 			if got.Tone == NoLocks && !explained {
 				t.Errorf("causes %d and %d: %q gives no reason", first, others, got.Sentence)
 			}
 		}
 	}
+}
+
+func summaryOf(masters []Master, size, need int) Summary {
+	return NewVerdict(Judge(masters, size, need)).Summary()
 }

@@ -12,8 +12,8 @@ import (
 
 // Proxies read the max-expiry watermark only once a second. If the masters lose their data and the
 // granting proxy stops in between, two rules protect its lock. The batch that raises the watermark
-// announces that to all proxies. And because an announcement can be missed, and releases up to
-// 0.5.0 send none, a delayed restart lasts as long as the longest recent watermark.
+// announces that to all proxies. And because an announcement can be missed, a delayed
+// restart lasts as long as the longest recent watermark.
 
 func raiseChannel(quorum string, db int) string {
 	return fmt.Sprintf("%shorizon:%s:%d", keyname.ReservedPrefix, quorum, db)

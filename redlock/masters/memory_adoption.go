@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redlock-proxy/internal/finding"
-	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters/internal/replica"
@@ -28,8 +27,8 @@ func (d *database) watchUnadopted(ctx context.Context, keys patterns) {
 	s := d.reconciler
 	limited := func(p peer) bool { return p.u.snapshot().usage.Limit > 0 }
 	for pause := time.Second; len(keys) > 0 && s.tasks.Sleep(ctx, pause) == nil; pause = adoptionPeriod {
-		r, adopts := s.roster(), s.stage() != stage.Split && !s.keyRules.twoMasters()
-		if !adopts || r.keyCount() == 0 || !slices.ContainsFunc(r.peers, limited) {
+		r := s.roster()
+		if s.keyRules.twoMasters() || r.keyCount() == 0 || !slices.ContainsFunc(r.peers, limited) {
 			d.unadopted.Store(0)
 		} else if share, err := sampleStrings(ctx, r.peers[0], keys); err == nil {
 			d.unadopted.Store(int64(share * float64(r.keyCount())))

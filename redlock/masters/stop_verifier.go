@@ -107,7 +107,7 @@ func (v *verifier) check(ctx context.Context) stopFinding {
 		n = note{State: noteMissing, Proxy: v.host, Reason: "the comparison of the masters was interrupted"}
 		v.report(ctx, r, n)
 	}
-	// An older proxy reports nothing. It may take its longest pause to reconnect to a member.
+	// A proxy that has lost all its connections reports nothing. It may take its longest pause to reconnect.
 	if wait := v.steadySince + dial.LongestPause - s.clock.Now(); n.State == "" {
 		n.Reason, n.Wait = "the masters have not been compared yet", (max(wait, 0) + verifyPeriod + time.Duration(r.keyCount())*usualPace).Milliseconds()
 		if wait <= 0 && v.comparing.CompareAndSwap(false, true) {

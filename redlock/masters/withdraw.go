@@ -7,14 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock/membership"
 )
 
 // While a member is absent, the others keep the records that may have to overrule its values.
 // Withdrawing its admission lets new records expire. It then cannot vote from its disk, so a second
 // fault can cost a delayed restart. A withdrawal therefore needs memory pressure and the consent of
-// every proxy. Release 0.5.0 honors a withdrawal, but never consents.
+// every proxy.
 
 const leastAbsence = 5 * time.Second
 
@@ -46,7 +45,6 @@ func (d *database) hasRegisterBacklog() (missed bool) {
 }
 
 // withdrawable returns the admissions of unreachable members that are not withdrawn yet, if a quorum votes.
-// Record format 3 may have proxies that allConsent cannot see.
 func (s *reconciler) withdrawable(r roster) (admissions []membership.Admission) {
 	for member, a := range r.admitted {
 		k := r.voters.Masters[member]
@@ -57,7 +55,7 @@ func (s *reconciler) withdrawable(r roster) (admissions []membership.Admission) 
 		if a.Identity == "" || a.Leaves() {
 			continue // its admission has already ended
 		}
-		if len(r.peers) >= r.voters.Need() && s.stage() != stage.Split {
+		if len(r.peers) >= r.voters.Need() {
 			admissions = append(admissions, a)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// strip rewrites records as release 9b7504e does.
+// strip turns records into those that release 0.1.0 stored.
 func strip(views []View) {
 	unknown := regexp.MustCompile(`"format":\d+,|,"(databases|phase)":\d+`)
 	for i := range views {
@@ -24,14 +24,14 @@ func recordsWith(t *testing.T, phase Phase) []View {
 	return views
 }
 
-func TestStrippedRecordsAreNotRewritten(t *testing.T) {
+func TestRecordsWithoutAFormatVoteAndGetOne(t *testing.T) {
 	for stripped := 1; stripped <= 3; stripped++ {
 		views := recordsWith(t, 0)
 		strip(views[:stripped])
 		plan := threeMasters.Evaluate(views, nil)
 		for i, s := range plan.Statuses[:stripped] {
-			if s.Write != nil {
-				t.Errorf("%d stripped: master %d gets %s, want no write", stripped, i, s.Write)
+			if s.Write == nil || reported(t, s.Write).Format != 1 {
+				t.Errorf("%d stripped: master %d gets %q, want a record of format 1", stripped, i, s.Write)
 			}
 		}
 		if plan.Votes() != 3 {

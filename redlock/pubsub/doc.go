@@ -17,7 +17,7 @@
 //     within a window is taken for a copy (copies.go). Subscribers must expect a
 //     message twice, as after the loss of a connection to a master.
 //   - While the connections to a quorum are interrupted, a message can be lost.
-//     [Bus.OnGap] reports that (gap.go).
+//     [Bus.OnTopicGap] reports that (gap.go).
 //   - [Bus.Send] reports when a message has left the process, which takes no round trip (speak.go).
 //   - No refusal of a subscription is permanent: the bus asks again (refusal.go).
 //   - The masters count the subscribers of all proxies (survey.go). Package internal/seats

@@ -22,12 +22,10 @@ type continuity struct {
 
 func (c *continuity) interrupted() bool { return c.resumedAt == never }
 
-// OnGap sets a function that is called when subscriptions that are ready may have missed a
+// OnTopicGap sets a function that is called when subscriptions that are ready may have missed a
 // message. That is when the connections to a quorum are interrupted, and again when this ends,
 // because subscriptions become ready in between. f may be called from any goroutine.
-func (b *Bus) OnGap(f func()) { b.OnTopicGap(func(func(Topic) bool) { f() }) }
-
-// OnTopicGap replaces [Bus.OnGap], and says which topics are affected. Refusals can affect only some.
+// Its argument says which topics are affected. Refusals can affect only some.
 func (b *Bus) OnTopicGap(f func(affects func(Topic) bool)) { b.onGap.Store(&f) }
 
 // unlockAndReport releases the lock, and reports a gap of all topics or of those in b.gaps.

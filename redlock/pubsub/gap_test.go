@@ -12,7 +12,7 @@ import (
 func watchGaps(t *testing.T, servers ...*realredis.Server) (*Bus, *atomic.Int32) {
 	t.Helper()
 	b, gaps := open(t, servers...), new(atomic.Int32)
-	b.OnGap(func() { gaps.Add(1) })
+	b.OnTopicGap(func(func(Topic) bool) { gaps.Add(1) })
 	subscribeAll(t, b, Topic{Name: "jobs"})
 	return b, gaps
 }
@@ -74,7 +74,7 @@ func TestInterruptionsThatOverlapUnnoticedAreAGap(t *testing.T) {
 	relay := realredis.RunRelay(t, servers[0].Addr, nil)
 	b, gaps := open(t, &realredis.Server{Addr: relay.Addr()}, servers[1], servers[2]), new(atomic.Int32)
 	b.links[0].timeout = dial.AnswerTimeout
-	b.OnGap(func() { gaps.Add(1) })
+	b.OnTopicGap(func(func(Topic) bool) { gaps.Add(1) })
 	subscribeAll(t, b, Topic{Name: "jobs"})
 	relay.Block()
 	servers[1].Must("CLIENT KILL TYPE pubsub")
@@ -86,7 +86,7 @@ func TestSubscriptionThatTimesOutIsAGapWhenItIsMade(t *testing.T) {
 	relay := realredis.RunRelay(t, realredis.Run(t).Addr, nil)
 	b, gaps := open(t, &realredis.Server{Addr: relay.Addr()}), new(atomic.Int32)
 	b.links[0].timeout = 100 * dial.AnswerTimeout
-	b.OnGap(func() { gaps.Add(1) })
+	b.OnTopicGap(func(func(Topic) bool) { gaps.Add(1) })
 	relay.Block()
 	var ready atomic.Bool
 	b.Subscribe(Topic{Name: "jobs"}, func(*Message) {}).WhenReady(func() { ready.Store(true) })

@@ -61,7 +61,7 @@ func TestSubscriptionWaitsForThePresentMembers(t *testing.T) {
 func TestGapsAreCountedOverThePresentMembers(t *testing.T) {
 	played(t, 4, func(t *testing.T, b *Bus) {
 		var gaps atomic.Int32
-		b.OnGap(func() { gaps.Add(1) })
+		b.OnTopicGap(func(func(Topic) bool) { gaps.Add(1) })
 		expectGaps := func(when string, want int32) {
 			t.Helper()
 			if synctest.Wait(); gaps.Load() != want {

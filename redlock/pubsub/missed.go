@@ -14,7 +14,7 @@ import (
 // Once that has happened to every working master, repeats are lost. So the publisher reports the
 // missed messages through that master, as soon as it reaches it again.
 
-// missedTopic is the channel for these reports. Releases up to 0.5.0 do not subscribe to it.
+// missedTopic is the channel for these reports.
 var missedTopic = Topic{Name: keyname.ReservedPrefix + "missed", Shard: true}
 
 // missedReport is the digests of messages that a master may have missed, oldest first.

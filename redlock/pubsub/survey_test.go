@@ -125,7 +125,7 @@ func TestServerThatForbidsSeatsIsAskedOnceAndDoesNotCount(t *testing.T) {
 func TestLargeSurveysCostNoConnection(t *testing.T) {
 	server := realredis.Run(t)
 	b := openSingle(t, server)
-	b.OnGap(func() { t.Error("the connection was lost") })
+	b.OnTopicGap(func(func(Topic) bool) { t.Error("the connection was lost") })
 	subscribe(t, b, Topic{Name: "jobs"})
 	var burst sync.WaitGroup
 	for range maxUnpublished + 500 {

@@ -9,27 +9,23 @@ import (
 	"redlock-proxy/redlock/internal/rules"
 )
 
-// released switches off the rules that release 0.6.0 lacks.
-var released = rules.Off{Crowded: true, Denied: true, Outcome: true}
+// uncrowded switches off the rules for many proxies.
+var uncrowded = rules.Off{Crowded: true, Denied: true, Outcome: true}
 
 // growTo adds proxies with the default timeout.
-func (s *sim) growTo(proxies int, off rules.Off) {
+func (s *sim) growTo(proxies int) {
 	for len(s.registers) < proxies {
-		s.addProxy(0, off)
+		s.addProxy(0, rules.Off{})
 	}
 	s.unify()
 }
 
-// TestSimulationOfManyProxies has six or twelve proxies contend over faulty masters. In a third of
-// the schedules, half of them behave like release 0.6.0.
+// TestSimulationOfManyProxies has six or twelve proxies contend over faulty masters.
 func TestSimulationOfManyProxies(t *testing.T) {
 	for seed := *simFirst; seed < *simFirst+uint64(*schedules/8) && !t.Failed(); seed++ {
 		s, proxies := newSimWith(0, seed, rules.Off{}), 6<<(seed%2)
 		s.harsh /= 10 // or too few writes succeed to push one out of the value
-		if seed%3 == 0 {
-			s.growTo(len(s.registers)+proxies/2, released)
-		}
-		s.growTo(proxies, rules.Off{})
+		s.growTo(proxies)
 		for _, m := range s.masters {
 			s.AfterFunc(s.between(0, 3000), m.misbehave)
 		}
@@ -108,17 +104,16 @@ func TestSimulationOfAHotKeyOnManyProxies(t *testing.T) {
 	const trips = 3000
 	for _, tt := range []struct {
 		workload      string
-		proxies, old  int
+		proxies       int
 		trips, rounds float64 // per cycle; per command
 	}{
-		{"counter", 6, 0, 1, 5}, {"counter", 12, 0, 1.9, 10.5}, {"counter", 12, 6, 2.3, 16.5},
-		{"polled lock", 6, 0, 8, 3.5}, {"polled lock", 12, 0, 11.5, 3.5},
-		{"awaited lock", 6, 0, 24, 3.5}, {"awaited lock", 12, 0, 25, 5}, {"awaited lock", 12, 6, 25, 7.5},
+		{"counter", 6, 1, 5}, {"counter", 12, 1.9, 10.5},
+		{"polled lock", 6, 8, 3.5}, {"polled lock", 12, 11.5, 3.5},
+		{"awaited lock", 6, 24, 3.5}, {"awaited lock", 12, 25, 5},
 	} {
-		t.Run(fmt.Sprintf("%s on %d proxies, %d old", tt.workload, tt.proxies, tt.old), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%s on %d proxies", tt.workload, tt.proxies), func(t *testing.T) {
 			s := newRivals(rules.Off{})
-			s.growTo(tt.proxies-tt.old, rules.Off{})
-			s.growTo(tt.proxies, rules.Off{Crowded: true, Denied: true}) // without Outcome, they would fail the test
+			s.growTo(tt.proxies)
 			h := s.contend(t, tt.workload, trips)
 			perCycle := trips / float64(h.allCycles())
 			t.Logf("%.2f round trips per cycle, %.1f rounds per command, at most %d round trips, shares %v", perCycle, h.roundsPerCommand(), h.slowest/h.roundTrip(), h.cycles)
@@ -140,7 +135,7 @@ func TestSimulationOfFewProxiesIsAsFastAsBefore(t *testing.T) {
 				s.registers = s.registers[:proxies]
 				return s.contend(t, workload, 500).cycles
 			}
-			if got, want := cycles(rules.Off{}), cycles(released); !slices.Equal(got, want) {
+			if got, want := cycles(rules.Off{}), cycles(uncrowded); !slices.Equal(got, want) {
 				t.Errorf("%s: got %v cycles in 500 round trips, want %v as without the rules for many proxies", workload, got, want)
 			}
 		}

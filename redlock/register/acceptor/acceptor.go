@@ -110,7 +110,7 @@ type Step struct {
 	Keys    []Key
 	Freezes bool
 
-	OmitsValue bool // a Read need not show the value or the tokens; for use within this module
+	OmitsValue bool // a Read need not show the value or the tokens
 
 	// Of an Accept.
 	Value []byte

@@ -18,11 +18,10 @@ func HorizonKey(quorum string) string { return membership.OwnKey(quorum, "horizo
 // MeasuredKey exists while the watermarks are measured: see measure.go.
 func MeasuredKey(quorum string) string { return membership.OwnKey(quorum, "measured") }
 
-// OffsetsKey holds the masters' clock offsets. It has no TTL, which a step could end, and is separate
-// from the membership record, where older releases remove unknown fields.
+// OffsetsKey holds the masters' clock offsets. It has no TTL, which a step could end.
 func OffsetsKey(quorum string) string { return membership.OwnKey(quorum, "clocks") }
 
-// StampKey holds the master's stamp. It is separate from the offsets, which older proxies overwrite.
+// StampKey holds the master's stamp.
 func StampKey(quorum string) string { return membership.OwnKey(quorum, "stamp") }
 
 // ShiftKey holds the progress of the pass.

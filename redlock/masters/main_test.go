@@ -67,6 +67,7 @@ var slowTests = []string{
 	"TestAbandonedFreezesAreListedOnceAndScrubbed",
 	"TestAnotherProxyTakesOverAnAbandonedResync",
 	"TestDisputedKeysAreReportedAndNotAwaited",
+	"TestFormat3IsUpgradedAtTheStart",
 	"TestMaster(ThatRestartedEmpty|WithTheDataOfItsReplica)GetsItsLocksBack",
 	"TestMasters(Join|Leave)OneByOneAndLocksStayHeld",
 	"TestMaxRecoveryWaitKeepsWhatSurvived",

@@ -136,13 +136,9 @@ func TestOnlyClaimsThroughAnotherProxyUseTheRegister(t *testing.T) {
 func TestTokensBesideTheLastRelease(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
-	checkTokensBeside(t, harness.LastRelease)
-}
-
-func checkTokensBeside(t *testing.T, commit string) {
 	m := startMasters(t, 3)
 	conns := []*harness.Conn{
-		dial(t, startReady(t, releasedBinary(t, commit), m).Addr), dial(t, startReady(t, binary, m).Addr),
+		dial(t, startReady(t, releasedBinary(t, harness.LastRelease), m).Addr), dial(t, startReady(t, binary, m).Addr),
 	}
 	for i, claim := range tokenClaims {
 		for k := range 4 {

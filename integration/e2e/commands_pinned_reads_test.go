@@ -45,23 +45,9 @@ func TestRepliesThatShowATokenPinItOnce(t *testing.T) {
 }
 
 func TestPipelinedWritesDoNotOvertakeAPin(t *testing.T) {
-	for _, format := range []string{"3", "4"} {
-		t.Run("format "+format, func(t *testing.T) {
-			m := startMasters(t, 3)
-			if format == "3" {
-				expect(t, dial(t, m[0].Addr()), "+OK", "CLIENT", "SETNAME", "redlock-proxy") // as an older proxy does
-			}
-			granter, reader := dial(t, startProxy(t, m).Addr), dial(t, startProxy(t, m).Addr)
-			if got := strings.Contains(on(t, reader, "INFO", "redlock"), "upgrade:available"); got != (format == "3") {
-				t.Fatalf("the masters are not in format %s", format)
-			}
-			m[2].Kill()
-			checkReadsBeforeWrites(t, granter, reader)
-		})
-	}
-}
-
-func checkReadsBeforeWrites(t *testing.T, granter, reader *harness.Conn) {
+	m := startMasters(t, 3)
+	granter, reader := dial(t, startProxy(t, m).Addr), dial(t, startProxy(t, m).Addr)
+	m[2].Kill()
 	const release = "local v = redis.call('get', KEYS[1]) if v == ARGV[1] then return redis.call('del', KEYS[1]) end return v"
 	reads := [][]string{{"GET", "K"}, {"MGET", "none", "K"}, {"SET", "K", "x", "NX", "GET", "PX", "9000"}, {"EVAL", release, "1", "K", "other"}}
 	writes := [][]string{{"SET", "K", "next", "PX", "90000"}, {"DEL", "K"}, {"DELIFEQ", "K", "mine"}, {"PEXPIRE", "K", "5000"}}

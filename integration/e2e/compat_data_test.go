@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // deployment is the flags of a release's proxies, and the state that they can store with them.
@@ -53,13 +54,36 @@ func TestDataOfEveryReleaseOpens(t *testing.T) {
 	for commit, d := range deploymentsByRelease() {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			openStoredData(t, commit, d)
+			openStoredData(t, startMasters(t, 3), commit, d)
 		})
 	}
 }
 
-func openStoredData(t *testing.T, commit string, d deployment) {
-	f, stored := startFleet(t, releasedBinary(t, commit), d.flags...), inventory{kinds: d.kinds}
+// TestFormat3OfLaterReleasesOpens does the same for the releases that have both record formats.
+// In format 3 they store grant IDs, and ignore --consensus-keys.
+func TestFormat3OfLaterReleasesOpens(t *testing.T) {
+	tier.Set(t, tier.Variants)
+	t.Parallel()
+	for commit, d := range deploymentsByRelease() {
+		if format3StateByRelease()[commit] != nil {
+			continue
+		}
+		d.kinds = slices.DeleteFunc(slices.Clone(d.kinds), needsFormat4)
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			m := startMasters(t, 3)
+			bootstrapFormat3(t, commit, m).Kill()
+			openStoredData(t, m, commit, d)
+		})
+	}
+}
+
+func needsFormat4(s storedState) bool {
+	return slices.ContainsFunc(adoptedState(), func(adopted storedState) bool { return adopted.name == s.name })
+}
+
+func openStoredData(t *testing.T, m masters, commit string, d deployment) {
+	f, stored := startFleetOn(t, m, releasedBinary(t, commit), d.flags...), inventory{kinds: d.kinds}
 	waitRecords(t, f.masters, fmt.Sprintf(`"op_timeout_ms":%d,`, opTimeout.Milliseconds())) // from the harness, before 0.5.0
 	killed, stopped := f.proxies[0], f.proxies[1]
 	stored.store(t, killed)

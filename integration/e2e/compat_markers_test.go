@@ -133,7 +133,7 @@ func keepCarryMarkers(t *testing.T, writer, reader string) {
 		network := &breaker{trigger: fmt.Sprintf("%s\r\n$%d\r\n%s", marker, len(tt.lastStep), tt.lastStep), delivers: tt.to == "DATA"}
 		p := start(writer, network.listen(t, backend.Addr()))
 		mover := dial(t, p.Addr)
-		mover.Queue("REDLOCK", "MOVE", tt.to, "NODOWNGRADE")
+		mover.Queue("REDLOCK", "MOVE", tt.to, carryOption(t, p))
 		noError(t, mover.Flush())
 		network.wait(t)
 		waitReply(t, masters{backend}, ":1", "HEXISTS", marker, tt.onBackend)
@@ -150,4 +150,9 @@ func keepCarryMarkers(t *testing.T, writer, reader string) {
 		site.carry(tt.to)
 		expect(t, c, `["`+key+`"]`, "KEYS", "*")
 	}
+}
+
+// carryOption returns a proxy's name of the option CARRY. Releases up to 0.7.0 have another one.
+func carryOption(t *testing.T, p *harness.Proxy) string {
+	return submatch(`REDLOCK MOVE DATA\|MASTERS \[(\w+)`, do(t, p.Addr, "REDLOCK", "HELP"))
 }

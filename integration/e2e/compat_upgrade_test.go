@@ -56,7 +56,12 @@ type fleet struct {
 
 func startFleet(t *testing.T, program string, flags ...string) *fleet {
 	t.Helper()
-	f := &fleet{masters: startMasters(t, 3), flags: flags}
+	return startFleetOn(t, startMasters(t, 3), program, flags...)
+}
+
+func startFleetOn(t *testing.T, m masters, program string, flags ...string) *fleet {
+	t.Helper()
+	f := &fleet{masters: m, flags: flags}
 	for i := range f.proxies {
 		f.proxies[i] = startReady(t, program, f.masters, flags...)
 		f.book.addrs = append(f.book.addrs, f.proxies[i].Addr)

@@ -99,10 +99,10 @@ tests:
             exp_annotations:
               summary: 'a: an action is needed for the finding non_members. Run REDLOCK STATUS.'
               runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
-  - name: 'RedlockNeedsAction: record format 3, on a hosted service that denies optional commands'
+  - name: 'RedlockNeedsAction: foreign keys, on a hosted service that denies optional commands'
     interval: 1m
     input_series:
-      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="record_format",severity="warning"}'
+      - series: 'redlock_proxy_finding{job="redlock",instance="a",name="foreign_keys",severity="warning"}'
         values: '1x20'
       - series: 'redlock_proxy_finding{job="redlock",instance="a",name="optional_permissions",severity="warning"}'
         values: '1x20'
@@ -110,9 +110,9 @@ tests:
       - eval_time: 6m
         alertname: RedlockNeedsAction
         exp_alerts:
-          - exp_labels: {job: redlock, instance: a, name: record_format, severity: warning}
+          - exp_labels: {job: redlock, instance: a, name: foreign_keys, severity: warning}
             exp_annotations:
-              summary: 'a: an action is needed for the finding record_format. Run REDLOCK STATUS.'
+              summary: 'a: an action is needed for the finding foreign_keys. Run REDLOCK STATUS.'
               runbook: 'docs/monitoring.md#alerts RedlockNeedsAction'
   - name: 'RedlockConsensusKeysUnprotected: a lasting difference, beside a rollout'
     interval: 1m

@@ -72,7 +72,7 @@ var plantedFaults = []struct {
 		[]edit{{"proxy/session.go", "s.resetTransaction()\n\ts.pipeline.End()", "if !FAULT { s.resetTransaction() }\ns.pipeline.End()"}}},
 	{"a job finishes only operations that it has started",
 		[]edit{{inExec + "job.go", "func (j *job) Started() { j.finishOne()", "OLD\nif FAULT && j.waiter != nil { j.finishOne(); j.finishOne() }"}}},
-	{"a job that is proposing or inspecting has a proposal",
+	{"a job that is proposing has a proposal",
 		[]edit{{inExec + "route.go", "j.group = &proposal{keys: r.keys}", omit}}},
 	{"a job that is proposing advances with the register's answer",
 		[]edit{{inExec + "chain.go", "j.stored, j.chain = &r.stored, c", "if !FAULT || j.state != proposing { OLD }"}}},

@@ -63,18 +63,6 @@ func TestSameRepliesWithConsensusKeys(t *testing.T) {
 	newServers(t, d).checkLayouts(t, lockLayouts, []string{"lock"})
 }
 
-// Record format 3 matches Redis only for keys that are all string locks.
-func TestSameRepliesInFormat3(t *testing.T) {
-	t.Parallel()
-	first := startRedis(t)
-	expect(t, dial(t, first).do("CLIENT", "SETNAME", "redlock-proxy"), "+OK") // as an older proxy does
-	s := newServers(t, startProxiesOn(t, first, startRedis(t), startRedis(t)))
-	if info := dial(t, s.proxyAddrs[0]).do("INFO", "redlock"); !strings.Contains(info.text, "upgrade:available") {
-		t.Fatalf("the masters are not in format 3: %v", info)
-	}
-	s.checkLayouts(t, lockLayouts, []string{"lock"})
-}
-
 // Redis 8.4 adds the conditional forms of SET, DELEX and DIGEST.
 func TestSameRepliesAsRedis8(t *testing.T) {
 	server := os.Getenv("TEST_REDIS8_SERVER")

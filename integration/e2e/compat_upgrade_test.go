@@ -180,6 +180,9 @@ func TestUpgradeAndRollback(t *testing.T) {
 				stored.verify(t, p)
 				fenced.verify(t, p)
 				fenced.regrant(t, p, f.proxies[0])
+				if lines := linesAbout(p, "record format"); len(lines) > 0 {
+					t.Errorf("got %q, want no upgrade of a quorum in format 4", lines)
+				}
 			})
 		})
 		stored.removeLast(t, f.proxies[0])

@@ -5,7 +5,7 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// Admission returns the gate at which clients of this module wait during a burst.
+// Admission returns the gate at which clients wait during a burst.
 func (q *Quorum) Admission() *admission.Gate { return q.gate }
 
 // gateCount decides when a round leaves the gate: once a quorum has voted, or none can.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"redlock-proxy/internal/finding"
 )
 
 // Severity is the effect of a [Finding]. Greater is worse.
@@ -94,16 +92,6 @@ func (v Verdict) Summary() Summary {
 	}
 	worst := v.Severity()
 	return Summary{Tone: worst.Tone(), Sentence: sentences(problems...), Step: sentences(actions...), Ready: worst < Outage}
-}
-
-// Finding converts the summary of masters that report no findings, and log their own health.
-func (s Summary) Finding() Finding {
-	f := Finding{Name: finding.Quorum, Severity: Outage, Headline: s.Sentence, Quiet: true}
-	f.Action = strings.TrimSpace(strings.TrimPrefix(s.Step, nothingToDo))
-	if s.Ready {
-		f.Severity = [...]Severity{Works: OK, Heals: recovering, Act: Warning, NoLocks: NoNewLocks}[min(s.Tone, NoLocks)]
-	}
-	return f
 }
 
 const nothingToDo = "Nothing to do."

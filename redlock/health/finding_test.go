@@ -27,9 +27,8 @@ func TestVerdictNeverContradictsItsWorstFinding(t *testing.T) {
 			Summary{NoLocks, "No locks available. It is outage. c does not vote (why).", "Fix it. Do not restart any other master.", false}},
 		"lowered": {[]Finding{other(Outage).AsWarning()}, Summary{Act, "Locks work. It is outage.", "Fix it.", true}},
 	} {
-		got := NewVerdict(tt.findings...).Summary()
-		if again := NewVerdict(got.Finding()).Summary(); got != tt.want || again != got {
-			t.Errorf("%s:\n got %+v\nthen %+v\nwant %+v", name, got, again, tt.want)
+		if got := NewVerdict(tt.findings...).Summary(); got != tt.want {
+			t.Errorf("%s:\n got %+v\nwant %+v", name, got, tt.want)
 		}
 	}
 }

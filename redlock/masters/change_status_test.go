@@ -17,7 +17,7 @@ func TestStatusNamesTheCommandAfterAnInterruptedRefill(t *testing.T) {
 	c.inUse()[0].reconciler.give(4, membership.Leave)
 	c.Close()
 	realredis.Await(t, "the command", func() bool {
-		return strings.Contains(other.Health().Step, servers[4].Addr+": repeat REDLOCK MASTERS REMOVE")
+		return strings.Contains(other.verdict().Summary().Step, servers[4].Addr+": repeat REDLOCK MASTERS REMOVE")
 	})
 	mustChange(t, other, SetChange{Remove: servers[4].Addr})
 	wantSize(t, other, 4)

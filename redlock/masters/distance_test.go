@@ -14,7 +14,7 @@ func TestHealthReportsMastersThatAreTooFar(t *testing.T) {
 	t.Parallel()
 	c := openClusterWith(t, 20*time.Millisecond, startDistant(t, 30*time.Millisecond).front)
 	realredis.Await(t, "the distance is reported", func() bool {
-		h := c.Health()
+		h := c.verdict().Summary()
 		return h.Tone == health.NoLocks && strings.Contains(h.Sentence, "too long for --op-timeout 20ms")
 	})
 }

@@ -2,7 +2,7 @@
 //
 //	c, err := masters.Open(masters.Config{Masters: addrs})
 //	q, err := c.DB(0) // decides about locks in database 0
-//	c.Health()        // how locks are, in words
+//	c.Findings()      // reports their health
 //
 // The rules a reader needs:
 //

@@ -59,13 +59,13 @@ func TestEvictingMastersServeWithWarning(t *testing.T) {
 	t.Parallel()
 	c, servers := evictingCluster(t)
 	mustCycle(t, c)
-	if h := c.Health(); h.Tone != health.Act || !h.Ready || !strings.Contains(h.Sentence, servers[2].Addr+" can evict locks") || !strings.Contains(h.Step, "noeviction") {
+	if h := c.verdict().Summary(); h.Tone != health.Act || !h.Ready || !strings.Contains(h.Sentence, servers[2].Addr+" can evict locks") || !strings.Contains(h.Step, "noeviction") {
 		t.Errorf("health: %+v", h)
 	}
 	for _, s := range servers {
 		s.Must("CONFIG SET maxmemory-policy noeviction")
 	}
-	realredis.Await(t, "no warning", func() bool { return !strings.Contains(c.Health().Sentence, "evict") })
+	realredis.Await(t, "no warning", func() bool { return !strings.Contains(c.verdict().Summary().Sentence, "evict") })
 	if conn, _ := c.databases[0].reconciler.ups[0].connection(); strings.Contains(string(conn.suffix(true)), "stats") {
 		t.Error("batches read the eviction counter under noeviction")
 	}

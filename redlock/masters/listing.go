@@ -111,7 +111,6 @@ type (
 	KeyFilter    = replica.KeyFilter
 	Survey       = keyscan.Survey
 	SurveyedLock = keyscan.SurveyedLock
-	Agreement    = keyscan.Agreement
 )
 
 // The agreements, and the largest number of locks that one survey shows.

@@ -45,7 +45,7 @@ func TestBootstrapWaitsForTheFirstPhase(t *testing.T) {
 	servers := startServers(t, 3)
 	c, answer := openAsking(t, servers)
 	awaitVoters(t, c, "", "scan of the data backend")
-	if got := c.Health(); got.Ready || !strings.HasPrefix(got.Sentence, "No locks yet: bootstrap waits for a scan of the data backend") {
+	if got := c.verdict().Summary(); got.Ready || !strings.HasPrefix(got.Sentence, "No locks yet: bootstrap waits for a scan of the data backend") {
 		t.Errorf("got %+v, want the scan as the reason", got)
 	}
 	answer <- membership.ToData

@@ -72,7 +72,7 @@ func TestStatusReportsAStalledResync(t *testing.T) {
 		watch.mu.Lock()
 		watch.since -= stallTimeout
 		watch.mu.Unlock()
-		h = c.Health()
+		h = c.verdict().Summary()
 		return strings.Contains(h.Sentence, "recovery has stalled: SCAN: NOPERM")
 	})
 	if h.Tone != health.Act || strings.Contains(h.Step, "Nothing to do") || !strings.Contains(h.Sentence, servers[0].Addr) {

@@ -67,13 +67,6 @@ func (c *Command) reset(e *Env, db int) {
 	c.args, c.queue, c.watched, c.typed = nil, nil, nil, false
 }
 
-// Forget drops what c keeps of a command, so that one which is not used for
-// a while holds no arguments.
-func (c *Command) Forget() {
-	c.reset(nil, 0)
-	c.first, c.plan = [1]redlock.Swap{}, plan{}
-}
-
 // Reply appends the reply to dst, in RESP2 or RESP3 (proto is 2 or 3), given
 // the outcomes of all swaps in their order. Or it fills again with one more
 // swap to run, appends nothing and returns true: Reply is then to be called

@@ -350,19 +350,6 @@ func TestTheProxysOwnKeysAreRefused(t *testing.T) {
 	}
 }
 
-func TestForgetDropsTheArguments(t *testing.T) {
-	var c Command
-	for _, command := range []string{"PERSIST k", "DEL a b", "EVAL return(redis.call('get',KEYS[1])) 1 k v"} {
-		if errText := testEnv().Parse(&c, words(strings.Fields(command)), 0); errText != "" {
-			t.Fatal(errText)
-		}
-		c.Forget()
-		if c.Swaps != nil || c.first[0].Key != nil || c.plan.script != nil || c.plan.keys != nil {
-			t.Errorf("%s: %+v", command, &c)
-		}
-	}
-}
-
 func TestReadsSayWhetherTheyUseTheTTL(t *testing.T) {
 	for name, want := range map[string]bool{"TTL": true, "PTTL": true, "EXPIRETIME": true, "PEXPIRETIME": true, "WATCH": true, "GET": false, "EXISTS": false} {
 		c, parse := new(Command), testEnv().Parse

@@ -8,19 +8,12 @@ import (
 	"redlock-proxy/resp/keyspace"
 )
 
-// Later returns the keys that a script or a transaction may use in a second round or in the
+// VisitLater visits the keys that a script or a transaction may use in a second round or in the
 // register, some perhaps twice. Its connection must keep the order of commands on each of them.
 //
-// They include the keys that a script builds from its arguments and constants, but none that
-// it computes from stored data.
-func (c *Command) Later() (keys [][]byte) {
-	add := func(key []byte) { keys = append(keys, bytes.Clone(key)) }
-	c.VisitLater(add, add)
-	return keys
-}
-
-// VisitLater passes each key of [Command.Later] to named if the command has it as an argument, and
-// to derived if a script builds it. The key is valid only during that call.
+// It passes a key to named if the command has it as an argument, and to derived if a script builds
+// it from its arguments and constants. It omits those that a script computes from stored data.
+// The key is valid only during that call.
 func (c *Command) VisitLater(named, derived func(key []byte)) {
 	switch hasOneRound := !c.MayLearn && !c.NeedsKeys() && !c.Counts(); {
 	case hasOneRound:

@@ -56,16 +56,16 @@ func TestCommandIsRefusedOnlyIfItsGrowthExceedsTheLimit(t *testing.T) {
 func checkLimit(t *testing.T, value, next []byte, grown int, args []string, now time.Time) bool {
 	t.Helper()
 	k := decoded(t, value)
-	k.Reserve(maxSize - grown) // beyond the limit if the command shrinks the group
+	k.ReserveIn(k.group, maxSize - grown) // beyond the limit if the command shrinks the group
 	if r := k.Do(words(args), now); isOOM(&r) || !bytes.Equal(k.Encode(nil), next) {
 		t.Fatalf("%q with room for its %d bytes: %s", args, grown, r.Text)
 	}
 	k = decoded(t, value)
-	k.Reserve(maxSize - grown + 1)
+	k.ReserveIn(k.group, maxSize - grown + 1)
 	r := k.Do(words(args), now)
 	if !isOOM(&r) && slices.Contains(args, "g") { // the key that names the group has a reserve
 		k = decoded(t, value)
-		k.Reserve(maxSize + reserved - grown + 1)
+		k.ReserveIn(k.group, maxSize + reserved - grown + 1)
 		r = k.Do(words(args), now)
 	}
 	if isOOM(&r) != (grown > 0) || isOOM(&r) && (k.Changed() || !bytes.Equal(k.Encode(nil), value)) {
@@ -89,7 +89,7 @@ func TestRescoringDoesNotFillAGroup(t *testing.T) {
 func TestEachGroupOfAScopeHasItsOwnLimit(t *testing.T) {
 	k := New([]byte("full"), nil)
 	k.SetScope(&Scope{Use: func([]byte) {}, Write: func([]byte) {}})
-	k.Reserve(maxSize)
+	k.ReserveIn(k.group, maxSize)
 	do(t, k, "SADD other a b", "RPUSH list a", "SET text "+strings.Repeat("x", maxSize/2))
 	for _, command := range []string{"SMOVE other {full}set a", "RPOPLPUSH list {full}list", "RENAME text {full}text", "MSET text 1 {full}text 1"} {
 		if r := k.Do(words(strings.Fields(command)), time.Now()); !isOOM(&r) || !bytes.Contains(r.Text, []byte("{full}")) {

@@ -35,7 +35,7 @@ func realTimeUse(node ast.Node) string {
 // The simulation runs these packages on one goroutine, so they must wait only through their Clock.
 func TestPurePackagesUseNoRealTime(t *testing.T) {
 	const adapter = "redlock/clock.go" // for callers outside the simulation
-	files := map[string]int{"redlock": 0, "redlock/membership": 0, "redlock/register": 0, "redlock/register/acceptor": 0, "internal/keystore": 0, "internal/absence": 0}
+	files := map[string]int{"redlock": 0, "redlock/membership": 0, "redlock/register": 0, "redlock/register/acceptor": 0, "redlock/keystore": 0, "internal/absence": 0}
 	var adapted []string
 	for name, file := range parseProduct(t) {
 		if _, pure := files[path.Dir(name)]; !pure {

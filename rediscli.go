@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/redact"
 	"redlock-proxy/internal/unixsocket"
-	"redlock-proxy/redlock/dial"
 )
 
 // redisCLI is the part of redis-cli that container health checks use: it sends one

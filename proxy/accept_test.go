@@ -10,8 +10,8 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/proxy/internal/wire"
-	"redlock-proxy/proxy/status/locktest"
 	"redlock-proxy/resp"
 )
 

@@ -3,10 +3,10 @@ package proxy
 import (
 	"slices"
 
+	"redlock-proxy/internal/catalog"
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/acl"
-	"redlock-proxy/resp/catalog"
+	"redlock-proxy/proxy/internal/acl"
 )
 
 // denialOnData checks a command for the data backend, and returns its name.

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/catalog"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/internal/acl"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock/pubsub"
-	"redlock-proxy/resp/catalog"
 )
 
 // forbidden answers a command that the user may not run, or not on these keys or

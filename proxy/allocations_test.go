@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	dialer "redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	dialer "redlock-proxy/redlock/dial"
 )
 
 // releasingQuorum is an instantQuorum whose releases find their token.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/redlock"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/internal/migrate/moving"
 	"redlock-proxy/redlock/membership"
 )
 

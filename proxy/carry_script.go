@@ -6,9 +6,9 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/exec"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/resp/commands"
 )
 
 // discoverKeys repeats a script until all keys that it uses have been carried. Each run is routed

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 const renewHolds = "local kept = 0 for n = 1, redis.call('hget',KEYS[1],'me') do kept = kept + redis.call('pexpire',KEYS[1]..':'..n,600000) end return kept"

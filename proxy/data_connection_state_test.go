@@ -12,8 +12,8 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	direct "redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // himportEntry is HIMPORT in the reply to COMMAND. Nothing in it shows the connection state.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	direct "redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // In these tests nothing but the disconnect can end a command, so they need no bound on time.

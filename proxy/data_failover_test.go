@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	direct "redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/proxy/data"
-	direct "redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 // serveBackend starts a proxy with the lock keys lock:* in front of a data backend.

@@ -1,6 +1,6 @@
 package proxy
 
-import "redlock-proxy/proxy/status"
+import "redlock-proxy/proxy/internal/status"
 
 // watchData looks for unsafe uses of the data backend until the server shuts down.
 func (s *Server) watchData() {

@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"redlock-proxy/proxy/data"
-	direct "redlock-proxy/redlock/dial"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/proxy/internal/data"
 )
 
 // withKeys gives the proxy of serveData other patterns.

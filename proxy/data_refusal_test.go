@@ -3,10 +3,10 @@ package proxy
 import (
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestCarryWithoutAQuorumKeepsTheErrorCode(t *testing.T) {

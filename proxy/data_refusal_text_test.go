@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 const whyInMulti = "send it before MULTI or after EXEC"

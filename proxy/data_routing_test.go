@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	direct "redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv"
-	direct "redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 const prefixedAcquire = `return redis.call('set','lock:'..KEYS[1],ARGV[1],'NX','EX',60)`

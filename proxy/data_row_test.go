@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
-	direct "redlock-proxy/redlock/dial"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/proxy/internal/data"
 )
 
 // holding is a log that holds whoever writes of a key to it.

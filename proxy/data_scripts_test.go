@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/proxy/data"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 )
 
 // countingScript returns a script of its own for each name.

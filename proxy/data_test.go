@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
-	direct "redlock-proxy/redlock/dial"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 // serveData starts a server that keeps the locks lock:* and passes on everything else.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 const tooLargeHeader = "*3\r\n$3\r\nSET\r\n$4\r\npage\r\n$20000000"

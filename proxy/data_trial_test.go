@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 const takeJob = `"redis.call('rpush',KEYS[1],1) return redis.call('set',ARGV[1]..':lock','t','PX',600000)"`

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 const (

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/admin"
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/admin"
+	"redlock-proxy/proxy/internal/commands"
+	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/realredis"
 )
 
 // startRedis runs a redis-server until the test ends and returns its address.

@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // Redis 8.8 sends the old value and then the error, which shifts all later replies.

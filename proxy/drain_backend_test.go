@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/membership"
 )
 

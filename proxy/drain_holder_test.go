@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/internal/cluster"
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock/masters"
 )
 

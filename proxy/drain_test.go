@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 )
 
 // get sends a lock command and has it answered.

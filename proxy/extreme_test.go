@@ -19,9 +19,9 @@ import (
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/realredis"
 )
 
 var extremeRounds = flag.Int("extreme.rounds", 0, "how often TestExtremeArguments calls each command and function in each engine")

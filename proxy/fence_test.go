@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/redlock"
 )
 

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/moving"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/migrate/moving"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // A client like Lettuce repeats every command that has no reply when its connection closes.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/proxy/acl"
+	"redlock-proxy/proxy/internal/acl"
 	"redlock-proxy/redlock/masters"
 )
 

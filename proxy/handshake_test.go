@@ -3,7 +3,7 @@ package proxy
 import (
 	"testing"
 
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/proxy/internal/status/locktest"
 )
 
 // exchange is one command of a handshake and the reply that lets the client go

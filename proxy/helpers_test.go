@@ -92,7 +92,9 @@ func checkGoroutines(t testing.TB) {
 	for start := time.Now(); time.Since(start) < patience; time.Sleep(time.Millisecond) {
 		left = ""
 		for _, g := range strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
-			if strings.Contains(g, "proxy.(*session)") || strings.Contains(g, "redlock-proxy/proxy/internal/") || strings.Contains(g, "redcon") {
+			// The test closes its data backend after the server, so TestMain checks those goroutines.
+			inServer := strings.Count(g, "redlock-proxy/proxy/internal/") > strings.Count(g, "redlock-proxy/proxy/internal/data")
+			if strings.Contains(g, "proxy.(*session)") || inServer || strings.Contains(g, "redcon") {
 				left += g + "\n\n"
 			}
 		}

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/descriptor"
+	direct "redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv"
-	direct "redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 func serveEmbeddedWith(t *testing.T, cfg Config) (*Server, string) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"redlock-proxy/proxy/data"
-	upstream "redlock-proxy/redlock/dial"
+	upstream "redlock-proxy/internal/dial"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/pubsub"
 )
 

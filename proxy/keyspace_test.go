@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"redlock-proxy/proxy/status/locktest"
-	"redlock-proxy/redlock/glob"
+	"redlock-proxy/internal/glob"
+	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/redlock/masters"
 )
 

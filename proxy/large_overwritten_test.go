@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 // overwritten returns the names of n keys, and a pipeline that stores a value in the register at each.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestNoQuorumNamesALargeValue(t *testing.T) {

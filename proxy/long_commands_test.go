@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp/realredis"
 )
 
 // lockNames returns n lock keys, each preceded by a space.

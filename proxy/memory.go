@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 )
 
 // memory is what the buffers of all connections hold together: commands that

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"redlock-proxy/internal/cgroup"
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 )
 
 // cgroup v2 charges socket buffers to the memory limit, and the budget in memory.go does not see them.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 )
 
 // fakeSockets stands for the socket buffers of a cgroup.

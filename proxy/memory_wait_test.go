@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/admission"
-	request "redlock-proxy/redlock/dial"
+	request "redlock-proxy/internal/dial"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/register"
-	"redlock-proxy/resp/keyspace"
 )
 
 // heldAcquire is a client whose acquire of consensus keys waits in the register.

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // runMovingLock returns a client that holds lock:a on the backend, in database 3, during a move to the masters.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/internal/scriptkeys"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/membership"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv/oracle"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // identify returns the kind of the real server at addr.

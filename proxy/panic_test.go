@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock"
 	"redlock-proxy/resp"
 )

@@ -3,7 +3,7 @@ package proxy
 import (
 	"strings"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/redlock/pubsub"
 )

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/pubsub"
-	"redlock-proxy/resp/realredis"
 )
 
 // Scripts that publish, after what the libraries do: Spring Integration's

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"weak"
 
-	"redlock-proxy/internal/keystore"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
 // The register keeps a finished turn until its next tick, and until every master has answered. No

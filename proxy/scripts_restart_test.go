@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"redlock-proxy/proxy/data"
-	direct "redlock-proxy/redlock/dial"
+	direct "redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/masters"
-	"redlock-proxy/resp/realredis"
 )
 
 // scriptPeer is one of several proxies on the same master.

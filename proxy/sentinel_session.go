@@ -3,12 +3,12 @@ package proxy
 import (
 	"bytes"
 
+	"redlock-proxy/internal/catalog"
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/admin"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/catalog"
 )
 
 // serveSentinel answers a command on the Sentinel port. It reports whether to read on.

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/proxy/internal/status/locktest"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/masters"
 	"redlock-proxy/redlock/register"
-	"redlock-proxy/resp/keyspace"
 )
 
 // resetAll works like reset_all of python-redis-lock.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"redlock-proxy/proxy/moving"
+	"redlock-proxy/proxy/internal/migrate/moving"
 	"redlock-proxy/redlock/membership"
 )
 

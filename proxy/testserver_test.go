@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/admin"
-	"redlock-proxy/proxy/status/locktest"
+	"redlock-proxy/proxy/internal/admin"
+	"redlock-proxy/proxy/internal/status/locktest"
 )
 
 // newTestServer returns a server and a connection to it.

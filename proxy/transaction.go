@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/admin"
+	"redlock-proxy/proxy/internal/admin"
+	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/forward"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
 )
 
 // Texts of Redis for transactions, and our own.

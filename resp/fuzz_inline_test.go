@@ -10,7 +10,7 @@ import (
 
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/internal/testenv/oracle"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // FuzzInlineAgainstRedis: a line means to the guard what it means to Redis. A

@@ -13,7 +13,7 @@ import (
 
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/internal/testenv/oracle"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // converse sends in and returns what comes back, and how it ends: closed, or

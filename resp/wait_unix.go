@@ -8,7 +8,7 @@ import (
 	"os"
 	"syscall"
 
-	"redlock-proxy/redlock/socket"
+	"redlock-proxy/internal/socket"
 )
 
 // useSocket makes the guard read from the socket itself, which allows it to

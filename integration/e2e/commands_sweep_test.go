@@ -15,7 +15,7 @@ import (
 
 	"redlock-proxy/integration/internal/harness"
 	"redlock-proxy/integration/internal/tier"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // The test sends each command of a server to that server and through the proxy, on the same data.

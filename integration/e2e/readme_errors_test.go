@@ -22,7 +22,7 @@ var notErrors = regexp.MustCompile(`^(CLIENT|CLUSTER|COMMAND|CONFIG|LATENCY|MEMO
 // literals are the strings in the sources of the packages that answer clients.
 func literals(t *testing.T) (all []string) {
 	t.Helper()
-	for _, dir := range []string{"proxy", "resp", "redlock", "internal/fault", "internal/keystore"} {
+	for _, dir := range []string{"proxy", "resp", "redlock", "internal/catalog", "internal/dial", "internal/fault", "internal/healthcheck"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 				return err

@@ -12,7 +12,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/testenv/oracle"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 func words(call string) [][]byte { return bytes.Fields([]byte(call)) }

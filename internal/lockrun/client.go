@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/redlock/dial"
 )
 
 // client sends commands to one proxy, and moves on to the next one after an error. It is not safe

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"testing"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 func TestRedirection(t *testing.T) {

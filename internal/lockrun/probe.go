@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/wait"
-	"redlock-proxy/redlock/dial"
 )
 
 const (

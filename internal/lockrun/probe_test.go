@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // probeFor probes a proxy whose lock is free for the first part of every second.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // slotServer plays a proxy on which every slot seems free. It answers each key's acquire with a fixed reply,

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // countsPerSecond limits the counts for PUBLISH, each of which costs a server as much as ten messages.

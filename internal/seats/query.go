@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 func TestMergeDropsOnlyWhatAQuorumDenies(t *testing.T) {

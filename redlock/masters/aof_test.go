@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 func TestSettingsChangeReportsButNotAdmission(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"net"
 	"syscall"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/membership"
 )
 

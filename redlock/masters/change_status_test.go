@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestStatusNamesTheCommandAfterAnInterruptedRefill(t *testing.T) {

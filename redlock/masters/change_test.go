@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // quorumOf is a quorum of the first n servers, and two proxies that know all.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/abstain"
-	"redlock-proxy/resp/realredis"
 )
 
 // TestAnswersOfAClusterAreFailedVotes: a node without slots says CLUSTERDOWN,

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/register/acceptor"
-	"redlock-proxy/resp/realredis"
 )
 
 // takeSteps has a server take some steps in one script call.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/timing"
-	"redlock-proxy/redlock/dial"
 )
 
 // request is a group of commands that awaits its replies. Every request ends with the

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/health"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestHealthReportsMastersThatAreTooFar(t *testing.T) {

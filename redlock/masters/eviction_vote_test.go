@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/health"
-	"redlock-proxy/resp/realredis"
 )
 
 // evictingCluster holds one lock on masters whose policy changed while the proxy was connected.

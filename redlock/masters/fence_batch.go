@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"sync"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/masters/internal/codec"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 )
 
 func TestFenceBatchesAnswerEachRequest(t *testing.T) {

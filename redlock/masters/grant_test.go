@@ -1,9 +1,9 @@
 package masters
 
 import (
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
-	"redlock-proxy/resp/realredis"
 	"testing"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp/realredis"
 )
 
 // change stores every value with an infinite horizon, as earlier releases left it after

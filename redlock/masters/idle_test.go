@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestStoredOffsetsStandIn(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/register/acceptor"
 )
 

@@ -3,7 +3,7 @@ package masters
 import (
 	_ "embed"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/membership"
 )
 

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/register/acceptor"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestMasterRefusesAReadThatMissesAShownCopy(t *testing.T) {

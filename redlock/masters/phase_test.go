@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // openAsking opens a cluster whose first phase is what the test sends.

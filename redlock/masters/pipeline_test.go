@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // distantServer is a server whose replies are delayed.

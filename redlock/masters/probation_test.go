@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/abstain"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestProbationLikeRealRedis(t *testing.T) {

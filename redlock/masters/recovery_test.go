@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestQuorumOfOneGrowsWithoutDelayedRestart(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/membership"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // allRefuse waits until all masters are reported to refuse something, or nothing.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // A step of a master's clock is in the report, with its size, and the offset as

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // rueidisConn is the connection as rueidis has it. Each Write gives whole

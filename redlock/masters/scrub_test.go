@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 // pauseScrub gives the scrub's lease to another proxy. A test that makes masters differ needs

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 func TestArrivingRepliesKeepAConnectionOpen(t *testing.T) {

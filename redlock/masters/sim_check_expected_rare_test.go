@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
 // This file recognizes the expected failures that need several faults or

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/membership"
 )
 

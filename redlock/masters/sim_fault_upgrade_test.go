@@ -7,9 +7,9 @@ import (
 
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/keyspace"
 )
 
 // This file upgrades a quorum from record format 3. Its first proxies stand for release 0.11.0:

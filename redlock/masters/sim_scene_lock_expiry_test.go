@@ -6,7 +6,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file has the scenes of padding and of votes on a TTL. See "Expiry" in redlock/README.md.

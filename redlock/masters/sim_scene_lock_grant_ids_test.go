@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/codec"
-	"redlock-proxy/resp/keyspace"
 )
 
 // This file has the scenes of locks that share a token. See "Grant IDs" in redlock/README.md.

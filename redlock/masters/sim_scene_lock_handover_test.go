@@ -7,8 +7,8 @@ import (
 	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/keyspace"
 )
 
 // This file has the scenes of commands that continue in the register. See "Handover" in redlock/README.md.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/admission"
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/register"
 )
 

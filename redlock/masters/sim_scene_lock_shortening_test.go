@@ -6,7 +6,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file has the scenes of commands that reduce a TTL. See "Shortening" in redlock/README.md.

@@ -8,7 +8,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file has the scenes of commands that are in flight during a membership change.

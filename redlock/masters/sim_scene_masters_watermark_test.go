@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/keyspace"
 )
 
 // This file has the scenes of the max-expiry watermark: how proxies raise, measure and wait for it.

@@ -7,12 +7,12 @@ import (
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/register/acceptor"
-	"redlock-proxy/resp/keyspace"
 )
 
-// This file has the scenes of "Adoption" in internal/keystore/README.md, and the table of the key store's rules.
+// This file has the scenes of "Adoption" in redlock/keystore/README.md, and the table of the key store's rules.
 
 // TestSimulatedKeyspaceRules checks that each schedule fails without a rule, and passes with it.
 func TestSimulatedKeyspaceRules(t *testing.T) {

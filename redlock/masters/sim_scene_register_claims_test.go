@@ -8,11 +8,11 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/keyspace"
 )
 
-// This file has the workload and the scenes of one-time tokens. See "Claims" in internal/keystore/README.md.
+// This file has the workload and the scenes of one-time tokens. See "Claims" in redlock/keystore/README.md.
 
 // oneTimeToken is a key that a plain SET created, and the count of its claims.
 type oneTimeToken struct {

@@ -7,7 +7,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file has the scenes of promises and Accepts. See "Rounds" in redlock/register/README.md.

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
-// This file has the scenes of "Transactions over several groups" in internal/keystore/README.md.
+// This file has the scenes of "Transactions over several groups" in redlock/keystore/README.md.
 
 // changeBetweenReads runs a script that reads a, b and c, and then runs more commands. It did not
 // declare c, and gets to it only after change. valid gets the values of a and c.

@@ -6,7 +6,7 @@ import (
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file has the scenes of the single-fault simulation. The first ones reproduce its expected failures.

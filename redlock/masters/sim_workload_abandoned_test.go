@@ -9,10 +9,10 @@ import (
 	"time"
 
 	presence "redlock-proxy/internal/absence"
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
 // The clients in this file behave like real ones. After a timeout or an error they move to another

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/masters/internal/codec"
 )
 

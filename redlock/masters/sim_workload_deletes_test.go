@@ -8,7 +8,7 @@ import (
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // This file races the deletes of a lock, and counts how many of them answer 1.

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/internal/stage"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/internal/rules"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/keyspace"
 )
 
 // This file has the workloads that share keys between Redlock and the register.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/finding"
 	"redlock-proxy/internal/timing"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/health"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )

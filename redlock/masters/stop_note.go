@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/membership"
 )
 

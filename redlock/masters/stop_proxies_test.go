@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 func TestOKToStopNoticesAStoppedProxy(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/grants"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters/internal/codec"
-	"redlock-proxy/resp/realredis"
 )
 
 func awaitStop(t *testing.T, c *Cluster, what string, holds func(health.Stop) bool) (stop health.Stop) {

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/membership"
 )

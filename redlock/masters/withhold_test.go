@@ -8,10 +8,10 @@ import (
 
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/register/acceptor"
-	"redlock-proxy/resp/realredis"
 )
 
 // An embedded master shows every value. This file models what the scripts withhold, for the simulation.

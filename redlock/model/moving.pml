@@ -1,4 +1,4 @@
-/* Locks that move between the masters and the Redis that has everything else (proxy/moving, membership/phase.go).  Safety only.
+/* Locks that move between the masters and the Redis that has everything else (proxy/internal/migrate/moving, membership/phase.go).  Safety only.
  *
  * Two clients of one lock, each at a proxy of its own.  What the masters are to each other is up to the other models: here they are one place, the
  * data Redis is the other one, and a phase is in force when a majority has it.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // played runs a test in virtual time, on a connected bus whose masters the test plays.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // conns are what a link has of its master: a connection that publishes, and one that

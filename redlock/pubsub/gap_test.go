@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // watchGaps returns a bus with a subscription to "jobs" on every server, and counts its gaps.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/redlock/dial"
 )
 
 // Subscribers cannot tell a master that missed a message from one that lags. They would take its

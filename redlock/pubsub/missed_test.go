@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // outage disconnects a link, and holds its next connection back, as a stalled master does.

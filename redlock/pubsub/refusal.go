@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // A master can refuse a subscription, for example at its maxmemory. The link asks again on the

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/seats"
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/redlock/dial"
 )
 
 const (

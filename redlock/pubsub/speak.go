@@ -4,8 +4,8 @@ import (
 	"runtime"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/wait"
-	"redlock-proxy/redlock/dial"
 )
 
 // A link does not wait for the answers to a batch before it writes the next. A message therefore

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/seats"
 	"redlock-proxy/internal/wait"
-	"redlock-proxy/redlock/dial"
 )
 
 // These bounds keep surveys from crowding out publications, and from stalling a master.

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/seats"
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 func openSingle(t *testing.T, servers ...*realredis.Server) *Bus {

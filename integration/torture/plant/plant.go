@@ -80,19 +80,19 @@ var Bugs = []Bug{{
 	AnyLoss: true,
 }, {
 	Name:   "the register ignores the lock that it takes over",
-	File:   "internal/keystore/adopt.go",
+	File:   "redlock/keystore/adopt.go",
 	Old:    "if held {",
 	New:    "if false {",
 	Finder: caller.Mixed,
 }, {
 	Name:   "an interrupted transaction is completed only in its primary",
-	File:   "internal/keystore/intent.go",
+	File:   "redlock/keystore/intent.go",
 	Old:    "s.release(c.ID, c.Patches, func(",
 	New:    "if !s.runs(&intent{ID: c.ID, Primary: primary}) { c.Patches = c.Patches[:1] }; s.release(c.ID, c.Patches, func(",
 	Finder: caller.Transactions,
 }, {
 	Name:   "a transaction fails instead of waiting for another",
-	File:   "internal/keystore/transaction.go",
+	File:   "redlock/keystore/transaction.go",
 	Old:    "x.s.await(group, other, x.resume)",
 	New:    "x.abort(errContended)",
 	Finder: caller.Contention,

@@ -1,6 +1,6 @@
 package cluster
 
-import "redlock-proxy/resp/keyspace"
+import "redlock-proxy/redlock/keyspace"
 
 const slots = 16384
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // Clients notice a killed leader at once, and ask for the leader long before its heartbeats are

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // standby returns a monitor that does not tick, and is linked to a leader at the given address.

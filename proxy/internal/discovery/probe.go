@@ -10,7 +10,7 @@ import (
 	"errors"
 	"fmt"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // A probe is SENTINEL HEARTBEAT token. The token and the certificate to expect come

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/internal/keystore"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
 // A pop takes round trips, during which its client may leave. Redis would have replied before

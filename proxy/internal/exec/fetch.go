@@ -9,7 +9,7 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/locktrace"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // A job that lacks a large value has had no effect. It joins its connection's queue of fetches, takes

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"redlock-proxy/internal/admission"
-	"redlock-proxy/internal/keystore"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/register"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/proxy/internal/commands"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // Redisson deletes its unlock marker after each release, and does not wait for the reply. That

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/internal/commands"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/keyspace"
 )
 
 // A command that runs on real values changes only a private copy of them, so a panic can fail just

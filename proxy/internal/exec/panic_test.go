@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/locktrace"
-	"redlock-proxy/resp/commands"
 )
 
 func TestPanicOutsideTheRegisterBecomesAnErrorReply(t *testing.T) {

@@ -1,6 +1,6 @@
 package exec
 
-import "redlock-proxy/internal/keystore"
+import "redlock-proxy/redlock/keystore"
 
 // If a migration disconnects a client, its lock may have been granted on the other side too. The client
 // releases only that one, so a grant in the register is revoked, as [redlock.Op.Revoke] does for Redlock.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 var errHeldOnBackend = fault.New(fault.Migration, "ERR redlock-proxy: this lock also exists on the data backend, so it may be held there; "+

@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
 	"redlock-proxy/proxy/internal/cluster"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
 )

@@ -7,9 +7,9 @@ import (
 
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/pipeline"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/keyspace"
 )
 
 var errLockDatabase = fault.New(fault.Limit, "ERR DB index is out of range for lock keys, which need a database from 0 to 15")

@@ -6,8 +6,8 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/resp/commands"
 )
 
 // While keys are carried to the masters, the proxy runs scripts itself. A script that computes key

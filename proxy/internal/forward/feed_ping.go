@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/tracking"
 )

@@ -3,7 +3,7 @@ package forward
 import (
 	"strings"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/resp"
 )

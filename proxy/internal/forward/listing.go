@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/scriptkeys"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/proxy/internal/scriptkeys"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"
 )

@@ -2,9 +2,9 @@ package forward
 
 import (
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/proxy/internal/migrate/moving"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/proxy/moving"
 	"redlock-proxy/redlock/membership"
 	"redlock-proxy/resp"
 )

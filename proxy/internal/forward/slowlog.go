@@ -5,12 +5,12 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/pipeline"
 	"redlock-proxy/proxy/internal/slowlog"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/keyspace"
 )
 
 // defaultSlowlogCount is how many entries SLOWLOG GET returns without a count, as on Redis.

@@ -3,7 +3,7 @@ package forward
 import (
 	"bytes"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/resp"
 )
 

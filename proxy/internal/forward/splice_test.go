@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 type recorder struct {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/redlock/dial"
 )
 
 // blockers counts a client's unanswered blocking commands on the data backend.

@@ -1,9 +1,9 @@
 package forward
 
 import (
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/commands"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/lockuse"
-	"redlock-proxy/resp/commands"
 )
 
 // noteUnprotected shows a forwarded command to the detection of unprotected locks.

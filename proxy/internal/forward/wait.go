@@ -7,11 +7,11 @@ import (
 	"github.com/tidwall/redcon"
 
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/internal/replication"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/pipeline"
-	"redlock-proxy/proxy/internal/replication"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/keyspace"
 )
 
 // WAIT and WAITAOF concern only the client's writes to the data backend, because the reply to a

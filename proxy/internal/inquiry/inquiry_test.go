@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/pubsub"
-	"redlock-proxy/resp/realredis"
 )
 
 type note struct {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/redlock/glob"
+	"redlock-proxy/internal/glob"
 )
 
 func TestSoundsLikeLock(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // trace is what one run has done with one key.

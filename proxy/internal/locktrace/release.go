@@ -7,7 +7,7 @@ import (
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock/keystore"
 )
 
 // The key store drops the late release of a client that has departed, but must run its other writes.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"redlock-proxy/resp/commands"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/proxy/internal/commands"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // Action is what a command did with a lock.

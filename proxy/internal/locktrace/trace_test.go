@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/locktrace"
-	"redlock-proxy/resp/commands"
 )
 
 func TestReleasesAreToldFromCounters(t *testing.T) {

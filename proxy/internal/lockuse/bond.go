@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"redlock-proxy/internal/descriptor"
-	"redlock-proxy/internal/keystore"
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/keystore"
 )
 
 // bond is the keys of a unit that has several. They must be on one side.

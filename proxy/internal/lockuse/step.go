@@ -2,7 +2,7 @@ package lockuse
 
 import (
 	"redlock-proxy/internal/descriptor"
-	"redlock-proxy/internal/scriptkeys"
+	"redlock-proxy/proxy/internal/scriptkeys"
 )
 
 // Step is the part that a command can play in the life of a lock. The proxy, which cannot see

@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"redlock-proxy/proxy/status"
+	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/resp"
 )
 

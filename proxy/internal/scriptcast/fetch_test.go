@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redlock-proxy/internal/descriptor"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/proxy/internal/inquiry"
-	"redlock-proxy/resp/realredis"
 )
 
 // newProxy returns a Caster that may not be subscribed yet.

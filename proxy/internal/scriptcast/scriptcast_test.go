@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/pubsub"
-	"redlock-proxy/resp/realredis"
 )
 
 func openBus(t *testing.T, master *realredis.Server) *pubsub.Bus {

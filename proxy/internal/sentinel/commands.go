@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"redlock-proxy/internal/catalog"
 	"redlock-proxy/proxy/internal/discovery"
 	"redlock-proxy/proxy/internal/wire"
 	"redlock-proxy/resp"
-	"redlock-proxy/resp/catalog"
 )
 
 // query answers one command from one view.

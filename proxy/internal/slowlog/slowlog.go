@@ -13,7 +13,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/resp"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // Request is a CLIENT TRACKING ON. It is not modified once a [State] has it.

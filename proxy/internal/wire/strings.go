@@ -1,6 +1,6 @@
 package wire
 
-import "redlock-proxy/redlock/dial"
+import "redlock-proxy/internal/dial"
 
 // AppendList appends an array of bulk strings, which is also the encoding of a command.
 func AppendList[T string | []byte](dst []byte, items ...T) []byte {

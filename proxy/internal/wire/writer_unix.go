@@ -5,7 +5,7 @@ package wire
 import (
 	"syscall"
 
-	"redlock-proxy/redlock/socket"
+	"redlock-proxy/internal/socket"
 )
 
 const canWriteNow = true

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 func TestProbeDoesNotBlamePermissionsForALostConnection(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"testing"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/movable"
-	"redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
 )
 
 // meter is a connection that counts the server's work in each round trip: the commands whose cost

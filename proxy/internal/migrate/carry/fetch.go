@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 )
 
 const (

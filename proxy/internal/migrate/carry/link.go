@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/movable"
-	"redlock-proxy/redlock/dial"
 )
 
 //go:embed step.lua

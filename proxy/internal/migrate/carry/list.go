@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/proxy/data"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/redlock/masters"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"redlock-proxy/proxy/internal/replication"
+	"redlock-proxy/internal/replication"
 )
 
 // workingMemory is what marks, scripts and connections take on a server.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"redlock-proxy/resp/keyspace"
+	"redlock-proxy/redlock/keyspace"
 )
 
 // These bound the memory of [Prefixes], and the message in which another proxy receives them.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"redlock-proxy/proxy/data"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/movable"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"redlock-proxy/internal/descriptor"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 //go:embed backend.lua

@@ -14,9 +14,9 @@ import (
 	"hash/maphash"
 	"strings"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/keyspace"
 )
 
 // MaxBytes is the size of the largest key that a script reads or moves in one piece.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 // add adds a string of some size, and returns the reason why it cannot be carried.

@@ -2,12 +2,12 @@ package codec_test
 
 import (
 	"fmt"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 	"strings"
 	"testing"
 	"time"

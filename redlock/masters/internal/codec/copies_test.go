@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 )
 
 func overwrite(value []byte, ttl int64) *redlock.Call {

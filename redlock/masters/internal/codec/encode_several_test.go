@@ -1,11 +1,11 @@
 package codec_test
 
 import (
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 	"testing"
 	"time"
 )

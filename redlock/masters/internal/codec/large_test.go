@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/register/acceptor"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestMasterWithholdsALargeValueAndChangesNothing(t *testing.T) {

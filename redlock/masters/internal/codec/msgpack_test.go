@@ -1,9 +1,9 @@
 package codec_test
 
 import (
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 	"strings"
 	"testing"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 )
 
 // TestScriptsReportAndGuardThePadding meets a copy in its padding with each script.

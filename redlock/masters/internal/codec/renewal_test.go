@@ -3,9 +3,9 @@ package codec_test
 import (
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
-	"redlock-proxy/resp/realredis"
 )
 
 func TestRenewalSkipsACopyBelowItsFloor(t *testing.T) {

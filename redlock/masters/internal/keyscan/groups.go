@@ -3,7 +3,7 @@ package keyscan
 import (
 	"errors"
 	"maps"
-	"redlock-proxy/internal/keystore"
+	"redlock-proxy/redlock/keystore"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/register"
 	"redlock-proxy/redlock/register/acceptor"

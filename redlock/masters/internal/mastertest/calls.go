@@ -2,8 +2,8 @@ package mastertest
 
 import (
 	"cmp"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"redlock-proxy/redlock/masters/internal/skew"
 	"slices"

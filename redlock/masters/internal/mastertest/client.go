@@ -8,9 +8,9 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv"
-	"redlock-proxy/redlock/dial"
-	"redlock-proxy/resp/realredis"
+	"redlock-proxy/internal/testenv/realredis"
 )
 
 // Client is a plain rueidis client of a server, and a connection that shows its

@@ -2,10 +2,10 @@ package mastertest
 
 import (
 	"fmt"
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/realredis"
 	"testing"
 	"time"
 )

@@ -1,8 +1,8 @@
 package replica
 
 import (
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock"
-	"redlock-proxy/redlock/dial"
 	"redlock-proxy/redlock/masters/internal/codec"
 	"slices"
 )

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/register"
-	"redlock-proxy/resp/realredis"
 )
 
 // A script blocks the master for as long as it reads, even if it returns only part of each value.

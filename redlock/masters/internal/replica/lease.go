@@ -4,7 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"errors"
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 	"redlock-proxy/redlock/membership"
 	"strconv"
 	"strings"

@@ -2,10 +2,10 @@ package replica_test
 
 import (
 	"errors"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
-	"redlock-proxy/resp/realredis"
 	"strconv"
 	"testing"
 	"time"

@@ -1,10 +1,10 @@
 package replica
 
 import (
+	"redlock-proxy/internal/glob"
 	"redlock-proxy/internal/keyname"
-	"redlock-proxy/redlock/glob"
+	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/keyspace"
 	"slices"
 	"strings"
 )

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redlock-proxy/redlock/dial"
+	"redlock-proxy/internal/dial"
 )
 
 func TestBatchesAreBoundedInKeysAndBytes(t *testing.T) {

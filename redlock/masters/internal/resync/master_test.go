@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/stage"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/internal/timing"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters/internal/mastertest"
 	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/masters/internal/task"
 	"redlock-proxy/redlock/membership"
-	"redlock-proxy/resp/realredis"
 )
 
 const (

@@ -1,0 +1,93 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"redlock-proxy/internal/dial"
+)
+
+// Left is some locks, of which an operator is told.
+type Left struct {
+	More bool // than were added
+
+	n       int
+	first   []string
+	longest time.Duration
+	endless string // one that has no end
+}
+
+// Add adds one; without an end its remaining time is negative.
+func (l *Left) Add(key string, ttl time.Duration) {
+	if l.n++; len(l.first) < 3 {
+		l.first = append(l.first, fmt.Sprintf("%.64q", key))
+	}
+	if l.longest = max(l.longest, ttl); ttl < 0 {
+		l.endless = fmt.Sprintf("%.64q", key)
+	}
+}
+
+// String is empty if there are none.
+func (l *Left) String() string {
+	if l.n == 0 && !l.More {
+		return ""
+	}
+	text := fmt.Sprintf("%d, including %s; longest TTL %s", l.n, strings.Join(l.first, ", "), max(l.longest.Round(time.Second), time.Second))
+	if l.More {
+		text = "more than " + text
+	}
+	if l.endless != "" {
+		text += fmt.Sprintf(", and %s has no TTL", l.endless)
+	}
+	return text
+}
+
+// Locks tells of all locks that are on this server, in whatever database. It remembers them for
+// [Redis.KnowsLock].
+func (r *Redis) Locks(ctx context.Context) (string, error) {
+	var left Left
+	err := r.eachLock(ctx, r.isLockItself, func(db int, key string, ttl time.Duration) {
+		left.Add(key, ttl)
+		r.known.add(lockName{db, key}, ttl)
+	})
+	return left.unless(err)
+}
+
+// LocksUnder is Locks for the keys that are locks by any of these routings, and their companions.
+func (r *Redis) LocksUnder(ctx context.Context, routings []Routing) (string, error) {
+	var matchers []func([]byte) bool
+	for _, routing := range routings {
+		matchers = append(matchers, routing.Matcher())
+	}
+	isLock := func(key []byte) bool {
+		return slices.ContainsFunc(matchers, func(matches func([]byte) bool) bool { return matches(key) })
+	}
+	var left Left
+	err := r.eachLock(ctx, isLock, func(_ int, key string, ttl time.Duration) { left.Add(key, ttl) })
+	return left.unless(err)
+}
+
+// unless returns the text of a scan's result, or the error that has ended the scan.
+func (l *Left) unless(err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	return l.String(), nil
+}
+
+func (r *Redis) eachLock(ctx context.Context, isLock func(key []byte) bool, note func(db int, key string, ttl time.Duration)) error {
+	conn, err := r.open(ctx)
+	if err != nil {
+		return r.unreachable(err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	c := &dial.Conn{Conn: conn}
+	// Right after the start, clients wait for the scan.
+	return scanAll(ctx, c, pace{pause: 1, from: r.opened.Add(time.Second)}, time.Minute, func(db int, keys []dial.Reply) error {
+		return lockTTLs(c, lockKeysOf(keys, isLock), func(key string, ttl time.Duration) { note(db, key, ttl) })
+	})
+}

@@ -1,0 +1,71 @@
+package data
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"redlock-proxy/internal/dial"
+)
+
+// Routing is where a proxy sends which keys.
+type Routing struct {
+	Application string
+	LockKeys    []string
+	DataKeys    []string
+	Address     string // of the backend; it may differ between networks
+	RunID       string // of the backend; empty if it is unknown
+}
+
+// Routing returns that of this proxy.
+func (r *Redis) Routing() Routing {
+	return Routing{Application: r.cfg.Application, LockKeys: r.cfg.LockKeys, DataKeys: r.cfg.DataKeys, Address: r.Address(), RunID: r.identity().runID}
+}
+
+// Digest is equal for routings that put every key on the same side.
+func (p Routing) Digest() string {
+	set := func(patterns []string) []string { return slices.Compact(slices.Sorted(slices.Values(patterns))) }
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", set(p.LockKeys), set(p.DataKeys)))
+	return hex.EncodeToString(sum[:8])
+}
+
+// SharesBackend reports whether both are known to use one server.
+func (p Routing) SharesBackend(other Routing) bool {
+	if p.RunID == "" || other.RunID == "" {
+		return p.Address == other.Address
+	}
+	return p.RunID == other.RunID
+}
+
+// Matcher returns [Redis.IsLock] of a proxy with this routing.
+func (p Routing) Matcher() func(key []byte) bool {
+	return (&Redis{cfg: Config{LockKeys: p.LockKeys, DataKeys: p.DataKeys}}).IsLock
+}
+
+// DeniedError is the backend's lasting refusal of a command of the proxy's own.
+type DeniedError struct{ Command, Reply string }
+
+func (e *DeniedError) Error() string { return e.Command + ": " + e.Reply }
+
+func require(c *dial.Conn, args ...string) (dial.Reply, error) {
+	reply, err := query(c, dial.Timeout, args...)
+	if err == nil && reply.IsError() {
+		err = replyError(strings.Join(args[:2], " "), reply)
+	}
+	return reply, err
+}
+
+func replyError(command string, reply dial.Reply) error {
+	if isDenial(reply) {
+		return &DeniedError{Command: command, Reply: reply.Text}
+	}
+	return fmt.Errorf("%s: %s", command, reply.Text)
+}
+
+// isDenial tells a forbidden or unknown command from a passing state, such as LOADING or BUSY.
+func isDenial(reply dial.Reply) bool {
+	code := dial.ErrorCode(reply.Text)
+	return code == "NOPERM" || code == "ERR"
+}

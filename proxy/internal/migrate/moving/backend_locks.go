@@ -1,0 +1,126 @@
+package moving
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"redlock-proxy/internal/dial"
+	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/redlock/membership"
+)
+
+// While locks are on the masters, a lock key on the data backend may have a holder that the masters do
+// not know. A new quorum therefore starts with its locks on such a backend. An existing one never moves
+// on its own, because one stale key would end its protection. It reports the keys, and does not grant them.
+
+const (
+	// The backend is scanned again after rescanSoon if it had lock keys, otherwise after
+	// rescanRarely, and in both cases after at least scanPace times the scan's duration.
+	rescanSoon   = 3 * time.Second
+	rescanRarely = 10 * time.Minute
+	scanPace     = 20
+
+	// recheckInterval is the pause between checks of the keys that a scan has found.
+	recheckInterval = time.Second
+	// firstScanWait is how long a starting proxy delays its clients for the first scan.
+	firstScanWait = 500 * time.Millisecond
+)
+
+// MayKnowBackendLocks reports whether [data.Redis.KnowsLock] applies to a term, and is true for any key.
+func (m *Moves) MayKnowBackendLocks(t *Term) bool {
+	return m.KnowsAnyLock() && m.findings.scanning.Load() == t
+}
+
+// AwaitFirstScan gives [Moves.Watch] a moment to scan the backend. Without it, a client that polls a
+// lock would acquire it before the proxy has found it there.
+func (m *Moves) AwaitFirstScan() {
+	select {
+	case <-m.findings.firstScan:
+	case <-time.After(firstScanWait):
+	}
+}
+
+// watchBackend scans for lock keys while locks are on the masters, first when that term begins.
+func (m *Moves) watchBackend(ctx context.Context, log *slog.Logger) {
+	if len(m.LockKeys()) == 0 {
+		close(m.findings.firstScan)
+		return
+	}
+	s := scanner{Moves: m, log: log}
+	_, _ = m.Await(ctx, firstScanWait) // without a term, a later attempt scans
+	s.scanIfDue(ctx)
+	close(m.findings.firstScan)
+	for ; ctx.Err() == nil; dial.Pause(ctx, lease/2) {
+		s.scanIfDue(ctx)
+	}
+}
+
+// scanner is the state of [Moves.watchBackend].
+type scanner struct {
+	*Moves
+	log     *slog.Logger
+	due     time.Time
+	warning sync.Once
+}
+
+func (s *scanner) scanIfDue(ctx context.Context) {
+	t, begun, f := s.Present(), time.Now(), s.findings
+	if _, up := s.Redis.State(); !up || t == nil || t.Place() != membership.OnMasters {
+		return
+	}
+	if t != f.scanning.Load() { // a new term is scanned at once
+		s.ForgetLocks()
+		f.scanning.Store(t)
+	} else if begun.Before(s.due) {
+		return
+	}
+	left, err := s.Locks(ctx)
+	if err != nil && ctx.Err() == nil {
+		s.warning.Do(func() { s.log.Warn("cannot scan the data backend for lock keys (logged once)", "error", err) })
+	}
+	pause := rescanSoon
+	switch _, denied := errors.AsType[*data.DeniedError](err); {
+	case denied:
+		pause = deniedPause
+	case err != nil: // the backend may be loading its locks, so the last result stays
+		s.due = time.Now().Add(reconnectPause)
+		return
+	case left == "":
+		pause = rescanRarely
+	}
+	s.due = time.Now().Add(max(pause, scanPace*time.Since(begun)))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.left, f.scanned = left, t
+}
+
+// recheckBackend lets a lock be granted soon after it has ended on the backend. The next scan of a
+// large backend can be minutes away.
+func (m *Moves) recheckBackend(ctx context.Context) {
+	for ctx.Err() == nil {
+		begun := time.Now()
+		if m.KnowsAnyLock() {
+			m.RecheckLocks(ctx)
+		}
+		dial.Pause(ctx, recheckInterval+time.Since(begun))
+	}
+}
+
+// completeFirstPhase ends the move that [data.Redis.FirstPhase] has begun. If that fails, locks stay
+// safe, and status asks for REDLOCK MOVE DATA.
+func (m *Moves) completeFirstPhase(ctx context.Context, log *slog.Logger) {
+	for m.Present() == nil && ctx.Err() == nil {
+		dial.Pause(ctx, lease/2)
+	}
+	if ctx.Err() != nil || !m.KeepsLocks() || m.Present().Phase != membership.ToData {
+		return
+	}
+	log.Warn("locks start on the data backend, because it has keys that match --lock-keys",
+		"what_to_do", "Point all clients at the proxies, then run REDLOCK MOVE MASTERS CARRY.")
+	if _, err := m.Move(ctx, membership.OnData); err != nil && ctx.Err() == nil {
+		log.Warn("cannot complete the move to the data backend", "error", err, "what_to_do", "Run REDLOCK MOVE DATA.")
+	}
+}

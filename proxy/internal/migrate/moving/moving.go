@@ -1,0 +1,300 @@
+// Package moving knows where locks are: on the masters, or on the Redis that has everything
+// else. Whoever begins to use this proxy has clients that lock on that one, and for a while
+// both these and clients of the proxy. So locks can be there until all clients come this way,
+// then move to the masters, and back, by phases ([membership.Phase]):
+//
+//	phase       a lock is taken     unless it is held
+//	OnData      on the data Redis
+//	ToMasters   on the masters      on the data Redis, from before
+//	OnMasters   on the masters
+//	ToData      on the data Redis   on the masters, from before
+//
+// A lock stays where it was taken until it ends: there it is extended and released. So each
+// is on one side only, nothing is copied, and nothing has to be undone on the other side.
+// These rules keep it from having two holders; redlock/model/moving.pml has each violated
+// if one is left out.
+//
+//   - The phase is in the records of the masters. A proxy goes by what a majority has said
+//     for no longer than [lease]: a reply about a lock that comes later waits until they
+//     confirm the phase. If they do not, the client is disconnected: the outcome is unknown.
+//   - On the way a proxy serves locks only when the lease of every other one that may not
+//     have heard of it is over. So they pause for a second.
+//   - On the way each lock is looked for on the side where they were taken before, and if it
+//     is there the command is run there, by WATCH and MULTI: only while it is there.
+//   - The way ends when no lock is left behind, which an operator has looked at.
+//
+// A client that gives up during the pause gets no string lock; package forward refuses its acquire.
+//
+// [Moves.Carry] uses the same phases and leases, but moves the keys; see package carry.
+package moving
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/wait"
+	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/proxy/internal/migrate/carry"
+	"redlock-proxy/redlock/masters"
+	"redlock-proxy/redlock/membership"
+)
+
+const (
+	lease   = time.Second
+	settles = lease + lease/10 // clocks may run differently, and by far less
+	glance  = 100 * time.Millisecond
+
+	// Patience is how long it may take until locks are served again.
+	Patience = 2 * settles
+)
+
+// Locks are the masters, which say where locks are.
+type Locks interface {
+	Now() time.Duration
+	Phase() (phase membership.Phase, at time.Duration, known bool)
+	Begin(membership.Phase) error
+	AllDatabases(context.Context) ([]int, error)
+	Survey(ctx context.Context, db int, f masters.KeyFilter, limit int, mark func(value []byte) uint64) (masters.Survey, error)
+}
+
+// Term is the time in which this proxy goes by a phase.
+type Term struct {
+	membership.Phase
+	from  time.Duration
+	until atomic.Int64
+}
+
+// Moves goes by the latest phase. A nil one has all locks on the masters.
+type Moves struct {
+	*data.Redis // nil: locks are always on the masters
+	locks       Locks
+	again       atomic.Int64 // when to look again
+	term        atomic.Pointer[Term]
+	mu          sync.Mutex // held to change the term
+	peers       atomic.Pointer[peers]
+	findings    *findings
+	coordinator *coordinator // nil if keys cannot be carried
+}
+
+// New returns what masters say. redis is nil where there is no other.
+func New(locks Locks, redis *data.Redis) *Moves {
+	return &Moves{locks: locks, Redis: redis, findings: &findings{firstScan: make(chan struct{})}}
+}
+
+// Present is the latest term, nil as long as there was none.
+func (m *Moves) Present() *Term {
+	if t := m.term.Load(); t != nil && int64(m.locks.Now()) < m.again.Load() {
+		return t
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	phase, at, known := m.locks.Phase()
+	now, t := m.locks.Now(), m.term.Load()
+	m.again.Store(int64(now + glance))
+	if !known || t != nil && phase < t.Phase {
+		return t
+	}
+	if t == nil || phase > t.Phase {
+		if t = (&Term{Phase: phase, from: now}); t.isOnWay() {
+			t.from += settles
+		}
+		if m.coordinator != nil {
+			m.coordinator.Enter(phase)
+		}
+	}
+	t.until.Store(max(t.until.Load(), int64(at+lease)))
+	m.term.Store(t)
+	return t
+}
+
+// IsOver reports whether others may go by a later phase.
+func (m *Moves) IsOver(t *Term) bool {
+	if int64(m.locks.Now()) < t.until.Load() {
+		return false
+	}
+	m.again.Store(0)
+	m.Present()
+	return int64(m.locks.Now()) >= t.until.Load()
+}
+
+// Confirm waits until the masters show that a term which is over still holds, as it does after a
+// stall. It reports false if another phase has begun, or if they do not tell in time.
+func (m *Moves) Confirm(t *Term) bool {
+	const pause = glance / 20
+	for range Patience / pause { // a deadline would count a further stall
+		if over := m.IsOver(t); !over || m.Present() != t {
+			return !over
+		}
+		time.Sleep(pause)
+	}
+	return false
+}
+
+// Serves reports whether locks are served by a term now.
+func (m *Moves) Serves(t *Term) bool { return m.locks.Now() >= t.from && !m.IsOver(t) }
+
+func (t *Term) isOnWay() bool {
+	return t.Place() == membership.ToMasters || t.Place() == membership.ToData
+}
+
+// AreElsewhere reports whether locks are on another Redis, and this proxy was not told which.
+func (m *Moves) AreElsewhere() bool {
+	if m == nil || m.Redis != nil {
+		return false
+	}
+	t := m.Present()
+	return t != nil && t.Place() != membership.OnMasters
+}
+
+// ErrNoData is for who wants a lock while locks are elsewhere.
+var ErrNoData = errors.New("redlock-proxy: the locks of this quorum are on another Redis, or " + fault.Migrating + "; start this proxy with the same --data and --lock-keys as the others")
+
+// ErrNoPhase is what [Moves.Await] returns in the end.
+var ErrNoPhase = errors.New("NOQUORUM no majority of the masters says which migration phase is active; see REDLOCK STATUS")
+
+// Await waits until locks can be served by a term.
+func (m *Moves) Await(ctx context.Context, patience time.Duration) (*Term, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		t, pause := m.Present(), glance/4
+		switch {
+		case t != nil && m.Serves(t):
+			return t, nil
+		case t != nil:
+			pause = max(pause, t.from-m.locks.Now())
+		}
+		if wait.Sleep(ctx, pause) != nil {
+			return nil, ErrNoPhase
+		}
+	}
+}
+
+// Move is REDLOCK MOVE: it goes on with the way to a place as far as that can be done now.
+func (m *Moves) Move(ctx context.Context, to membership.Phase) ([]string, error) {
+	if err := m.checkBackend(); err != nil {
+		return nil, err
+	}
+	t, err := m.Await(ctx, Patience)
+	if err != nil {
+		return nil, err
+	}
+	if m.coordinator.cancelUnless(to); carry.In(t.Phase) { // a key may be on both sides, so waiting is no longer safe
+		return m.Carry(ctx, to, false)
+	}
+	if t.Place() == to {
+		if err := m.checkArrived(ctx, to); err != nil {
+			return nil, err
+		}
+		return []string{"Locks are " + m.names(to) + " already."}, nil
+	}
+	if line, up := m.Redis.State(); !up && to == membership.OnData {
+		return nil, errors.New("nothing has moved. " + line)
+	}
+	routings, err := m.routings(to)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.checkWaiting(ctx, t, to, routings); err != nil {
+		return nil, err
+	}
+	way := t.Next(to) - 1
+	if carry.In(way) {
+		way = way.Next(way.Place())
+	}
+	if way != t.Phase {
+		if err := m.begin(ctx, way); err != nil {
+			return nil, err
+		}
+	}
+	switch left, err := m.left(ctx, to, routings); {
+	case err != nil:
+		return nil, err
+	case left != "" && way != t.Phase:
+		return []string{fmt.Sprintf("New locks are acquired %s. Not yet migrated: %s. Repeat this command after they are released or expire. %s.", m.names(to), left, carryAdvice(to))}, nil
+	case left != "":
+		return nil, fmt.Errorf("new locks are acquired %s, but some have not migrated: %s. Wait until they are released or expire. %s", m.names(to), left, carryAdvice(to))
+	}
+	if err := m.begin(ctx, way+1); err != nil {
+		return nil, err
+	}
+	return []string{"Locks are " + m.names(to) + "."}, nil
+}
+
+func (m *Moves) checkBackend() error {
+	if m == nil || m.Redis == nil {
+		return errors.New("no data backend is configured: start all proxies with --data and --lock-keys")
+	}
+	if !m.Redis.CanMigrate() {
+		return fmt.Errorf("%s runs Redis %s, whose WATCH ignores expiry; migration requires 6.0.9 or later", m.Redis.Address(), m.Redis.Version())
+	}
+	return nil
+}
+
+// begin begins a phase, and waits until locks are served by it.
+func (m *Moves) begin(ctx context.Context, phase membership.Phase) error {
+	if ctx.Err() != nil {
+		return carry.ErrPhaseEnded
+	}
+	if err := m.locks.Begin(phase); err != nil {
+		return err
+	}
+	for {
+		t, err := m.Await(ctx, Patience)
+		switch {
+		case err != nil:
+			return err
+		case t.Phase == phase:
+			return nil
+		case t.Phase > phase:
+			return carry.ErrPhaseEnded
+		}
+		m.again.Store(0)
+	}
+}
+
+// left tells of the locks that are where none is taken any more, on the way to a place.
+func (m *Moves) left(ctx context.Context, to membership.Phase, routings []data.Routing) (string, error) {
+	if to == membership.OnMasters {
+		return m.Redis.LocksUnder(ctx, routings)
+	}
+	databases, err := m.locks.AllDatabases(ctx)
+	if err != nil {
+		return "", err
+	}
+	var left data.Left
+	for _, db := range databases {
+		s, err := m.locks.Survey(ctx, db, masters.KeyFilter{}, masters.SurveyLimit, func([]byte) uint64 { return 0 })
+		switch {
+		case err != nil:
+			return "", err
+		case s.Answered < s.Need || !s.Voting:
+			return "", fmt.Errorf("too few masters replied: %s", strings.Join(s.Missing, "; "))
+		}
+		for _, l := range s.Locks {
+			left.Add(l.Key, l.TTL)
+		}
+		left.More = left.More || s.More
+	}
+	return left.String(), nil
+}
+
+func (m *Moves) names(place membership.Phase) string {
+	if place == membership.OnMasters {
+		return "on the masters"
+	}
+	return "on the backend (" + m.Redis.Address() + ")"
+}
+
+// State implements [status.Data].
+func (m *Moves) State() (line string, up bool) {
+	line, up = m.Redis.State()
+	t := m.Present()
+	return line + m.findings.leftBehind(t) + m.ownObstacles(t) + m.coordinator.progress(t), up
+}

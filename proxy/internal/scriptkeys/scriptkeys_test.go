@@ -1,0 +1,70 @@
+package scriptkeys_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/proxy/internal/scriptkeys"
+)
+
+// In want, ? is an unknown part and a final ... marks an incomplete list.
+var cases = []struct{ name, script, want string }{
+	{"token in KEYS", `return redis.call('get',KEYS[1])==KEYS[2] and redis.call('del',KEYS[1])`, "a"},
+	{"prefix", "#!lua\nredis.call('SET','l:'..KEYS[1]..1,ARGV[1])", "l:a1"},
+	{"format", `redis.call('del',string.format('%s:%s!',ARGV[1],KEYS[2]))`, "x:b!"},
+	{"several keys", `redis.call('mset',KEYS[1],'v',ARGV[2],'v')`, "a y"},
+	{"channel", `redis.call('publish',KEYS[1],'m') redis.call('spublish',KEYS[1],'m')`, ""},
+	{"missing argument", `redis.call('get','l:'..ARGV[3])`, ""},
+	{"reassignment", `local k=KEYS[1] k='l:'..k redis.call('get',k)`, "l:a"},
+	{"shadowing", `local k='out' do local k='in' end redis.call('get',k)`, "out"},
+	{"conditional assignment", `local k='p' if #ARGV>1 then k='q' end redis.call('get',k)`, "..."},
+	{"assignment in a loop", `local k='p' for i=1,2 do redis.call('get',k) k='q' end`, "..."},
+	{"assignment in a function", `local k='p' local function f() k='q' end f() redis.call('get',k)`, "..."},
+	{"loop over KEYS", `for _,k in ipairs(KEYS) do redis.call('get','l:'..k) end`, "l:a l:b"},
+	{"stored name", `redis.call('del','l:'..redis.call('lpop',KEYS[1]))`, "a l:?"},
+	{"function and alias", `local r=redis.call local function n(k) return 'l:'..k end r('del',n(KEYS[1]),n('c'))`, "l:a l:c"},
+	{"several results", `local function f() return 'p','q' end redis.call('del',f())`, "..."},
+	{"pcall", `pcall(redis.call,'get','p') pcall(function() redis.call('get','q') end)`, "p q"},
+	{"branch on an argument", `if ARGV[1]=='x' then redis.call('get','p') else redis.call('get','q') end`, "p"},
+	{"early return", `if 'z'~=ARGV[1] then return 0 end redis.call('get','p')`, ""},
+	{"modified KEYS", `table.remove(KEYS,1) redis.call('get',KEYS[1])`, "..."},
+	{"unpacked values", `redis.call('rpush',KEYS[1],unpack(ARGV))`, "a"},
+	{"unpacked keys", `redis.call('mset',KEYS[1],unpack(ARGV))`, "a ..."},
+	{"computed command", `redis.call(ARGV[1],KEYS[1])`, "..."},
+	{"function in a table", `local t={f=function(k) redis.call('get','l:'..k) end} t.f('c')`, "l:? ..."},
+	{"redis.call in a table", `local t={redis.call} t[1]('get','p')`, "..."},
+	{"recursion", `local function f(k) redis.call('get',k) f(k..k) end f('p')`, "p ..."},
+	{"exponential calls", `local g=function() end ` + strings.Repeat(`local f=function() g() g() end local g=f `, 60) + `g()`, "..."},
+	{"syntax error", `return (`, "..."},
+}
+
+func keysOfCall(text string) string {
+	var found []string
+	script := scriptkeys.Analyze([]byte(text), data.KeysOf)
+	if !script.EachKey(nil, bytes.Fields([]byte("a b")), bytes.Fields([]byte("x y")), func(key []byte) { found = append(found, string(key)) }) {
+		found = append(found, "...")
+	}
+	return strings.ReplaceAll(strings.Join(found, " "), scriptkeys.Unknown, "?")
+}
+
+func TestEachKey(t *testing.T) {
+	for _, tt := range cases {
+		if got := keysOfCall(tt.script); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// FuzzAnalyze checks that no script crashes the analysis or hides a key used before it.
+func FuzzAnalyze(f *testing.F) {
+	for _, tt := range cases {
+		f.Add(tt.script)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if got := keysOfCall("redis.call('get','first');" + text); got != "..." && !strings.HasPrefix(got, "first") {
+			t.Errorf("got %q", got)
+		}
+	})
+}

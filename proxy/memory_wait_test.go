@@ -109,7 +109,7 @@ func TestWaiterDoesNotDelayShutdown(t *testing.T) {
 func TestWaitForMemoryCountsTowardNoTimeout(t *testing.T) {
 	const timeout = stallTime / 4
 	cfg := Config{IdleTimeout: timeout}
-	cfg.Limits.CommandTimeout = timeout
+	cfg.CommandTimeout = timeout
 	forEachWait(t, cfg, func(_ *testing.T, s virtualServer, waiter *keeper, release func()) {
 		time.Sleep(2 * timeout)
 		release()
@@ -119,7 +119,7 @@ func TestWaitForMemoryCountsTowardNoTimeout(t *testing.T) {
 
 func TestSenderThatStallsAfterAWaitStillTimesOut(t *testing.T) {
 	cfg := Config{MaxMemory: smallBudget}
-	cfg.Limits.CommandTimeout = stallTime / 4
+	cfg.CommandTimeout = stallTime / 4
 	serveVirtual(t, cfg, func(_ *testing.T, s virtualServer) {
 		sender, release := s.dial(), s.occupy(smallBudget-2*sharedBuffer)
 		sender.write(sizedSet("large", largeSize)[:largeSize/2])

@@ -7,13 +7,8 @@ import (
 
 // Limits bounds what one connection may send.
 type Limits struct {
-	MaxBulk     int // bytes of one argument; 0: 16 MB
-	MaxCommand  int // bytes of one command as sent, headers included; 0: 32 MB
-	MaxArgs     int // arguments of one command; 0: 1,048,576
-	MaxInline   int // bytes of an inline command or a length header; 0: 64 KB
-	MaxBuffered int // bytes of complete commands per batch; 0: 256 KB
-	UnauthArgs  int // replaces MaxArgs until [Guard.Authenticated]; 0: 10
-	UnauthBulk  int // replaces MaxBulk until [Guard.Authenticated]; 0: 16 KB
+	MaxBulk    int // bytes of one argument; 0: 16 MB
+	MaxCommand int // bytes of one command as sent, headers included; 0: 32 MB
 
 	// CommandTimeout is how long a client may take to send a command, from its
 	// first byte to its last, and to log in, where [Guard.Authenticated] is not
@@ -52,9 +47,6 @@ const (
 // OrDefault returns l with the defaults of the sizes that are zero.
 func (l Limits) OrDefault() Limits {
 	l.MaxBulk, l.MaxCommand = cmp.Or(l.MaxBulk, 16<<20), cmp.Or(l.MaxCommand, 32<<20)
-	l.MaxArgs, l.MaxInline = cmp.Or(l.MaxArgs, maxArgs), cmp.Or(l.MaxInline, maxLine)
-	l.UnauthArgs, l.UnauthBulk = cmp.Or(l.UnauthArgs, unauthArgs), cmp.Or(l.UnauthBulk, unauthBulk)
-	l.MaxBuffered = cmp.Or(l.MaxBuffered, maxBatch)
 	return l
 }
 
@@ -77,16 +69,16 @@ type policy struct {
 func (l Limits) policy() *policy {
 	l = l.OrDefault()
 	after := bounds{
-		args:           l.MaxArgs,
+		args:           maxArgs,
 		bulk:           l.MaxBulk,
 		command:        l.MaxCommand,
-		line:           l.MaxInline,
-		tooManyArgs:    errArrayLength.above(l.MaxArgs, "arguments per command"),
+		line:           maxLine,
+		tooManyArgs:    errArrayLength.above(maxArgs, "arguments per command"),
 		tooLongBulk:    errBulkLength.above(l.MaxBulk, "bytes per argument (--proto-max-bulk-len)"),
 		tooLongCommand: errBulkLength.above(l.MaxCommand, "bytes per command (--client-query-buffer-limit)"),
 	}
 	before := after
-	before.args, before.tooManyArgs = l.UnauthArgs, errUnauthArrayLength
-	before.bulk, before.tooLongBulk = l.UnauthBulk, errUnauthBulkLength
-	return &policy{before: before, after: after, batch: l.MaxBuffered, timeout: l.CommandTimeout, held: l.Held}
+	before.args, before.tooManyArgs = unauthArgs, errUnauthArrayLength
+	before.bulk, before.tooLongBulk = unauthBulk, errUnauthBulkLength
+	return &policy{before: before, after: after, batch: maxBatch, timeout: l.CommandTimeout, held: l.Held}
 }

@@ -26,8 +26,8 @@ func TestFormatUpgradeUnderTraffic(t *testing.T) {
 	stopNew := traffic.start(t, p)
 	f.book.set(1, p.Addr)
 	f.underLoad(t, func() {
-		awaitReplyParts(t, p, "REDLOCK STATUS", "Locks work", "The upgrade to record format 4 is in progress.", "overwrites wait")
-		says(t, p, "upgrading to record format 4", "overwrites wait", "pause=10s")
+		awaitReplyParts(t, p, "REDLOCK STATUS", "Locks work", "The upgrade to record format 4 is in progress.", "overwrites and consensus keys wait")
+		says(t, p, "upgrading to record format 4", "overwrites and consensus keys wait", "pause=10s")
 		noError(t, p.WaitReady(soon))
 		stored.verify(t, p) // waits for the end of the pause
 		wantReplyWith(t, p, "The masters already use record format 4.", "REDLOCK", "UPGRADE", "FORCE")

@@ -13,5 +13,5 @@ func upgradeState(locks Locks) (field, line string) {
 	case at == stage.Converting:
 		return "running", inProgress
 	}
-	return "running", inProgress + " Counters, collections (such as hash locks) and overwrites wait on every proxy, for 10s with the default --op-timeout."
+	return "running", inProgress + " Counters, collections (such as hash locks), overwrites and consensus keys wait on every proxy, for 10s with the default --op-timeout."
 }

@@ -14,18 +14,13 @@ import (
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/proxy/internal/data"
-	"redlock-proxy/redlock/masters"
 )
 
 // serveBackend starts a proxy with the lock keys lock:* in front of a data backend.
 func serveBackend(t *testing.T, address string, timeout time.Duration, change ...func(*Config)) (*Server, string) {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(locks.Close)
+	locks := openMasters(t)
 	backend := data.Open(data.Config{Addr: direct.Addr{Address: address}, LockKeys: []string{"lock:*"}, DataTimeout: timeout, Logger: quiet})
 	t.Cleanup(backend.Close)
 	eventually(t, "the backend is probed", func() bool { return backend.AwaitCommands() == nil })

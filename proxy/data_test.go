@@ -15,7 +15,6 @@ import (
 	direct "redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/proxy/internal/data"
-	"redlock-proxy/redlock/masters"
 )
 
 // serveData starts a server that keeps the locks lock:* and passes on everything else.
@@ -28,11 +27,7 @@ func serveData(t testing.TB, change ...func(*Config)) (redis *realredis.Server, 
 func runData(t testing.TB, change ...func(*Config)) (redis *realredis.Server, s *Server, addr string) {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(locks.Close)
+	locks := openMasters(t)
 	redis = realredis.Run(t)
 	behind := data.Open(data.Config{Addr: direct.Addr{Address: redis.Addr}, LockKeys: []string{"lock:*"}, Logger: quiet})
 	t.Cleanup(behind.Close)

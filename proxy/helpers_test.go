@@ -14,6 +14,7 @@ import (
 
 	"redlock-proxy/internal/testenv"
 	"redlock-proxy/proxy/internal/exec"
+	"redlock-proxy/redlock/masters"
 )
 
 type quorum = exec.Quorum
@@ -39,6 +40,17 @@ func serveAny(t testing.TB, cfg Config, q quorum) (*Server, string) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	return serveOn(t, newFakeServer(cfg, q))
+}
+
+// openMasters opens three embedded masters, which are closed at the end of the test.
+func openMasters(t testing.TB) *masters.Cluster {
+	t.Helper()
+	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(locks.Close)
+	return locks
 }
 
 // serveLocks starts a server over cfg.Locks.

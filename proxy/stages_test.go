@@ -77,11 +77,7 @@ func TestFreeLockHasNoFencingToken(t *testing.T) {
 func serveUnconverted(t *testing.T, commands ...string) (addr string) {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	locks, err := masters.Open(masters.Config{Embedded: 3, OpTimeout: opTimeout, Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(locks.Close)
+	locks := openMasters(t)
 	q, err := locks.DB(0)
 	if err != nil {
 		t.Fatal(err)

@@ -50,6 +50,17 @@ func TestExtremeArguments(t *testing.T) {
 	}
 }
 
+func TestAMillionRandomMembersAllocateOnlyTheirReply(t *testing.T) {
+	running := watchForHang(t)
+	synctest.Test(t, func(t *testing.T) {
+		p := newExtremeProxy(t, nil, running)
+		p.resetKeys()
+		if p.try(false, []string{"SRANDMEMBER", "{g}set", "-1000000"}); p.served != 1 {
+			t.Error("the command was refused")
+		}
+	})
+}
+
 // roundsOfExtremes is larger for a fresh seed, which the long tier sets.
 func roundsOfExtremes() int {
 	switch {

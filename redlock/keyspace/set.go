@@ -107,8 +107,9 @@ func srandmember(k *Keys, args [][]byte) Reply {
 func (m *members) sample(count int) Reply {
 	r := Reply{Kind: Array}
 	if count < 0 {
-		for range -count {
-			r.Items = append(r.Items, bulk(m.list[rand.IntN(len(m.list))].name))
+		r.Items = make([]Reply, -count)
+		for i := range r.Items {
+			r.Items[i] = bulk(m.list[rand.IntN(len(m.list))].name)
 		}
 		return r
 	}

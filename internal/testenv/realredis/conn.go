@@ -60,31 +60,40 @@ func (c *Conn) Next() string {
 
 // ReadReply returns the bytes of one reply, in RESP2 or RESP3.
 func ReadReply(r *bufio.Reader) (string, error) {
+	var reply strings.Builder
+	err := copyReply(&reply, r)
+	return reply.String(), err
+}
+
+// copyReply copies one reply, in time and memory that are linear in its size.
+func copyReply(reply *strings.Builder, r *bufio.Reader) error {
 	line, err := r.ReadString('\n')
+	reply.Grow(len(line)) // doubles the buffer, which WriteString alone does not
+	reply.WriteString(line)
 	if err != nil || len(line) < 3 {
-		return line, err
+		return err
 	}
 	n, _ := strconv.Atoi(strings.TrimSpace(line[1:]))
 	switch line[0] {
 	case '$', '=':
 		if n < 0 {
-			return line, nil
+			return nil
 		}
 		body := make([]byte, n+2)
 		_, err := io.ReadFull(r, body)
-		return line + string(body), err
+		reply.Grow(len(body))
+		reply.Write(body)
+		return err
 	case '%':
 		n *= 2
 	case '*', '~', '>':
 	default:
-		return line, nil
+		return nil
 	}
 	for range n {
-		element, err := ReadReply(r)
-		if err != nil {
-			return line, err
+		if err := copyReply(reply, r); err != nil {
+			return err
 		}
-		line += element
 	}
-	return line, nil
+	return nil
 }

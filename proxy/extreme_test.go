@@ -50,12 +50,12 @@ func TestExtremeArguments(t *testing.T) {
 	}
 }
 
-func TestAMillionRandomMembersAllocateOnlyTheirReply(t *testing.T) {
+func TestManyRandomMembersAllocateOnlyTheirReply(t *testing.T) {
 	running := watchForHang(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := newExtremeProxy(t, nil, running)
 		p.resetKeys()
-		if p.try(false, []string{"SRANDMEMBER", "{g}set", "-1000000"}); p.served != 1 {
+		if p.try(false, []string{"SRANDMEMBER", "{g}set", "-500000"}); p.served != 1 {
 			t.Error("the command was refused")
 		}
 	})

@@ -166,12 +166,14 @@ type Journal struct {
 
 // New returns the journal of a proxy that starts now.
 func New(c Config) *Journal {
-	j := &Journal{metrics: newMetrics(&c), cfg: c, started: time.Now(), marks: newMarker(), grants: grants.New(), server: rand.Uint32() | 1}
+	j := &Journal{metrics: newMetrics(&c), cfg: c, started: time.Now(), marks: newMarker(), server: rand.Uint32() | 1}
 	j.registry.MustRegister(present{&j.cfg, j.Verdict})
 	j.byKey = newKeyMetrics(j.metrics, c.MetricsKeys)
 	if c.Locks != nil {
 		j.grants = c.Locks.Grants()
 		j.others = inquiry.Open(c.Locks.Bus(), "redlock-proxy:holders", j.answer)
+	} else {
+		j.grants = grants.New()
 	}
 	return j
 }

@@ -13,13 +13,14 @@ import (
 )
 
 // A client that gives up on a release can lock again through another proxy, with the same token.
-// Three rules keep its first release from ending the new lock:
+// Four rules keep its first release from ending the new lock:
 //
 //   - After an absence of this proxy, no task runs until package absence has found that the proxy
 //     was not replaced, or that the client still waits.
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
 //     An extension that has waited too does not count, nor does a late grant of a free lock to the same connection.
+//   - Nor does it release a string lock that has replaced the one which its connection held when the absence began.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -44,6 +45,8 @@ type Releaser interface {
 	// Releases reports whether the run has released the lock at a key, or one level of a reentrant
 	// lock, and has stored no other data. isString is the type that the key had.
 	Releases(key []byte, isString bool) bool
+	// Owner returns the token or owner that such a release has compared, or nil.
+	Owner(key []byte) []byte
 	// Acquires reports whether the run has given the lock at a key a new owner, possibly beside others.
 	Acquires(key []byte) bool
 }
@@ -127,13 +130,59 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 		a := &r.Accessed[i]
 		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
 			at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest)
-			if earliestRelock < at && at < latestRelock && !isOwnGrant {
+			// A lock that was renewed after the proxy's return may be new, unless this connection held it before.
+			mayBeFresh := at >= latestRelock && !absence.IsBound(t.Origin, r.releaseOf(a, t))
+			if earliestRelock < at && !mayBeFresh && !isOwnGrant {
 				return errStale
 			}
 		}
 		w.noteLateRenewal(r, a, t)
 	}
 	return nil
+}
+
+// checkLaterGrant voids a run that has released another string lock than the one to which an absence has
+// bound it. A value from before the absence is released, because a holder may replace its own value.
+func (w *workspace) checkLaterGrant(r *run, t *Task) error {
+	for i := range r.Accessed {
+		a := &r.Accessed[i]
+		if !a.Written || !a.IsString || !w.releases(r, a) {
+			continue
+		}
+		since, meansEarlier := absence.MeansEarlierGrant(t.Origin, r.releaseOf(a, t), uint64(a.Lock.ID))
+		if meansEarlier && w.mayBeGrantedElsewhere(r, a, t, since) {
+			return errStale
+		}
+	}
+	return nil
+}
+
+// mayBeGrantedElsewhere reports whether another proxy may have granted a released string lock after a Clock time.
+func (w *workspace) mayBeGrantedElsewhere(r *run, a *Access, t *Task, since time.Duration) bool {
+	if w.wasAdopted(a) {
+		return true
+	}
+	latest, ok := w.releasesPeersLock(r, a, since)
+	if !ok {
+		return false
+	}
+	stored, _ := w.history.storedKeys(a.Key).Lock(a.Key)
+	if grantedInThisAttempt := stored.ID != a.Lock.ID; grantedInThisAttempt {
+		return false
+	}
+	at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest)
+	return at > since && !isOwnGrant
+}
+
+// releaseOf describes a run that has released the lock at a key.
+func (r *run) releaseOf(a *Access, t *Task) absence.Release {
+	release := absence.Release{Key: a.Key}
+	if script, isScript := r.Reply.(Releaser); isScript {
+		release.Token = script.Owner(a.Key)
+	} else if t.comparesToken {
+		release.Token = a.Lock.Token
+	}
+	return release
 }
 
 // noteLateRenewal notes a run's grant or extension of a lock. The task has waited through an absence.
@@ -193,14 +242,19 @@ func (t *Task) sharedStallUntil(write time.Duration) bool {
 // renewed returns the Clock time at which a key's stored TTL was set, if that is known. The workspace
 // cannot tell, because an earlier task of this attempt may have renewed another proxy's grant.
 func (w *workspace) renewed(a *Access) (at time.Duration, ok bool) {
-	ttl, left := w.history.storedLifetime(a.Key)
+	ttl, left := w.history.storedKeys(a.Key).Lifetime(a.Key)
 	if ttl == 0 { // it has no TTL, or this attempt has created it
 		return 0, false
 	}
-	if findNote(w.notes, redlock.Grant{Key: a.Key, Token: a.Lock.Token, ID: a.Lock.ID}) != nil { // an adoption hides the age
+	if w.wasAdopted(a) {
 		return 0, false
 	}
 	return w.s.now() - time.Duration(ttl-left)*time.Millisecond, true
+}
+
+// wasAdopted reports whether the register has taken a lock over from Redlock, which hides its age.
+func (w *workspace) wasAdopted(a *Access) bool {
+	return findNote(w.notes, redlock.Grant{Key: a.Key, Token: a.Lock.Token, ID: a.Lock.ID}) != nil
 }
 
 // releases reports whether a run has ended the lock at a written key, or made it end earlier. Other
@@ -230,18 +284,18 @@ type peerWrite struct {
 type history interface {
 	// lastPeerWrite returns another proxy's last write to a key's group.
 	lastPeerWrite(key []byte) peerWrite
-	// storedLifetime returns [keyspace.Keys.Lifetime] of a key as it was loaded. It decodes the key
-	// again, so that only late releases pay for it.
-	storedLifetime(key []byte) (ttl, left int64)
+	// storedKeys returns the group of a key as it was loaded. It decodes the group again, so that
+	// only late releases pay for it.
+	storedKeys(key []byte) *keyspace.Keys
 }
 
 func (g *group) lastPeerWrite([]byte) peerWrite {
 	return peerWrite{at: g.view.PeerChanged, version: absence.Version(g.view.PeerVersion)}
 }
 
-func (g *group) storedLifetime(key []byte) (ttl, left int64) {
+func (g *group) storedKeys([]byte) *keyspace.Keys {
 	stored, _ := Inspect(g.stored, g.storedAge, g.s.grace) // it has been decoded before
-	return stored.Keys.Lifetime(key)
+	return stored.Keys
 }
 
 // snapshotHistory is the history of keys that were loaded from snapshots.
@@ -257,10 +311,10 @@ func (h snapshotHistory) lastPeerWrite(key []byte) peerWrite {
 	return peerWrite{}
 }
 
-func (h snapshotHistory) storedLifetime(key []byte) (ttl, left int64) {
-	if !h.all.has(key) {
-		return 0, 0
+func (h snapshotHistory) storedKeys(key []byte) *keyspace.Keys {
+	loaded := snapshots{}
+	if group := string(keyspace.Group(key)); h.all.has(key) {
+		loaded[group] = h.all[group]
 	}
-	group := string(keyspace.Group(key))
-	return h.s.load(snapshots{group: h.all[group]}).keys.Lifetime(key)
+	return h.s.load(loaded).keys
 }

@@ -2,11 +2,9 @@ package masters
 
 import (
 	"bytes"
-	"slices"
 	"testing"
 	"time"
 
-	presence "redlock-proxy/internal/absence"
 	"redlock-proxy/internal/testenv/expected"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/membership"
@@ -121,70 +119,5 @@ func TestOvertakenReleaseRejectsNearMisses(t *testing.T) {
 		"the read is sent before the error":   func(c *simClient) { c.failedRelease.at += time.Millisecond },
 	} {
 		t.Run(name, func(t *testing.T) { wantViolation(t, readOvertakesRelease(change), `but c0 holds "a"`) })
-	}
-}
-
-// closeWait is how long a replaced proxy lets a new command wait for its client's close after a cut.
-const closeWait = 250 * time.Millisecond
-
-// closeRace is how a connection's lock command has met the client's close.
-type closeRace struct {
-	startedInOutage bool          // it started while the proxy was absent and had no quorum
-	appliedOutdated bool          // it took effect after the proxy had found that it was replaced
-	closedAt        time.Duration // when the close reached the proxy's kernel, or 0
-}
-
-// isHeldInOutage reports whether the proxy is absent, and still cut off from the masters.
-func (c *simConn) isHeldInOutage() bool {
-	p := c.front.proxy
-	return p.quorum.Silence() >= presence.Limit && c.client.In(0).Held(p.Now())
-}
-
-// metRetransmittedRelease recognizes [expected.RetransmittedRelease]: an abandoned release has freed the
-// client's next lock, and the wait that it skipped would have shown the close.
-func (c *movingClient) metRetransmittedRelease() bool {
-	return slices.ContainsFunc(c.timedOut, func(conn *simConn) bool {
-		race := conn.closeRace
-		skippedWait := conn.heldBack && race.startedInOutage
-		freedNextLock := race.appliedOutdated && conn.applied > c.granted
-		missedClose := conn.applied < race.closedAt && race.closedAt <= conn.received+closeWait
-		return skippedWait && freedNextLock && missedClose
-	})
-}
-
-// retransmitRelease cuts off the host of proxy 0 for longer than its client waits for a release. That release
-// arrives as the cut ends, before the proxy has reconnected, and the close follows just within closeWait.
-// change runs long afterwards.
-func retransmitRelease(change func(*movingClient, *simConn)) *sim {
-	f := newProxyFault(6, 2, skips{})
-	f.length = 4 * time.Second
-	f.clientsOf(1, []lockForm{hashForm}, func(c *movingClient) {
-		conn := c.conn
-		c.relockAt(f.begins + time.Millisecond)
-		f.AfterFunc(f.begins+2*f.length-f.now, func() { change(c, conn) })
-	})
-	f.keepBusy(f.proxies[1])
-	return f.run(func(f *proxyFault) {
-		f.cutMasters()
-		front := f.proxies[0].front
-		front.blocked, front.closeDelay = f.now+f.length, closeWait-time.Millisecond
-	})
-}
-
-func TestSimulatedRetransmittedRelease(t *testing.T) {
-	wantOnlyFailure(t, retransmitRelease(func(*movingClient, *simConn) {}), expected.RetransmittedRelease)
-}
-
-// Each case changes one fact of the failing scene, so the second holder must be reported as a violation.
-func TestRetransmittedReleaseRejectsNearMisses(t *testing.T) {
-	for name, change := range map[string]func(*movingClient, *simConn){
-		"the release was not delayed":  func(_ *movingClient, conn *simConn) { conn.heldBack = false },
-		"the masters were back":        func(_ *movingClient, conn *simConn) { conn.closeRace.startedInOutage = false },
-		"the proxy was not replaced":   func(_ *movingClient, conn *simConn) { conn.closeRace.appliedOutdated = false },
-		"the close came first":         func(_ *movingClient, conn *simConn) { conn.closeRace.closedAt = conn.received },
-		"the close missed the wait":    func(_ *movingClient, conn *simConn) { conn.closeRace.closedAt += closeWait },
-		"the client locked afterwards": func(c *movingClient, conn *simConn) { c.granted = conn.applied + 1 },
-	} {
-		t.Run(name, func(t *testing.T) { wantViolation(t, retransmitRelease(change), "a rival for a held lock got true") })
 	}
 }

@@ -215,12 +215,3 @@ const (
 	// key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
 )
-
-// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
-// together with those that no check recognizes.
-const (
-	// RetransmittedRelease: after a cut, TCP delivered an abandoned release just before its proxy reached
-	// the masters again. The release started at once, so it did not wait for its client's delayed close.
-	// It freed that client's next lock, although the proxy had found that it was replaced.
-	RetransmittedRelease Failure = "retransmitted release"
-)

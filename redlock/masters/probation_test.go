@@ -57,6 +57,72 @@ func TestProbationLikeRealRedis(t *testing.T) {
 	}
 }
 
+// callCatcher is a master that only keeps the latest call.
+type callCatcher struct {
+	redlock.InProcess
+	call *redlock.Call
+}
+
+func (*callCatcher) Name() string { return "catcher" }
+func (*callCatcher) Down() string { return "down" }
+
+func (m *callCatcher) Send(c *redlock.Call) bool {
+	m.call = c
+	return true
+}
+
+// clientsCall returns the call that a client's swap sends to a master.
+func clientsCall(t *testing.T, swap redlock.Swap) *redlock.Call {
+	t.Helper()
+	m := new(callCatcher)
+	q := redlock.New(redlock.Config{Masters: []redlock.Master{m}, Clock: redlock.SystemClock(), OpTimeout: ampleTime})
+	op := &redlock.Op{Swap: swap, Done: func(*redlock.Op) {}}
+	q.Start(op, 0)
+	t.Cleanup(func() { q.Abandon(op) })
+	return m.call
+}
+
+func TestRepairedCopyIsShownLikeRealRedis(t *testing.T) {
+	t.Parallel()
+	server := clientOf(t, realredis.Run(t))
+	d := dialectOf(t, server)
+	behindFirst := func(s redlock.Swap) redlock.Swap {
+		s.Key, s.And = []byte("first"), []redlock.Part{s.Part(0)}
+		return s
+	}
+	owns, extend := redlock.Swap{Key: []byte("k"), Token: []byte("a"), HasToken: true}, extendSwap("k", "a")
+	guarded := extend
+	extend.Guarded, guarded.Guarded = false, true
+	for name, call := range map[string]*redlock.Call{
+		"read":                   clientsCall(t, redlock.Swap{Key: []byte("k"), Shows: true}),
+		"comparison of two keys": clientsCall(t, behindFirst(owns)),
+		"extend":                 {Table: &extend},
+		"guarded extend":         {Table: &guarded},
+		"extend of two keys":     {Table: new(behindFirst(extend))},
+	} {
+		for _, probation := range []int32{0, hourMillis} {
+			do(t, server, "FLUSHALL")
+			s := newStore()
+			for key, probation := range map[string]int32{"first": 0, "k": probation} {
+				lock := lockSwap(key, "a")
+				lock.Absent.ID = 64
+				s.apply(0, &redlock.Call{Table: &lock, Probation: probation})
+				exchange(t, server, d, &redlock.Call{Table: &lock, Probation: probation})
+			}
+			got, model := exchange(t, server, d, call), s.apply(3, call)
+			for source, states := range map[string][]redlock.State{
+				"server": append([]redlock.State{got.Before}, got.And...), "store": append([]redlock.State{model.before}, model.and...),
+			} {
+				for k, state := range states {
+					if want := probation != 0 && string(call.Table.Part(k).Key) == "k"; state.Repaired != want || state.Kind != redlock.Text {
+						t.Errorf("%s, key %d: the %s shows %+v, want Repaired %v", name, k, source, state, want)
+					}
+				}
+			}
+		}
+	}
+}
+
 // TestProvisionalCopyLikeRealRedis has a client's command see a repaired copy, and then takes
 // the copy back.
 func TestProvisionalCopyLikeRealRedis(t *testing.T) {

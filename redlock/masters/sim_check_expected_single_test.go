@@ -30,6 +30,7 @@ type attemptLog struct {
 	passed    membership.Bitset // masters that its release has reached, with or without a copy
 	discarded membership.Bitset // of those, masters that skipped it and deleted the copy later
 	passedAt  time.Duration     // when it reached the last of them
+	shownAt   time.Duration     // when a command last read or extended a copy on probation
 	recopied  bool              // one of those got a copy afterwards
 
 	refusedAt   time.Duration // when a rival's copy last kept an offer out
@@ -56,6 +57,9 @@ func (f *oneFault) observe(g *simMessage, v *verdict) {
 		if part.Mine.Effect == redlock.Delete && round && part.ID > 1 {
 			a := f.attemptAt(g, part.Key, part.Token, part.ID)
 			a.passed, a.passedAt = a.passed|1<<master, f.now
+		}
+		if saw.Repaired && round {
+			f.attemptAt(g, part.Key, saw.Value, saw.ID).shownAt = f.now
 		}
 		switch {
 		case part.Absent.ID != 0:
@@ -157,7 +161,7 @@ func (f *oneFault) causeOf(s *symptom) expected.Failure {
 		switch {
 		case s.revived() && s.final && f.copiedLate(a):
 			return expected.StuckCopy
-		case s.revived() && f.copiedLate(a):
+		case s.revived() && f.copiedLate(a) && f.mayLackAnswer(a):
 			return expected.LateCopy
 		case s.undecided() && f.divided(s, a), s.revived() && f.vouchedInDivision(a):
 			return expected.DividedZones
@@ -275,6 +279,12 @@ func (f *oneFault) stillShutOut(a *attemptLog) bool {
 // its way during the read, unless the zones were divided.
 func (f *oneFault) copiedLate(a *attemptLog) bool {
 	return a.recopied && (f.divides || f.now < a.passedAt+f.cfg.times().OptionalVotes())
+}
+
+// mayLackAnswer reports whether the read of a repaired copy may have missed the master that shows its release.
+func (f *oneFault) mayLackAnswer(a *attemptLog) bool {
+	waitedInVain := f.now >= a.shownAt+f.cfg.times().OptionalVotes()
+	return waitedInVain || f.divides || !f.isStaged && f.now >= f.begins
 }
 
 // divided recognizes [expected.DividedZones].

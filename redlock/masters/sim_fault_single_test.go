@@ -41,6 +41,8 @@ type oneFault struct {
 	shortLeases map[string]bool          // keys with TTLs of at most 120 ms
 	counted     map[string]bool          // expected failures, with their keys
 	histories   lockHistories
+
+	isStaged bool // its scene injects any fault itself
 }
 
 // symptom is something that a client of one healthy Redis would not have seen.

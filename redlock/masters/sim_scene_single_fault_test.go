@@ -15,7 +15,7 @@ import (
 func stagedFault(scene func(*episode)) keyspaceSchedule {
 	return func(seed uint64, off rules.Off) *sim {
 		f := newOneFault(4*seed, off)
-		f.master, f.begins = f.masters[2], f.now
+		f.master, f.begins, f.isStaged = f.masters[2], f.now, true
 		clear(f.apart[:])
 		f.begin(scene)
 		return f.finish(f.cfg.length + 2*longestHold + f.calmDown())
@@ -76,8 +76,8 @@ func releaseBesideTwin(e *episode) {
 }
 
 // repairCrossesRelease has the second proxy's repair reach m0 after the first proxy's repair and a
-// release, which is still on its way to m2.
-func repairCrossesRelease(e *episode) {
+// release, which is still on its way to m2 when use is called.
+func repairCrossesRelease(e *episode, use func()) {
 	e.on(0).mustApply(0, lockSwap(e.key, "a"))
 	e.at(5, func() { e.on(1).get(e.key, func(string) {}) }) // so that its repair needs no pin
 	e.at(10, func() {
@@ -90,12 +90,60 @@ func repairCrossesRelease(e *episode) {
 		e.block(0, 2, 30)
 		e.on(0).mustApply(0, unlockSwap(e.key, "a"))
 	})
-	e.at(2120, func() { e.on(1).checkFree(e.key) })
+	e.at(2120, use)
+}
+
+// readMissesRelease reads such a lock while m1, which alone shows the release, answers too late.
+func readMissesRelease(e *episode) {
+	repairCrossesRelease(e, func() {
+		e.delayAnswers(1, 100, 1)
+		e.on(1).checkFree(e.key)
+	})
+}
+
+func TestSimulatedReleasedTokenDoesNotReappear(t *testing.T) {
+	withFreeKey := func(s redlock.Swap) redlock.Swap {
+		s.And = []redlock.Part{{Key: []byte("free")}}
+		return s
+	}
+	read := func(key string) redlock.Swap { return redlock.Swap{Key: []byte(key), Shows: true} }
+	compare := func(key string) redlock.Swap {
+		return redlock.Swap{Key: []byte(key), Token: []byte("a"), HasToken: true}
+	}
+	for name, command := range map[string]func(key string) redlock.Swap{
+		"read":                   read,
+		"comparison":             compare,
+		"comparison of two keys": func(key string) redlock.Swap { return withFreeKey(compare(key)) },
+		"extend":                 func(key string) redlock.Swap { return extendSwap(key, "a") },
+		"extend of two keys":     func(key string) redlock.Swap { return withFreeKey(extendSwap(key, "a")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			scene := stagedFault(func(e *episode) {
+				repairCrossesRelease(e, func() {
+					e.on(1).swap(name, command(e.key), func(out redlock.Outcome, ok bool) {
+						if !ok || out.State.Kind != redlock.Absent {
+							e.fault("a command has found the released lock: %+v", out)
+						}
+					})
+				})
+			})
+			if c := runSchedules(t, 4, func(seed uint64) *sim { return scene(seed, rules.Off{}) }); len(c.failures) > 0 {
+				t.Errorf("got %v, want no failure", c.failures)
+			}
+			wantViolation(t, scene(1, rules.Off{Doubted: true}), "a command has found the released lock")
+		})
+	}
+}
+
+// A read that has heard every master in time is no late copy.
+func TestLateCopyNeedsAMissingAnswer(t *testing.T) {
+	scene := stagedFault(func(e *episode) { repairCrossesRelease(e, func() { e.on(1).checkFree(e.key) }) })
+	wantViolation(t, scene(1, rules.Off{Doubted: true}), "is locked without a holder")
 }
 
 // These are delays of a witness's answer in milliseconds. A handoff waits for only the first.
 const (
-	distantWitness = 50
+	distantWitness = 120
 	lateWitness    = 300
 )
 
@@ -192,7 +240,7 @@ func TestSimulationOfOneFaultCatches(t *testing.T) {
 		expected.DeleteInChange:   oneFaultSchedule(singleFaults["add"], lockWorkload),
 		expected.ShortLease:       oneFaultSchedule(singleFaults["restart empty"], shortLeases),
 		expected.OrphanedDiscard:  stagedFault(hostFailsInDiscard),
-		expected.LateCopy:         stagedFault(repairCrossesRelease),
+		expected.LateCopy:         stagedFault(readMissesRelease),
 		expected.StuckCopy:        stagedFault(handoffAfterDividedRelease(lateWitness)),
 		expected.LateCompletion:   stagedFault(renewalAfterLateOffer),
 		expected.PinnedContender:  stagedFault(unheardWinner),

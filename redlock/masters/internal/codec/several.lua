@@ -16,8 +16,8 @@
 --
 -- Answers 0 if it is too late, else the case (1 if all are absent, 2 if all are
 -- as expected, 3 otherwise) times two, plus one if anything was changed; then
--- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token), the
--- remaining TTL, the grant ID, and the string unless it is the token, or its size if it is
+-- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token; plus 4 if it has
+-- read or extended a copy on probation), the remaining TTL, the grant ID, and the string unless it is the token, or its size if it is
 -- withheld. A frozen key shows the ID of its copy, if that has the token.
 --
 -- All keys are read before the first is changed, so what a server refuses in
@@ -52,6 +52,10 @@ if #KEYS > 1 then
   local case, applied = absent and 1 or expected and 2 or 3, 0
   for i, l in ipairs(not refused and leaves[case] or {}) do
     applied = math.max(applied, apply(KEYS[i], states[i], l, case == 2, letter(3 * i - 1) == '<'))
+  end
+  for i, key in ipairs(KEYS) do
+    local shown = letter(1) == 'c' and leaves[1][i].effect == 'k' or applied == 1 and leaves[case][i].effect ~= 'd'
+    if shown and isRepaired(key, states[i]) then answer[4 * i - 2] = answer[4 * i - 2] + 4 end
   end
   answer[1] = case * 2 + applied
   return answer

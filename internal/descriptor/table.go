@@ -259,7 +259,7 @@ var table = []Descriptor{
 	{"unlink", -2, Keys, allKeys, Writes | Deletes | PerKey, "keyspace write fast", Doc{writeFlags, "generic", "4.0.0", "Deletes keys at a quorum"}},
 	{"unsubscribe", -1, Proxy, noKeys, 0, "pubsub slow", Doc{listenFlags, "pubsub", "2.0.0", "Ends subscriptions to channels"}},
 	{"unwatch", 1, Proxy, noKeys, 0, "transaction fast", Doc{queueFlags, "transactions", "2.2.0", "Watches nothing any more"}},
-	{"wait", 3, Admin, noKeys, 0, "connection slow", Doc{"noscript", "generic", "3.0.0", "Answers 0: there are no replicas"}},
+	{"wait", 3, Admin, noKeys, 0, "connection slow", Doc{"noscript", "generic", "3.0.0", "Counts the other masters of a quorum as replicas"}},
 	{"watch", -2, Admin, allKeys, 0, "transaction fast", Doc{queueFlags, "transactions", "2.2.0", "Makes the next transaction depend on what a quorum holds now"}},
 	{"zadd", -4, Keys, oneKey, Writes | Updates, "write fast sortedset", Doc{growFlags, "sorted-set", "1.2.0", "Adds members to a sorted set, or changes their scores"}},
 	{"zcard", 2, Keys, oneKey, 0, "read fast sortedset", Doc{readFlags, "sorted-set", "1.2.0", "Number of members of a sorted set"}},

@@ -39,10 +39,16 @@ func timeNow(_ *Commands, _ *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendBulkString(dst, strconv.Itoa(now.Nanosecond()/1000))
 }
 
-// wait answers WAIT numreplicas timeout at once: there are no replicas to wait
-// for, a reply already means that a quorum has the lock.
-func wait(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
-	_, replicasOK := keyspace.ParseInt(args[1])
+// LockReplicas returns how many of the wanted replicas WAIT confirms for locks on the masters. A reply
+// about a lock means that a quorum stores it, so all but one of those masters count as replicas. The
+// result never exceeds wanted, because Redisson reads INFO again after an unexpected count.
+func (s *Commands) LockReplicas(wanted int64) int64 {
+	return min(max(wanted, 0), int64(s.cfg.Journal.Copies()-1))
+}
+
+// wait answers WAIT numreplicas timeout at once, because waiting could not raise the count.
+func wait(s *Commands, _ *Client, args [][]byte, dst []byte) []byte {
+	wanted, replicasOK := keyspace.ParseInt(args[1])
 	timeout, timeoutOK := keyspace.ParseInt(args[2])
 	switch {
 	case !replicasOK:
@@ -52,7 +58,7 @@ func wait(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 	case timeout < 0:
 		return resp.AppendError(dst, "ERR timeout is negative")
 	}
-	return resp.AppendInt(dst, 0)
+	return resp.AppendInt(dst, s.LockReplicas(wanted))
 }
 
 // ok answers +OK.

@@ -29,7 +29,7 @@ func utilityReplies(t *testing.T) {
 		{"TIME", "*2\r\n$10\r\n…\r\n$…\r\n…\r\n", ""},
 		{"ROLE", "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n", ""},
 		{"WAIT 0 0", ":0\r\n", ""},
-		{"WAIT 3 1000", ":0\r\n", ""},
+		{"WAIT 3 1000", ":1\r\n", ""},
 		{"WAIT 1 -1", "-ERR timeout is negative\r\n", ""},
 		{"WAITAOF 0 0 0", "-ERR unknown command 'WAITAOF', with args beginning with: '0' '0' '0' \r\n", ""},
 		{"READONLY", "+OK\r\n", ""},
@@ -105,7 +105,7 @@ func utilityReplies(t *testing.T) {
 				want = test.three
 			}
 			got, do := say(t, s, c, test.line)
-			if !locktest.Like(got, want) || do != Reply {
+			if !locktest.Like(got, want) || do != Reply && do != Confirm {
 				t.Errorf("RESP%d %s\n got %q, next %v\nwant %q", proto, test.line, got, do, want)
 			}
 		}

@@ -14,7 +14,7 @@ func handlers() []*Command {
 		{Name: "echo", run: echo},
 		{Name: "time", run: timeNow},
 		{Name: "role", run: role},
-		{Name: "wait", run: wait},
+		{Name: "wait", run: wait, next: Confirm},
 		{Name: "info", run: info},
 		{Name: "monitor", next: Monitor},
 

@@ -44,6 +44,20 @@ func (j *Journal) Keyspace() (f Fields) {
 	return f
 }
 
+// Copies returns how many servers store each acknowledged write of a lock key. Embedded masters
+// count as one server, because they share a process.
+func (j *Journal) Copies() int {
+	if j.cfg.Locks == nil || j.cfg.EmbeddedMasters > 0 {
+		return 1
+	}
+	q, err := j.cfg.Locks.DB(0)
+	if err != nil || q == nil {
+		return 1
+	}
+	_, need := q.Size()
+	return max(need, 1)
+}
+
 // majority is the largest number that a quorum of the masters reaches.
 func (j *Journal) majority(count func(*health.Master) int64) int64 {
 	if j.cfg.Locks == nil {

@@ -33,7 +33,7 @@ type mastersConn struct {
 
 func dialMasters(t *testing.T, s *Server) mastersConn {
 	conn := s.dialCarrier(func() string { return "" })
-	t.Cleanup(func() { conn.Close() })
+	t.Cleanup(func() { _ = conn.Close() })
 	return mastersConn{t, conn, bufio.NewReader(conn)}
 }
 
@@ -41,7 +41,9 @@ func (c mastersConn) exchange(pairs ...string) {
 	c.t.Helper()
 	_ = c.conn.SetDeadline(time.Now().Add(patience)) // the read reports a closed connection
 	for pair := range slices.Chunk(pairs, 2) {
-		fmt.Fprintf(c.conn, "%s\r\n", pair[0])
+		if _, err := fmt.Fprintf(c.conn, "%s\r\n", pair[0]); err != nil {
+			c.t.Fatal(err)
+		}
 		if got, err := realredis.ReadReply(c.r); err != nil || !strings.HasPrefix(got, pair[1]) {
 			c.t.Fatalf("%s on the masters: got %q, %v; want %q", pair[0], got, err, pair[1])
 		}

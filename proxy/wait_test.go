@@ -43,3 +43,17 @@ func TestWaitCountsTheQuorumOnlyForLocksOnTheMasters(t *testing.T) {
 	s.exchange("GET lock:b", "$1 t")
 	carried.exchange("WAIT 1 1", ":0")
 }
+
+func TestWaitOnAClosingConnectionConfirmsNoUnknownOutcome(t *testing.T) {
+	q := newFakeQuorum()
+	s, addr := serve(t, Config{Locks: openMasters(t)}, q)
+	c := dial(t, addr)
+	c.exchange("WAIT 1 0", ":1")
+	c.send("DELEX a IFEQ 1", "WAIT 1 0")
+	q.take(1)
+	eventually(t, "the commands are committed", func() bool { return s.list()[0].pipeline.State().Pending == 2 })
+	s.list()[0].pipeline.Kill()
+	c.want(closingError, ":0")
+	c.wantEnd()
+	q.await(t, 0, 1)
+}

@@ -59,12 +59,12 @@ func (u *unanswered) needsAnswer() bool {
 }
 
 // reply returns the slot's own reply or its beginning, if that may be written.
-func (u *unanswered) reply() ([]byte, bool) {
+func (u *unanswered) reply(afterUndecided bool) ([]byte, bool) {
 	if !u.hasReply && !u.isPartial {
 		return nil, false
 	}
 	_, outlived := u.slot.outlivedTerm()
-	return u.slot.Reply, !outlived
+	return u.slot.replyAfter(afterUndecided), !outlived
 }
 
 // writeFinal writes the last replies without blocking, and reports whether there were any. The caller
@@ -79,19 +79,22 @@ func (p *Pipeline) writeFinal(list []unanswered, midReply bool) bool {
 	}
 	defer p.out.Reset()
 	aligned := true // a slot without a job can stand for several replies, so only errors may follow its error
+	undecided := p.undecidedUntil != 0
 	for i, u := range list {
-		reply, valid := u.reply()
+		reply, valid := u.reply(undecided)
 		fits := p.out.Len()+len(reply) <= MaxWrite
 		if valid && fits && aligned {
 			if p.out.Add(reply); u.isPartial {
 				break
 			}
+			undecided = undecided || u.slot.lacksQuorum()
 			continue
 		}
 		if i > last || i == 0 && midReply {
 			break
 		}
 		p.out.Append(func(buf []byte) []byte { return resp.AppendError(buf, errClosing) })
+		undecided = true
 		aligned = aligned && u.slot != nil && u.slot.job != nil
 	}
 	return p.out.Try() == nil && p.out.Written() > 0

@@ -14,23 +14,27 @@ import (
 // ConfirmOnlyDecided makes the reply to WAIT 0 if the outcome of an earlier lock command is unknown.
 // Earlier commands may still be running, so this is decided when the reply is written. The reader must
 // call it before it commits the slot, whose reply must arrive in one piece.
-func (s *Slot) ConfirmOnlyDecided() { s.OnClaim = denyIfUndecided }
+func (s *Slot) ConfirmOnlyDecided() { s.confirms = true }
 
-func denyIfUndecided(s *Slot) {
-	if s.p.undecidedUntil != 0 && !s.Failed() {
-		s.Reply = resp.AppendInt(s.Reply[:0], 0)
+// replyAfter returns the completed slot's reply, given whether an earlier command is undecided.
+func (s *Slot) replyAfter(undecided bool) []byte {
+	if s.confirms && undecided && !s.Failed() {
+		return resp.AppendInt(nil, 0)
 	}
+	return s.Reply
 }
 
-// noteOutcome follows the claim of each reply. The caller holds the write lock.
+// noteOutcome follows the claim of each reply, and corrects that of WAIT. The caller holds the write lock.
 func (p *Pipeline) noteOutcome(s *Slot) {
 	switch {
 	case s.lacksQuorum():
 		p.mu.Lock()
 		p.undecidedUntil = p.committed
 		p.mu.Unlock()
-	case p.undecidedUntil == 0 || s.seq < p.undecidedUntil:
-	case s.usesLocks() && !s.Failed():
+	case p.undecidedUntil == 0:
+	case s.confirms:
+		s.Reply = s.replyAfter(true)
+	case s.seq >= p.undecidedUntil && s.usesLocks() && !s.Failed():
 		p.undecidedUntil = 0
 	}
 }

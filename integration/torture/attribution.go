@@ -56,7 +56,7 @@ func (t *trial) explain(f ledger.Finding, evidence func() cause.Evidence) (expec
 func (t *trial) evidence(key string, timeline ledger.Timeline) cause.Evidence {
 	return cause.Evidence{
 		Key: key, Ops: t.ledger.History(key), Writes: t.stage.Writes(key, t.ledger.Start()),
-		Timeline: timeline, Consensus: t.consensus,
+		Timeline: timeline,
 	}
 }
 

@@ -101,10 +101,10 @@ const (
 	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source" // avoided by consensus: reasoned
 
-	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With
-	// the masters that the release had not reached, a quorum showed the lock until it arrived.
-	// Nothing is granted twice, but a client that works on that wrong reply, without an acquire, can be
-	// a second holder. A fix needs tombstones, or a release that waits for the slowest master.
+	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With the
+	// masters that the release had not reached, a quorum showed the lock. No other master ruled that out,
+	// because it was slow or down. Nothing is granted twice, but a client that works on that wrong reply,
+	// without an acquire, can be a second holder. A fix needs tombstones, or reads that wait for every master.
 	LateCopy Failure = "late copy" // avoided by consensus: reasoned
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
@@ -120,18 +120,14 @@ const (
 	OvertakenRelease Failure = "overtaken release"
 
 	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
-	// same token through another proxy. Its first proxy could not tell it from a client that still waited.
+	// same token through another proxy. Its first proxy could not tell it from a client that still waited,
+	// and the release was not bound: another connection had acquired the lock, or it was a hash lock.
 	// Closing every connection of a replaced proxy would prevent it, but would fail the clients that do wait.
 	UnclosedRelease Failure = "unclosed release"
 
 	// ShortPause: a client gave up on the release of a hash lock, and locked again through another proxy, during
 	// a pause that was too short for an absence. One Redis has the same race. No check accepts it as a cause.
 	ShortPause Failure = "short pause"
-
-	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
-	// among them assumed that another had removed a majority, so it wrongly answered 0. A fix would
-	// send every release through another proxy to the register, although a lock needs no winner.
-	SplitDelete Failure = "split delete" // avoided by consensus: reasoned
 
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
 	// The client gets an error, and can release the lock again with its token.
@@ -214,4 +210,12 @@ const (
 	// ErasedVote: a GETSET found its key free on a quorum, but a rival's release had deleted the
 	// key on one of those masters in between. The next client finds it free too.
 	ErasedVote Failure = "erased vote"
+)
+
+// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
+// together with those that no check recognizes.
+const (
+	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
+	// among them assumed that another had removed a majority, so it wrongly answered 0.
+	SplitDelete Failure = "split delete" // avoided by consensus: reasoned
 )

@@ -14,8 +14,6 @@ type Evidence struct {
 	Ops    []ledger.Op
 	Writes [][]ledger.Write // by master
 	ledger.Timeline
-
-	Consensus bool // the key matches --consensus-keys
 }
 
 var recognizers = []struct {

@@ -19,7 +19,6 @@ import (
 //	absent|failed NUMBER FROM TO                 (a master, or a proxy)
 //	killed NUMBER TIME 0                         (a proxy)
 //	cut NUMBER FROM TO                           (the clients' link to a proxy)
-//	consensus                                    (k matches --consensus-keys)
 type scene struct {
 	kind ledger.Kind
 	text string
@@ -37,10 +36,6 @@ func (s scene) parse() (ledger.Finding, Evidence) {
 	f, e := ledger.Finding{Kind: s.kind}, Evidence{Key: "k", Writes: make([][]ledger.Write, 4)}
 	for line := range strings.Lines(strings.TrimSpace(s.text)) {
 		words := strings.Fields(line)
-		if words[0] == "consensus" {
-			e.Consensus = true
-			continue
-		}
 		index, from, to := number(words[1])-1, time.Duration(number(words[2])), time.Duration(number(words[3]))
 		switch words[0] {
 		case "master":

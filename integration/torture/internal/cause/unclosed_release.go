@@ -11,16 +11,15 @@ import (
 // unclosedRelease recognizes a second holder whose victim had given up on a release without closing its
 // connection, and had locked again through another proxy. Most masters must have ended that lock since.
 //
-// The register refuses such a release if it knows when the release arrived. For a hash lock or a consensus
-// key, the network must therefore have delayed the release. A pause of the proxy explains nothing.
+// These clients release a lock on the connection that has acquired it, so a replaced proxy refuses such a
+// release. The network must therefore have delayed it. A pause of the proxy explains nothing.
 func unclosedRelease(f ledger.Finding, h *history) bool {
 	i := slices.IndexFunc(h.Ops, func(op ledger.Op) bool { return op.Unclosed && isRelease(op) })
 	if f.Kind != ledger.Second || i < 0 {
 		return false
 	}
 	abandoned := h.Ops[i]
-	inRegister := h.Consensus || strings.HasPrefix(abandoned.Command, "hash-release ")
-	if inRegister && !h.metClientCut(abandoned) {
+	if !h.metClientCut(abandoned) {
 		return false
 	}
 	return slices.ContainsFunc(h.Ops[i+1:], func(op ledger.Op) bool {

@@ -9,6 +9,7 @@ import (
 
 func TestUnclosedRelease(t *testing.T) {
 	s := scene{kind: ledger.Second, text: `
+		cut 1 9 29
 		unclosed 1 10 20 release k a -> ` + ledger.Interrupted + `
 		proxy 2 21 22 release k a -> :1
 		proxy 2 23 24 SET k a NX PX 100 -> +OK
@@ -21,6 +22,7 @@ func TestUnclosedRelease(t *testing.T) {
 		"plain DEL": s.with("release k a", "DEL k"),
 	})
 	check(t, unexplained, scenes{
+		"the proxy is only paused":    s.with("cut 1 9 29", "failed 1 9 29"),
 		"the client closes":           s.with("unclosed", "proxy"),
 		"an acquire is abandoned":     s.with("10 20 release k a", "10 20 SET k a NX PX 100"),
 		"it locks at the same proxy":  s.with("proxy 2 23", "proxy 1 23"),
@@ -34,7 +36,6 @@ func TestUnclosedRelease(t *testing.T) {
 func TestUnclosedReleaseInTheRegisterNeedsACut(t *testing.T) {
 	const cut = "cut 1 9 29"
 	consensus := scene{kind: ledger.Second, text: `
-		consensus
 		` + cut + `
 		unclosed 1 10 20 release k a -> ` + ledger.Interrupted + `
 		proxy 2 21 22 release k a -> :1
@@ -46,7 +47,7 @@ func TestUnclosedReleaseInTheRegisterNeedsACut(t *testing.T) {
 	for name, s := range (scenes{
 		"consensus key":          consensus,
 		"DEL of a consensus key": consensus.with("release k a", "DEL k"),
-		"hash lock": consensus.with("consensus", "", "release k a", "hash-release k a",
+		"hash lock": consensus.with("release k a", "hash-release k a",
 			"SET k a NX PX 100 -> +OK", "hash-acquire k a -> $-1"),
 	}) {
 		t.Run(name, func(t *testing.T) {

@@ -17,7 +17,7 @@
 //   - A task on several groups first runs on a read of each (spread.go). If it writes more
 //     than TTLs, it becomes a transaction (transaction.go).
 //   - A task that meets a transaction waits, and completes or aborts one that takes too long (wait.go).
-//   - A write removes the mark that WATCH has left on a consensus key (mark.go).
+//   - A write removes the mark that WATCH has left on its key (mark.go).
 //   - A release that its client has given up does not end that client's next lock, and such an acquire
 //     is not repeated (abandoned.go).
 //   - Leftover copies and freezes are removed in the background (tidy.go). The note of an

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"redlock-proxy/internal/stage"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/register"
 )
 
 // A key's state does not show a write that was reverted, or that stored the same value. WATCH
-// therefore leaves a mark on a consensus key, and EXEC requires it. Any write of the key removes the
+// therefore leaves a mark on the key, and EXEC requires it. Any write of the key removes the
 // mark. All watchers of a key share one mark, which also keeps the key frozen.
 //
 // A mark is stored as the note of a grant that never existed.
@@ -70,8 +71,14 @@ func (m *Marks) Of(key []byte) uint64 {
 	return markID(m.notes, key)
 }
 
-// MayMark reports whether WATCH marks a key.
-func (s *Store) MayMark(key []byte) bool { return s.q.IsConsensusKey(key) }
+// MayMark reports whether WATCH can mark a key.
+func (s *Store) MayMark(key []byte) bool {
+	if masters, _ := s.q.Size(); masters == 2 {
+		return false // one of them may have direct clients, which cannot use a frozen key
+	}
+	// During an upgrade, a mark would make WATCH wait for the register. A consensus key waits anyway.
+	return s.Stage() == stage.Unified || s.q.IsConsensusKey(key)
+}
 
 // markLife is how long a mark lasts. Tidy neither counts nor cuts a note with less than the note
 // margin left, so marks displace no adoption note, in any release.

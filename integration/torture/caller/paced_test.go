@@ -73,6 +73,25 @@ func TestJobsReportWhatRedisWouldNotAnswer(t *testing.T) {
 	}
 }
 
+func TestExecMustReturnNilExactlyAfterAWrite(t *testing.T) {
+	for _, tt := range []struct {
+		write bool
+		exec  string
+		want  []ledger.Kind
+	}{
+		{true, "*-1", nil},
+		{true, "*1\r\n:0", []ledger.Kind{ledger.Wrong}},
+		{false, "*1\r\n:0", nil},
+		{false, "*-1", []ledger.Kind{ledger.Wrong}},
+	} {
+		j := newTestJob(t, fakeProxy(t, "+OK", "+OK", "+QUEUED", tt.exec), fakeProxy(t, "+OK", ":1"))
+		j.watchAround(tt.write)
+		if got := kindsFound(j); !slices.Equal(got, tt.want) {
+			t.Errorf("write %v, EXEC %q: got %v, want %v", tt.write, tt.exec, got, tt.want)
+		}
+	}
+}
+
 func TestOnlyCommandsInFlightOnAFailingProxyAreUnknown(t *testing.T) {
 	j := newTestJob(t, fakeProxy(t), fakeProxy(t))
 	ping := pipeline{{"PING"}}

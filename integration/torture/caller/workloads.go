@@ -34,6 +34,7 @@ var workloads = []workload{
 	{"pair-race", 1, func(j *job) { j.race(pairStyle) }},
 	{"limiter", 2, (*job).limitRate},
 	{"token", 3, (*job).claimToken},
+	{"watch-free", 2, (*job).watchFreeLock},
 }
 
 func (j *job) stringStyle() style { return pick(j, scriptStyle, scriptStyle, watchStyle, deleteStyle) }
@@ -139,6 +140,32 @@ func (j *job) claimToken() {
 	time.Sleep(time.Second)
 	if claims := slices.DeleteFunc(append(ops, j.call(j.home, claim...)), missed); len(claims) > 1 {
 		j.find(ledger.Wrong, claims[1], "the token is claimed twice")
+	}
+}
+
+// watchFreeLock watches a free lock. Half of the time, a client of another proxy then acquires and
+// releases it. EXEC must return nil in exactly that case.
+func (j *job) watchFreeLock() { j.watchAround(j.chance(50)) }
+
+func (j *job) watchAround(write bool) {
+	c := j.load.get(j.home)
+	defer j.load.put(c)
+	watch := j.begin(c, pipeline{{"WATCH", j.key}})()[0]
+	written := false
+	if write && watch.Answered() {
+		l := j.newLock(scriptStyle, j.home+1)
+		if written = l.takeNew(); written {
+			l.hold.GiveUp()
+			j.call(l.proxy, l.commands.release...)
+		}
+	}
+	exec := j.begin(c, pipeline{{"MULTI"}, {"EXISTS", j.key}, {"EXEC"}})()[2]
+	switch aborted := exec.Reply == "*-1"; {
+	case !watch.Answered() || !exec.Answered():
+	case written && !aborted:
+		j.find(ledger.Wrong, exec, "EXEC misses a write of its watched key")
+	case !write && aborted:
+		j.find(ledger.Wrong, exec, "EXEC returns nil without a write")
 	}
 }
 

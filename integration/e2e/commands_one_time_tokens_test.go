@@ -116,8 +116,8 @@ func TestOnlyClaimsThroughAnotherProxyUseTheRegister(t *testing.T) {
 		{"SETNX @ v", "EVAL $release 1 @ v", other, false},
 		{"MULTI; SETNX @ v; EXPIRE @ 600; EXEC", "DEL @", other, false},
 		{"MULTI; SET @ v NX EX 600; SETEX @:owner 600 me; EXEC", "DEL @", other, false},
-		{"WATCH @; MULTI; SETEX @ 600 v; EXEC", "DEL @", other, false},
-		{"WATCH @; MULTI; SETEX @ 600 v; SETEX @:owner 600 me; EXEC", "DEL @", other, false},
+		{"WATCH @; MULTI; SETEX @ 600 v; EXEC", "DEL @", other, true}, // the mark has moved it there
+		{"WATCH @; MULTI; SETEX @ 600 v; SETEX @:owner 600 me; EXEC", "DEL @", other, true},
 		{"EVAL $lockBoth 2 @ @:b", "DEL @", other, false},
 		{"SET @ v EX 600", "DEL @", own, false},
 		{"SET @ v EX 600", "DEL @", other, true},

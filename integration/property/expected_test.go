@@ -20,19 +20,19 @@ func (r *run) attribute(f expected.Failure) {
 
 func TestRevertedWatchStillFails(t *testing.T) {
 	t.Parallel()
-	exec := func(watcherAddr, writerAddr string) reply {
+	exec := func(key, watcherAddr, writerAddr string) reply {
 		watcher, writer := dial(t, watcherAddr), dial(t, writerAddr)
-		expect(t, watcher.do("WATCH", "key"), "+OK")
-		expect(t, writer.do("SADD", "key", "a"), ":1")
-		expect(t, writer.do("SPOP", "key"), `"a"`)
-		return watcher.pipeline([][]string{{"MULTI"}, {"EXISTS", "key"}, {"EXEC"}})[2]
+		expect(t, watcher.do("SET", key, "token", "NX", "EX", "3600"), "+OK")
+		expect(t, watcher.do("WATCH", key), "+OK")
+		expect(t, writer.do("SET", key, "token", "KEEPTTL"), "+OK")
+		return watcher.pipeline([][]string{{"MULTI"}, {"EXISTS", key}, {"EXEC"}})[2]
 	}
 	redis, proxies := startRedis(t), startProxiesWith(t, nil, startRedis(t), startRedis(t), startRedis(t)).proxyAddrs
-	expect(t, exec(redis, redis), "*nil")
-	if got := exec(proxies[0], proxies[1]); got.String() != "*[:0]" {
+	expect(t, exec("a", redis, redis), "*nil")
+	if got := exec("a", proxies[0], proxies[1]); got.String() != "*[:1]" {
 		t.Errorf("EXEC replied %v; if %q is fixed, delete it", got, expected.RevertedWatch)
 	}
-	expect(t, exec(proxies[0], proxies[0]), "*nil")
+	expect(t, exec("b", proxies[0], proxies[0]), "*nil")
 }
 
 func TestUnsentAcquireStillFails(t *testing.T) {

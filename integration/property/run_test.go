@@ -160,7 +160,7 @@ func (r *run) compareAtomic(s step, commands [][]string, got []reply) {
 		switch {
 		case !r.watches.changed:
 			r.onRedis([]string{"UNWATCH"}) // see watches
-		case r.watches.revertedElsewhere() && !r.consensus:
+		case r.watches.expiryRevertedElsewhere() && !r.consensus:
 			r.attribute(expected.RevertedWatch)
 			r.onRedis([]string{"UNWATCH"})
 		}

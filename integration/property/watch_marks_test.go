@@ -9,11 +9,30 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// Random sequences rarely restore a watched key. Here the other proxy runs random steps on keys
-// that do not exist, and then deletes them all.
+func TestWatchNoticesARevertedWriteOfAnotherProxy(t *testing.T) {
+	t.Parallel()
+	proxies := startProxies(t).proxyAddrs
+	watcher, writer := dial(t, proxies[0]), dial(t, proxies[1])
+	expect(t, watcher.do("WATCH", "key"), "+OK")
+	expect(t, writer.do("SADD", "key", "a"), ":1")
+	expect(t, writer.do("SPOP", "key"), `"a"`)
+	expect(t, watcher.pipeline([][]string{{"MULTI"}, {"EXISTS", "key"}, {"EXEC"}})[2], "*nil")
+}
+
+func TestRevertedWatchRepliesAsRedis(t *testing.T) {
+	t.Parallel()
+	checkRevertedWatches(t, nil)
+}
+
 func TestRevertedWatchOfConsensusKeysRepliesAsRedis(t *testing.T) {
 	t.Parallel()
-	s := newServers(t, startProxiesWith(t, harness.ConsensusFlags(), startRedis(t), startRedis(t), startRedis(t)))
+	checkRevertedWatches(t, harness.ConsensusFlags())
+}
+
+// Random sequences rarely restore a watched key. Here the other proxy runs random steps on keys
+// that do not exist, and then deletes them all.
+func checkRevertedWatches(t *testing.T, flags []string) {
+	s := newServers(t, startProxiesWith(t, flags, startRedis(t), startRedis(t), startRedis(t)))
 	onKeys := func(name string, keys ...int) step {
 		c := command{{text: name}}
 		for _, n := range keys {

@@ -57,8 +57,8 @@ const (
 	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
 	LateRelease Failure = "late release"
 
-	// RevertedWatch: another proxy changed a watched key and restored it, and EXEC ran the
-	// transaction because the key was as WATCH had read it.
+	// RevertedWatch: another proxy wrote a Redlock lock that was watched alone, and so had no mark. EXEC
+	// ran the transaction because the token, the grant ID and roughly the expiry were as WATCH had read them.
 	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned
 )
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 // stringLocks returns the forms of a string lock by key. The keys that begin with "consensus:" are in the register.
@@ -31,8 +32,8 @@ func wantRefusedRelease(t *testing.T, key string, c *harness.Conn) {
 	}
 }
 
-// Each release arrives after the next grant, so its date does not show that it is late.
-func TestReplacedProxyReleasesOnlyTheGrantOfItsConnection(t *testing.T) {
+// The client gives up on its releases without a close, and locks again through the other proxy.
+func TestReplacedProxySparesTheNextGrantOfAConnectionsLock(t *testing.T) {
 	t.Parallel()
 	paused, other := startTwoProxiesWithConsensusKeys(t)
 	next, clients := dial(t, other.Addr), map[string]*harness.Conn{}
@@ -42,10 +43,12 @@ func TestReplacedProxyReleasesOnlyTheGrantOfItsConnection(t *testing.T) {
 	}
 
 	suspendProxy(t, paused)
+	for key, lock := range stringLocks() {
+		sendOnly(t, clients[key], lock.release(key))
+	}
 	serveInPlace(t, other)
 	for key, lock := range stringLocks() {
 		lock.lockAgain(t, next, key)
-		sendOnly(t, clients[key], lock.release(key))
 	}
 	paused.Thaw()
 
@@ -55,22 +58,49 @@ func TestReplacedProxyReleasesOnlyTheGrantOfItsConnection(t *testing.T) {
 	}
 }
 
-// A pool has already released a lock of the other proxy on each connection.
-func TestReplacedProxyServesTheReleasesOfAPool(t *testing.T) {
-	t.Parallel()
+// Each DEL is sent shortly before its lock expires, and its client waits for the reply.
+func TestReplacedProxySparesTheRivalOfAnExpiredLock(t *testing.T) {
+	tier.Set(t, tier.Timing) // the releases must arrive before the locks expire
+	const ttl = "3000"
 	paused, other := startTwoProxiesWithConsensusKeys(t)
-	elsewhere, clients := dial(t, other.Addr), map[string]*harness.Conn{}
-	for key, lock := range stringLocks() {
-		c := dial(t, paused.Addr)
-		expect(t, c, lock.granted, lock.acquire(key, "me")...)
-		lock.lockAgain(t, elsewhere, key)
-		lock.lockAgain(t, c, key)
-		clients[key] = c
+	rival, clients := dial(t, other.Addr), map[string]*harness.Conn{}
+	for _, key := range []string{"redlock:job", "consensus:job"} {
+		clients[key] = dial(t, paused.Addr)
+		expect(t, clients[key], "+OK", acquire(key, "first", ttl)...)
 	}
 
 	suspendProxy(t, paused)
 	serveInPlace(t, other)
-	for key, lock := range stringLocks() {
+	for key, c := range clients {
+		sendOnly(t, c, []string{"DEL", key})
+	}
+	for key := range clients {
+		eventually(t, soon, func() error {
+			return errorUnless(on(t, rival, acquire(key, "second", ttl)...) == "+OK", key+" has not expired")
+		})
+	}
+	paused.Thaw()
+
+	for key, c := range clients {
+		wantRefusedRelease(t, key, c)
+		reusedLocks["del"].wantHeld(t, rival, key)
+	}
+}
+
+// A pool replaces a connection's grant through the other proxy, and then releases it on that connection.
+func TestReplacedProxyServesTheReleasesOfAPool(t *testing.T) {
+	t.Parallel()
+	paused, other := startTwoProxiesWithConsensusKeys(t)
+	locks, elsewhere, clients := stringLocks(), dial(t, other.Addr), map[string]*harness.Conn{}
+	locks["hash"] = reusedLocks["hash"]
+	for key, lock := range locks {
+		clients[key] = dial(t, paused.Addr)
+		expect(t, clients[key], lock.granted, lock.acquire(key, "me")...)
+	}
+
+	suspendProxy(t, paused)
+	serveInPlace(t, other)
+	for key, lock := range locks {
 		lock.lockAgain(t, elsewhere, key)
 		sendOnly(t, clients[key], lock.release(key))
 	}
@@ -82,35 +112,22 @@ func TestReplacedProxyServesTheReleasesOfAPool(t *testing.T) {
 	}
 }
 
-// The connection has not held the grant that its release names, or has only stored a cache entry.
-func TestReplacedProxyBindsNeitherFreshTokensNorCacheEntries(t *testing.T) {
+// The release is pipelined, so it counts from the start of the pause. Its token shows which grant it means.
+func TestReplacedProxyReleasesAFreshToken(t *testing.T) {
 	t.Parallel()
-	paused, other := startTwoProxiesWithConsensusKeys(t)
-	elsewhere, releases := dial(t, other.Addr), map[*harness.Conn][]string{}
-	var steps [][]string
-	for _, engine := range []string{"redlock", "consensus"} {
-		key, c := engine+":fresh", dial(t, paused.Addr)
-		expect(t, c, "+OK", acquireForLong(key, "first")...)
-		steps, releases[c] = append(steps, []string{"DEL", key}, acquireForLong(key, "second")), release(key, "second")
-
-		key, c = engine+":cache", dial(t, paused.Addr)
-		expect(t, c, "+OK", "SET", key, "first", "PX", abandonedTTL)
-		steps, releases[c] = append(steps, []string{"DEL", key}, acquireForLong(key, "second")), []string{"DEL", key}
-	}
+	m := startMasters(t, 3)
+	paused, other := startProxy(t, m), startProxy(t, m)
+	pooled, elsewhere := dial(t, paused.Addr), dial(t, other.Addr)
+	expect(t, pooled, "+OK", acquireForLong("job", "first")...)
 
 	suspendProxy(t, paused)
 	serveInPlace(t, other)
-	for _, step := range steps {
-		on(t, elsewhere, step...)
-	}
-	for c, args := range releases {
-		sendOnly(t, c, args)
-	}
+	expect(t, elsewhere, ":1", release("job", "first")...)
+	expect(t, elsewhere, "+OK", acquireForLong("job", "second")...)
+	sendOnly(t, pooled, release("job", "second"), []string{"PING"})
 	paused.Thaw()
 
-	for c, args := range releases {
-		wantReply(t, fmt.Sprint(args), c, ":1")
-	}
+	wantReply(t, "the release", pooled, ":1")
 }
 
 // The proxy reads the release only after its inquiry, and a watchdog has renewed the next lock by then.

@@ -20,7 +20,8 @@ import (
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
 //     An extension that has waited too does not count, nor does a late grant of a free lock to the same connection.
-//   - Nor does it release a string lock that has replaced the one which its connection held when the absence began.
+//   - If its connection held that lock, the same applies to a lock that follows the expiry of its own, and to
+//     one that was granted or extended after the proxy's return.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -130,9 +131,7 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 		a := &r.Accessed[i]
 		if latest, ok := w.releasesPeersLock(r, a, t.Arrived-t.Unread); ok {
 			at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest)
-			// A lock that was renewed after the proxy's return may be new, unless this connection held it before.
-			mayBeFresh := at >= latestRelock && !absence.IsBound(t.Origin, r.releaseOf(a, t))
-			if earliestRelock < at && !mayBeFresh && !isOwnGrant {
+			if earliestRelock < at && at < latestRelock && !isOwnGrant {
 				return errStale
 			}
 		}
@@ -141,48 +140,38 @@ func (w *workspace) checkOvertakenRelease(r *run, t *Task) error {
 	return nil
 }
 
-// checkLaterGrant voids a run that has released another string lock than the one to which an absence has
-// bound it. A value from before the absence is released, because a holder may replace its own value.
-func (w *workspace) checkLaterGrant(r *run, t *Task) error {
-	for i := range r.Accessed {
+// checkBoundRelease voids a run that has released a lock which its [absence.Binding] excludes.
+func (w *workspace) checkBoundRelease(r *run, t *Task) error {
+	late, isLate := absence.AsLate(t.Origin, t.Arrived, t.Unread)
+	for i := 0; isLate && i < len(r.Accessed); i++ {
 		a := &r.Accessed[i]
-		if !a.Written || !a.IsString || !w.releases(r, a) {
+		if !a.Written || !w.releases(r, a) {
 			continue
 		}
-		since, meansEarlier := absence.MeansEarlierGrant(t.Origin, r.releaseOf(a, t), uint64(a.Lock.ID))
-		if meansEarlier && w.mayBeGrantedElsewhere(r, a, t, since) {
+		binding, isBound := late.Binding(a.Key, r.comparedToken(a, t))
+		if !isBound {
+			continue
+		}
+		latest, known := w.releasesPeersLock(r, a, t.Arrived-t.Unread)
+		if w.wasAdopted(a) {
+			latest, known = binding.Renewed(w.s.now(), time.Duration(a.left)*time.Millisecond), true
+		}
+		if at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest); known && !isOwnGrant && binding.Excludes(at) {
 			return errStale
 		}
 	}
 	return nil
 }
 
-// mayBeGrantedElsewhere reports whether another proxy may have granted a released string lock after a Clock time.
-func (w *workspace) mayBeGrantedElsewhere(r *run, a *Access, t *Task, since time.Duration) bool {
-	if w.wasAdopted(a) {
-		return true
-	}
-	latest, ok := w.releasesPeersLock(r, a, since)
-	if !ok {
-		return false
-	}
-	stored, _ := w.history.storedKeys(a.Key).Lock(a.Key)
-	if grantedInThisAttempt := stored.ID != a.Lock.ID; grantedInThisAttempt {
-		return false
-	}
-	at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest)
-	return at > since && !isOwnGrant
-}
-
-// releaseOf describes a run that has released the lock at a key.
-func (r *run) releaseOf(a *Access, t *Task) absence.Release {
-	release := absence.Release{Key: a.Key}
+// comparedToken returns the token or owner that a release has compared at a key, or nil.
+func (r *run) comparedToken(a *Access, t *Task) []byte {
 	if script, isScript := r.Reply.(Releaser); isScript {
-		release.Token = script.Owner(a.Key)
-	} else if t.comparesToken {
-		release.Token = a.Lock.Token
+		return script.Owner(a.Key)
 	}
-	return release
+	if t.comparesToken {
+		return a.Lock.Token
+	}
+	return nil
 }
 
 // noteLateRenewal notes a run's grant or extension of a lock. The task has waited through an absence.
@@ -242,7 +231,7 @@ func (t *Task) sharedStallUntil(write time.Duration) bool {
 // renewed returns the Clock time at which a key's stored TTL was set, if that is known. The workspace
 // cannot tell, because an earlier task of this attempt may have renewed another proxy's grant.
 func (w *workspace) renewed(a *Access) (at time.Duration, ok bool) {
-	ttl, left := w.history.storedKeys(a.Key).Lifetime(a.Key)
+	ttl, left := w.history.storedLifetime(a.Key)
 	if ttl == 0 { // it has no TTL, or this attempt has created it
 		return 0, false
 	}
@@ -284,18 +273,18 @@ type peerWrite struct {
 type history interface {
 	// lastPeerWrite returns another proxy's last write to a key's group.
 	lastPeerWrite(key []byte) peerWrite
-	// storedKeys returns the group of a key as it was loaded. It decodes the group again, so that
-	// only late releases pay for it.
-	storedKeys(key []byte) *keyspace.Keys
+	// storedLifetime returns [keyspace.Keys.Lifetime] of a key as it was loaded. It decodes the key
+	// again, so that only late releases pay for it.
+	storedLifetime(key []byte) (ttl, left int64)
 }
 
 func (g *group) lastPeerWrite([]byte) peerWrite {
 	return peerWrite{at: g.view.PeerChanged, version: absence.Version(g.view.PeerVersion)}
 }
 
-func (g *group) storedKeys([]byte) *keyspace.Keys {
+func (g *group) storedLifetime(key []byte) (ttl, left int64) {
 	stored, _ := Inspect(g.stored, g.storedAge, g.s.grace) // it has been decoded before
-	return stored.Keys
+	return stored.Keys.Lifetime(key)
 }
 
 // snapshotHistory is the history of keys that were loaded from snapshots.
@@ -311,10 +300,10 @@ func (h snapshotHistory) lastPeerWrite(key []byte) peerWrite {
 	return peerWrite{}
 }
 
-func (h snapshotHistory) storedKeys(key []byte) *keyspace.Keys {
-	loaded := snapshots{}
-	if group := string(keyspace.Group(key)); h.all.has(key) {
-		loaded[group] = h.all[group]
+func (h snapshotHistory) storedLifetime(key []byte) (ttl, left int64) {
+	if !h.all.has(key) {
+		return 0, 0
 	}
-	return h.s.load(loaded).keys
+	group := string(keyspace.Group(key))
+	return h.s.load(snapshots{group: h.all[group]}).keys.Lifetime(key)
 }

@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"iter"
 	"slices"
 	"time"
 
@@ -18,17 +17,6 @@ func (r *Result) Grants() Grants {
 		return nil
 	}
 	return r.Accessed
-}
-
-// All yields the key and the ID of each lock that was created.
-func (g Grants) All() iter.Seq2[[]byte, redlock.GrantID] {
-	return func(yield func([]byte, redlock.GrantID) bool) {
-		for i := range g {
-			if a := &g[i]; a.granted != 0 && !yield(a.Key, a.granted) {
-				return
-			}
-		}
-	}
 }
 
 // Revocation returns a task that deletes the locks. It names their grant IDs, so it spares a later

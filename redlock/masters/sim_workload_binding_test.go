@@ -1,24 +1,18 @@
 package masters
 
 import (
-	"cmp"
 	"testing"
 	"time"
-
-	"redlock-proxy/internal/grants"
-	"redlock-proxy/redlock"
 )
 
-// This file checks that a late release ends only the grant that its connection held.
+// This file checks that a late release spares later grants of its connection's lock, and serves a pool.
 
 // notingGrant makes an acquire record its grant at its connection, as the server's journal does.
-func notingGrant(key, token string, ttl int64, acquire simCommand) simCommand {
+func notingGrant(key string, ttl int64, acquire simCommand) simCommand {
 	return func(p *simProxy, caller simCaller, done func(bool, error)) {
 		acquire(p, caller, func(granted bool, err error) {
 			if c := caller.conn; granted && c != nil {
-				hint := p.register.Grants.Get(grants.LockOf(0, []byte(key), []byte(token))).ID
-				c.grant = &simGrant{key, cmp.Or(c.storedID, redlock.GrantID(hint)), p.Now(), p.Now() + millis(int(ttl))}
-				c.storedID = 0
+				c.grant = &simGrant{key, p.Now(), millis(int(ttl))}
 			}
 			done(granted, err)
 		})
@@ -97,19 +91,18 @@ func TestSimulationCatchesReleasesOfExpiredLocks(t *testing.T) {
 	}
 }
 
-// A pool has released a connection's lock through the other proxy, and has acquired it there again. That
-// connection then sends the release, once before the pause and once in it.
+// A pool has released a connection's lock through the other proxy, and has acquired it there again, before or
+// during the pause. That connection then sends the release.
 func TestSimulationOfPoolsInAPause(t *testing.T) {
 	runSchedules(t, max(*simSchedules/20, 5), func(seed uint64) *sim {
 		f := newProxyFault(seed, 2, skips{})
-		f.length = f.between(1400, 1800)
+		f.length = f.between(1400, 4000)
 		f.keepBusy(f.proxies[1])
-		f.clientsOf(6, stringForms, func(c *movingClient) {
-			release := func(then func()) { c.succeed(c.conn, c.form.release(c.key, "me"), then) }
-			c.cross(func() {
-				release(func() {
-					c.cross(func() { c.AfterFunc(f.begins+f.between(1, 1000)-c.now, func() { release(func() {}) }) })
-				})
+		f.clientsOf(9, lockForms, func(c *movingClient) {
+			crossing := f.begins + f.between(-500, f.length.Seconds()*1000+500)
+			c.succeed(c.conn, c.form.acquire(c.key, "me"), func() {
+				c.count.grants++
+				c.AfterFunc(crossing-c.now, c.cross)
 			})
 			c.verify = c.wantFree
 		})
@@ -117,12 +110,11 @@ func TestSimulationOfPoolsInAPause(t *testing.T) {
 	})
 }
 
-// cross acquires the lock on the client's connection, and replaces that grant through proxy 1.
-func (c *movingClient) cross(then func()) {
-	other, acquire := c.proxies[1].front.dial(), c.form.acquire(c.key, "me")
-	c.succeed(c.conn, acquire, func() {
-		c.count.grants++
-		c.succeed(other, c.form.release(c.key, "me"), func() { c.succeed(other, acquire, then) })
+// cross replaces the grant of the client's connection through proxy 1, and then releases it on that connection.
+func (c *movingClient) cross() {
+	other, release := c.proxies[1].front.dial(), c.form.release(c.key, "me")
+	c.succeed(other, release, func() {
+		c.succeed(other, c.form.acquire(c.key, "me"), func() { c.succeed(c.conn, release, func() {}) })
 	})
 }
 

@@ -121,7 +121,7 @@ const (
 
 	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
 	// same token through another proxy. Its first proxy could not tell it from a client that still waited,
-	// and the release was not bound: another connection had acquired the lock, or it was a hash lock.
+	// because it knew either no time of the release, or none of the grant.
 	// Closing every connection of a replaced proxy would prevent it, but would fail the clients that do wait.
 	UnclosedRelease Failure = "unclosed release"
 

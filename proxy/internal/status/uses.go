@@ -40,7 +40,6 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 			}
 		}
 	}
-	j.noteStoredGrants(c)
 }
 
 // restarted forgets an expired grant whose owner is acquiring again. Redisson's owner is a

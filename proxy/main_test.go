@@ -40,6 +40,7 @@ var slowTests = []string{
 	"TestThousandLocks.*",
 	"TestTogetherClientsHoldNoMoreThanAllowed",
 	"TestTransactionsEqualRedis",
+	"TestWaitingWritesOfADepartedClientRun",
 	"TestWhoDoesNotReadHindersNobody",
 	"TestWriteBesideALargeValueOutlivesItsClient",
 	// Long waits for a TTL or a timeout.

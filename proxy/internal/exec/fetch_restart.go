@@ -49,7 +49,7 @@ func (j *job) restartSwap(f *pipeline.Fetch, size int) {
 	if j.conn.pipe.State().Dead {
 		return
 	}
-	if free := j.takeRoom(f, size, false); free != nil {
+	if free := j.takeRoom(f, size); free != nil {
 		swap := j.ops[0].Swap
 		j.fetched, j.repeatBy = free, 0
 		j.resetDeadline()
@@ -91,7 +91,7 @@ func (j *job) fetchEach(f *pipeline.Fetch) {
 		if op.Outcome.Withheld == 0 {
 			continue
 		}
-		free := j.takeRoom(f, op.Outcome.Withheld, false)
+		free := j.takeRoom(f, op.Outcome.Withheld)
 		if free == nil {
 			return
 		}
@@ -133,7 +133,7 @@ func (j *job) do(t *keystore.Task, free func(), done func(keystore.Result, error
 func (j *job) restartTask(f *pipeline.Fetch, size int, t *keystore.Task, done func(keystore.Result, error)) {
 	if !j.admitTask(size) {
 		done(keystore.Result{}, errOversize)
-	} else if free := j.takeRoom(f, size, !t.ReadOnly); free == nil {
+	} else if free := j.takeRoom(f, size); free == nil {
 		done(keystore.Result{}, errLeft)
 	} else {
 		t.MaxSize = size + register.Huge

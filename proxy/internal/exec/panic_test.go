@@ -21,7 +21,7 @@ func TestPanicOutsideTheRegisterBecomesAnErrorReply(t *testing.T) {
 	var log strings.Builder
 	e := &Engine{Logger: slog.New(slog.NewTextHandler(&log, nil))}
 
-	ran := e.runOutside(&cmd, locktrace.EmptyDatabase(nil), 2)
+	ran := e.runOutside(&cmd, locktrace.EmptyDatabase(), 2)
 	if got, want := string(ran.Reply), "-"+fault.Internal.Text+"\r\n"; got != want || ran.Changed {
 		t.Errorf("got %q and changed %v, want %q and no change", got, ran.Changed, want)
 	}

@@ -114,15 +114,11 @@ func (t *tracer) addFailures(r *Result, cmd *commands.Command) {
 	}
 }
 
-// EmptyDatabase returns keys on which a command shows what it does with a free lock. written, unless
-// nil, is called for each key that the command writes.
-func EmptyDatabase(written func(key []byte)) *keyspace.Keys {
+// EmptyDatabase returns keys on which a command shows what it does with a free lock.
+func EmptyDatabase() *keyspace.Keys {
 	ignore := func([]byte) {}
-	if written == nil {
-		written = ignore
-	}
 	keys := keyspace.New(nil, nil)
-	keys.SetScope(&keyspace.Scope{Use: ignore, Write: written})
+	keys.SetScope(&keyspace.Scope{Use: ignore, Write: ignore})
 	return keys
 }
 
@@ -131,7 +127,7 @@ func (t *tracer) addDenials(r *Result, cmd *commands.Command) (acquires bool) {
 	if cmd.OnlyLooks() {
 		return false
 	}
-	dry, empty := tracers.Get().(*tracer), EmptyDatabase(nil)
+	dry, empty := tracers.Get().(*tracer), EmptyDatabase()
 	defer dry.release()
 	changed := dry.run(cmd, empty, 2).Changed
 	for i := range dry.traces {

@@ -1,0 +1,47 @@
+package proxy
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"redlock-proxy/internal/testenv/realredis"
+)
+
+// Each command needs a large value, and waits behind an unread reply until its client has left.
+func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
+	t.Parallel()
+	const markDone = "redis.call('HSET', KEYS[1], 'state', ARGV[1]) return redis.call('EXPIRE', KEYS[1], 600)"
+	for name, test := range map[string]struct {
+		write, check []string
+	}{
+		"script that sets a TTL": {[]string{"EVAL", markDone, "1", "{t}k", "done"}, []string{"HGET", "{t}k", "state", bulkOf("done")}},
+		"start of a counter":     {[]string{"SET", "{t}k", "5", "NX", "EX", "600"}, []string{"GET", "{t}k", bulkOf("5")}},
+		"acquire":                {[]string{"SET", "{t}k", "token", "NX", "EX", "600"}, []string{"EXISTS", "{t}k", ":0"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			master := realredis.Run(t)
+			s := newWithMaxMemory(t, master, 512<<20)
+			r := largeRig{t: t, first: realredis.Dial(t, start(t, newWithMaxMemory(t, master, 512<<20)), 2)}
+			// The key stays frozen after its deletion, so its next command needs the group.
+			r.expect(r.first, []string{"INCR", "{t}large", ":1"}, []string{"SET", "{t}large", strings.Repeat("x", 2<<20), "+OK"},
+				[]string{"INCR", "{t}k", ":1"}, []string{"DEL", "{t}k", ":1"})
+			c := dial(t, start(t, s))
+			_ = c.SetReadBuffer(64 << 10)
+			_, _ = c.Write(encodeArgs("ECHO", strings.Repeat("x", 15<<20)))
+			if _, err := c.Read(make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+			_, _ = c.Write(encodeArgs(test.write...))
+			_ = c.CloseWrite()
+			eventually(t, "the client has left", func() bool {
+				return slices.ContainsFunc(s.list(), func(sess *session) bool { return sess.pipeline.State().Gone })
+			})
+			if _, err := io.Copy(io.Discard, c); err != nil {
+				t.Fatal(err)
+			}
+			r.expect(r.first, test.check)
+		})
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"redlock-proxy/internal/testenv/realredis"
 )
@@ -44,4 +46,19 @@ func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
 			r.expect(r.first, test.check)
 		})
 	}
+}
+
+func TestDepartedClientsWriteRunsAfterALongWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newOnOneMaster(t, func(cfg *Config) { cfg.WriteTimeout = time.Hour })
+		departing, other := newKeeper(t, s), newKeeper(t, s)
+		other.overwrite("large", strings.Repeat("x", 2<<20))
+		sendArgs(departing, "GET", "large") // its unread reply holds the next fetch back
+		sendArgs(departing, "EVAL", "return redis.call('HSET', KEYS[1], 'size', #redis.call('GET', KEYS[2]))", "2", "sizes", "large")
+		time.Sleep(s.engine.Times.Outbid() + time.Second)
+		other.say("EXISTS sizes", ":0")
+		_ = departing.Close()
+		time.Sleep(time.Second)
+		other.say("EXISTS sizes", ":1")
+	})
 }

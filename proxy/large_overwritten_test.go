@@ -101,13 +101,13 @@ func TestPipelinedCommandsOnHugeValuesKeepTheirOrder(t *testing.T) {
 	}
 }
 
-func newOnOneMaster(t *testing.T) *Server {
+func newOnOneMaster(t *testing.T, change ...func(*Config)) *Server {
 	locks, err := masters.Open(masters.Config{Embedded: 1, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(locks.Close)
-	s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
+	s, _ := newTestServer(t, append(change, func(cfg *Config) { cfg.Locks = locks })...)
 	return s
 }
 

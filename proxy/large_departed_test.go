@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
 	}{
 		"script that sets a TTL": {[]string{"EVAL", markDone, "1", "{t}k", "done"}, []string{"HGET", "{t}k", "state", bulkOf("done")}},
 		"start of a counter":     {[]string{"SET", "{t}k", "5", "NX", "EX", "600"}, []string{"GET", "{t}k", bulkOf("5")}},
+		"large value with NX":    {[]string{"SET", "{t}k", strings.Repeat("v", 40<<10), "NX", "EX", "600"}, []string{"EXISTS", "{t}k", ":1"}},
 		"acquire":                {[]string{"SET", "{t}k", "token", "NX", "EX", "600"}, []string{"EXISTS", "{t}k", ":0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -51,14 +53,18 @@ func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
 func TestDepartedClientsWriteRunsAfterALongWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newOnOneMaster(t, func(cfg *Config) { cfg.WriteTimeout = time.Hour })
-		departing, other := newKeeper(t, s), newKeeper(t, s)
+		other := newKeeper(t, s)
 		other.overwrite("large", strings.Repeat("x", 2<<20))
-		sendArgs(departing, "GET", "large") // its unread reply holds the next fetch back
-		sendArgs(departing, "EVAL", "return redis.call('HSET', KEYS[1], 'size', #redis.call('GET', KEYS[2]))", "2", "sizes", "large")
+		departing, server := net.Pipe()
+		serveSession(s, &halfClosingConn{Conn: server})
+		const measure = "return redis.call('HSET', KEYS[1], 'size', #redis.call('GET', KEYS[2]))"
+		// The unread reply to GET holds the script's fetch back.
+		_, _ = departing.Write(slices.Concat(encodeArgs("GET", "large"), encodeArgs("EVAL", measure, "2", "sizes", "large")))
 		time.Sleep(s.engine.Times.Outbid() + time.Second)
 		other.say("EXISTS sizes", ":0")
-		_ = departing.Close()
-		time.Sleep(time.Second)
+		if _, err := io.Copy(io.Discard, departing); err != nil {
+			t.Fatal(err)
+		}
 		other.say("EXISTS sizes", ":1")
 	})
 }

@@ -25,8 +25,8 @@ var thresholds = []threshold{
 	{32 << 10, 4, 16},   // masters withhold a string (redlock.LargeValue)
 	{64 << 10, 7, 16},   // masters withhold a group, and a reply needs room
 	{256 << 10, 20, 12}, // a command waits for the budget, and a read for its client
-	{1 << 20, 20, 10},   // a command waits outside the register (register.Huge); several groups share this size
-	{4 << 20, 20, 4},    // one value fills a budget
+	{1 << 20, 20, 10},   // a command waits outside the register (register.Huge); it fills a budget
+	{4 << 20, 20, 4},    // one value fills a batch, and a connection's window of fetches
 }
 
 // maxOperands is how many bytes of large operands fit into the documented limits of a transaction,

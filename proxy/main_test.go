@@ -30,6 +30,7 @@ var slowTests = []string{
 	"TestLargeForwardedReplyStreamsWhileItsClientSends",
 	"TestListingsShowTheClientsKeys",
 	"TestLongCommands.*",
+	"TestManySmallValuesAreFetchedWithinTheBudget",
 	"TestMoveComparesAScriptsWaitWithItsTTL",
 	"TestNoQuorumNamesALargeValue",
 	"TestPipelineMayBeSentBeforeAnyReplyIsRead",

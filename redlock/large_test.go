@@ -59,6 +59,29 @@ func TestWithheldValuesCountOnlyByGrantID(t *testing.T) {
 	}
 }
 
+func TestKnownValueReplacesOnlyItsOwnGrant(t *testing.T) {
+	value := make([]byte, largeSize)
+	for name, test := range map[string]struct {
+		key         string
+		known, held GrantID
+		withheld    int
+	}{
+		"same grant":  {"k", 64, 64, 0},
+		"later grant": {"k", 64, 128, largeSize},
+		"other key":   {"l", 64, 64, largeSize},
+		"no IDs":      {"k", 0, 0, largeSize},
+	} {
+		h := newHandDriven(t, 3)
+		op := &Op{Swap: Swap{Key: []byte("k"), Shows: true}, Brief: true, Done: func(*Op) { h.done++ }}
+		op.Known = KnownValues{test.key: {Kind: Text, Value: value, ID: test.known}}
+		h.q.Start(op, 0)
+		h.deliver(withheldGrant(test.held), withheldGrant(test.held), withheldGrant(test.held))
+		if out := op.Outcome; out.Withheld != test.withheld || bytes.Equal(out.State.Value, value) != (test.withheld == 0) {
+			t.Errorf("%s: got %d bytes withheld and %d shown, want %d withheld", name, out.Withheld, len(out.State.Value), test.withheld)
+		}
+	}
+}
+
 func TestSwapsThatNeedAValueGetNoStandIn(t *testing.T) {
 	key, set := []byte("k"), Leaf{Effect: Set, Value: []byte("v"), TTL: 1000}
 	for name, swap := range map[string]Swap{

@@ -33,13 +33,13 @@ func (p *Poll) Size() (masters, need int) { return len(p.voters.Masters), p.vote
 // answer is called once for each place, perhaps before Ask returns.
 func (p *Poll) Ask(group []byte, s *acceptor.Step, deadline time.Duration, answer func(place int, a Answer)) {
 	showsValue := s == nil || s.Kind != acceptor.Accept && !s.OmitsValue
-	p.AskOnce(group, s, showsValue, deadline, answer)
+	p.AskOnce(group, s, showsValue, 0, deadline, answer)
 }
 
 // AskOnce is Ask for a caller that paces large values itself. Unless whole is set, a master may
-// answer with [Answer.Withheld] and no vote.
-func (p *Poll) AskOnce(group []byte, s *acceptor.Step, whole bool, deadline time.Duration, answer func(place int, a Answer)) {
-	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole}, answer)
+// answer with [Answer.Withheld] and no vote. maxValue is [Call.MaxValue].
+func (p *Poll) AskOnce(group []byte, s *acceptor.Step, whole bool, maxValue int32, deadline time.Duration, answer func(place int, a Answer)) {
+	p.send(&Swap{Key: group}, Call{Step: s, Deadline: deadline, Whole: whole, MaxValue: maxValue}, answer)
 }
 
 // readHeld passes on what one master holds now, for comparison with a grant. A late or non-voting master is not heard.

@@ -98,7 +98,7 @@ func (s *Store) release(id uint64, patches []patch, done func([]register.Result,
 			r.Allowance = fanOutTime(len(patches))
 			return r
 		}
-		s.submit(&register.Op{Group: p.Group}, release, func(r register.Result, err error) {
+		s.submit(&register.Op{Group: p.Group, MaxValue: s.maxValue(len(patches))}, release, func(r register.Result, err error) {
 			results[i], errs[i] = r, err
 			s.wake(string(p.Group), id)
 			next()

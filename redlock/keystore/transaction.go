@@ -51,7 +51,8 @@ func (x *transaction) acquire() {
 	replies, errs := make([]any, len(groups)), make([]error, len(groups))
 	x.s.each(len(groups), func(i int, next func()) {
 		in, again := intent{ID: x.id, Primary: []byte(x.primary()), Keys: x.wanted.keys(groups[i])}, x.held[groups[i]] != nil
-		x.s.submit(&register.Op{Group: []byte(groups[i]), Keys: in.Keys}, func(g *group) register.Result { return g.reserve(in, again) }, func(r register.Result, err error) {
+		op := &register.Op{Group: []byte(groups[i]), Keys: in.Keys, MaxValue: x.s.maxValue(len(groups))}
+		x.s.submit(op, func(g *group) register.Result { return g.reserve(in, again) }, func(r register.Result, err error) {
 			replies[i], errs[i] = r.Reply, err
 			next()
 		})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/redlock"
@@ -56,7 +57,17 @@ func (p *simProxy) newOp(swap redlock.Swap) *redlock.Op {
 	if p.s.hasLargeValues() && changesOnlyOwn && p.s.chance(0.5) {
 		swap.Alike = true
 	}
-	return &redlock.Op{Swap: swap, Unified: p.unified(), Brief: p.s.isBrief(&swap)}
+	return &redlock.Op{Swap: swap, Unified: p.unified(), Brief: p.s.isBrief(&swap), MaxValue: p.s.maxValue(&swap)}
+}
+
+// maxValue lowers the limit of about half of the swaps that a command on many keys could have. It draws no
+// random number, so that a seed keeps its schedule as far as possible.
+func (s *sim) maxValue(swap *redlock.Swap) int32 {
+	namesValue := swap.HasToken || changes(swap, redlock.Set)
+	if !s.hasLargeValues() || namesValue && len(swap.And) == 0 || s.now/time.Millisecond%2 == 0 {
+		return 0
+	}
+	return int32(s.sizes.Large / 2)
 }
 
 // fetch starts a settled operation again, which then asks for the value that it has lacked.

@@ -41,6 +41,8 @@ func (j *job) fetchOf(size int) func() {
 	restart := j.restartSwap
 	if len(j.ops) > 1 {
 		restart = j.restartEachSwap
+	} else if j.mayPrefetch(size) {
+		restart = j.restartAfterPrefetch
 	}
 	return func() { j.slot.Fetch(size, func(f *pipeline.Fetch) { restart(f, size) }) }
 }
@@ -50,31 +52,56 @@ func (j *job) restartSwap(f *pipeline.Fetch, size int) {
 		return
 	}
 	if free := j.takeRoom(f, size); free != nil {
-		swap := j.ops[0].Swap
-		j.fetched, j.repeatBy = free, 0
-		j.resetDeadline()
-		j.run(j.state, &swap)
+		j.fetched = free
+		j.repeatSwap()
 	} else if !j.conn.pipe.State().Dead {
 		j.voted()
 	}
 }
 
-// restartEachSwap replaces the outcomes of independent keys, which are only read or deleted.
+// repeatSwap starts the job's only swap again, with a new timeout.
+func (j *job) repeatSwap() {
+	swap := j.ops[0].Swap
+	j.repeatBy = 0
+	j.resetDeadline()
+	j.run(j.state, &swap)
+}
+
+// restartEachSwap replaces the outcomes of independent keys, which are only read or deleted. Large values
+// need a reservation of memory. The others are no reason to refuse a command, so their commands take turns.
 func (j *job) restartEachSwap(f *pipeline.Fetch, size int) {
+	large := j.largeWithheld()
+	if small := size - large; small > 0 {
+		free := j.engine.collecting.Wait(j.conn.pipe.Context(), small)
+		if free == nil {
+			return
+		}
+		defer free()
+	}
 	var reserved int64
-	if j.ops[0].Swap.Shows {
-		if !j.mayHold(size) {
+	if j.ops[0].Swap.Shows && large > 0 {
+		if !j.mayHold(large) {
 			j.slot.Fail(errOversize)
 			return
 		}
-		reserved = valueCopies * int64(size)
+		reserved = valueCopies * int64(large)
 	}
 	j.restart(func() {
 		j.engine.fetching.Add(reserved)
-		j.fetchEach(f)
+		j.fetchEach(f, j.ops)
 		j.engine.fetching.Add(-reserved) // first, because the job's own reply needs that room
 		j.finishOne()
 	})
+}
+
+// largeWithheld returns the bytes of the withheld values that are large by themselves.
+func (j *job) largeWithheld() (size int) {
+	for i := range j.outs {
+		if n := j.outs[i].Withheld; n > admission.LargeValue {
+			size += n
+		}
+	}
+	return size
 }
 
 // Fetching returns the bytes that are reserved for all copies of the large values that are being fetched.
@@ -82,12 +109,12 @@ func (e *Engine) Fetching() int { return int(e.fetching.Load()) }
 
 // fetchEach repeats the swaps that lacked a value, and waits for their outcomes. It uses separate
 // operations, because a finished one keeps every master's copy of the value.
-func (j *job) fetchEach(f *pipeline.Fetch) {
-	shows := j.ops[0].Swap.Shows
+func (j *job) fetchEach(f *pipeline.Fetch, ops []redlock.Op) {
+	shows := ops[0].Swap.Shows
 	var arrived sync.WaitGroup
 	defer arrived.Wait()
-	for i := range j.ops {
-		op := &j.ops[i]
+	for i := range ops {
+		op := &ops[i]
 		if op.Outcome.Withheld == 0 {
 			continue
 		}
@@ -96,7 +123,8 @@ func (j *job) fetchEach(f *pipeline.Fetch) {
 			return
 		}
 		arrived.Add(1)
-		j.q.Start(&redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Done: func(whole *redlock.Op) {
+		again := &redlock.Op{Swap: op.Swap, Unified: op.Unified, Bulk: op.Bulk, Origin: op.Origin, Arrived: op.Arrived, Unread: op.Unread}
+		again.Done = func(whole *redlock.Op) {
 			defer arrived.Done()
 			j.q.Settle(whole)
 			if op.Outcome = whole.Outcome; !shows { // WATCH must still see that it is large
@@ -104,8 +132,18 @@ func (j *job) fetchEach(f *pipeline.Fetch) {
 				op.Outcome.State.Value = bytes.Clone(value[:min(len(value), maxWatchedSize+1)])
 			}
 			free()
-		}}, 0)
+		}
+		j.q.Start(again, 0)
 	}
+}
+
+// maxValue returns the size above which the masters withhold the value of each of the job's keys, or 0
+// for the usual one.
+func (j *job) maxValue() int32 {
+	if j.watch != nil { // it has few keys, and needs their values although it does not show them
+		return 0
+	}
+	return admission.DefaultSizes().MaxValue(len(j.ops) * j.ops[0].Swap.Keys())
 }
 
 // maxSize returns how many bytes of large values each of the job's tasks may use without waiting.
@@ -136,10 +174,13 @@ func (j *job) restartTask(f *pipeline.Fetch, size int, t *keystore.Task, done fu
 	} else if free := j.takeRoom(f, size); free == nil {
 		done(keystore.Result{}, errLeft)
 	} else {
-		t.MaxSize = size + register.Huge
+		t.MaxSize, t.MaxValue = size+register.Huge, 0
 		j.do(t, free, done)
 	}
 }
+
+// isFetching reports whether a task has started again because of its size. The budgets then limit its rounds.
+func isFetching(t *keystore.Task) bool { return t.MaxSize > register.Huge }
 
 // admitTask counts a task's values towards the job's limit, and reports whether they fit.
 func (j *job) admitTask(size int) bool {

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	direct "redlock-proxy/internal/dial"
 	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/moving"
 	"redlock-proxy/redlock/membership"
 )
@@ -137,6 +139,42 @@ func TestLockWithAnUnknownHolderCanBeReleased(t *testing.T) {
 		}
 		s.exchange("DEL lock:h", ":1", evalOf(reentrantAcquire, "1 lock:h next"), ":1")
 	})
+}
+
+// The two sides are looked up one after the other, so an ordinary handover in between shows the lock on both.
+func TestHandoverBetweenTheLookupsIsNoLateGrant(t *testing.T) {
+	var relay *realredis.Relay
+	var backendAddr string
+	s := newCarrySite(t, func(c *Config) {
+		backendAddr = c.Data.Address()
+		relay = realredis.RunRelay(t, backendAddr, nil)
+		c.Data = data.Open(data.Config{Addr: direct.Addr{Address: relay.Addr()}, LockKeys: []string{"lock:*"}, Logger: c.Logger})
+		t.Cleanup(c.Data.Close)
+	})
+	s.exchange(evalOf(reentrantAcquire, "1 lock:h first"), ":1")
+	s.begin(membership.ToMasters) // not clean
+
+	found, handedOver := make(chan struct{}, 1), make(chan struct{})
+	var holdLookup func(string) string
+	holdLookup = func(reply string) string {
+		if !strings.HasSuffix(reply, ":1\r\n") {
+			relay.Twist.Store(&holdLookup)
+			return reply
+		}
+		found <- struct{}{}
+		select {
+		case <-handedOver:
+		case <-t.Context().Done():
+		}
+		return reply
+	}
+	relay.Twist.Store(&holdLookup)
+	s.send(evalOf(reentrantAcquire, "1 lock:h waiter"))
+	eventually(t, "the lock is found on the source", func() bool { return len(found) > 0 })
+	dial(t, backendAddr).exchange("DEL lock:h", ":1")
+	dialMasters(t, s.server).exchange(evalOf(reentrantAcquire, "1 lock:h second"), ":1")
+	close(handedOver)
+	s.want(":0")
 }
 
 // Release 0.11.0 reverses a move by taking the next phase in the other direction.

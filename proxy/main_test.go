@@ -30,7 +30,7 @@ var slowTests = []string{
 	"TestLargeForwardedReplyStreamsWhileItsClientSends",
 	"TestListingsShowTheClientsKeys",
 	"TestLongCommands.*",
-	"TestManySmallValuesAreFetchedWithinTheBudget",
+	"TestManySmallValues(AreFetchedWithinTheBudget|CommitBesideAnotherProxysReader)",
 	"TestMoveComparesAScriptsWaitWithItsTTL",
 	"TestNoQuorumNamesALargeValue",
 	"TestPipelineMayBeSentBeforeAnyReplyIsRead",

@@ -51,12 +51,22 @@ func (x *transaction) acquire() {
 	replies, errs := make([]any, len(groups)), make([]error, len(groups))
 	x.s.each(len(groups), func(i int, next func()) {
 		in, again := intent{ID: x.id, Primary: []byte(x.primary()), Keys: x.wanted.keys(groups[i])}, x.held[groups[i]] != nil
-		op := &register.Op{Group: []byte(groups[i]), Keys: in.Keys, MaxValue: x.s.maxValue(len(groups))}
+		op := &register.Op{Group: []byte(groups[i]), Keys: in.Keys, MaxValue: x.maxValue(len(groups))}
 		x.s.submit(op, func(g *group) register.Result { return g.reserve(in, again) }, func(r register.Result, err error) {
 			replies[i], errs[i] = r.Reply, err
 			next()
 		})
 	}, func() { x.reserved(groups, replies, cmp.Or(errs...)) })
+}
+
+// maxValue returns the [register.Op.MaxValue] of steps that reserve so many groups at once. Waits for the
+// budget can outlast the intents' lease, so a proxy that needs one of the groups could abort every attempt.
+// Only the first therefore waits.
+func (x *transaction) maxValue(groups int) int32 {
+	if x.tasks[0].repeats {
+		return 0
+	}
+	return x.s.maxValue(groups)
 }
 
 // resume continues to acquire. Tasks that have arrived meanwhile share the remaining rounds.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/keyspace"
@@ -106,13 +107,18 @@ func (c *Command) Listed() bool { return c.plan.listed != nil }
 // listAhead runs the KEYS of a transaction that needs the register, where it cannot run.
 func (c *Command) listAhead() (errText string) {
 	for _, args := range c.queue {
-		if c.plan.listed != nil || c.env.Keys == nil || !strings.EqualFold(string(args[0]), "keys") {
-			continue
-		}
-		var err error
-		if c.plan.listed, err = c.env.list(c.DB, args[1]); err != nil {
-			c.typed = false
-			return aborted(c.plan.fail(fault.Undecided(err)))
+		switch {
+		case c.plan.listed != nil, c.env.Keys == nil:
+		case descriptor.Named(args[0]).Does(descriptor.Script):
+			var script Command
+			c.env.Parse(&script, args, c.DB) // it lists the keys; the real run reports any error
+			c.plan.listed = script.plan.listed
+		case strings.EqualFold(string(args[0]), "keys"):
+			var err error
+			if c.plan.listed, err = c.env.list(c.DB, args[1]); err != nil {
+				c.typed = false
+				return aborted(c.plan.fail(fault.Undecided(err)))
+			}
 		}
 	}
 	return ""

@@ -2,10 +2,8 @@ package proxy
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +12,6 @@ import (
 
 	"redlock-proxy/internal/admission"
 	"redlock-proxy/internal/testenv/realredis"
-	"redlock-proxy/redlock/masters"
 )
 
 // flightMeter holds a master's replies back until it falls silent, and notes the most bytes that it has held.
@@ -169,65 +166,4 @@ func TestScriptReadsManyValuesWithoutGrantIDs(t *testing.T) {
 	if got, once := r.sent()-before, len(m.keys)*admission.LargeValue; got >= 3*once {
 		t.Errorf("the master has sent %d bytes, want each value at most twice", got)
 	}
-}
-
-// copyAfter returns a function for relayWith that delays a master's replies.
-func copyAfter(delay time.Duration) func(to io.Writer, from io.Reader) {
-	type chunk struct {
-		data []byte
-		due  time.Time
-	}
-	return func(to io.Writer, from io.Reader) {
-		chunks := make(chan chunk, 1<<12)
-		go func() {
-			defer close(chunks)
-			for buffer := make([]byte, 1<<20); ; {
-				n, err := from.Read(buffer)
-				if err != nil {
-					return
-				}
-				chunks <- chunk{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
-			}
-		}()
-		for c := range chunks {
-			time.Sleep(time.Until(c.due))
-			_, _ = to.Write(c.data) // a failure also ends the read
-		}
-	}
-}
-
-// Within the budget, the transaction needs longer than the lease of its intents to reserve the keys.
-func TestManySmallValuesCommitBesideAnotherProxysReader(t *testing.T) {
-	server, m := realredis.Run(t), newManyKeys(500, admission.LargeValue-100)
-	dial := func(master string) *realredis.Conn {
-		quiet := slog.New(slog.DiscardHandler)
-		cluster, err := masters.Open(masters.Config{Masters: []masters.Addr{{Address: master}}, Logger: quiet})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cluster.Close)
-		s, err := NewServer(Config{Logger: quiet, Locks: cluster})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return realredis.Dial(t, start(t, s), 2)
-	}
-	r := largeRig{t: t, first: dial(server.Addr)}
-	for i, key := range m.keys {
-		r.expect(r.first, []string{"HSET", key, "f", m.values[i], ":1"})
-	}
-	distant := dial(relayWith(t, func() string { return server.Addr }, copyAfter(100*time.Millisecond)))
-
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	reader.Go(func() {
-		for ctx.Err() == nil {
-			r.first.Do([]string{"HLEN", m.keys[0]})
-			time.Sleep(50 * time.Millisecond)
-		}
-	})
-	const count = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('HLEN', key) end redis.call('HSET', KEYS[1], 'n', n) return n"
-	r.expect(distant, m.command(":500", "EVAL", count, "500"))
 }

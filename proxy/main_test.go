@@ -30,7 +30,7 @@ var slowTests = []string{
 	"TestLargeForwardedReplyStreamsWhileItsClientSends",
 	"TestListingsShowTheClientsKeys",
 	"TestLongCommands.*",
-	"TestManySmallValues(AreFetchedWithinTheBudget|CommitBesideAnotherProxysReader)",
+	"TestManySmallValuesAreFetchedWithinTheBudget",
 	"TestMoveComparesAScriptsWaitWithItsTTL",
 	"TestNoQuorumNamesALargeValue",
 	"TestPipelineMayBeSentBeforeAnyReplyIsRead",

@@ -21,7 +21,7 @@ import (
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
 //     An extension that has waited too does not count, nor does a late grant of a free lock to the same connection.
 //   - If its connection held that lock, the same applies to a lock that follows the expiry of its own, and to
-//     one that was granted or extended after the proxy's return.
+//     one that was extended after the proxy's return while the release waited behind other input.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -154,7 +154,7 @@ func (w *workspace) checkBoundRelease(r *run, t *Task) error {
 		}
 		latest, known := w.releasesPeersLock(r, a, t.Arrived-t.Unread)
 		if w.wasAdopted(a) {
-			latest, known = binding.Renewed(w.s.now(), time.Duration(a.left)*time.Millisecond), true
+			latest, known = binding.Renewed(w.s.now(), time.Duration(a.left)*time.Millisecond)
 		}
 		if at, isOwnGrant := absence.TimelyRenewal(t.Origin, w.asFound(a), latest); known && !isOwnGrant && binding.Excludes(at) {
 			return errStale

@@ -112,6 +112,24 @@ func TestReplacedProxyServesTheReleasesOfAPool(t *testing.T) {
 	}
 }
 
+// The pool pipelines its release, which then has no date. But its connection has handed a lock over before.
+func TestReplacedProxyServesThePipelinedReleaseOfAPool(t *testing.T) {
+	t.Parallel()
+	m, lock := startMasters(t, 3), reusedLocks["del"]
+	paused, other := startProxy(t, m), startProxy(t, m)
+	pooled, elsewhere := dial(t, paused.Addr), dial(t, other.Addr)
+	expect(t, elsewhere, lock.granted, lock.acquire("job", "me")...)
+	lock.lockAgain(t, pooled, "job")
+
+	suspendProxy(t, paused)
+	serveInPlace(t, other)
+	lock.lockAgain(t, elsewhere, "job")
+	sendOnly(t, pooled, lock.release("job"), []string{"PING"})
+	paused.Thaw()
+
+	wantReply(t, "the release", pooled, ":1")
+}
+
 // The release is pipelined, so it counts from the start of the pause. Its token shows which grant it means.
 func TestReplacedProxyReleasesAFreshToken(t *testing.T) {
 	t.Parallel()

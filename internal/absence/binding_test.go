@@ -22,20 +22,23 @@ const bindingPause, bindingInquiry = 4 * time.Second, 100 * ms
 
 // bindAfterPause plays a scene after a pause, whose latest input came 500 ms before its end. It returns
 // the binding of a release in the scene's last batch, and when the pause began.
-func bindAfterPause(t *testing.T, ttl time.Duration, scene func(*busyReader)) (b absence.Binding, bound bool, began time.Duration) {
+func bindAfterPause(t *testing.T, ttl time.Duration, scene func(*busyReader), before ...func(*holder)) (b absence.Binding, bound bool, began time.Duration) {
 	t.Helper()
 	s, proxies := newSite(2)
 	proxies[1].keepBusy()
 	h := &holder{busyReader: busyReader{site: s}, granted: s.now, ttl: ttl}
 	h.client = proxies[0].Accept(h)
 	s.run(time.Second)
+	for _, prepare := range before {
+		prepare(h)
+	}
 	began = s.now
 	proxies[0].pause(bindingPause)
 	s.run(bindingPause)
 	h.latestInput = s.now - 500*ms
 	scene(&h.busyReader)
 	if late, isLate := absence.AsLate(h.client.In(0), h.client.ReadAt(), h.client.UnreadFor()); isLate {
-		b, bound = late.Binding([]byte("job"), nil)
+		b, bound = late.Binding([]byte("job"), nil, true)
 	}
 	return b, bound, began
 }
@@ -82,6 +85,30 @@ func TestALongerTTLCountsAsNewOnlyAfterTheExpiry(t *testing.T) {
 		b, _, began := bindAfterPause(t, ttl, func(r *busyReader) { r.read(2, false, bindingInquiry) })
 		if at, known := b.Renewed(began+bindingPause, time.Hour); (known && b.Excludes(at)) != want {
 			t.Errorf("with an own TTL of %v: got %v, %v; want it to be excluded: %v", ttl, at, known, want)
+		}
+	}
+}
+
+func TestAPoolIsBoundOnlyByADatedRelease(t *testing.T) {
+	handOver := func(h *holder) { absence.NoteHandOver(h.client.In(0), []byte("job")) }
+	overrun := func(h *holder) {
+		ttl := h.ttl
+		h.ttl = ms
+		handOver(h)
+		h.ttl = ttl
+	}
+	pipelined := func(r *busyReader) { r.read(2, false, bindingInquiry) }
+	for name, tt := range map[string]struct {
+		before func(*holder)
+		scene  func(*busyReader)
+		want   bool
+	}{
+		"alone":                       {handOver, alone, true},
+		"pipelined":                   {handOver, pipelined, false},
+		"pipelined, after an overrun": {overrun, pipelined, true},
+	} {
+		if _, bound, _ := bindAfterPause(t, time.Minute, tt.scene, tt.before); bound != tt.want {
+			t.Errorf("%s: got %v, want %v", name, bound, tt.want)
 		}
 	}
 }

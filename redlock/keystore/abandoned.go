@@ -20,8 +20,8 @@ import (
 //   - A client can also give up without closing its connection. After a replacement, a task that has
 //     waited does not release a lock that another proxy has granted or extended long after it arrived.
 //     An extension that has waited too does not count, nor does a late grant of a free lock to the same connection.
-//   - If its connection held that lock, the same applies to a lock that follows the expiry of its own, and to
-//     one that was extended after the proxy's return while the release waited behind other input.
+//   - If its connection held that lock, the same applies to a string that follows the expiry of its own, and to
+//     a lock that was extended after the proxy's return while the release waited behind other input.
 //   - Without an absence, a task can still be late, because it is outbid on slow masters. If its
 //     client has departed, it does not release a lock that another proxy has granted or extended since.
 //
@@ -148,7 +148,7 @@ func (w *workspace) checkBoundRelease(r *run, t *Task) error {
 		if !a.Written || !w.releases(r, a) {
 			continue
 		}
-		binding, isBound := late.Binding(a.Key, r.comparedToken(a, t))
+		binding, isBound := late.Binding(a.Key, r.comparedToken(a, t), a.IsString)
 		if !isBound {
 			continue
 		}

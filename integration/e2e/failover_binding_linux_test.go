@@ -118,7 +118,8 @@ func TestReplacedProxyServesThePipelinedReleaseOfAPool(t *testing.T) {
 	m, lock := startMasters(t, 3), reusedLocks["del"]
 	paused, other := startProxy(t, m), startProxy(t, m)
 	pooled, elsewhere := dial(t, paused.Addr), dial(t, other.Addr)
-	expect(t, elsewhere, lock.granted, lock.acquire("job", "me")...)
+	expect(t, pooled, lock.granted, lock.acquire("job", "me")...)
+	lock.lockAgain(t, elsewhere, "job")
 	lock.lockAgain(t, pooled, "job")
 
 	suspendProxy(t, paused)

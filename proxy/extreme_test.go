@@ -203,7 +203,8 @@ func pipelineOn(conn net.Conn, commands [][]string) (replies []string, err error
 			input = resp.AppendBulkString(input, arg)
 		}
 	}
-	if err := conn.SetDeadline(time.Now().Add(3 * time.Second)); err != nil {
+	const patience = 4 * time.Second // repeated login failures delay a reply by up to 3 s
+	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return nil, err
 	}
 	go func() { _, _ = conn.Write(input) }() // a failure shows in the replies

@@ -3,6 +3,7 @@ package proxy
 import (
 	"io"
 	"net"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"testing"
@@ -12,9 +13,20 @@ import (
 	"redlock-proxy/internal/testenv/realredis"
 )
 
+// aFetchWaits reports whether any connection's fetch waits for its client. The test must not be parallel.
+func aFetchWaits() bool {
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
+	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
+		if strings.Contains(stack, "(*Pipeline).nextFetch") && strings.Contains(stack, "(*Cond).Wait") {
+			return true
+		}
+	}
+	return false
+}
+
 // Each command needs a large value, and waits behind an unread reply until its client has left.
 func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
-	t.Parallel()
 	const markDone = "redis.call('HSET', KEYS[1], 'state', ARGV[1]) return redis.call('EXPIRE', KEYS[1], 600)"
 	for name, test := range map[string]struct {
 		write, check []string
@@ -38,6 +50,7 @@ func TestWaitingWritesOfADepartedClientRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, _ = c.Write(encodeArgs(test.write...))
+			eventually(t, "the command waits", aFetchWaits)
 			_ = c.CloseWrite()
 			eventually(t, "the client has left", func() bool {
 				return slices.ContainsFunc(s.list(), func(sess *session) bool { return sess.pipeline.State().Gone })

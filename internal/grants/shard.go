@@ -31,7 +31,7 @@ type entry struct {
 	shared bool // an earlier grant of the key was not released
 }
 
-func (e *entry) isEmpty() bool { return e.ID == 0 && e.Expiry == 0 && e.Server == 0 }
+func (e *entry) isEmpty() bool { return e.ID == 0 && e.Expiry == 0 && e.Server == 0 && e.Holder == nil }
 
 func (l Lock) superseded() uint64 { return l.Key ^ bits.RotateLeft64(l.Token, 1) }
 
@@ -51,7 +51,7 @@ func (s *shard) keepLapsed(old entry) {
 // end estimates when the grant ends. The earliest is evicted first.
 func (e *entry) end() time.Duration {
 	if e.Superseded || e.Deleted {
-		return e.Granted
+		return max(e.Granted, e.Renewed)
 	}
 	return max(e.Expiry, e.Granted)
 }
@@ -85,7 +85,7 @@ func (s *shard) supersede(latest *entry, latestTag *byte, l Lock) *entry {
 	if e, tag := s.find(l.superseded()); e != nil {
 		grant, *tag = e.Grant, free
 	}
-	shared := latest != nil && (latest.shared || latest.Unreleased())
+	shared := latest != nil && (latest.shared || latest.Unreleased() || latest.Holder != nil)
 	if latest != nil {
 		old := *latest
 		old.hash = Lock{l.Key, old.token}.superseded()

@@ -1,6 +1,9 @@
 package membership
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Voters are the masters that decide, each at its place of the quorum. Whatever counts
 // votes keeps the voters it began with; once they have changed it gets no more votes,
@@ -16,6 +19,12 @@ const Nobody = -1
 
 // ReasonVotersChanged is why what was sent before gets no votes.
 const ReasonVotersChanged = "the set of masters has changed"
+
+// QuorumID returns [Record.ID], or "" if no record has been read.
+func (v *Voters) QuorumID() string {
+	id, _, _ := strings.Cut(v.Set, "/")
+	return id
+}
 
 // Need is how many of them are a quorum.
 func (v *Voters) Need() int { return len(v.Masters)/2 + 1 }

@@ -75,15 +75,15 @@ func clientSetName(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	if fault := nameFault(args[2]); fault != "" {
 		return resp.AppendError(dst, fault)
 	}
-	c.set(func(c *Client) { c.name = string(args[2]) })
+	c.identity.SetName(string(args[2]))
 	return resp.AppendStatus(dst, "OK")
 }
 
 func clientGetName(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
-	if c.name == "" {
+	if c.Name() == "" {
 		return resp.AppendNull(dst, c.Proto)
 	}
-	return resp.AppendBulkString(dst, c.name)
+	return resp.AppendBulkString(dst, c.Name())
 }
 
 // clientSetInfo answers CLIENT SETINFO lib-name|lib-ver value.
@@ -255,7 +255,7 @@ func (c *Client) appendInfo(b []byte, now time.Time) []byte {
 		{"id", strconv.FormatInt(c.id, 10)},
 		{"addr", c.addr},
 		{"laddr", c.laddr},
-		{"name", c.name},
+		{"name", c.Name()},
 		{"age", seconds(now.Sub(c.created))},
 		{"idle", seconds(c.Silence(now))},
 		{"flags", c.flags()},

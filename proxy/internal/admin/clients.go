@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/internal/acl"
 	"redlock-proxy/proxy/internal/cluster"
-	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/proxy/internal/tracking"
 )
 
@@ -23,7 +23,8 @@ import (
 // the mutex takes the mutex.
 type Client struct {
 	id          int64
-	addr, laddr string // the peer's address and the one it connected to
+	addr, laddr string           // the peer's address and the one it connected to
+	identity    *grants.Identity // has its name
 	created     time.Time
 	lastSeen    atomic.Int64 // of the last command, a time.Duration since created
 
@@ -44,7 +45,6 @@ type Client struct {
 	unserved int           // how often it asked for what is no lock
 
 	mu              sync.Mutex
-	name            string // CLIENT SETNAME
 	libName, libVer string // CLIENT SETINFO
 	user            string
 	Account         *acl.Account // of the user; it counts only if authed
@@ -62,14 +62,11 @@ type Client struct {
 // somebody sets the clock.
 func (c *Client) Touch(now time.Time) { c.lastSeen.Store(int64(now.Sub(c.created))) }
 
-// ID, Addr and Name are for [status.Client].
-func (c *Client) ID() int64    { return c.id }
-func (c *Client) Addr() string { return c.addr }
-func (c *Client) Name() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.name
-}
+// ID, Addr, Name and Identity are for [status.Client].
+func (c *Client) ID() int64                  { return c.id }
+func (c *Client) Addr() string               { return c.addr }
+func (c *Client) Name() string               { return c.identity.Name() }
+func (c *Client) Identity() *grants.Identity { return c.identity }
 
 // Library returns the LIB-NAME of CLIENT SETINFO.
 func (c *Client) Library() string {
@@ -128,14 +125,6 @@ func (t *Clients) census() (blocked, tracks int) {
 	return blocked, tracks
 }
 
-// Find returns an open connection, or nil.
-func (t *Clients) Find(id int64) status.Client {
-	if c := t.find(id); c != nil {
-		return c
-	}
-	return nil
-}
-
 func (t *Clients) find(id int64) *Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -155,6 +144,7 @@ func (t *Clients) all() []*Client {
 // [Commands.Goodbye] is called.
 func (s *Commands) Welcome(c *Client, addr, laddr string) {
 	c.addr, c.laddr = addr, laddr
+	c.identity = &grants.Identity{Addr: addr}
 	c.created = time.Now()
 	c.Touch(c.created)
 	s.freshLogin(c)
@@ -163,6 +153,7 @@ func (s *Commands) Welcome(c *Client, addr, laddr string) {
 
 // Goodbye forgets the connection.
 func (s *Commands) Goodbye(c *Client) {
+	c.identity.Close()
 	s.cfg.Clients.mu.Lock()
 	defer s.cfg.Clients.mu.Unlock()
 	delete(s.cfg.Clients.open, c.id)

@@ -129,8 +129,8 @@ func TestHelloDescribesAnUpToDateSingleMaster(t *testing.T) {
 			t.Errorf("%s\n got %q\nwant %q", test.line, got, test.want)
 		}
 	}
-	if c.name != "me" || c.Proto != 3 {
-		t.Errorf("after HELLO 3 SETNAME me: name %q, proto %d", c.name, c.Proto)
+	if c.Name() != "me" || c.Proto != 3 {
+		t.Errorf("after HELLO 3 SETNAME me: name %q, proto %d", c.Name(), c.Proto)
 	}
 }
 
@@ -143,8 +143,8 @@ func TestAWrongHelloChangesNothing(t *testing.T) {
 		if got, _ := say(t, s, c, line); got[0] != '-' {
 			t.Errorf("%s = %q, want an error", line, got)
 		}
-		if c.Authed || c.Proto != 2 || c.name != "" {
-			t.Errorf("after %s: authed %v, proto %d, name %q", line, c.Authed, c.Proto, c.name)
+		if c.Authed || c.Proto != 2 || c.Name() != "" {
+			t.Errorf("after %s: authed %v, proto %d, name %q", line, c.Authed, c.Proto, c.Name())
 		}
 	}
 }
@@ -196,8 +196,8 @@ func TestResetAndQuit(t *testing.T) {
 	if got, do := say(t, s, c, "RESET"); got != "+RESET\r\n" || do != Reset {
 		t.Errorf("RESET = %q, next %v", got, do)
 	}
-	if c.Proto != 2 || c.DB != 0 || c.name != "" || c.noTouch || !c.Authed {
-		t.Errorf("after RESET: proto %d, db %d, name %q, no-touch %v, authed %v", c.Proto, c.DB, c.name, c.noTouch, c.Authed)
+	if c.Proto != 2 || c.DB != 0 || c.Name() != "" || c.noTouch || !c.Authed {
+		t.Errorf("after RESET: proto %d, db %d, name %q, no-touch %v, authed %v", c.Proto, c.DB, c.Name(), c.noTouch, c.Authed)
 	}
 	if got, do := say(t, s, c, "quit now"); got != "+OK\r\n" || do != Close {
 		t.Errorf("QUIT = %q, next %v", got, do)

@@ -47,7 +47,7 @@ func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	}
 	c.set(func(c *Client) {
 		if g.hasName {
-			c.name = string(g.name)
+			c.identity.SetName(string(g.name))
 		}
 		c.Proto = cmp.Or(g.proto, c.Proto)
 	})
@@ -91,7 +91,7 @@ func parseHello(args [][]byte) (g greeting, fault string) {
 // appendHello describes this server: a map, or a flat array in RESP2.
 func appendHello(dst []byte, c *Client, version, mode, role string) []byte {
 	server := "redis"
-	if c.name == roster.Plain {
+	if c.Name() == roster.Plain {
 		server = roster.ProxyServer
 	}
 	dst = resp.AppendMap(dst, c.Proto, 7)
@@ -150,8 +150,9 @@ func (s *Commands) IsOpen() bool {
 // name, and logged in only if nobody has to.
 func (s *Commands) freshLogin(c *Client) {
 	open := s.IsOpen()
+	c.identity.SetName("")
 	c.set(func(c *Client) {
-		c.name, c.user, c.Proto, c.DB = "", s.cfg.User, 2, 0
+		c.user, c.Proto, c.DB = s.cfg.User, 2, 0
 		c.noEvict, c.noTouch = false, false
 		c.tracking.Set(nil)
 		c.Account, c.Authed = s.Users.Find(s.cfg.User), open

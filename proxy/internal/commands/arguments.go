@@ -14,3 +14,9 @@ func (c *Command) AppendArguments(dst [][]byte, limit int) [][]byte {
 	}
 	return dst
 }
+
+// ChecksToken reports whether the client has made the command depend on a token, by naming or watching
+// it. A later round always has one, even for PEXPIRE, because it expects what the first has read.
+func (c *Command) ChecksToken() bool {
+	return len(c.watched) > 0 || len(c.Swaps) > 0 && c.Swaps[0].HasToken
+}

@@ -23,7 +23,8 @@ func (j *Journal) deleted(c *Command, key, token []byte) bool {
 	j.grants.Update(lock, func(g *grants.Grant) {
 		// Another client may have acquired the key again since this command was read.
 		if g.Granted <= j.grants.Time(c.Read) || g.Client == c.Client.ID() {
-			holder, g.Server = *g, 0
+			holder = *g
+			g.Disown()
 		}
 	})
 	j.grants.MarkDeleted(lock.Key)
@@ -55,8 +56,11 @@ func (j *Journal) isFormerHolder(c Client, old, current *grants.Grant) bool {
 	if old.Client == c.ID() {
 		return true
 	}
+	if !current.Unreleased() || old.Holder == nil || current.Holder == nil {
+		return false
+	}
 	// A pool may release over another connection, so the host decides if another host has the lock now.
-	return current.Unreleased() && host == hostOf(old.Addr) && host != hostOf(current.Addr)
+	return host == hostOf(old.Holder.Addr) && host != hostOf(current.Holder.Addr)
 }
 
 func hostOf(addr string) string { return addr[:max(strings.LastIndexByte(addr, ':'), 0)] }

@@ -11,7 +11,7 @@ import (
 func TestFormerHolderIsRecognizedByHost(t *testing.T) {
 	j := newJournal(locktest.Three())
 	grant := func(addr string) *grants.Grant {
-		return &grants.Grant{Server: j.server, Client: -1, Addr: addr, Expiry: 1}
+		return &grants.Grant{Server: j.server, Client: -1, Holder: &grants.Identity{Addr: addr}, Expiry: 1}
 	}
 	for _, test := range []struct {
 		old, current string

@@ -14,6 +14,6 @@
 //   - What is shown is made here, in words: lines for REDLOCK and fields for INFO,
 //     which package proxy only puts into replies.
 //   - No token or value is in it. A token is known by a mark, and shown as a mask.
-//   - When a lock was taken, and by whom, is known to the proxy that it was taken
-//     through: masters do not keep it. The others ask that proxy when somebody looks.
+//   - The masters do not store a lock's holder or age. Each proxy remembers the acquires and
+//     extensions that it has run, and the others ask it when they list locks.
 package status

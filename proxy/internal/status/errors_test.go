@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/redlock/health"
 )
@@ -16,6 +17,8 @@ type peer struct{}
 func (peer) ID() int64    { return 1 }
 func (peer) Addr() string { return "10.0.0.1:1" }
 func (peer) Name() string { return "" }
+
+func (peer) Identity() *grants.Identity { return new(grants.Identity) }
 
 func words(command string) (args [][]byte) {
 	for word := range strings.SplitSeq(command, "|") {

@@ -37,8 +37,7 @@ func newJournal(locks *locktest.Locks) *Journal {
 // clients are those that a test has, by id.
 type clients map[int64]Client
 
-func (c clients) Count() int           { return len(c) }
-func (c clients) Find(id int64) Client { return c[id] }
+func (c clients) Count() int { return len(c) }
 
 func TestStatusPages(t *testing.T) {
 	locks := locktest.Three()

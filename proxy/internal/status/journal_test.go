@@ -26,9 +26,12 @@ func TestLocksTable(t *testing.T) {
 	locks := locktest.Three()
 	j := newJournal(locks)
 	j.cfg.Queue = inLine{"lock:a": 3}
-	mine := grants.Hash([]byte("secret-token"))
+	mine, other := grants.Hash([]byte("secret-token")), grants.Hash([]byte("other"))
+	locks.Values = []string{"secret-token", "other"}
+	holder := &grants.Identity{Addr: "10.1.1.1:5"}
+	holder.Close()
 	j.grants.Put(grants.Lock{Key: grants.HashKey(0, []byte("lock:a")), Token: mine}, func(g *grants.Grant) {
-		g.Granted, g.Server, g.Addr = j.grants.Time(j.started), j.server, "10.1.1.1:5"
+		g.Granted, g.Server, g.Client, g.Holder = j.grants.Time(j.started), j.server, 7, holder
 	})
 	locks.OnSurvey = func(db int, f masters.KeyFilter, limit int) (masters.Survey, error) {
 		if want := "lock:*"; db != 0 || string(f.Pattern) != want || limit != 7 {
@@ -36,8 +39,8 @@ func TestLocksTable(t *testing.T) {
 		}
 		return masters.Survey{Masters: 3, Need: 2, Answered: 2, Voting: true, More: true, Missing: []string{"c:1: connection refused"}, Locks: []masters.SurveyedLock{
 			{Key: "lock:a", Token: mine, Values: 1, Copies: 2, TTL: 29876 * time.Millisecond, Fence: 1797535200000000},
-			{Key: "lock b\n", Token: 5, Values: 2, Copies: 1, Agreed: masters.Minority, TTL: 5 * time.Millisecond},
-			{Key: strings.Repeat("k", 200), Token: 5, Values: 1, Copies: 1, Agreed: masters.Undecided, TTL: 90 * time.Minute},
+			{Key: "lock b\n", Token: other, Values: 2, Copies: 1, Agreed: masters.Minority, TTL: 5 * time.Millisecond},
+			{Key: strings.Repeat("k", 200), Token: other, Values: 1, Copies: 1, Agreed: masters.Undecided, TTL: 90 * time.Minute},
 			{Key: "list", NoString: true, Values: 1, Copies: 2, TTL: -1},
 		}}, nil
 	}
@@ -48,15 +51,15 @@ func TestLocksTable(t *testing.T) {
 	if all := strings.Join(got, "\n"); strings.Contains(all, "secret") {
 		t.Errorf("a token is shown:\n%s", all)
 	}
-	mask := j.marks.mask
+	mask := func(token string) string { return j.masker().mask([]byte(token)) }
 	for i := range got {
 		got[i] = strings.Join(strings.Fields(got[i]), " ")
 	}
 	want := []string{"2 of 3 masters read, keys: 4, list truncated; not read: c:1: connection refused",
 		"KEY TOKEN TTL MASTERS STATE FENCE AGE WAITING HOLDER",
-		"lock:a " + mask(mine) + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s 10.1.1.1:5 (disconnected)",
-		`"lock b\n" ` + mask(5) + " 5ms 1/3 no majority, 2 tokens - unknown - unknown",
-		strings.Repeat("k", 100) + "… " + mask(5) + " 1h30m 1/3 undecided - unknown - unknown",
+		"lock:a " + mask("secret-token") + " 29.8s 2/3 held 1797535200000000 0s 3, 1.2s 10.1.1.1:5 (disconnected)",
+		`"lock b\n" ` + mask("other") + " 5ms 1/3 no majority, 2 tokens - unknown - unknown",
+		strings.Repeat("k", 100) + "… " + mask("other") + " 1h30m 1/3 undecided - unknown - unknown",
 		"list - none 2/3 stored - unknown - unknown"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -113,12 +116,13 @@ func TestContendedKeysAreFoundAmongMany(t *testing.T) {
 }
 
 func TestMasksHideValues(t *testing.T) {
-	m, other := newMarker(), newMarker()
-	a, b := m.mask(grants.Hash([]byte("a"))), m.mask(grants.Hash([]byte("b")))
-	if a == b || a != m.mask(grants.Hash([]byte("a"))) || len(a) != 8 {
+	// Neither journal has read a record, so each has its own key.
+	m, other := newJournal(locktest.Three()).masker(), newJournal(locktest.Three()).masker()
+	a, b := m.mask([]byte("a")), m.mask([]byte("b"))
+	if a == b || a != m.mask([]byte("a")) || len(a) != 8 {
 		t.Errorf("masks %q and %q", a, b)
 	}
-	if other.mask(grants.Hash([]byte("a"))) == a {
+	if other.mask([]byte("a")) == a {
 		t.Error("the mask does not depend on the key")
 	}
 }
@@ -134,7 +138,7 @@ func TestAgeOfLocksGrantedHere(t *testing.T) {
 	answer(acquireOf("a", "token"), redlock.Outcome{Applied: true, Case: redlock.CaseAbsent}, 10*time.Second)
 	answer(extend, redlock.Outcome{Applied: true, Case: redlock.CaseMine, State: redlock.State{Kind: redlock.Text, Value: extend.Token}}, 20*time.Second)
 	age := func(db int, key, token string) (time.Duration, bool) {
-		h := j.holder(db, &masters.SurveyedLock{Key: key, Token: grants.Hash([]byte(token))}, nil)
+		h := j.localHolder(grants.LockOf(db, []byte(key), []byte(token)))
 		if h == nil {
 			return 0, false
 		}

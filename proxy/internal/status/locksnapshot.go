@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/masters"
 )
 
@@ -34,10 +33,8 @@ type snapshot struct {
 }
 
 type databaseLocks struct {
-	db     int
-	survey masters.Survey
-	err    error
-	others map[string]*holding // through other proxies, as far as these know
+	lockList
+	err error
 }
 
 const (
@@ -74,12 +71,12 @@ func (l *lockSnapshot) read(ctx context.Context) {
 	j, began := l.journal, time.Now()
 	var all []databaseLocks
 	for _, db := range j.cfg.Locks.Databases() {
-		survey, err := j.cfg.Locks.Survey(ctx, db, masters.KeyFilter{}, snapshotLocks, grants.Hash)
-		all = append(all, databaseLocks{db: db, survey: survey, err: err})
+		list, err := j.listLocks(ctx, db, masters.KeyFilter{}, snapshotLocks)
+		all = append(all, databaseLocks{list, err})
 	}
 	read := time.Now()
 	for i := range all {
-		all[i].others = j.holders(all[i].db, all[i].survey.Locks, began)
+		j.completeHolders(&all[i].lockList)
 	}
 	reports, gap := j.askReports(snapshotEntries)
 	l.mu.Lock()
@@ -93,7 +90,7 @@ func (l *lockSnapshot) read(ctx context.Context) {
 func (s *snapshot) locks(now time.Time) iter.Seq2[*databaseLocks, *masters.SurveyedLock] {
 	return func(yield func(*databaseLocks, *masters.SurveyedLock) bool) {
 		for i := range s.databases {
-			for _, l := range s.databases[i].survey.Locks {
+			for _, l := range s.databases[i].Locks {
 				if l.Agreed == masters.Minority {
 					continue // what a failed attempt left
 				}
@@ -113,7 +110,7 @@ func (s *snapshot) locks(now time.Time) iter.Seq2[*databaseLocks, *masters.Surve
 // whole reports whether every lock is in the snapshot.
 func (s *snapshot) whole() bool {
 	return !s.at.IsZero() && !slices.ContainsFunc(s.databases, func(d databaseLocks) bool {
-		return d.err != nil || !d.survey.Voting || d.survey.More
+		return d.err != nil || !d.Voting || d.More
 	})
 }
 
@@ -127,8 +124,8 @@ func (s *snapshot) gaps() string {
 		switch {
 		case d.err != nil:
 			gaps = append(gaps, fmt.Sprintf("Database %d: %v.", d.db, d.err))
-		case d.survey.More || !d.survey.Voting || len(d.survey.Missing) > 0:
-			gaps = append(gaps, fmt.Sprintf("Database %d: %s.", d.db, surveySummary(&d.survey)))
+		case d.More || !d.Voting || len(d.Missing) > 0:
+			gaps = append(gaps, fmt.Sprintf("Database %d: %s.", d.db, surveySummary(&d.Survey)))
 		}
 	}
 	return strings.Join(gaps, " ")

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/status/locktest"
 	"redlock-proxy/redlock"
@@ -23,6 +24,14 @@ type somebody struct{}
 func (somebody) ID() int64    { return 7 }
 func (somebody) Addr() string { return "10.1.1.1:5" }
 func (somebody) Name() string { return "worker" }
+
+func (somebody) Identity() *grants.Identity { return somebodysIdentity }
+
+var somebodysIdentity = func() *grants.Identity {
+	i := &grants.Identity{Addr: somebody{}.Addr()}
+	i.SetName(somebody{}.Name())
+	return i
+}()
 
 // scrape returns what Prometheus would read.
 func scrape(t *testing.T, m *Journal) string {

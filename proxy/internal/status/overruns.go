@@ -75,7 +75,7 @@ func (j *Journal) returned(c *Command, key, token []byte, effect redlock.Effect,
 		}
 		// A release removes the ID when it starts, so an ID here belongs to a newer grant.
 		if g.Expiry = 0; out.Err == nil && g.ID == 0 {
-			g.Server = 0
+			g.Disown()
 		}
 	})
 	if effect == redlock.Delete && !gone && out.Err == nil && (out.Case == redlock.CaseMine || out.Applied) {
@@ -162,9 +162,10 @@ func (j *Journal) recall(l grants.Lock, at time.Duration) lockTimes {
 			t.Expiry = g.Expiry - at
 		}
 		if g.Unreleased() && g.Expiry < at {
-			if t.Granted, g.Expiry, g.Server = g.Granted-at, 0, 0; g.Superseded {
+			if t.Granted, g.Expiry = g.Granted-at, 0; g.Superseded {
 				t.Taken = 0
 			}
+			g.Disown()
 		}
 	})
 	return t

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redlock-proxy/internal/grants"
 	"redlock-proxy/proxy/internal/status/locktest"
 )
 
@@ -15,6 +16,8 @@ type idleClient struct{}
 func (idleClient) ID() int64    { return 1 }
 func (idleClient) Addr() string { return "10.0.0.1:1" }
 func (idleClient) Name() string { return "" }
+
+func (idleClient) Identity() *grants.Identity { return new(grants.Identity) }
 
 func TestMissesAreSentAtABoundedRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -28,7 +31,7 @@ func TestMissesAreSentAtABoundedRate(t *testing.T) {
 		}
 		const locks = 3 * maxMisses
 		for i := range locks {
-			j.granted(command(), fmt.Append(nil, i), []byte("token"), 100, true, time.Now())
+			j.granted(command(), fmt.Append(nil, i), []byte("token"), 100, acquire, time.Now())
 		}
 		time.Sleep(time.Second)
 		j.noteMiss(command(), []byte("unknown"), []byte("token"), false)

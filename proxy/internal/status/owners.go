@@ -16,16 +16,15 @@ const maxOwners = 256
 // isData reports whether a key counts as a lock only if a proxy knows its holder.
 func isData(l *masters.SurveyedLock) bool { return l.NoString || l.Counter }
 
-// registerHolders reads keys in the register, and returns the holders that were granted here.
-func (j *Journal) registerHolders(db int, keys []string) map[string]*holding {
-	holders := make(map[string]*holding)
+// addRegisterHolders reads keys in the register, and adds the holders that this proxy knows.
+func (j *Journal) addRegisterHolders(holders map[string]*holding, db int, keys []string) {
 	register, err := j.cfg.Locks.Register(db)
 	if err != nil || register == nil {
-		return holders
+		return
 	}
-	store := keystore.New(register.Quorum(), register)
+	store, masker := keystore.New(register.Quorum(), register), j.masker()
 	var unread sync.WaitGroup
-	owners := make([][]uint64, len(keys))
+	found := make([]*holding, len(keys))
 	for i, name := range keys {
 		key := []byte(name)
 		if !j.grants.HasKey(grants.HashKey(db, key)) {
@@ -34,47 +33,49 @@ func (j *Journal) registerHolders(db int, keys []string) map[string]*holding {
 		unread.Add(1)
 		store.Do(&keystore.Task{
 			Keys: [][]byte{key}, ReadOnly: true,
-			Run: func(keys *keyspace.Keys) any { return ownersOf(keys, key) },
+			Run: func(keys *keyspace.Keys) any { return j.oldestHolder(db, key, ownersOf(keys, key), masker) },
 			Done: func(r keystore.Result, _ error) { // after an error the holder is unknown
-				owners[i], _ = r.Reply.([]uint64)
+				found[i], _ = r.Reply.(*holding)
 				unread.Done()
 			},
 		})
 	}
 	unread.Wait()
-	for i, key := range keys {
-		if h := j.oldestHolder(db, key, owners[i]); h != nil {
-			holders[key] = h
+	for i, h := range found {
+		if h != nil {
+			holders[keys[i]] = h
 		}
 	}
-	return holders
 }
 
-// ownersOf returns the marks of a string's value, a hash's fields or a sorted set's members.
-func ownersOf(keys *keyspace.Keys, key []byte) (marks []uint64) {
+// ownersOf returns a string's value, a hash's fields or a sorted set's members.
+func ownersOf(keys *keyspace.Keys, key []byte) (owners [][]byte) {
 	if l, isString := keys.Lock(key); isString {
-		return []uint64{grants.Hash(l.Token)}
+		return [][]byte{l.Token}
 	}
 	r := keys.Do([][]byte{[]byte("HKEYS"), key}, time.Now())
 	if r.Kind == keyspace.Error {
 		r = keys.Do([][]byte{[]byte("ZRANGE"), key, []byte("0"), []byte("-1")}, time.Now())
 	}
 	for _, item := range r.Items[:min(len(r.Items), maxOwners)] {
-		marks = append(marks, grants.Hash(item.Text))
+		owners = append(owners, item.Text)
 	}
-	return marks
+	return owners
 }
 
-// oldestHolder returns the owner that was granted here first, and counts the others.
-func (j *Journal) oldestHolder(db int, key string, owners []uint64) (oldest *holding) {
+// oldestHolder returns the owner that this proxy has seen first, and counts the others that it knows.
+func (j *Journal) oldestHolder(db int, key []byte, owners [][]byte, m masker) (oldest *holding) {
 	known := 0
+	var token []byte
 	for _, owner := range owners {
-		if h := j.holder(db, &masters.SurveyedLock{Key: key, Token: owner}, nil); h != nil {
+		if h := j.localHolder(grants.LockOf(db, key, owner)); h != nil {
 			if known++; oldest == nil || h.since.Before(oldest.since) {
-				oldest = h
+				oldest, token = h, owner
 			}
-			oldest.More = known - 1
 		}
+	}
+	if oldest != nil {
+		oldest.More, oldest.Owner = known-1, m.mask(token)
 	}
 	return oldest
 }

@@ -58,7 +58,7 @@ func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, 
 		more = "+"
 	}
 	for d, l := range seen.locks(now) {
-		if isData(l) && !l.Disputed && j.holder(d.db, l, d.others) == nil {
+		if isData(l) && !l.Disputed && d.holders[l.Key] == nil {
 			continue
 		}
 		if l.Agreed == masters.Majority {
@@ -66,7 +66,7 @@ func (p *view) showLocks(j *Journal, seen snapshot, contended []contendedCount, 
 		} else {
 			more = "+"
 		}
-		row, key := j.viewLock(d, l, now), []byte(l.Key)
+		row, key := d.viewLock(l, now), []byte(l.Key)
 		id := wantedKey{d.db, quote(string(shown(key))), digestOf(key)}
 		if k, denied := wanted[id]; denied {
 			row.denied, row.Denied = k.Count, k.shown()
@@ -112,24 +112,25 @@ func (p *view) sortLocks() {
 	}
 }
 
-func (j *Journal) viewLock(d *databaseLocks, l *masters.SurveyedLock, now time.Time) lockView {
-	shown := j.shown(d.survey.Masters, l)
-	row := lockView{Key: quote(shown.Key), DB: d.db, Left: shown.TTL, Bar: -1, Copies: shown.Copies, Weak: l.Copies < d.survey.Masters, Fence: l.Fence, left: l.TTL}
+func (d *databaseLocks) viewLock(l *masters.SurveyedLock, now time.Time) lockView {
+	shown := d.shown(l)
+	row := lockView{Key: quote(shown.Key), DB: d.db, Left: shown.TTL, Bar: -1, Copies: shown.Copies, Weak: l.Copies < d.Masters, Fence: l.Fence, left: l.TTL}
 	if l.TTL < 0 {
 		row.Left = "never"
 	}
-	switch h := j.holder(d.db, l, d.others); {
+	switch h := d.holders[l.Key]; {
 	case l.Disputed:
 		row.rank, row.Holder = rankUndecided, "disputed: a master lost its vote on this key"
 	case l.Agreed == masters.Undecided:
 		row.rank, row.Holder = rankUndecided, "undecided: too few masters could be read"
 	case h == nil:
-		row.Holder = "unknown: acquired long ago, or its proxy is unreachable"
+		row.Holder = "unknown: no running proxy has seen it acquired or extended"
+	case h.since.IsZero():
+		row.Holder = h.text()
 	default:
-		age := now.Sub(h.since)
-		row.Holder = h.text() + ", for " + wholeSeconds(age)
+		row.Holder = h.text() + ", for " + h.age(now)
 		if l.TTL > 0 {
-			row.Bar = int(100 * l.TTL / (l.TTL + age))
+			row.Bar = int(100 * l.TTL / (l.TTL + now.Sub(h.since)))
 		}
 	}
 	return row

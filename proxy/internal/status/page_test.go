@@ -57,7 +57,7 @@ func TestStatusPageShowsEverythingWithoutAScript(t *testing.T) {
 			"10.0.0.1:7001", "<b>down</b>", "Connection refused.", "<b>Action:</b> Start the server, or correct --masters.",
 			"It restarted. It votes again in at most 1m00s.", "1 of 3 vote on new locks; the quorum is 2.",
 			"No locks for 1m0s at most: 10.0.0.2:7002 is down (connection refused), 10.0.0.3:7003 does not vote (it restarted).",
-			"lock:&lt;b&gt;&amp;", "2/3", "unknown: acquired long ago, or its proxy is unreachable", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
+			"lock:&lt;b&gt;&amp;", "2/3", "unknown: no running proxy has seen it acquired or extended", "Database 0: 2 of 3 masters read, keys: 1; not read: 10.0.0.2:7002: refused.",
 			`&#34;wanted\n&#34;`, "30 ×", "queued: 12, 1.2s", "No quorum within the timeout", "lock:&lt;i&gt;", "1 of 3 masters &lt;answered&gt;", "10.1.1.1:5", "Version 1.2.3",
 			`aria-label="Lock commands per second now: answered 0, denied (lock held) 0, failed 0"`,
 		} {
@@ -84,9 +84,10 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 				{Key: "unclear", Token: mark, Values: 1, Copies: 1, Agreed: masters.Undecided, TTL: time.Minute},
 			}}, nil
 		}
-		see.cfg.Clients = clients{5: somebody{}}
 		hot := grants.HashKey(0, []byte("hot"))
-		see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) { g.Granted, g.Server, g.Client = see.grants.Now(), see.server, 5 })
+		see.grants.Put(grants.Lock{Key: hot, Token: mark}, func(g *grants.Grant) {
+			g.Granted, g.Server, g.Client, g.Holder = see.grants.Now(), see.server, 5, somebodysIdentity
+		})
 		for id := range int64(12) {
 			see.contended.deny(hot, 0, []byte("hot"), time.Now(), 100+id)
 		}
@@ -100,7 +101,7 @@ func TestThePageShowsWhoHoldsWhatIsWanted(t *testing.T) {
 		}
 		want := []string{
 			"hot: 10.1.1.1:5 worker, for 0s; 12 ×, to ~12 clients",
-			"calm: unknown: acquired long ago, or its proxy is unreachable; ",
+			"calm: unknown: no running proxy has seen it acquired or extended; ",
 			"unclear: undecided: too few masters could be read; ",
 			"free: free at the last scan; 20 ×",
 		}

@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"redlock-proxy/internal/finding"
-	"redlock-proxy/internal/grants"
 	"redlock-proxy/redlock/health"
 	"redlock-proxy/redlock/masters"
 )
@@ -29,24 +28,22 @@ const (
 
 // LocksTable reads the locks of a database, the first n whose keys fit.
 func (j *Journal) LocksTable(ctx context.Context, db int, f masters.KeyFilter, n int) ([]string, error) {
-	began := time.Now()
-	seen, err := j.cfg.Locks.Survey(ctx, db, f, n, grants.Hash)
+	seen, err := j.listLocks(ctx, db, f, n)
 	if err != nil {
 		return nil, err
 	}
-	others := j.holders(db, seen.Locks, began)
-	return table(surveySummary(&seen), "KEY\tTOKEN\tTTL\tMASTERS\tSTATE\tFENCE\tAGE\tWAITING\tHOLDER", func(row func(cells ...any)) {
+	j.completeHolders(&seen)
+	return table(surveySummary(&seen.Survey), "KEY\tTOKEN\tTTL\tMASTERS\tSTATE\tFENCE\tAGE\tWAITING\tHOLDER", func(row func(cells ...any)) {
 		for _, l := range seen.Locks {
-			shown, fence, age := j.shown(seen.Masters, &l), "-", "unknown"
+			shown, fence := seen.shown(&l), "-"
 			if l.Fence > 0 {
 				fence = strconv.FormatInt(l.Fence, 10)
 			}
-			h := j.holder(db, &l, others)
-			if h != nil {
-				age = wholeSeconds(time.Since(h.since))
-			} else if isData(&l) && l.Agreed == masters.Majority {
+			h := seen.holders[l.Key]
+			if h == nil && isData(&l) && l.Agreed == masters.Majority {
 				shown.State = "stored"
 			}
+			age := cmp.Or(h.age(time.Now()), "unknown")
 			row(quote(shown.Key), shown.Token, shown.TTL, shown.Copies, shown.State, fence, age, dash(j.waiting(db, l.Key)), h.text())
 		}
 	}), nil
@@ -185,9 +182,9 @@ type shownLock struct {
 	Key, Token, TTL, Copies, State string
 }
 
-func (j *Journal) shown(masters int, l *masters.SurveyedLock) shownLock {
-	shown := shownLock{Key: string(shown([]byte(l.Key))), Token: j.marks.mask(l.Token), TTL: "none",
-		Copies: fmt.Sprintf("%d/%d", l.Copies, masters), State: [...]string{"held", "undecided", "no majority"}[l.Agreed]}
+func (list *lockList) shown(l *masters.SurveyedLock) shownLock {
+	shown := shownLock{Key: string(shown([]byte(l.Key))), Token: list.tokens[l.Token].mask, TTL: "none",
+		Copies: fmt.Sprintf("%d/%d", l.Copies, list.Masters), State: [...]string{"held", "undecided", "no majority"}[l.Agreed]}
 	if l.TTL >= 0 {
 		shown.TTL = shortTime(l.TTL)
 	}

@@ -16,11 +16,9 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 	for i := range uses {
 		switch u := &uses[i]; u.Action {
 		case locktrace.Acquired:
-			j.granted(c, u.Key, u.Owner, u.TTL, true, now)
+			j.granted(c, u.Key, u.Owner, u.TTL, acquire, now)
 		case locktrace.Extended:
-			lock := grants.LockOf(c.DB, u.Key, u.Owner)
-			j.grants.Update(lock, func(g *grants.Grant) { g.SetTTL(j.grants.Time(now), u.TTL) })
-			j.noteHeld(c, lock)
+			j.granted(c, u.Key, u.Owner, u.TTL, renewal, now)
 		case locktrace.Released, locktrace.Removed:
 			if j.returned(c, u.Key, u.Owner, redlock.Delete, &redlock.State{}, &redlock.Outcome{Case: redlock.CaseMine}) {
 				u.Action = locktrace.Released
@@ -47,7 +45,8 @@ func (j *Journal) Using(c *Command, uses []locktrace.Use, now time.Time) {
 func (j *Journal) restarted(c *Command, u *locktrace.Use) {
 	j.grants.Update(grants.LockOf(c.DB, u.Key, u.Owner), func(g *grants.Grant) {
 		if g.Expiry < j.grants.Time(c.Read) {
-			g.Expiry, g.Server = 0, 0
+			g.Expiry = 0
+			g.Disown()
 		}
 	})
 }

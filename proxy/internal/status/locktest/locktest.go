@@ -26,6 +26,7 @@ type Locks struct {
 	Quorum   *redlock.Quorum
 	Reports  []health.Master
 	Counted  [membership.Ways]uint64 // what [Locks.Restorations] returns
+	Values   []string                // that [Locks.Survey] reads
 	OnKeys   func(db int, f masters.KeyFilter) ([]string, error)
 	OnSurvey func(db int, f masters.KeyFilter, limit int) (masters.Survey, error)
 }
@@ -90,7 +91,10 @@ func (l *Locks) Keys(_ context.Context, db int, f masters.KeyFilter) ([]string, 
 	return l.OnKeys(db, f)
 }
 
-func (l *Locks) Survey(_ context.Context, db int, f masters.KeyFilter, limit int, _ func([]byte) uint64) (masters.Survey, error) {
+func (l *Locks) Survey(_ context.Context, db int, f masters.KeyFilter, limit int, mark func([]byte) uint64) (masters.Survey, error) {
+	for _, value := range l.Values {
+		mark([]byte(value))
+	}
 	if l.OnSurvey == nil {
 		return masters.Survey{Masters: 3, Need: 2, Answered: 3, Voting: true}, nil
 	}

@@ -8,7 +8,8 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-const changePatterns = `Restore the previous patterns, or change them in this order:
+const changePatterns = `A rolling restart can only add lock patterns that match no key on the data backend.
+Restore the previous patterns, or change them in this order:
   1. Run REDLOCK MOVE DATA on a running proxy until the locks are on the data backend.
   2. Restart the proxies with the new patterns.
   3. Run REDLOCK MOVE MASTERS.
@@ -16,26 +17,32 @@ Append CARRY to both commands to carry held locks and counters.
 If this proxy serves another application, give it its own --application.`
 
 // checkPatterns returns an error if this proxy would be the first of its application to serve
-// with other patterns, unless all locks are on the backend. That stops an unsafe rollout.
-// All proxies without a name count as one application.
+// with other patterns, unless all locks are on the backend or it only adds unused patterns.
+// That stops an unsafe rollout. All proxies without a name count as one application.
 func (s *Server) checkPatterns(ctx context.Context) error {
 	if s.data == nil || s.cfg.EmbeddedMasters > 0 { // embedded masters share no phase
 		return nil
 	}
-	peer, err := s.data.ConflictingPeer(ctx)
+	peers, err := s.data.ConflictingPeers(ctx)
 	if err != nil && ctx.Err() == nil { // locks must not depend on the backend
 		s.cfg.Logger.Warn("starting without comparing --lock-keys with the running proxies", "error", err)
 	}
-	if peer == "" {
+	if len(peers) == 0 {
 		return nil
 	}
 	conflict := fmt.Sprintf("not starting: the proxy that connects to the data backend from %.100q has other --lock-keys or --data-keys, "+
-		"so a lock could have two holders", peer)
+		"so a lock could have two holders", peers[0].Address)
 	switch term, err := s.moves.Await(ctx, moving.Patience); {
 	case err != nil:
 		return fmt.Errorf("%s.\nNo majority of the masters says where the locks are. If step 1 is complete, check the masters and start again.\n%s", conflict, changePatterns)
-	case term.Place() != membership.OnData:
-		return fmt.Errorf("%s.\n%s", conflict, changePatterns)
+	case term.Place() == membership.OnData:
+		return nil
+	case term.Place() != membership.OnMasters:
+		return fmt.Errorf("%s, and a migration is under way.\n%s", conflict, changePatterns)
+	}
+	s.moves.Join(s.cfg.Locks.Bus())
+	if err := s.moves.BeginAddition(ctx, peers); err != nil {
+		return fmt.Errorf("%s; %w.\n%s", conflict, err, changePatterns)
 	}
 	return nil
 }

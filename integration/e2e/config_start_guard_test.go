@@ -53,7 +53,7 @@ func TestUnnamedRolloutWithOtherPatternsStops(t *testing.T) {
 	m, backend := startMasters(t, 3), startRedis(t)
 	old := startWithPatterns(t, m, backend, "lock:*")
 	awaitAnnounced(t, backend, 1)
-	wantStartRefused(t, m, backend, "--application=", "--lock-keys", "lock:*,job:*")
+	wantStartRefused(t, m, backend, "--application=", "--lock-keys", "job:*")
 	startWithPatterns(t, m, backend, "lock:*")
 	eventually(t, soon, func() error { return moved(t, old.Addr, "DATA") })
 	startWithPatterns(t, m, backend, "lock:*,job:*")

@@ -233,7 +233,7 @@ groups:
       - alert: RedlockNeedsAction
         expr: |
           group by (job, instance, name) (redlock_proxy_finding{
-            name=~"database|non_members|permissions|aof_replay|eviction|foreign_keys|disputed_keys|failing_commands|large_group"})
+            name=~"database|non_members|permissions|aof_replay|eviction|foreign_keys|disputed_keys|failing_commands|large_group|lock_keys_pending"})
         for: 5m
         labels:
           severity: warning

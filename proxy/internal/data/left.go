@@ -49,7 +49,8 @@ func (l *Left) String() string {
 // [Redis.KnowsLock].
 func (r *Redis) Locks(ctx context.Context) (string, error) {
 	var left Left
-	err := r.eachLock(ctx, r.isLockItself, func(db int, key string, ttl time.Duration) {
+	isLock := func(key []byte) bool { return r.isLockItself(key) && !r.IsPending(key) }
+	err := r.eachLock(ctx, isLock, func(db int, key string, ttl time.Duration) {
 		left.Add(key, ttl)
 		r.known.add(lockName{db, key}, ttl)
 	})

@@ -28,19 +28,32 @@ func nameConnection(c *dial.Conn) error {
 }
 
 func (r *Redis) self() roster.Proxy {
-	return roster.Proxy{Quorum: r.cfg.Quorum, Application: r.cfg.Application, Digest: r.Routing().Digest()}
+	routing := r.Routing()
+	self := roster.Proxy{Quorum: r.cfg.Quorum, Application: r.cfg.Application, Digest: routing.Digest()}
+	if routing.Previous != nil {
+		self.Previous = routing.InForce().Digest()
+	}
+	return self
 }
 
-// ConflictingPeer returns the address of a serving proxy of the application that has other
-// patterns. It returns "" if there is none, or if one with the same patterns serves too.
-// It does not announce this proxy, and must precede [Redis.WatchPeers], which does.
-func (r *Redis) ConflictingPeer(ctx context.Context) (address string, err error) {
+// ServingPeers returns the application's proxies that the backend lists, which can include this one.
+func (r *Redis) ServingPeers(ctx context.Context) (peers []roster.Peer, err error) {
 	err = withConn(ctx, r.openTracked, func(c *dial.Conn) error {
 		list, err := require(c, "CLIENT", "LIST")
-		address = r.self().Compare(list.Text).Conflict
+		peers = r.self().Serving(list.Text)
 		return err
 	})
-	return address, err
+	return peers, err
+}
+
+// ConflictingPeers returns the application's serving proxies, unless one has this proxy's patterns in force.
+// It does not announce this proxy, and must precede [Redis.WatchPeers], which does.
+func (r *Redis) ConflictingPeers(ctx context.Context) ([]roster.Peer, error) {
+	peers, err := r.ServingPeers(ctx)
+	if r.self().HasMatch(peers) {
+		return nil, nil
+	}
+	return peers, err
 }
 
 // WatchPeers shows this proxy's routing to the others on the backend, by the name of a
@@ -48,10 +61,10 @@ func (r *Redis) ConflictingPeer(ctx context.Context) (address string, err error)
 // proxies with another routing to differing. That works without the masters.
 func (r *Redis) WatchPeers(ctx context.Context, differing func(addresses []string)) error {
 	return withConn(ctx, r.openTracked, func(c *dial.Conn) error {
-		self := r.self()
 		due := time.Now()
 		warned := false
 		for ; ctx.Err() == nil; dial.Pause(ctx, peerInterval) {
+			self := r.self()
 			// Repeating the name keeps the connection from looking idle between rare listings.
 			if _, err := require(c, "CLIENT", "SETNAME", self.Name()); err != nil {
 				return err

@@ -65,6 +65,7 @@ type Redis struct {
 	keepsLocks atomic.Bool            // see [Redis.KeepsLocks]
 	strays     strays
 	known      knownLocks
+	previous   atomic.Pointer[Redis] // has only the patterns in force; nil if none is pending
 	outages    outage.Tracker
 	lanes      int64 // how many there are for each database
 

@@ -14,6 +14,7 @@ import (
 type Routing struct {
 	Application string
 	LockKeys    []string
+	Previous    []string `json:",omitempty"` // those of LockKeys that are in force, if others are pending
 	DataKeys    []string
 	Address     string // of the backend; it may differ between networks
 	RunID       string // of the backend; empty if it is unknown
@@ -21,14 +22,21 @@ type Routing struct {
 
 // Routing returns that of this proxy.
 func (r *Redis) Routing() Routing {
-	return Routing{Application: r.cfg.Application, LockKeys: r.cfg.LockKeys, DataKeys: r.cfg.DataKeys, Address: r.Address(), RunID: r.identity().runID}
+	routing := Routing{Application: r.cfg.Application, LockKeys: r.cfg.LockKeys, DataKeys: r.cfg.DataKeys, Address: r.Address(), RunID: r.identity().runID}
+	if previous := r.previous.Load(); previous != nil {
+		routing.Previous = previous.cfg.LockKeys
+	}
+	return routing
 }
 
 // Digest is equal for routings that put every key on the same side.
 func (p Routing) Digest() string {
-	set := func(patterns []string) []string { return slices.Compact(slices.Sorted(slices.Values(patterns))) }
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", set(p.LockKeys), set(p.DataKeys)))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", patternSet(p.LockKeys), patternSet(p.DataKeys)))
 	return hex.EncodeToString(sum[:8])
+}
+
+func patternSet(patterns []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(patterns)))
 }
 
 // SharesBackend reports whether both are known to use one server.

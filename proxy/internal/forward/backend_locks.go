@@ -11,6 +11,21 @@ import (
 var errHeldOnBackend = fault.New(fault.Migration, "ERR redlock-proxy: this lock also exists on the data backend, so it may be held there; "+
 	"migrate it with REDLOCK MOVE DATA and then REDLOCK MOVE MASTERS CARRY. See REDLOCK STATUS")
 
+var errPendingKey = fault.New(fault.Migration, "ERR redlock-proxy: this key's pattern is being added to --lock-keys; "+
+	"retry when every proxy has it, and the data backend has no such key. See REDLOCK STATUS")
+
+// usesPendingKey reports whether the routed command names a key that other proxies may still send to
+// the data backend. A script's key can be known only by its prefix.
+func (c *Conn) usesPendingKey(args [][]byte) bool {
+	r := c.cfg.Redis
+	if !r.HasPendingPatterns() {
+		return false
+	}
+	locks, derived, _ := c.locksOf(args)
+	return slices.ContainsFunc(append(locks, derived...), func(key string) bool { return r.IsPending([]byte(key)) }) ||
+		slices.ContainsFunc(slices.Concat(c.scriptLocks, c.accessed), r.IsPending)
+}
+
 // checkBackendLocks keeps the routed command from creating a key on the masters that is known to exist
 // on the data backend. A key that the masters already have stays usable, so that its holder can extend it.
 func (c *Conn) checkBackendLocks(args [][]byte) *fault.Error {

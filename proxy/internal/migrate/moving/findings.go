@@ -48,6 +48,7 @@ func (m *Moves) AddFindings(findings []health.Finding) []health.Finding {
 	}
 	if m.Redis != nil {
 		findings = append(m.Findings(), findings...) // first, because it explains the migration's outage
+		findings = append(findings, m.pendingFinding())
 	}
 	return findings
 }

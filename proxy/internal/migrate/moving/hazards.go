@@ -36,8 +36,9 @@ type findings struct {
 	left      string   // lock keys, see [data.Left]
 	scanned   *Term    // in which they were found
 
-	scanning  atomic.Pointer[Term] // to which the keys of [data.Redis.KnowsLock] belong
-	firstScan chan struct{}        // closed when the first scan has ended, or is not due
+	scanning  atomic.Pointer[Term]     // to which the keys of [data.Redis.KnowsLock] belong
+	obstacle  atomic.Pointer[obstacle] // to pending patterns
+	firstScan chan struct{}            // closed when the first scan has ended, or is not due
 }
 
 // Hazards says whether proxies differ in their patterns, and whether the backend has lock keys
@@ -82,6 +83,7 @@ func (m *Moves) Watch(ctx context.Context, log *slog.Logger) {
 	tasks.Go(func() { m.watchBackend(ctx, log) })
 	tasks.Go(func() { m.recheckBackend(ctx) })
 	tasks.Go(func() { m.completeFirstPhase(ctx, log) })
+	tasks.Go(func() { m.completeAddition(ctx, log) })
 	m.requestScripts(ctx)
 }
 

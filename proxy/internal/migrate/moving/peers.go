@@ -46,8 +46,11 @@ type peers struct {
 }
 
 // Join makes this proxy known to the others on the bus. Until then, [Moves.Move] assumes that all
-// proxies route alike.
+// proxies route alike. It may be repeated.
 func (m *Moves) Join(bus *pubsub.Bus) {
+	if m.peers.Load() != nil {
+		return
+	}
 	p := &peers{redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
 		p.note(false, question)

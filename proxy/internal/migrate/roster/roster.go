@@ -2,12 +2,13 @@
 // quorum in the backend's CLIENT LIST. It does no I/O.
 //
 // A proxy that serves clients has one connection named redlock-proxy:QUORUM:APPLICATION:DIGEST,
-// where the digest stands for its patterns. All other connections have the name [Plain], including
-// those of a proxy that is still starting.
+// where the digest stands for its patterns. While some of them are pending, ":adding" follows.
+// All other connections have the name [Plain], including those of a proxy that is still starting.
 package roster
 
 import (
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,20 +28,63 @@ const ProxyServer = "redlock-proxy"
 const maxIdle = 30 * time.Second
 
 // Proxy is what a serving proxy tells the others.
-type Proxy struct{ Quorum, Application, Digest string }
+type Proxy struct {
+	Quorum, Application, Digest string
+	Previous                    string // the digest of the patterns in force, while others are pending
+}
+
+// addingSuffix ends the name of a proxy with pending patterns.
+const addingSuffix = ":adding"
 
 // Name returns the connection name that announces the proxy.
-func (p Proxy) Name() string { return p.prefix() + url.QueryEscape(p.Application) + ":" + p.Digest }
+func (p Proxy) Name() string {
+	name := p.prefix() + url.QueryEscape(p.Application) + ":" + p.Digest
+	if p.Previous != "" {
+		return name + addingSuffix
+	}
+	return name
+}
 
 func (p Proxy) prefix() string { return "redlock-proxy:" + url.QueryEscape(p.Quorum) + ":" }
 
+// Peer is a proxy of the same quorum in a reply to CLIENT LIST.
+type Peer struct {
+	Address string // of its connection
+	Digest  string
+
+	application string // escaped
+	adding      bool   // some of its patterns are pending
+	serves      bool
+}
+
+func (p Proxy) peers(clients string) (peers []Peer) {
+	prefix := p.prefix()
+	for line := range strings.Lines(clients) {
+		if rest, ok := strings.CutPrefix(clientlist.Field(line, "name"), prefix); ok {
+			rest, adding := strings.CutSuffix(rest, addingSuffix)
+			application, digest, _ := strings.Cut(rest, ":")
+			peers = append(peers, Peer{clientlist.Field(line, "addr"), digest, application, adding, serves(line)})
+		}
+	}
+	return peers
+}
+
+// Serving returns the serving proxies of the application in a reply to CLIENT LIST.
+func (p Proxy) Serving(clients string) []Peer {
+	own := url.QueryEscape(p.Application)
+	return slices.DeleteFunc(p.peers(clients), func(peer Peer) bool { return peer.application != own || !peer.serves })
+}
+
+// HasMatch reports whether one of some peers has this proxy's patterns, with none of them pending.
+func (p Proxy) HasMatch(peers []Peer) bool {
+	return slices.ContainsFunc(peers, func(peer Peer) bool { return peer.Digest == p.Digest && !peer.adding })
+}
+
 // Peers is the result of [Proxy.Compare]. Its strings are the addresses of connections.
 type Peers struct {
-	// Differing lists the application's proxies with other patterns. It includes silent ones,
-	// which may still reach the masters.
+	// Differing lists the application's proxies that can grant a lock on another side than this one.
+	// It includes silent ones, which may still reach the masters.
 	Differing []string
-	// Conflict is one of those that serves. It is empty if a proxy with the same patterns serves too.
-	Conflict string
 	// Ambiguous is a serving proxy with other patterns that may belong to the same application,
 	// because only one of the two has a name.
 	Ambiguous string
@@ -48,28 +92,16 @@ type Peers struct {
 
 // Compare compares the proxy with those of its quorum in a reply to CLIENT LIST.
 func (p Proxy) Compare(clients string) (peers Peers) {
-	prefix := p.prefix()
 	own := url.QueryEscape(p.Application)
-	matched := false
-	for line := range strings.Lines(clients) {
-		rest, ok := strings.CutPrefix(clientlist.Field(line, "name"), prefix)
-		if !ok {
-			continue
+	for _, peer := range p.peers(clients) {
+		switch {
+		case peer.adding: // it knows which of its patterns are in force, and compares them itself
+		case peer.Digest == p.Digest, peer.Digest == p.Previous:
+		case peer.application == own:
+			peers.Differing = append(peers.Differing, peer.Address)
+		case (peer.application == "" || own == "") && peer.serves:
+			peers.Ambiguous = peer.Address
 		}
-		application, digest, _ := strings.Cut(rest, ":")
-		switch address := clientlist.Field(line, "addr"); {
-		case digest == p.Digest:
-			matched = matched || application == own && serves(line)
-		case application == own:
-			if peers.Differing = append(peers.Differing, address); serves(line) {
-				peers.Conflict = address
-			}
-		case (application == "" || own == "") && serves(line):
-			peers.Ambiguous = address
-		}
-	}
-	if matched {
-		peers.Conflict = ""
 	}
 	return peers
 }

@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"redlock-proxy/integration/internal/harness"
+)
+
+const (
+	oldPatterns, newPatterns = "lock:*", "lock:*,cron:*"
+
+	pendingKey      = "-UNAVAILABLE redlock-proxy: this key's pattern is being added to --lock-keys"
+	patternsDiffer  = "Another proxy has different patterns."
+	backendHasAdded = "The data backend has such keys."
+)
+
+func wantPending(t *testing.T, p *harness.Proxy, args ...string) {
+	t.Helper()
+	if reply := do(t, p.Addr, args...); !strings.HasPrefix(reply, pendingKey) {
+		t.Fatalf("%q: got %s, want the key to be pending", args, reply)
+	}
+}
+
+// awaitObstacle waits until status gives a reason for the pending patterns, and checks that they are.
+func awaitObstacle(t *testing.T, p *harness.Proxy, reason string) {
+	t.Helper()
+	awaitReplyParts(t, p, "REDLOCK STATUS", `match only the added --lock-keys "cron:*" fail`, reason)
+	wantPending(t, p, acquire("cron:job", "rival", lockTTL)...)
+}
+
+func awaitActive(t *testing.T, p *harness.Proxy) {
+	t.Helper()
+	eventually(t, soon, func() error {
+		reply := do(t, p.Addr, "EXISTS", "cron:unused")
+		return errorUnless(reply == ":0", reply)
+	})
+}
+
+func TestRollingRestartAddsAPattern(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns)
+	expect(t, dial(t, old.Addr), "+OK", acquire("lock:held", "holder", lockTTL)...)
+	awaitAnnounced(t, backend, 1)
+	first := startWithPatterns(t, m, backend, newPatterns)
+	awaitFinding(t, first, wantedFinding{"lock_keys_pending", "warning", patternsDiffer, "Restart the other proxies"})
+	for _, args := range [][]string{
+		acquire("cron:job", "me", lockTTL), {"GET", "cron:job"}, {"INCR", "count:{cron:job}"}, {"MGET", "lock:held", "cron:job", "cache"},
+		{"REDLOCK", "LOCK", "cron:job", "me", lockTTL}, {"WATCH", "cron:job"}, {"EVAL", reentrantLock, "1", "cron:job", "me", lockTTL},
+		{"EVAL", "return redis.call('set', 'cron:' .. ARGV[1], 1, 'NX', 'PX', 1000)", "0", "job"},
+		{"EVAL", "return redis.call('set', 'cron:' .. redis.call('get', KEYS[1]), 1, 'NX', 'PX', 1000)", "1", "lock:held"},
+	} {
+		wantPending(t, first, args...)
+	}
+	c := dial(t, first.Addr)
+	expect(t, c, "$-1", acquire("lock:held", "rival", lockTTL)...)
+	expect(t, c, "+OK", acquire("lock:other", "cron:token", lockTTL)...)
+	expect(t, c, ":1", release("lock:other", "cron:token")...)
+	expect(t, c, "+OK", "SET", "cache", "v")
+
+	// The last old proxy has granted the new key, so its holder must be waited for.
+	expect(t, dial(t, old.Addr), "+OK", acquire("cron:job", "early", lockTTL)...)
+	old.Kill()
+	awaitObstacle(t, first, backendHasAdded)
+	awaitReplyParts(t, first, "REDLOCK STATUS", `match the added patterns: 1, including "cron:job"`)
+	wantStartRefused(t, m, backend, "--application=", "--lock-keys", oldPatterns)
+	second := startWithPatterns(t, m, backend, newPatterns)
+	awaitObstacle(t, second, backendHasAdded)
+
+	do(t, backend.Addr(), "DEL", "cron:job")
+	awaitActive(t, first)
+	awaitActive(t, second)
+	expect(t, c, "+OK", acquire("cron:job", "me", lockTTL)...)
+	expect(t, dial(t, second.Addr), "$-1", acquire("cron:job", "rival", lockTTL)...)
+	expect(t, dial(t, backend.Addr()), ":1", "DBSIZE")
+	expect(t, c, ":1", release("lock:held", "holder")...)
+	awaitResolved(t, first, "lock_keys_pending")
+	if log := old.Log() + first.Log() + second.Log(); strings.Contains(log, "two holders") {
+		t.Errorf("a safe rollout is reported: %s", log)
+	}
+}
+
+func TestAddedPatternWaitsForAnOldProxyThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	relays, addrs := relayed(t, append(m[:3:3], backend))
+	old := startProgram(t, binary, addrs[:3], "--data", addrs[3], "--lock-keys", oldPatterns)
+	noError(t, old.WaitReady(soon))
+	awaitAnnounced(t, backend, 1)
+	p := startWithPatterns(t, m, backend, newPatterns)
+	awaitObstacle(t, p, patternsDiffer)
+
+	// A check asks the masters' subscribers first, so a later question shows that a whole check has ended.
+	wantPendingAfterACheck := func() {
+		t.Helper()
+		watcher := dial(t, m[0].Addr())
+		expect(t, watcher, "+OK", "MONITOR")
+		for asked := 0; asked < 3; {
+			line, err := watcher.Read()
+			if noError(t, err); strings.Contains(line, "Question") && strings.Contains(line, "Previous") {
+				asked++
+			}
+		}
+		awaitObstacle(t, p, patternsDiffer)
+	}
+	for _, cut := range [][]*harness.Relay{relays[3:], relays[:3]} {
+		for _, relay := range cut {
+			relay.Retarget("") // refuses connections
+			relay.Cut()
+		}
+		wantPendingAfterACheck()
+		relays[3].Retarget(backend.Addr())
+		awaitAnnounced(t, backend, 2)
+	}
+	old.Kill()
+	awaitActive(t, p)
+}
+
+func TestAddedPatternWaitsForAProxyThatHangs(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns)
+	awaitAnnounced(t, backend, 1)
+	p := startWithPatterns(t, m, backend, newPatterns)
+	old.Signal(syscall.SIGSTOP)
+	do(t, backend.Addr(), "CLIENT", "KILL", "TYPE", "normal")
+	awaitObstacle(t, p, "Another proxy does not answer")
+	old.Kill()
+	awaitActive(t, p)
+}
+
+func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns)
+	awaitAnnounced(t, backend, 1)
+	p := startWithPatterns(t, m, backend, newPatterns)
+	startWithPatterns(t, m, backend, oldPatterns).Kill()
+	expect(t, dial(t, old.Addr), ":1", "INCR", "cron:fence")
+	old.Kill()
+	awaitObstacle(t, p, backendHasAdded)
+
+	awaitReplyParts(t, p, "REDLOCK MOVE DATA CARRY", "Locks are on the backend")
+	expect(t, dial(t, p.Addr), ":2", "INCR", "cron:fence")
+	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS CARRY", "Locks are on the masters")
+	awaitActive(t, p)
+	expect(t, dial(t, p.Addr), ":3", "INCR", "cron:fence")
+}
+
+func TestPatternsThatNeedAMigrationAreNotAdded(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startRedis(t)
+	startWithPatterns(t, m, backend, oldPatterns, "--application", "shop")
+	startProxy(t, m, "--data", backend.Addr(), "--application", "blog")
+	awaitAnnounced(t, backend, 2)
+	do(t, backend.Addr(), "SET", "cron:job", "held")
+	for reason, flags := range map[string][]string{
+		`match keys on the data backend (1, including "cron:job"`: {"--lock-keys", newPatterns},
+		"removes a pattern":        {"--lock-keys", "lo*"},
+		"changes --data-keys":      {"--lock-keys", "lock:*,new:*", "--data-keys", "lock:cached"},
+		"has no lock patterns yet": {"--lock-keys", "post:*", "--application", "blog"},
+	} {
+		if out := wantStartRefused(t, m, backend, flags...); !strings.Contains(out, reason) {
+			t.Errorf("%q: want %q in: %s", flags, reason, out)
+		}
+	}
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-scan")
+	if out := wantStartRefused(t, m, backend, "--lock-keys", "lock:*,new:*"); !strings.Contains(out, "cannot be scanned") {
+		t.Errorf("the denied scan is not mentioned: %s", out)
+	}
+}

@@ -1,0 +1,53 @@
+package data
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// While a rollout adds patterns to --lock-keys, the proxies that lack them still send those keys to the
+// backend. A proxy that has them treats the keys as pending: it serves them on neither side.
+
+// AddPatterns makes the keys pending that the previous patterns do not match. Call it before serving.
+func (r *Redis) AddPatterns(previous []string) {
+	r.previous.Store(&Redis{cfg: Config{LockKeys: previous, DataKeys: r.cfg.DataKeys}})
+}
+
+// ActivatePatterns ends the pending state.
+func (r *Redis) ActivatePatterns() { r.previous.Store(nil) }
+
+// HasPendingPatterns reports whether [Redis.IsPending] can be true.
+func (r *Redis) HasPendingPatterns() bool { return r.previous.Load() != nil }
+
+// IsPending reports whether only a pending pattern makes a key a lock.
+func (r *Redis) IsPending(key []byte) bool {
+	previous := r.previous.Load()
+	return previous != nil && r.IsLock(key) && !previous.IsLock(key)
+}
+
+// PendingKeys describes the pending keys on this server, as [Left] does. After an error, it describes
+// those that it has found so far.
+func (r *Redis) PendingKeys(ctx context.Context) (string, error) {
+	var left Left
+	err := r.eachLock(ctx, r.IsPending, func(_ int, key string, ttl time.Duration) { left.Add(key, ttl) })
+	return left.String(), err
+}
+
+// InForce returns the routing without its pending patterns.
+func (p Routing) InForce() Routing {
+	if p.Previous != nil {
+		p.LockKeys, p.Previous = p.Previous, nil
+	}
+	return p
+}
+
+// PatternsBeyond returns the lock patterns that another routing lacks.
+func (p Routing) PatternsBeyond(other Routing) []string {
+	return slices.DeleteFunc(patternSet(p.LockKeys), func(pattern string) bool { return slices.Contains(other.LockKeys, pattern) })
+}
+
+// Includes reports whether the routing has all of another's lock patterns, and the same --data-keys.
+func (p Routing) Includes(other Routing) bool {
+	return len(other.PatternsBeyond(p)) == 0 && slices.Equal(patternSet(p.DataKeys), patternSet(other.DataKeys))
+}

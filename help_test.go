@@ -51,7 +51,7 @@ func TestHelpBeginsWithSubcommandsAndChecklist(t *testing.T) {
 
 func TestSubcommandHelpListsOnlyItsFlags(t *testing.T) {
 	for name, want := range map[string]string{
-		"healthcheck": "address ok-to-stop ok-to-stop-timeout user requirepass requirepass-file",
+		"healthcheck": "address ok-to-stop ok-to-stop-proxy ok-to-stop-timeout user requirepass requirepass-file",
 		"advise": "advise-window data-password data-password-file data-tls-ca-cert-file data-tls-skip-verify " +
 			"masters-tls-cert-file masters-tls-key-file",
 	} {

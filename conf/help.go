@@ -15,7 +15,8 @@ Usage:
   redlock-proxy [flags]                    run the proxy
   redlock-proxy redis-server [flags]       the same in place of a Redis server
   redlock-proxy healthcheck [flags]        exit 0 if a running proxy answers
-  redlock-proxy healthcheck --ok-to-stop   wait until one master may be stopped
+  redlock-proxy healthcheck --ok-to-stop   wait until one master may be stopped;
+                                           for a proxy, use --ok-to-stop-proxy
   redlock-proxy run --url URL LOCK -- CMD  run a command under a lock
   redlock-proxy advise redis://host        suggest --lock-keys for a Redis
 
@@ -37,6 +38,8 @@ const healthcheckUsage = `Usage: redlock-proxy healthcheck [flags]
 
 Exits 0 if a running proxy answers, even without a quorum, and 1 otherwise.
 With --ok-to-stop, it exits 0 as soon as one master may be stopped.
+With --ok-to-stop-proxy, it exits 0 as soon as that proxy may be stopped.
+Pass both before you reboot a host that runs a master and a proxy.
 
 %s
 Every flag is also an environment variable: --address is REDLOCK_ADDRESS.
@@ -62,7 +65,7 @@ func UsageFor(args []string) string {
 	for _, arg := range p.bindValues(args) {
 		switch arg {
 		case "healthcheck":
-			return fmt.Sprintf(healthcheckUsage, p.describe("address", "ok-to-stop", "ok-to-stop-timeout",
+			return fmt.Sprintf(healthcheckUsage, p.describe("address", "ok-to-stop", "ok-to-stop-proxy", "ok-to-stop-timeout",
 				"user", "requirepass", "requirepass-file"))
 		case "advise":
 			return fmt.Sprintf(adviseUsage, p.describe("advise-window", "data-password", "data-password-file",

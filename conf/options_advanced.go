@@ -32,8 +32,10 @@ func advanced(p *parser) []*option {
 			usage: "address or unix:///path that healthcheck connects to; if unset, derived from --listen or --unixsocket"},
 		{group: g, name: "ok-to-stop", arg: "true|false", set: parsed(&p.OKToStop, yesNo),
 			usage: "make healthcheck wait until one master may be stopped"},
+		{group: g, name: "ok-to-stop-proxy", arg: "true|false", set: parsed(&p.OKToStopProxy, yesNo),
+			usage: "make healthcheck wait until another proxy can take over"},
 		{group: g, name: "ok-to-stop-timeout", arg: "duration", def: "5m", set: duration(&p.OKToStopTimeout, 0, forever),
-			usage: "how long healthcheck --ok-to-stop waits before it fails; 0 asks once"},
+			usage: "how long healthcheck waits for either answer before it fails; 0 asks once"},
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/internal/cluster"
-	"redlock-proxy/proxy/internal/status"
 	"redlock-proxy/redlock/masters"
 )
 
@@ -36,7 +35,7 @@ func whileDraining(t *testing.T, f func(t *testing.T, d drainLab), consensusKeys
 		s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks = locks })
 		over := make(chan error, 1)
 		go func() {
-			over <- drain(Config{DrainTime: 4 * drainQuarter, Logger: quiet}, s, status.NewServer(s.journal, status.Options{}), nil)
+			over <- drain(Config{DrainTime: 4 * drainQuarter, Logger: quiet}, s, nil)
 		}()
 		defer func() {
 			if err := <-over; err != nil {

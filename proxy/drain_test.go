@@ -129,7 +129,7 @@ func TestDrainServesWhileReadyzSaysNo(t *testing.T) {
 		busy.send("PING")
 		busy.expect("+PONG")
 		start, over := time.Now(), make(chan error, 1)
-		go func() { over <- drain(c, s.Server, pages, nil) }()
+		go func() { over <- drain(c, s.Server, nil) }()
 		eventually(t, "/readyz says no", func() bool { return strings.Contains(log.String(), "still served") })
 		page := httptest.NewRecorder()
 		pages.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/readyz", nil))
@@ -158,7 +158,7 @@ func TestDrainEndsWithAServerThatFails(t *testing.T) {
 	failed <- errors.New("no more")
 	s, _ := serve(t, Config{}, newFakeQuorum())
 	c := Config{DrainTime: time.Hour, Logger: slog.New(slog.DiscardHandler)}
-	if err := drain(c, s, status.NewServer(s.journal, status.Options{}), failed); err == nil || err.Error() != "no more" {
+	if err := drain(c, s, failed); err == nil || err.Error() != "no more" {
 		t.Errorf("got %v, want the error of the server", err)
 	}
 }

@@ -44,8 +44,10 @@ func infoReply(fields ...string) string {
 
 func TestAwaitOKToStop(t *testing.T) {
 	yes, no := infoReply("ok_to_stop:1"), infoReply("ok_to_stop:0", "ok_to_stop_reason:b:1 is down")
+	spare, alone := infoReply("ok_to_stop_proxy:1"), infoReply("proxy_name:a:1", "ok_to_stop_proxy:0", "ok_to_stop_proxy_reason:It is alone.")
 	for name, tt := range map[string]struct {
 		replies []string
+		proxy   bool // is a target too
 		timeout time.Duration
 		reasons int    // that are reported while waiting
 		want    string // in the error; empty for none
@@ -59,12 +61,18 @@ func TestAwaitOKToStop(t *testing.T) {
 		"no reason":            {replies: []string{infoReply("ok_to_stop:0")}, want: "not OK"},
 		"an older proxy":       {replies: []string{infoReply("voting:3"), yes}, timeout: time.Minute, want: "upgrade the proxy"},
 		"no password":          {replies: []string{"-NOAUTH Authentication required.\r\n", yes}, timeout: time.Minute, want: "NOAUTH"},
+
+		"both":                        {proxy: true, replies: []string{yes, spare}},
+		"only the master":             {proxy: true, replies: []string{yes, alone}, want: "a:1 says: It is alone."},
+		"only the proxy":              {proxy: true, replies: []string{no, spare}, want: "b:1 is down"},
+		"an earlier yes is withdrawn": {proxy: true, replies: []string{yes, alone, no, yes, spare}, timeout: time.Minute, reasons: 2},
+		"no answer about the proxy":   {proxy: true, replies: []string{yes, infoReply(), spare}, timeout: time.Minute, want: "upgrade the proxy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var reasons []string
 			began := time.Now()
-			err := AwaitOKToStop(t.Context(), dial.Addr{Address: replying(t, tt.replies)}, tt.timeout, func(reason string) { reasons = append(reasons, reason) })
+			_, err := AwaitOKToStop(t.Context(), dial.Addr{Address: replying(t, tt.replies)}, Targets{Master: true, Proxy: tt.proxy}, tt.timeout, func(reason string) { reasons = append(reasons, reason) })
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
@@ -81,7 +89,7 @@ func TestAwaitOKToStopLogsIn(t *testing.T) {
 	address := answering(t,
 		[2]string{"*3\r\n$4\r\nAUTH\r\n$5\r\nalice\r\n$2\r\npw\r\n", "+OK\r\n"},
 		[2]string{"*2\r\n$4\r\nINFO\r\n$7\r\nredlock\r\n", infoReply("ok_to_stop:1")})
-	if err := AwaitOKToStop(t.Context(), dial.Addr{Address: address, Username: "alice", Password: "pw"}, 0, nil); err != nil {
+	if _, err := AwaitOKToStop(t.Context(), dial.Addr{Address: address, Username: "alice", Password: "pw"}, Targets{Master: true}, 0, nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -292,9 +292,13 @@ func TestStatusTable(t *testing.T) {
 		"10.0.0.1:7001  votes         redis 7.0.15  200µs    -       -",
 		"10.0.0.2:7002  votes         redis 7.0.15  250µs    -       -",
 		"10.0.0.3:7003  down for 14s  -             -        -       connection refused; repair backlog: 9 keys, oldest 14s",
+		"",
+		"Stopping this proxy could interrupt its clients: no other proxy is ready.",
+		"PROXY  STATE     VERSION  CLIENTS  NOTE",
+		"-      starting  1.2.3    1        this proxy",
 	}
 	got, _ := say(t, s, c, "REDLOCK STATUS")
-	if want := "*7\r\n+" + strings.Join(want, "\r\n+") + "\r\n"; got != want {
+	if want := "*11\r\n+" + strings.Join(want, "\r\n+") + "\r\n"; got != want {
 		t.Errorf("RESP2\n got %q\nwant %q", got, want)
 	}
 	c.Proto = 3

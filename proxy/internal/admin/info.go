@@ -22,7 +22,7 @@ type infoSection struct {
 	write func(s *Commands, c *Client, b *strings.Builder)
 }
 
-// infoSections are all sections, in Redis's order. The last is our own.
+// infoSections are all sections, in Redis's order. The last two are our own.
 func (s *Commands) infoSections() []infoSection {
 	if s.cfg.SentinelInfo != nil {
 		return []infoSection{
@@ -42,6 +42,7 @@ func (s *Commands) infoSections() []infoSection {
 		{"Cluster", "info", infoCluster},
 		{"Keyspace", "info", func(s *Commands, _ *Client, b *strings.Builder) { fields(b, s.cfg.Journal.Keyspace()...) }},
 		{"Redlock", "redlock|status", func(s *Commands, _ *Client, b *strings.Builder) { fields(b, s.cfg.Journal.Redlock()...) }},
+		{"Proxies", "redlock|status", func(s *Commands, _ *Client, b *strings.Builder) { fields(b, s.cfg.Journal.Proxies()...) }},
 	}
 }
 
@@ -64,6 +65,9 @@ func info(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 
 // asked reports whether the sections that a client lists include one.
 func asked(list [][]byte, section string) bool {
+	if section == "proxies" { // it waits for the other proxies, so no other INFO includes it
+		return len(list) == 1 && is(list[0], section)
+	}
 	return len(list) == 0 || slices.ContainsFunc(list, func(name []byte) bool {
 		return is(name, section) || is(name, "default") || is(name, "all") || is(name, "everything")
 	})

@@ -43,7 +43,7 @@ func redlockCommand() *Command {
 			"    Renew a held lock while this connection is open. Return RELEASED or LOST when it is no",
 			"    longer held, or AGAIN (after WAIT at the latest), in which case repeat the command.",
 			"REDLOCK STATUS",
-			"    Show quorum health, the action to take and the state of each master.",
+			"    Show quorum health, the action to take and the state of each master and proxy.",
 			"REDLOCK ADMIT <host:port>|ALL [FORCE]",
 			"    ALL admits non-empty masters at bootstrap. REDLOCK STATUS says what happens to their",
 			"    keys; an application's Redis belongs in --data. A master that may have lost locks is",

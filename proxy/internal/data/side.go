@@ -44,7 +44,7 @@ func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 		}
 		return Locks, ""
 	case "info":
-		if len(args) == 2 && strings.EqualFold(string(args[1]), "redlock") {
+		if len(args) == 2 && (strings.EqualFold(string(args[1]), "redlock") || strings.EqualFold(string(args[1]), "proxies")) {
 			return Own, ""
 		}
 	case "script":

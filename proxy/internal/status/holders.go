@@ -64,6 +64,9 @@ type note struct {
 	Misses  []miss           // asks for their Times
 	Times   map[int]lockTimes
 	Now     time.Duration // on the clock of the asking proxy's grants
+
+	WantsProfile bool    `json:",omitzero"`
+	Profile      profile `json:",omitzero"`
 }
 
 func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Keys != nil }
@@ -121,6 +124,9 @@ func (j *Journal) answer(question note) note {
 		if t := j.recall(grants.LockOf(m.DB, m.Key, m.Token), j.grants.Now()-(question.Now-m.At)); t != (lockTimes{never, never, never, never}) {
 			answer.Times[i] = t
 		}
+	}
+	if question.WantsProfile {
+		answer.Profile = j.profile()
 	}
 	if question.Entries > 0 {
 		answer.Report = j.report(question.Entries, ", through "+j.cfg.Name, nil)

@@ -109,7 +109,7 @@ func TestReadyWhileMastersTakeNoNewLocks(t *testing.T) {
 func TestNotReadyWhileDraining(t *testing.T) {
 	locks := locktest.Three()
 	s := statusServer(locks)
-	s.Drain()
+	s.journal.Drain()
 	if status, body := get(t, s, "/readyz"); status != http.StatusServiceUnavailable || body != "shutting down\n" {
 		t.Errorf("/readyz = %d %q while draining", status, body)
 	}

@@ -36,7 +36,7 @@ var (
 
 // liveParts are the parts that are put in place, by the id of their element, and
 // the templates of these names.
-var liveParts = [...]string{"identity", "summary", "facts", "masters", "traffic", "locks", "failures"}
+var liveParts = [...]string{"identity", "summary", "facts", "masters", "proxies", "traffic", "locks", "failures"}
 
 // newStatusPage returns the page; ctx ends what it does between requests.
 func newStatusPage(ctx context.Context, j *Journal, limit time.Duration) *statusPage {

@@ -207,7 +207,7 @@ func TestStatusPageIsSelfContained(t *testing.T) {
 func TestStatusPageCanBeReadAloud(t *testing.T) {
 	s := fullPage(t)
 	body := fetch(s, "/", "").Body.String()
-	if n, heads := strings.Count(body, "<table"), strings.Count(body, "<thead><tr role=\"row\"><th scope=\"col\""); n != 1 || heads != n {
+	if n, heads := strings.Count(body, "<table"), strings.Count(body, "<thead><tr role=\"row\"><th scope=\"col\""); n != 2 || heads != n {
 		t.Errorf("%d tables, %d of them with heads", n, heads)
 	}
 	if rows, heads := strings.Count(body, "<tr role=\"row\">\n")+strings.Count(body, "\n<tr role=\"row\">"), strings.Count(body, `<th scope="row"`); rows != heads || rows == 0 {

@@ -22,6 +22,7 @@ type view struct {
 	Facts        []fact
 	Masters      []masterView
 	Quorum       string
+	Proxies      *proxiesView // nil with embedded masters
 	Plots        []plot
 	Several      bool // more databases than 0 are in use
 	Fenced       bool // some of the locks have fencing numbers
@@ -40,7 +41,7 @@ const pageRecent = 10
 // look takes everything in.
 func (p *statusPage) look() view {
 	now, j, samples := time.Now(), p.journal, p.history.recent()
-	verdict := j.Verdict()
+	proxies, verdict := j.startListingProxies(), j.Verdict()
 	page := view{Version: j.cfg.Version, Now: now.UTC().Format("15:04:05"), Health: verdict.Summary(), Outlook: j.outlook(verdict), Plots: plots(samples, p.limit)}
 	page.Proxy, page.Stop = j.cfg.Name, j.stopLine(verdict)
 	page.showFindings(verdict)
@@ -54,6 +55,7 @@ func (p *statusPage) look() view {
 	page.Facts = append(page.Facts, fact{fmt.Sprint(j.cfg.Clients.Count()), "clients"})
 	page.showFailures(&all, now)
 	page.FailuresNote = strings.TrimPrefix(seen.reportGap, "; ")
+	page.Proxies = <-proxies
 	return page
 }
 

@@ -22,7 +22,6 @@ type Server struct {
 	http     http.Server
 	journal  *Journal
 	password atomic.Pointer[string]
-	draining atomic.Bool
 
 	page   *statusPage // nil: off
 	ctx    context.Context
@@ -144,13 +143,9 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// Drain makes /readyz say that this proxy is going away, so that load
-// balancers stop sending clients while the last ones are served.
-func (s *Server) Drain() { s.draining.Store(true) }
-
 // Shutdown lets requests in flight finish, until ctx ends.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.Drain()
+	s.journal.Drain()
 	s.cancel()
 	return s.http.Shutdown(ctx)
 }
@@ -166,7 +161,7 @@ func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) {
 // /readyz?any is also ready while only the data backend serves. It is a query, not a
 // path, so that the same probe works after a rollback to a version without it.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
-	if s.draining.Load() {
+	if state, _ := s.journal.readiness.state(); state == stateDraining {
 		plain(w, http.StatusServiceUnavailable, "shutting down")
 		return
 	}

@@ -84,9 +84,10 @@ func (j *Journal) ContendedTable(n int) []string {
 	})
 }
 
-// MastersTable is how locks are, what to do, how each master is, and which clients do
-// not belong here.
+// MastersTable is REDLOCK STATUS: the health summary, the action to take, the masters, and last
+// the proxies.
 func (j *Journal) MastersTable() []string {
+	proxies := j.startListingProxies()
 	verdict, reports := j.Verdict(), j.cfg.Locks.Report()
 	health := verdict.Summary()
 	lines := append([]string{OneLine(health.Sentence)}, table(OneLine(health.Step)+"\n", "MASTER\tSTATE\tSERVER\tLATENCY\tWRITES\tWHY", func(row func(cells ...any)) {
@@ -113,6 +114,7 @@ func (j *Journal) MastersTable() []string {
 	_, upgrade := upgradeState(j.cfg.Locks)
 	for _, paragraph := range [][]string{
 		{memoryLine(reports)}, {j.stopLine(verdict)}, {upgrade}, j.dataLines(verdict), {j.misuseLine()}, {j.outlook(verdict)}, {j.lockEventsLine()},
+		(<-proxies).lines(),
 	} {
 		if cmp.Or(paragraph...) != "" {
 			lines = append(append(lines, ""), paragraph...)

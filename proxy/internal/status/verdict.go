@@ -55,7 +55,9 @@ func (j *Journal) Verdict() health.Verdict {
 		n := Notice{"Subscriptions are refused by " + strings.Join(refusing, ", ") + ".", "For OOM, free memory or raise maxmemory; for NOPERM, grant the channels."}
 		findings = append(findings, n.finding(finding.Subscriptions, health.Warning))
 	}
-	return health.NewVerdict(append(findings, j.failingFinding(findings), j.largest.finding(), j.configurationFinding())...)
+	verdict := health.NewVerdict(append(findings, j.failingFinding(findings), j.largest.finding(), j.configurationFinding())...)
+	j.readiness.observe(verdict.Severity() < health.Outage)
+	return verdict
 }
 
 // failingFinding says that commands keep failing, unless an outage already explains that.

@@ -12,7 +12,8 @@
 	function put(part, html) {
 		const open = [...part.querySelectorAll("details[open]")].map(d => d.id);
 		const at = part.contains(document.activeElement) ? document.activeElement.id : "";
-		part.innerHTML = html;
+		// A browser would otherwise break the line after a flag's dashes.
+		part.innerHTML = html.replace(/ (--[a-z][a-z-]*)/g, " <kbd>$1</kbd>");
 		for (const id of open) document.getElementById(id)?.setAttribute("open", "");
 		if (at) document.getElementById(at)?.focus({ preventScroll: true });
 	}

@@ -172,7 +172,7 @@ func checkAccessible(t *testing.T, look string, nodes []axNode) {
 	for _, want := range []axNode{
 		{"banner", ""}, {"main", ""}, {"contentinfo", ""}, {"status", ""},
 		{"heading", "redlock-proxy"}, {"heading", "Masters"}, {"heading", "Traffic in the last 2 minutes"},
-		{"heading", "Locks"}, {"heading", "Failures in the last 5 minutes"},
+		{"heading", "Proxies"}, {"heading", "Locks"}, {"heading", "Failures in the last 5 minutes"},
 		{"region", "Masters"}, {"columnheader", "Holder"}, {"button", "Pause"},
 	} {
 		if !slices.Contains(nodes, want) {
@@ -183,7 +183,7 @@ func checkAccessible(t *testing.T, look string, nodes []axNode) {
 	for _, n := range nodes {
 		count[n.role]++
 	}
-	if count["table"] != 1 || count["rowheader"] < 1 || count["image"]+count["img"] < 2 {
+	if count["table"] != 2 || count["rowheader"] < 2 || count["image"]+count["img"] < 2 {
 		t.Errorf("%s: %v", look, count)
 	}
 }

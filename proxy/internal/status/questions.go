@@ -18,6 +18,9 @@ type note struct {
 	Misses  []miss           // asks for their Times
 	Times   map[int]lockTimes
 	Now     time.Duration // on the clock of the asking proxy's grants
+
+	WantsProfile bool    `json:",omitzero"`
+	Profile      profile `json:",omitzero"`
 }
 
 func (n note) Header() (id string, isQuestion bool) { return n.ID, n.Keys != nil }
@@ -46,6 +49,9 @@ func (j *Journal) answer(question note) note {
 	}
 	if question.Entries > 0 {
 		answer.Report = j.report(question.Entries, ", through "+j.cfg.Name, nil)
+	}
+	if question.WantsProfile {
+		answer.Profile = j.profile()
 	}
 	answer.Holders = j.answerHolders(question.DB, question.Keys)
 	return answer

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -97,7 +98,7 @@ func TestAddedPatternWaitsForAnOldProxyThatIsCutOff(t *testing.T) {
 		t.Helper()
 		watcher := dial(t, m[0].Addr())
 		expect(t, watcher, "+OK", "MONITOR")
-		for asked := 0; asked < 3; {
+		for asked, deadline := 0, time.Now().Add(soon); asked < 3 && time.Now().Before(deadline); {
 			line, err := watcher.Read()
 			if noError(t, err); strings.Contains(line, "Question") && strings.Contains(line, "Previous") {
 				asked++

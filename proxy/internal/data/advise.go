@@ -120,7 +120,7 @@ func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
 	if replies[0].IsError() {
 		return fmt.Errorf("INFO: %s", replies[0])
 	}
-	databases := databasesOf(replies[0].Text)
+	databases := Databases(replies[0].Text)
 	for _, db := range databases {
 		if err := a.sampleDatabase(ctx, c, db, len(databases)); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
 	return nil
 }
 
-func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db string, shares int) error {
+func (a *adviser) sampleDatabase(ctx context.Context, c *dial.Conn, db, shares int) error {
 	left, enough := maxScannedKeys/shares, errors.New("enough keys")
 	err := scan(ctx, c, db, pace{pause: 4, until: time.Now().Add(maxScanTime / time.Duration(shares))}, func(keys []dial.Reply) error {
 		if left <= 0 {

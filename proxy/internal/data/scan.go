@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -9,10 +10,11 @@ import (
 	"redlock-proxy/internal/dial"
 )
 
-// databasesOf are those that have keys, by INFO keyspace.
-func databasesOf(info string) (databases []string) {
+// Databases returns the databases that INFO keyspace lists. Kvrocks has other lines in that section too.
+func Databases(info string) (databases []int) {
 	for line := range strings.Lines(info) {
-		if db, _, ok := strings.Cut(strings.TrimPrefix(line, "db"), ":"); ok {
+		var db int
+		if _, err := fmt.Sscanf(line, "db%d:", &db); err == nil {
 			databases = append(databases, db)
 		}
 	}
@@ -35,8 +37,8 @@ func (p pace) next() (count string, pause time.Duration) {
 }
 
 // scan shows the keys of a database, some at a time.
-func scan(ctx context.Context, c *dial.Conn, db string, p pace, see func(keys []dial.Reply) error) error {
-	if _, err := c.Do([]string{"SELECT", db}); err != nil {
+func scan(ctx context.Context, c *dial.Conn, db int, p pace, see func(keys []dial.Reply) error) error {
+	if _, err := c.Do([]string{"SELECT", strconv.Itoa(db)}); err != nil {
 		return err
 	}
 	for cursor := "0"; ; {
@@ -67,10 +69,9 @@ func scanAll(ctx context.Context, c *dial.Conn, p pace, timeout time.Duration, s
 		return err
 	}
 	extend := func() { _ = c.SetDeadline(time.Now().Add(timeout)) } // if this fails, so does the next command
-	for _, database := range databasesOf(info.Text) {
-		db, _ := strconv.Atoi(database) // SELECT rejects any other name
+	for _, db := range Databases(info.Text) {
 		extend()
-		err := scan(ctx, c, database, p, func(keys []dial.Reply) error {
+		err := scan(ctx, c, db, p, func(keys []dial.Reply) error {
 			extend()
 			return see(db, keys)
 		})

@@ -35,13 +35,7 @@ func (t *Transfer) databases() (all []int, err error) {
 		return all, nil
 	}
 	info, err := t.askBackend("INFO", "keyspace")
-	for line := range strings.Lines(info.Text) {
-		var db int
-		if _, err := fmt.Sscanf(line, "db%d:", &db); err == nil {
-			all = append(all, db)
-		}
-	}
-	return all, err
+	return data.Databases(info.Text), err
 }
 
 func (t *Transfer) askBackend(command ...string) (reply dial.Reply, err error) {

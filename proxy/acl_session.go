@@ -46,7 +46,7 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 
 // deny answers a command that the user may not run.
 func (s *session) deny(slot *pipeline.Slot, d acl.Denial, name string, args [][]byte) {
-	s.srv.journal.Denied(s, s.Account.Name, d, name, args)
+	s.srv.journal.Denied(s, s.Account.Name, d, name, args, s.IsProbe(args))
 	slot.Listed = true
 	s.rejectCommand(slot, name, fault.Invalid(d.Text(name)))
 }
@@ -102,7 +102,7 @@ func (s *session) revoked(queue [][][]byte, check func(*acl.Rights, [][]byte) (a
 			d = acl.DeniedCommand
 		}
 		if d != acl.Allowed {
-			s.srv.journal.Denied(s, s.Account.Name, d, name, args)
+			s.srv.journal.Denied(s, s.Account.Name, d, name, args, false)
 			return fault.Aborted(fault.Invalid(d.Text(name) + "; the permission was revoked after the command was queued"))
 		}
 	}

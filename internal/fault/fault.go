@@ -20,7 +20,7 @@ const (
 	Counted
 
 	Script // a script's own error: it counts as Client, and only the client may see its text
-	None   // no failure of the proxy: a redirection, or the data backend's reply
+	None   // no failure of the proxy: a redirection, the answer to a client's probe, or the data backend's reply
 )
 
 // Error is an error reply. It is never modified.

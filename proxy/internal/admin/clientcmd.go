@@ -33,7 +33,7 @@ func clientCommand() *Command {
 		&Command{Name: "caching", run: clientCaching},
 		&Command{Name: "getredir", run: clientGetRedir},
 		&Command{Name: "unblock", run: clientUnblock},
-		&Command{Name: "maint_notifications", run: text(errMaint)},
+		&Command{Name: "maint_notifications", run: clientMaintenance},
 		&Command{Name: "kill", run: clientKill},
 		&Command{Name: "pause", run: refuse("CLIENT PAUSE", "paused clients could not extend their locks before they expire")},
 		&Command{Name: "unpause", run: ok},
@@ -50,6 +50,10 @@ func clientCommand() *Command {
 // It is refused always: go-redis 9.16 to 9.20 treats a later refusal as fatal once
 // one was accepted.
 var errMaint = Refusal("CLIENT MAINT_NOTIFICATIONS", "there is no maintenance to announce")
+
+func clientMaintenance(_ *Commands, c *Client, args [][]byte, dst []byte) []byte {
+	return c.appendError(dst, args, errMaint)
+}
 
 func clientID(_ *Commands, c *Client, _ [][]byte, dst []byte) []byte {
 	return resp.AppendInt(dst, c.id)

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"context"
+
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/resp"
 )
@@ -30,7 +32,7 @@ func clusterCommand() *Command {
 func onClusterPort(run handler) handler {
 	return func(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		if c.Cluster == nil {
-			return resp.AppendError(dst, errNoCluster)
+			return c.appendError(dst, args, errNoCluster)
 		}
 		return run(s, c, args, dst)
 	}
@@ -48,7 +50,8 @@ func keySlot(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 
 func pubsubShardNumSub(s *Commands, c *Client, args [][]byte) Later {
 	if c.Cluster != nil {
-		return failed(errNoShardChannels)
+		reply := c.appendError(nil, args, errNoShardChannels)
+		return func(_ context.Context, dst []byte) []byte { return append(dst, reply...) }
 	}
 	return pubsubNumSub(s, c, args)
 }

@@ -37,7 +37,7 @@ type greeting struct {
 func hello(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 	g, fault := parseHello(args)
 	if fault != "" {
-		return resp.AppendError(dst, fault)
+		return c.appendError(dst, args, fault)
 	}
 	if g.hasAuth && !s.login(c, g.user, g.pass) {
 		return resp.AppendError(dst, errWrongPass)

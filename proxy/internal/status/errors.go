@@ -32,7 +32,7 @@ func (j *Journal) Fault(c Client, args [][]byte, err *fault.Error, listed bool) 
 		why, text = fault.Client, scriptError
 	}
 	j.errors[why].Add(1)
-	f := failure{at: time.Now(), kind: "protocol", reason: reasonFor(why), text: text, client: c.Addr()}
+	f := failure{at: time.Now(), kind: "protocol", reason: reasonOfReply(why, text), text: text, client: c.Addr()}
 	if len(args) > 0 {
 		f.kind = commandName(args[0])
 	}
@@ -54,6 +54,15 @@ func reasonFor(why fault.Cause) string {
 		return resultInvalid.String()
 	}
 	return causeTexts[why].label
+}
+
+// reasonOfReply is reasonFor, except for NOSCRIPT. Most libraries send a script's digest first, and
+// its text only after that reply.
+func reasonOfReply(why fault.Cause, text string) string {
+	if why == fault.Client && text == fault.NoScript {
+		return reasonHint
+	}
+	return reasonFor(why)
 }
 
 // describe adds a command's first key, and removes its values from the text.

@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"slices"
-
 	"redlock-proxy/internal/catalog"
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
@@ -12,7 +10,7 @@ import (
 // denialOnData checks a command for the data backend, and returns its name.
 func (s *session) denialOnData(r *acl.Rights, args [][]byte) (acl.Denial, string) {
 	name := shortName(args[0])
-	if name == "publish" || descriptor.RouteOf(args[0]) == descriptor.Proxy { // such as SELECT in a transaction
+	if name == "publish" || name == "spublish" || descriptor.RouteOf(args[0]) == descriptor.Proxy { // such as SELECT in a transaction
 		if catalog.ArityError(args) != "" {
 			return acl.Allowed, name
 		}
@@ -22,21 +20,7 @@ func (s *session) denialOnData(r *acl.Rights, args [][]byte) (acl.Denial, string
 	if !known {
 		return acl.DeniedCommand, name
 	}
-	d := r.DeniesForeign(&c)
-	if d == acl.Allowed && slices.ContainsFunc(shardChannelsOf(name, args), func(channel []byte) bool { return !r.MayUse(string(channel)) }) {
-		d = acl.DeniedChannel
-	}
-	return d, c.Name
-}
-
-func shardChannelsOf(name string, args [][]byte) [][]byte {
-	switch name {
-	case "spublish":
-		return args[1:min(2, len(args))]
-	case "ssubscribe":
-		return args[1:]
-	}
-	return nil
+	return r.DeniesForeign(&c), c.Name
 }
 
 // RevokedOnData implements [forward.Owner].

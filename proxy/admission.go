@@ -18,7 +18,7 @@ func (s *session) admit(d *descriptor.Descriptor, args [][]byte, following int) 
 	switch {
 	case s.tx.Local():
 		return d.Name != "exec" || s.locks.Admit(following, s.tx.Queue()...)
-	case d.Name == "publish":
+	case d.Name == "publish", d.Name == "spublish":
 		return s.locks.AdmitPublish(following)
 	case d.HasKeys() && d.Route != descriptor.Blocking:
 		return s.locks.Admit(following, args)

@@ -10,6 +10,7 @@ import (
 
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/masters"
+	"redlock-proxy/redlock/pubsub"
 )
 
 const (
@@ -29,8 +30,8 @@ func withExplosions(t *testing.T, f func(c roundCounter, log *logText)) {
 		t.Cleanup(locks.Close)
 		log := new(logText)
 		s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks, cfg.Logger = locks, slog.New(slog.NewTextHandler(log, nil)) })
-		connect(s).Account.Rights().Env.Receivers = func(channel []byte) int64 {
-			if string(channel) == "explode" {
+		connect(s).Account.Rights().Env.Receivers = func(channel pubsub.Topic) int64 {
+			if channel.Name == "explode" {
 				panic("injected")
 			}
 			return 0

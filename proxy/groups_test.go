@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/proxy/internal/acl"
 	"redlock-proxy/redlock/masters"
+	"redlock-proxy/redlock/pubsub"
 )
 
 // renewal returns a script that renews n hash locks like Redisson's watchdog, and the commands that take them.
@@ -112,7 +113,7 @@ func TestBlockedScriptDelaysNoOtherClient(t *testing.T) {
 			t.Cleanup(cluster.Close)
 			s, _ := newTestServer(t, func(cfg *Config) { cfg.Locks, cfg.OpTimeout = cluster, opTimeout })
 			blocked := make(chan struct{}, 1)
-			s.env.Receivers = func([]byte) int64 {
+			s.env.Receivers = func(pubsub.Topic) int64 {
 				blocked <- struct{}{}
 				<-t.Context().Done()
 				return 0

@@ -34,7 +34,7 @@ func askSides[T any](h *hub, shard bool, ask func(*pubsub.Bus) (T, error)) (mast
 	if h.data != nil {
 		asking.Go(func() { backend.value, backend.err = ask(h.data) })
 	}
-	if !shard {
+	if h.onMasters(pubsub.Topic{Shard: shard}) {
 		masters.value, masters.err = ask(h.bus)
 	}
 	asking.Wait()

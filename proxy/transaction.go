@@ -104,7 +104,6 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
 	switch {
 	case known:
 		return fault.Invalid(errText)
-	case cmd == nil && s.forwards() && isShardSubscription(args[0]): // it is served outside transactions
 	case cmd == nil && !commands.IsLock(args[0]):
 		cause := fault.Client
 		if _, inRedis := s.srv.admin.FullName(args); inRedis {
@@ -115,10 +114,6 @@ func (s *session) queueFault(cmd *admin.Command, args [][]byte) *fault.Error {
 		return fault.Invalid(cmd.ArityError())
 	}
 	return forward.NotInMulti(string(args[0]))
-}
-
-func isShardSubscription(name []byte) bool {
-	return strings.EqualFold(string(name), "ssubscribe") || strings.EqualFold(string(name), "sunsubscribe")
 }
 
 // awaitWatched holds EXEC back until the commands before MULTI are answered, because

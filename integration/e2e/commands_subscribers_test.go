@@ -176,6 +176,18 @@ func TestSubscribersAreCountedBesideTheLastRelease(t *testing.T) {
 	checkSubscribers(t, "news", p, old)
 }
 
+func TestReleaseWakesShardSubscribersOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	m, flags := startMasters(t, 3), dataBackendFlags(startRedis(t))
+	old, p := startReady(t, releasedBinary(t, harness.LastRelease), m, flags...), startProxy(t, m, flags...)
+	waiter, holder := addSubscribers(t, "ssubscribe", "freed", old)[0], dial(t, p.Addr)
+	expect(t, holder, ":1", "HSET", "lock:a", "owner", "t")
+	expect(t, holder, ":1", "EVAL", "redis.call('spublish','freed','a') return redis.call('hdel',KEYS[1],'owner')", "1", "lock:a")
+	if got, err := waiter.Read(); got != `["smessage" "freed" "a"]` {
+		t.Errorf("got %s, %v, want the message", got, err)
+	}
+}
+
 func TestSubscribersAreCountedWhileAMasterIsReplaced(t *testing.T) {
 	t.Parallel()
 	m := startMasters(t, 4)

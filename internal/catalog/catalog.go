@@ -4,6 +4,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -29,11 +30,19 @@ type Command struct {
 
 var commands, subcommands = listed(false), listed(true)
 
+// shardChannels are the arguments that COMMAND shows as keys, so that Cluster clients route them by slot.
+var shardChannels = map[string]descriptor.KeySpec{
+	"spublish":     {First: 1, Last: 1, Step: 1},
+	"ssubscribe":   {First: 1, Last: -1, Step: 1},
+	"sunsubscribe": {First: 1, Last: -1, Step: 1},
+}
+
 // listed returns the commands, or the subcommands, that COMMAND shows.
 func listed(subs bool) (list []Command) {
 	for _, d := range descriptor.All() {
 		if d.Doc.Summary != "" && subs == (d.Route == descriptor.Sub) {
-			list = append(list, Command{d.Name, d.Arity, d.Doc.Flags, d.Keys.First, d.Keys.Last, d.Keys.Step, d.Doc.Group, d.Doc.Since, d.Doc.Summary})
+			keys := cmp.Or(shardChannels[d.Name], d.Keys)
+			list = append(list, Command{d.Name, d.Arity, d.Doc.Flags, keys.First, keys.Last, keys.Step, d.Doc.Group, d.Doc.Since, d.Doc.Summary})
 		}
 	}
 	return list

@@ -24,7 +24,7 @@ var manualRows = []struct {
 	{"sorted-set", "Sorted sets", "ZMPOP ZRANGEBYLEX ZUNION"},
 	{"scripting", "Scripts", "FCALL FUNCTION"},
 	{"transactions", "Transactions", ""},
-	{"pubsub", "Pub/sub", "SPUBLISH SSUBSCRIBE SUNSUBSCRIBE"},
+	{"pubsub", "Pub/sub", ""},
 	{"connection", "Connection", ""},
 	{"cluster", "Cluster", ""},
 	{"server", "Server", "BGSAVE SWAPDB"},

@@ -37,7 +37,7 @@ type Presence string
 // proxies share their seats, and the server adds them up. The first subscriber needs no seat there.
 const Shared Presence = Prefix
 
-// NewPresence returns a presence for the masters. It is a shard channel, of which they have few,
+// NewPresence returns a presence for the masters. It is a shard channel, of which they usually have few,
 // so they can list the proxies quickly.
 func NewPresence() Presence { return Presence(Prefix + rand.Text()[:12] + ":") }
 

@@ -4,7 +4,7 @@
 //	bus := pubsub.Open(masters, time.Second, now, log)
 //	s := bus.Subscribe(pubsub.Topic{Name: "jobs"}, func(m *pubsub.Message) { … })
 //	s.WhenReady(func() { … })
-//	bus.Publish("jobs", "one", func(receivers int64, err error) { … })
+//	bus.Publish(pubsub.Topic{Name: "jobs"}, "one", func(receivers int64, err error) { … })
 //
 // The rules a reader needs:
 //

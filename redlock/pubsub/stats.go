@@ -31,7 +31,7 @@ func (b *Bus) Stats() (s Stats) {
 // count records an incoming message. The caller holds b.mu.
 func (b *Bus) count(topic Topic, first bool) {
 	switch {
-	case topic.Shard:
+	case topic.IsInternal():
 	case first:
 		b.received++
 	default:

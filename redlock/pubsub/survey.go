@@ -26,7 +26,7 @@ const (
 // answers, the larger count wins.
 const tiePatience = 100 * time.Millisecond
 
-// Subscribers counts the subscribers of channels, or of a single server's shard channels, on all
+// Subscribers counts the subscribers of channels or shard channels on all
 // proxies. It includes everyone whom a quorum had before the call and who stays, and may include
 // some who are coming or going. It fails unless a quorum answers. A [Local] bus counts nobody.
 func (b *Bus) Subscribers(channels []string, shard bool) (map[string]int64, error) {
@@ -53,6 +53,7 @@ func (b *Bus) Channels(pattern string, shard bool) ([]string, error) {
 	b.listing.Lock()
 	defer b.listing.Unlock()
 	found, err := b.survey(seats.List(pattern, shard))
+	maps.DeleteFunc(found, func(name string, _ int64) bool { return Topic{Name: name, Shard: shard}.IsInternal() })
 	return slices.Collect(maps.Keys(found)), err
 }
 

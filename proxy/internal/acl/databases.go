@@ -45,7 +45,8 @@ func (r *Rights) MayRunIn(db int, command []byte) bool {
 	}
 	switch strings.ToLower(string(command)) {
 	case "acl", "asking", "auth", "client", "cluster", "command", "discard", "echo", "exec", "hello", "info", "multi", "ping", "psubscribe",
-		"publish", "pubsub", "punsubscribe", "quit", "readonly", "readwrite", "reset", "script", "select", "subscribe", "time", "unsubscribe", "unwatch":
+		"publish", "pubsub", "punsubscribe", "quit", "readonly", "readwrite", "reset", "script", "select", "spublish", "ssubscribe", "subscribe",
+		"sunsubscribe", "time", "unsubscribe", "unwatch":
 		return true
 	}
 	return slices.Contains(r.databases, db) && !descriptor.Named(command).Does(descriptor.OtherDatabase)

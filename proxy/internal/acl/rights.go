@@ -142,9 +142,9 @@ func (r *Rights) Denies(name string, args [][]byte) Denial {
 // mayUseEach reports whether the channels of a command may be used.
 func (r *Rights) mayUseEach(name string, args [][]byte) bool {
 	switch name {
-	case "publish":
+	case "publish", "spublish":
 		return r.MayUse(string(args[1]))
-	case "subscribe", "psubscribe":
+	case "subscribe", "psubscribe", "ssubscribe":
 		return !slices.ContainsFunc(args[1:], func(arg []byte) bool {
 			return !r.MayListen(pubsub.Topic{Name: string(arg), Pattern: name == "psubscribe"})
 		})

@@ -7,8 +7,8 @@ import (
 	"redlock-proxy/resp"
 )
 
-// errNoShardChannels makes Redisson use SUBSCRIBE and PUBLISH. If its probe succeeds, its unlock
-// script calls SPUBLISH, which lock scripts do not support.
+// errNoShardChannels makes Redisson use SUBSCRIBE and PUBLISH. If its probe succeeded, it would use
+// shard channels, whose messages are lost while a data backend is down.
 const errNoShardChannels = "ERR PUBSUB SHARDNUMSUB is disabled on the Cluster port (harmless if the client only probes for shard channels)"
 
 // clusterCommand is CLUSTER.

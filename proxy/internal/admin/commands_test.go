@@ -91,7 +91,6 @@ func utilityReplies(t *testing.T) {
 		{"XADD k * f v", noted("XADD", whyStructure), ""},
 		{"bLmpop 0 1 k LEFT", noted("BLMPOP", whyBlocking), ""},
 		{"FLUSHALL", noted("FLUSHALL", whyFlush), ""},
-		{"SSUBSCRIBE c", noted("SSUBSCRIBE", whySharded), ""},
 		{"DEBUG SLEEP 1", noted("DEBUG", whyInspect), ""},
 		{"NOPE a", "-ERR unknown command 'NOPE', with args beginning with: 'a' \r\n", ""},
 		{"PING", "+PONG\r\n", ""},

@@ -55,6 +55,9 @@ func handlers() []*Command {
 		{Name: "unsubscribe", next: Converse},
 		{Name: "punsubscribe", next: Converse},
 		{Name: "publish", next: Converse},
+		{Name: "ssubscribe", next: Converse},
+		{Name: "sunsubscribe", next: Converse},
+		{Name: "spublish", next: Converse},
 
 		clientCommand(), configCommand(), commandCommand(), scriptCommand(), redlockCommand(), aclCommand(),
 		pubsubCommand(), slowlogCommand(), latencyCommand(),

@@ -20,7 +20,6 @@ const (
 	whyBlocking  = "multi-key pops are not supported on lock keys; use BLPOP or BZPOPMIN"
 	whyFlush     = "it would release every client's locks; delete your own keys by name (SCAN lists them), or use --allow-flush for tests"
 	whyMany      = "use single-key commands, or a script to change several keys"
-	whySharded   = "sharded pub/sub is not supported; use SUBSCRIBE and PUBLISH, or --data to forward it"
 	whyFunctions = "functions are not supported on lock keys; send the script with EVAL or EVALSHA"
 	whyOperator  = "run server administration commands directly on the masters"
 	whyInspect   = "to inspect the proxy, use INFO, REDLOCK STATUS or the metrics"
@@ -52,7 +51,6 @@ func refusals() map[string]refusal {
 		{refusal{why: whyBlocking, data: true}, `blmpop bzmpop`},
 		{refusal{why: whyFlush}, `flushdb flushall`},
 		{refusal{why: whyMany}, `msetex copy move swapdb`},
-		{refusal{why: whySharded}, `ssubscribe sunsubscribe spublish`},
 		{refusal{why: whyFunctions}, `fcall fcall_ro function`},
 		{refusal{why: whyOperator}, `shutdown save bgsave bgrewriteaof lastsave migrate restore-asking`},
 		{refusal{why: whyInspect}, `debug lolwut hotkeys`},

@@ -22,7 +22,7 @@ func (m *machine) commandOf(name []byte) modelCommand {
 	}
 	var buf [maxName]byte
 	switch string(resp.Fold(buf[:], name)) {
-	case "publish", "time", "echo", "ping", "select", "keys": // they touch no key
+	case "publish", "spublish", "time", "echo", "ping", "select", "keys": // they touch no key
 		return modelCommandOf(name)
 	}
 	return modelCommand{}

@@ -1,7 +1,7 @@
 package commands
 
 import (
-	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -99,8 +99,9 @@ func TestLockOfAHashIsLikeRealRedis(t *testing.T) {
 			t.Errorf("%d %q: %q, a real server says %q", i, args, ours, real)
 		}
 	}
-	if got := fmt.Sprintf("%s", s.published); got != "[{waiters:{order} 0} {waiters:{order} 0}]" {
-		t.Errorf("published: %s", got)
+	released := Publication{Channel: []byte("waiters:{order}"), Payload: []byte("0")}
+	if got := s.published; !reflect.DeepEqual(got, []Publication{released, released}) {
+		t.Errorf("published: %v", got)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/lua"
 	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/pubsub"
 )
 
 // errList says that the script pushes to a key that the run did not take for a
@@ -38,10 +39,10 @@ type machine struct {
 	queuedErrors  []fault.Queued // of this run
 	repliedErrors []fault.Queued // of the run that gave the reply
 
-	published []Publication    // by this run
-	said      []Publication    // by the run that was answered last
-	heard     map[string]int64 // receivers of the channels that were published to
-	listed    []string         // see modelKeys
+	published []Publication          // by this run
+	said      []Publication          // by the run that was answered last
+	heard     map[pubsub.Topic]int64 // receivers of the channels that were published to
+	listed    []string               // see modelKeys
 
 	size replySize // what is left of it while a reply is measured
 

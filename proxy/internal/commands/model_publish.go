@@ -2,12 +2,20 @@ package commands
 
 import (
 	"redlock-proxy/internal/fault"
+	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/internal/lua"
+	"redlock-proxy/redlock/pubsub"
 )
 
 // Publication is a message that a script or a transaction publishes.
 type Publication struct {
 	Channel, Payload []byte
+	Shard            bool
+}
+
+// Topic returns the channel of the message.
+func (p Publication) Topic() pubsub.Topic {
+	return pubsub.Topic{Name: string(p.Channel), Shard: p.Shard}
 }
 
 // maxPublications bounds how many messages one run publishes: each goes to
@@ -20,36 +28,52 @@ const maxPublications = 256
 // it may last. They must not be modified.
 func (c *Command) Publications() []Publication { return c.plan.published }
 
-// modelPublish notes a message. As in Redis a script that must not write must
+func modelPublish(m *machine, args [][]byte) (lua.Value, error) {
+	return m.publish(Publication{Channel: args[1], Payload: args[2]})
+}
+
+func modelShardPublish(m *machine, args [][]byte) (lua.Value, error) {
+	p := Publication{Channel: args[1], Payload: args[2], Shard: true}
+	switch {
+	case m.env.lacksShardChannels():
+		return lua.Value{}, m.Refuse("calls 'SPUBLISH', but the data backend has no shard channels")
+	case p.Topic().IsInternal():
+		return lua.Value{}, m.refuseFor(fault.Client, "uses a shard channel with the reserved prefix '%s'", keyname.ReservedPrefix)
+	}
+	return m.publish(p)
+}
+
+func (e *Env) lacksShardChannels() bool { return e.LacksShardChannels != nil && e.LacksShardChannels() }
+
+// publish notes a message. As in Redis a script that must not write must
 // not publish either.
 //
 // How many receive it is asked once per script and channel, so that all runs of
 // one EVAL see the same.
-func modelPublish(m *machine, args [][]byte) (lua.Value, error) {
-	channel, payload := args[1], args[2]
+func (m *machine) publish(p Publication) (lua.Value, error) {
 	if len(m.published) == maxPublications {
 		return lua.Value{}, m.refuseFor(fault.Limit, "publishes more than %d messages", maxPublications)
 	}
 	const perMessage = 96
-	if err := m.Charge(perMessage + len(channel) + len(payload)); err != nil {
+	if err := m.Charge(perMessage + len(p.Channel) + len(p.Payload)); err != nil {
 		return lua.Value{}, err
 	}
-	m.published = append(m.published, Publication{channel, payload})
-	return lua.Num(float64(m.receivers(channel))), m.Step(1)
+	m.published = append(m.published, p)
+	return lua.Num(float64(m.receivers(p.Topic()))), m.Step(1)
 }
 
 // receivers is what PUBLISH returns.
-func (m *machine) receivers(channel []byte) int64 {
+func (m *machine) receivers(channel pubsub.Topic) int64 {
 	if m.env.Receivers == nil {
 		return 0
 	}
-	n, asked := m.heard[string(channel)]
+	n, asked := m.heard[channel]
 	if !asked {
 		if m.heard == nil {
-			m.heard = map[string]int64{}
+			m.heard = map[pubsub.Topic]int64{}
 		}
 		n = m.env.Receivers(channel)
-		m.heard[string(channel)] = n
+		m.heard[channel] = n
 	}
 	return n
 }

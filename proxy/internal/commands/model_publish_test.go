@@ -10,6 +10,7 @@ import (
 	"redlock-proxy/internal/testenv/oracle"
 	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
 
@@ -137,7 +138,7 @@ func TestAScriptMayPublishWithoutAKey(t *testing.T) {
 func TestAllRunsOfAScriptSeeTheSameReceivers(t *testing.T) {
 	e := testEnv()
 	asked := 0
-	e.Receivers = func([]byte) int64 { asked++; return int64(asked) }
+	e.Receivers = func(pubsub.Topic) int64 { asked++; return int64(asked) }
 	c := parsed(t, e, `if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end return redis.call('publish', 'c', 'x') + redis.call('publish', 'c', 'y')`, "tok")
 	reply, _ := c.Reply(nil, 2, []redlock.Outcome{{Case: redlock.CaseMine}}, nil)
 	if string(reply) != ":2\r\n" || asked != 1 {
@@ -171,7 +172,7 @@ func TestPublishingScriptsAreLikeRealRedis(t *testing.T) {
 	ear.Do([]string{"PSUBSCRIBE", "*"})
 	server := oracle.Identify(t, conn)
 	e := testEnv()
-	e.Receivers = func([]byte) int64 { return 1 }
+	e.Receivers = func(pubsub.Topic) int64 { return 1 }
 	for _, script := range []string{
 		releaseAndTell, releaseTellAndReturnNothing,
 		`return redis.call('publish', 'a', '\0\r\n\255')`,

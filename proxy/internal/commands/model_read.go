@@ -66,10 +66,11 @@ var modelCommands = descriptor.Bind(newModelCommand, map[string]modelRun{
 	"lpush":     modelPush,
 	"rpush":     modelPush,
 	"publish":   modelPublish,
+	"spublish":  modelShardPublish,
 })
 
 func newModelCommand(d *descriptor.Descriptor, run modelRun) modelCommand {
-	return modelCommand{d.Arity, d.In("write") || d.Name == "publish", run}
+	return modelCommand{d.Arity, d.In("write") || d.In("pubsub"), run}
 }
 
 // modelCommandOf finds a command by its name in any case; run is nil if

@@ -7,6 +7,7 @@ import (
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/redlock"
 	"redlock-proxy/redlock/keyspace"
+	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
 
@@ -32,7 +33,9 @@ type Env struct {
 	Groups bool
 	// Receivers tells how many clients subscribe to a channel, which PUBLISH
 	// returns in scripts; nil: none.
-	Receivers func(channel []byte) int64
+	Receivers func(channel pubsub.Topic) int64
+	// LacksShardChannels reports whether SPUBLISH could reach no subscriber. It may be nil.
+	LacksShardChannels func() bool
 	// Keys lists the keys of a database that match a pattern, for scripts that call KEYS;
 	// nil: they may not.
 	Keys func(db int, pattern []byte) (keys []string, err error)

@@ -9,6 +9,7 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/lua"
 	"redlock-proxy/redlock"
+	"redlock-proxy/redlock/pubsub"
 	"redlock-proxy/resp"
 )
 
@@ -62,10 +63,10 @@ type plan struct {
 
 	lists []modelList // that the script was seen to push to
 
-	typed     [][]byte         // see [machine.typed]
-	published []Publication    // by the run that was answered last
-	heard     map[string]int64 // see [machine.receivers]
-	listed    []string         // see modelKeys
+	typed     [][]byte               // see [machine.typed]
+	published []Publication          // by the run that was answered last
+	heard     map[pubsub.Topic]int64 // see [machine.receivers]
+	listed    []string               // see modelKeys
 
 	ranLarge bool // see [Command.RanLarge]
 }

@@ -121,6 +121,12 @@ func (r *Redis) AwaitCommands() error {
 // Bus carries the messages that are published there.
 func (r *Redis) Bus() *pubsub.Bus { return r.bus }
 
+// LacksShardChannels reports whether the server is known to have no SPUBLISH, as before Redis 7.
+func (r *Redis) LacksShardChannels() bool {
+	t := r.table.Load()
+	return t != nil && t.find([][]byte{[]byte("spublish")}) == nil
+}
+
 // Version is that of the server. As long as it is not known that is an old one, so that
 // clients do without what is new.
 func (r *Redis) Version() string {

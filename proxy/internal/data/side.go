@@ -29,8 +29,6 @@ const (
 func (r *Redis) SideOf(args [][]byte) (side Side, mixed string) {
 	var buf [16]byte
 	switch string(resp.Fold(buf[:], args[0])) {
-	case "ssubscribe", "sunsubscribe":
-		return Own, ""
 	case "sync", "psync": // the reply is a stream that is not RESP
 		return Own, "ERR redlock-proxy does not relay replication; connect backups and replicas to the data backend itself"
 	case "redlock":

@@ -9,10 +9,11 @@ import (
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/proxy/internal/commands"
 	"redlock-proxy/proxy/internal/locktrace"
+	"redlock-proxy/redlock/pubsub"
 )
 
 func TestPanicOutsideTheRegisterBecomesAnErrorReply(t *testing.T) {
-	env := &commands.Env{Wall: time.Now, Scripts: commands.NewScripts(), Receivers: func([]byte) int64 { panic("injected") }}
+	env := &commands.Env{Wall: time.Now, Scripts: commands.NewScripts(), Receivers: func(pubsub.Topic) int64 { panic("injected") }}
 	script := "redis.call('hset', KEYS[1], 'f', 1) return redis.call('publish', 'channel', '')"
 	var cmd commands.Command
 	if errText := env.Parse(&cmd, [][]byte{[]byte("EVAL"), []byte(script), []byte("1"), []byte("k")}, 0); !cmd.NeedsKeys() {

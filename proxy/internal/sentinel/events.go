@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"redlock-proxy/proxy/internal/discovery"
+	"redlock-proxy/redlock/pubsub"
 )
 
 func (s *Sentinel) publishChanges(old, v *discovery.View) {
@@ -36,7 +37,7 @@ func (s *Sentinel) publishFailover(from, to string) {
 }
 
 func (s *Sentinel) publish(channel string, words ...string) {
-	s.events.Publish(channel, strings.Join(words, " "), nil)
+	s.events.Publish(pubsub.Topic{Name: channel}, strings.Join(words, " "), nil)
 }
 
 // spaced formats an address for an event.

@@ -275,3 +275,11 @@ func TestRandomScriptsOnKeysAreLikeRealRedis(t *testing.T) {
 		}
 	}
 }
+
+func TestServedInScriptsIncludesTheModelsCommands(t *testing.T) {
+	for name := range modelCommands {
+		if !ServedInScripts([]byte(name)) {
+			t.Errorf("%s runs on the model, but would stop a migration", name)
+		}
+	}
+}

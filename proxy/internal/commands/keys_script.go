@@ -20,20 +20,46 @@ func (m *machine) commandOf(name []byte) modelCommand {
 	if ok, write := keyspace.Serves(name); ok {
 		return modelCommand{arity: keyspace.Arity(name), write: write, run: runOnKeys}
 	}
-	var buf [maxName]byte
-	switch string(resp.Fold(buf[:], name)) {
-	case "publish", "spublish", "time", "echo", "ping", "select", "keys": // they touch no key
+	if touchesNoKey(name) {
 		return modelCommandOf(name)
 	}
 	return modelCommand{}
 }
 
+// touchesNoKey reports whether a command is one of those without keys that scripts may call.
+func touchesNoKey(name []byte) bool {
+	var buf [maxName]byte
+	switch string(resp.Fold(buf[:], name)) {
+	case "publish", "spublish", "time", "echo", "ping", "select", "keys":
+		return true
+	}
+	return false
+}
+
+// ServedInScripts reports whether a script on lock keys may call a command.
+func ServedInScripts(name []byte) bool {
+	onKeys, _ := keyspace.Serves(name)
+	return onKeys || touchesNoKey(name)
+}
+
+// RejectsScript reports whether a call of this command rejects its script. If Redis may not have the
+// command either, a script that catches errors gets one instead, and can fall back.
+func (e *Env) RejectsScript(name []byte, caught bool) bool {
+	return !ServedInScripts(name) && (!caught || e.isExpected(name))
+}
+
+// isExpected reports whether a script may assume that every Redis has a command.
+func (e *Env) isExpected(name []byte) bool {
+	name = name[:min(len(name), descriptor.MaxName)]
+	return descriptor.RouteOf(name) != descriptor.Unknown || e.Unsupported[strings.ToLower(string(name))]
+}
+
 // unknown refuses the command in m.words, and notes its keys if it can be run on those of a group.
-// If Redis may not have the command either, a script that catches errors gets one and can fall back.
+// See [Env.RejectsScript] for the exception.
 func (m *machine) unknown() error {
 	word := m.words[0][:min(len(m.words[0]), descriptor.MaxName)]
 	name := strings.ToUpper(string(word))
-	if !m.raising && descriptor.RouteOf(word) == descriptor.Unknown && !m.env.Unsupported[strings.ToLower(name)] {
+	if !m.raising && !m.env.isExpected(word) {
 		_, err := m.fail("ERR Unknown Redis command called from script")
 		return err
 	}

@@ -28,10 +28,15 @@ func (a *analyzer) call(callee value, args []value) value {
 		return a.inline(f, args)
 	}
 	switch name, _ := callee.(global); name {
-	case "redis.call", "redis.pcall", "server.call", "server.pcall":
-		a.command(args)
+	case "redis.call", "server.call":
+		a.command(args, a.inPcall)
+	case "redis.pcall", "server.pcall":
+		a.command(args, true)
 	case "pcall":
+		outer := a.inPcall
+		a.inPcall = true
 		a.escape(a.call(at(args, 0), args[min(1, len(args)):]))
+		a.inPcall = outer
 	case "pairs", "ipairs":
 		a.read(args)
 		return iterator{at(args, 0)}
@@ -92,12 +97,14 @@ func (a *analyzer) inline(f *function, args []value) value {
 	return nil
 }
 
-// command records the keys of a redis.call.
-func (a *analyzer) command(args []value) {
+// command records the name and the keys of a redis.call.
+func (a *analyzer) command(args []value, caught bool) {
 	if a.dryRun || len(args) == 0 {
 		return
 	}
-	if name := single(args[0]); name.source == fromArgv && len(a.named) < maxParts {
+	name := single(args[0])
+	a.recordName(name, caught)
+	if name.source == fromArgv && len(a.named) < maxParts {
 		a.named = append(a.named, name)
 		return
 	}
@@ -114,11 +121,25 @@ func (a *analyzer) command(args []value) {
 	a.selects = a.selects || d.Does(descriptor.OtherDatabase)
 	keys, fixed := a.keysOf(words)
 	a.complete = a.complete && fixed
-	if name := strings.ToLower(string(words[0])); fixed && !slices.Contains(a.commands, name) {
-		a.commands = append(a.commands, name)
-	}
 	for _, key := range keys {
 		a.record(templates[string(key)])
+	}
+}
+
+func (a *analyzer) recordName(name part, caught bool) {
+	if name.source != literal && name.source != fromArgv {
+		return
+	}
+	name.text = strings.ToLower(name.text)
+	guards := a.guards
+	if len(a.commands) >= maxUses { // from here on, each name takes at most two more entries
+		guards = nil
+	}
+	covers := func(c command) bool {
+		return c.name == name && c.caught == caught && (len(c.guards) == 0 || slices.Equal(c.guards, guards))
+	}
+	if !slices.ContainsFunc(a.commands, covers) {
+		a.commands = append(a.commands, command{name, guards, caught})
 	}
 }
 

@@ -37,17 +37,24 @@ type Script struct {
 	Literals []string // the string constants
 
 	uses     []use
-	complete bool     // uses covers every command that the script can run, except for named
-	commands []string // the names of the commands with fixed keys
-	named    []part   // the arguments that name a command
-	lists    bool     // it sees keys that it does not name
-	selects  bool     // it may use another database
+	complete bool      // uses covers every command that the script can run, except for named
+	commands []command // those whose name is a literal or an argument
+	named    []part    // the arguments that name a command
+	lists    bool      // it sees keys that it does not name
+	selects  bool      // it may use another database
 }
 
 // use is a key that the script may use if all guards hold.
 type use struct {
 	key    template
 	guards []guard
+}
+
+// command is a command that the script may run if all guards hold.
+type command struct {
+	name   part // a literal is in lower case
+	guards []guard
+	caught bool // its error does not end the script
 }
 
 // guard compares an argument, on the left, with a literal.
@@ -100,12 +107,30 @@ func (s *Script) Size() (size int) {
 	for _, u := range s.uses {
 		size += partSize * (1 + len(u.key) + 2*len(u.guards))
 	}
+	for _, c := range s.commands {
+		size += partSize * (2 + 2*len(c.guards))
+	}
 	return size
 }
 
 // MayRun reports whether the script may run a command whose name matches.
 func (s *Script) MayRun(matches func(name string) bool) bool {
-	return !s.complete || len(s.named) > 0 || slices.ContainsFunc(s.commands, matches)
+	return !s.complete || len(s.named) > 0 || slices.ContainsFunc(s.commands, func(c command) bool { return matches(c.name.text) })
+}
+
+// FindCommand returns the name of a matching command that one call may run, or nil. It cannot see
+// a name that the script computes. caught says that the command runs under pcall.
+func (s *Script) FindCommand(keys, argv [][]byte, matches func(name []byte, caught bool) bool) []byte {
+	c := call{keys: keys, argv: argv}
+	for _, command := range s.commands {
+		if slices.ContainsFunc(command.guards, c.violates) {
+			continue
+		}
+		if name, ok := c.expand(nil, template{command.name}); ok && matches(name, command.caught) {
+			return name
+		}
+	}
+	return nil
 }
 
 // Derives reports whether the script is known to use a key that is not an element of KEYS.

@@ -14,6 +14,7 @@ type analyzer struct {
 	modified map[global]bool // KEYS or ARGV may have changed
 	returned []value         // by the current function
 	dryRun   bool            // record no uses
+	inPcall  bool            // an error does not end the script
 	steps    int
 }
 

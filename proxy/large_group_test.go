@@ -80,3 +80,16 @@ func TestLargeGroupIsAFinding(t *testing.T) {
 		})
 	}
 }
+
+func TestLargeGroupOfUnlockMarkersNamesTheUpgrade(t *testing.T) {
+	const fill = "for i=1,ARGV[2] do redis.call('set',ARGV[1]..'{job}:'..i,string.rep('x',ARGV[3]),'PX',600000) end return redis.call('hset',KEYS[1],'f',1)"
+	for want, counts := range map[string]struct{ markers, others int }{
+		"800 of its keys are unlock markers. Upgrade Redisson to 4.3.0": {800, 0},
+		"Drop the hash tag": {120, 500},
+	} {
+		s, addr := serveEmbeddedWith(t, Config{})
+		dial(t, addr).exchange(evalOf(fill, fmt.Sprintf("1 job redisson_unlock_latch: %d 32", counts.markers)), ":1",
+			evalOf(fill, fmt.Sprintf("1 job other: %d 64", counts.others)), ":0")
+		wantLargeGroup(t, s, want)
+	}
+}

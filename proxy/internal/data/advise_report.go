@@ -13,6 +13,7 @@ import (
 	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/unixsocket"
 	"redlock-proxy/proxy/internal/lockuse"
+	"redlock-proxy/proxy/internal/redisson"
 )
 
 // report is the result of [Advise].
@@ -97,6 +98,10 @@ func (r *report) writeWarnings(w *strings.Builder) {
 			"Many clients repeat a DEL whose reply was lost, which can free the next holder's lock. That is likelier when a proxy fails than when Redis does.\n"+
 			"Compare the token and delete the key in one step, with a script or DELEX IFEQ; a GET before the DEL is not enough.\n"+
 			"For ShedLock, set safeUpdate, which needs ShedLock 6.7.0 or later. See \"Late and repeated releases\" in docs/guarantees.md.\n", r.Unchecked)
+	}
+	if r.LeavesMarkers {
+		fmt.Fprintf(w, "\nWarning: Redisson's unlock markers stay until they expire. On the masters, each command on a lock also sends\n"+
+			"all of its markers, so a busy lock becomes slow.\n%s\n", redisson.MarkerAdvice)
 	}
 	if r.events {
 		fmt.Fprint(w, "\nWarning: clients may use keyspace notifications. A client that waits for a lock's event gets none after the move.\n"+

@@ -62,6 +62,15 @@ func TestAdviseWarnsOfThePauseBeforeTheSteps(t *testing.T) {
 	}
 }
 
+func TestAdviseNamesTheRedissonUpgrade(t *testing.T) {
+	for _, leaves := range []bool{false, true} {
+		advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}, LeavesMarkers: leaves})
+		if strings.Contains(advice, "4.3.0") != leaves {
+			t.Errorf("got %s, want the upgrade: %v", advice, leaves)
+		}
+	}
+}
+
 func TestAdviseWarnsOfAPlainDEL(t *testing.T) {
 	locks := []lockuse.Finding{{Pattern: "lock:*"}}
 	advice := adviceText(lockuse.Advice{Locks: locks, Unchecked: []string{"lock:job:*"}})

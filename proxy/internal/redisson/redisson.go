@@ -24,6 +24,10 @@ import (
 // Together with the pause of all clients, it is less than Redisson's default timeout of 3 s.
 const SwitchTime = 2 * time.Second
 
+// MarkerAdvice is the remedy for unlock markers that stay until they expire. The affected versions
+// delete a marker with the client's ID in its name instead of the request's.
+const MarkerAdvice = "Upgrade Redisson to 4.3.0 or later, because versions 3.52.0 to 4.2.0 do not delete their unlock markers."
+
 const (
 	namePrefix       = "redisson_" // of its channels and of the keys beside a lock
 	unlockMarker     = "redisson_unlock_latch:"

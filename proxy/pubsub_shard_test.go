@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -57,6 +58,30 @@ func TestShardSubscribersOfAllProxiesAreCounted(t *testing.T) {
 	}
 	dial(t, b).exchange("PUBSUB SHARDNUMSUB news", "*2 $4 news :3", "PUBSUB SHARDCHANNELS", "*1 $4 news", "SPUBLISH news 1", ":3",
 		"PUBSUB NUMSUB news", "*2 $4 news :0", "PUBSUB CHANNELS", "*0", "PUBLISH news 1", ":0")
+}
+
+// Each count makes a master read the names of all shard channels.
+func TestPublishRunsNoCountBesideManyShardChannels(t *testing.T) {
+	servers := threeServers(t)
+	addr, _ := twoProxies(t, servers)
+	subscriber, publisher := dial(t, addr), dial(t, addr)
+	for i := range 150 {
+		subscriber.exchange(fmt.Sprint("SSUBSCRIBE channel:", i), "*3")
+	}
+	counts := func() (n int) {
+		for _, m := range servers {
+			n += strings.Count(dial(t, m.Address).askLine("INFO commandstats"), "pubsub|shardchannels")
+		}
+		return n
+	}
+	if publisher.exchange("SPUBLISH channel:1 m", ":1", "PUBLISH news m", ":0"); counts() > 0 {
+		t.Error("a master has listed its shard channels")
+	}
+	subscriber.wantShardMessage("channel:1", "m")
+	subscriber.exchange("RESET", "+RESET")
+	if publisher.exchange("PUBLISH news m", ":0"); counts() == 0 {
+		t.Error("PUBLISH does not count again after the subscriptions have ended")
+	}
 }
 
 func TestTheProxiesOwnShardChannelsAreReserved(t *testing.T) {

@@ -13,9 +13,6 @@ import (
 
 // IsProbe reports whether some library sends this command when it connects, and ignores an error.
 func (c *Client) IsProbe(args [][]byte) bool {
-	second := func(words ...string) bool {
-		return len(args) > 1 && slices.ContainsFunc(words, func(word string) bool { return is(args[1], word) })
-	}
 	switch descriptor.For(args).Name {
 	case "client|maint_notifications", "client|setinfo", "client|id", "info":
 		return true
@@ -28,11 +25,12 @@ func (c *Client) IsProbe(args [][]byte) bool {
 	case "get", "subscribe": // StackExchange.Redis
 		return len(args) == 2 && bytes.HasPrefix(args[1], []byte("__Booksleeve_"))
 	case "hello": // Predis 3.0.0 omits the user, and then falls back to AUTH
-		return len(args) == 6 && is(args[2], "auth") && is(args[4], "setname") && is(args[5], "predis")
+		return len(args) == 6 && is(args[2], "auth") && isExactly(args[4:], "setname", "predis")
 	}
-	isRedissons := is(args[0], "waitaof") && len(args) == 4 && second("0") && is(args[2], "0")
-	return isRedissons || is(args[0], "sentinel") && second("masters")
+	return isExactly(args, "waitaof", "0", "0", "0") || isExactly(args, "sentinel", "masters") // Redisson and StackExchange.Redis
 }
+
+func isExactly(args [][]byte, words ...string) bool { return slices.EqualFunc(args, words, is) }
 
 // appendError appends an error, which counts as the client's mistake unless the command is a probe.
 func (c *Client) appendError(dst []byte, args [][]byte, text string) []byte {

@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"context"
+
 	"redlock-proxy/proxy/internal/cluster"
 	"redlock-proxy/resp"
 )
 
-// errNoShardChannels makes Redisson use SUBSCRIBE and PUBLISH. If its probe succeeds, its unlock
-// script calls SPUBLISH, which lock scripts do not support.
+// errNoShardChannels makes Redisson use SUBSCRIBE and PUBLISH. If its probe succeeded, it would use
+// shard channels, whose messages are lost while a data backend is down.
 const errNoShardChannels = "ERR PUBSUB SHARDNUMSUB is disabled on the Cluster port (harmless if the client only probes for shard channels)"
 
 // clusterCommand is CLUSTER.
@@ -30,7 +32,7 @@ func clusterCommand() *Command {
 func onClusterPort(run handler) handler {
 	return func(s *Commands, c *Client, args [][]byte, dst []byte) []byte {
 		if c.Cluster == nil {
-			return resp.AppendError(dst, errNoCluster)
+			return c.appendError(dst, args, errNoCluster)
 		}
 		return run(s, c, args, dst)
 	}
@@ -48,7 +50,8 @@ func keySlot(_ *Commands, _ *Client, args [][]byte, dst []byte) []byte {
 
 func pubsubShardNumSub(s *Commands, c *Client, args [][]byte) Later {
 	if c.Cluster != nil {
-		return failed(errNoShardChannels)
+		reply := c.appendError(nil, args, errNoShardChannels)
+		return func(_ context.Context, dst []byte) []byte { return append(dst, reply...) }
 	}
 	return pubsubNumSub(s, c, args)
 }

@@ -36,6 +36,25 @@ func Match[S string | []byte](pattern string, s S) bool {
 	return p == len(pattern)
 }
 
+// MayMatchPrefix reports whether a pattern may match a string that begins with prefix. If it
+// returns false, no such string matches.
+func MayMatchPrefix(pattern, prefix string) bool {
+	for i := range len(prefix) {
+		if pattern == "" {
+			return false
+		}
+		if pattern[0] == '*' {
+			return true
+		}
+		hit, width := matchByte(pattern, prefix[i])
+		if !hit {
+			return false
+		}
+		pattern = pattern[width:]
+	}
+	return true
+}
+
 // matchByte matches one byte with the beginning of a pattern that is neither
 // empty nor a '*', and returns how much of the pattern that is.
 func matchByte(pattern string, c byte) (hit bool, width int) {

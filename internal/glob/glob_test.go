@@ -54,6 +54,17 @@ func TestPatternsAreLikeRealRedis(t *testing.T) {
 	}
 }
 
+func TestMayMatchPrefix(t *testing.T) {
+	for pattern, want := range map[string]bool{
+		"*": true, "a*": true, "abc": true, "ab*x": true, "??c": true, "[^b][a-c]c": true, `\a\bc`: true,
+		"": false, "a": false, "b*": false, "ac*": false, "[^a]*": false, `\**`: false, "[*]*": false, "[ab": false,
+	} {
+		if got := MayMatchPrefix(pattern, "ab"); got != want {
+			t.Errorf("%q: got %v, want %v", pattern, got, want)
+		}
+	}
+}
+
 func talkTo(t *testing.T, addr dial.Addr) *dial.Conn {
 	conn, err := dial.Open(t.Context(), &addr)
 	if err != nil {

@@ -9,7 +9,8 @@ import "bytes"
 // ReservedPrefix begins the keys and channels that proxies use for themselves.
 const ReservedPrefix = "redlock-proxy:"
 
-const redissonMarker = "redisson_unlock_latch:"
+// ResidentPrefix begins the keys for which [IsResident] is true.
+const ResidentPrefix = "redisson_unlock_latch:"
 
 // Group returns a key's hash tag as Redis Cluster defines it, or the key itself if it has none.
 func Group(key []byte) []byte {
@@ -32,5 +33,5 @@ func IsReserved[T string | []byte](name T) bool {
 // round. Redisson writes a marker with a new name on every release. Redlock never stores
 // those markers, so they need neither that round nor a freeze.
 func IsResident(key []byte) bool {
-	return len(key) > len(redissonMarker) && string(key[:len(redissonMarker)]) == redissonMarker
+	return len(key) > len(ResidentPrefix) && string(key[:len(ResidentPrefix)]) == ResidentPrefix
 }

@@ -1,7 +1,5 @@
 package keyspace
 
-import "iter"
-
 // Next prepares the keys for another operation, so that a batch needs only one Decode and
 // one Encode. Changed, Pushed, Given and LongestGiven start over.
 //
@@ -22,20 +20,6 @@ func (k *Keys) writtenEntries(yield func(*entry) bool) {
 	for _, name := range k.written {
 		if e := k.get(name); e != nil && !yield(e) {
 			return
-		}
-	}
-}
-
-// All yields the name and TYPE of each key, in no particular order.
-func (k *Keys) All() iter.Seq2[string, string] {
-	return func(yield func(name, typ string) bool) {
-		for _, c := range k.cold {
-			k.get(k.nameOf(c))
-		}
-		for name, e := range k.byName {
-			if !yield(name, e.kind.String()) {
-				return
-			}
 		}
 	}
 }

@@ -26,6 +26,9 @@ const (
 	plainLock = 0x20 // see [Lock.Plain]
 )
 
+// kindIn returns the type in a byte that also has these bits.
+func kindIn(b byte) kind { return kind(b &^ (endless | granted | plainLock)) }
+
 var errEncoding = errors.New("keyspace: invalid group encoding")
 
 // Encode appends the keys to dst, and nothing if there is none. The TTLs in it begin now.
@@ -207,7 +210,7 @@ func (d *decoder) score() float64 {
 // entry reads and checks a key. Unless whole is set, it only adds up the size of the elements.
 func (d *decoder) entry(whole bool) (e entry) {
 	b := d.byte()
-	e.kind = kind(b &^ (endless | granted | plainLock))
+	e.kind = kindIn(b)
 	if b&endless == 0 {
 		e.ttl, e.left = int64(d.uint()), d.int()
 		if e.ttl <= 0 || e.ttl > redlock.Forever || e.left > e.ttl || e.left < -redlock.Forever {

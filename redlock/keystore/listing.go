@@ -3,7 +3,14 @@ package keystore
 import (
 	"bytes"
 	"slices"
+
+	"redlock-proxy/internal/keyname"
 )
+
+// ResidentSigns returns strings of which an encoded group contains at least one if it holds a
+// resident key, or if a transaction may be about to write one. A master can search for them
+// without decoding the group.
+func ResidentSigns() []string { return []string{keyname.ResidentPrefix, `"intent":`} }
 
 // A transaction is acknowledged once its primary has the commit record, even if another group
 // could not be updated. Listings do not wait for intents, so they look the writes up there.

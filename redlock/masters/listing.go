@@ -56,6 +56,16 @@ func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) boo
 	return n, err
 }
 
+// RandomKey returns a random key of a database for which visible is true, if there is one. It
+// reads every name, but usually few values.
+func (c *Cluster) RandomKey(ctx context.Context, db int, visible func(key string) bool) (key string, found bool, err error) {
+	err = c.listIn(ctx, c.listing, db, KeyFilter{}, func(ctx context.Context, d *keyscan.Directory) (err error) {
+		key, found, err = d.Random(ctx, visible)
+		return err
+	})
+	return key, found, err
+}
+
 // listIn calls read for a database, when there is room for another list.
 func (c *Cluster) listIn(ctx context.Context, room chan struct{}, db int, f KeyFilter, read func(context.Context, *keyscan.Directory) error) error {
 	if len(f.Pattern) > keyscan.MaxPattern {

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 
@@ -46,24 +45,14 @@ func countKeys(s *Commands, c *Client, _ [][]byte) Later {
 	})
 }
 
-// randomKey picks a key by reservoir sampling.
 func randomKey(s *Commands, c *Client, _ [][]byte) Later {
 	hidden, db, proto := hiddenFrom(c), c.DB, c.Proto
 	return fromMasters(c, func(ctx context.Context, dst []byte) ([]byte, error) {
-		picked, seen := "", 0
-		n, err := s.cfg.Masters.Count(ctx, db, func(key string) bool {
-			if hidden(key) {
-				return false
-			}
-			if seen++; rand.IntN(seen) == 0 {
-				picked = key
-			}
-			return true
-		})
-		if n == 0 {
+		key, found, err := s.cfg.Masters.RandomKey(ctx, db, func(key string) bool { return !hidden(key) })
+		if !found {
 			return resp.AppendNull(dst, proto), err
 		}
-		return resp.AppendBulkString(dst, picked), err
+		return resp.AppendBulkString(dst, key), err
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,6 +82,14 @@ func (l *Locks) Scan(ctx context.Context, db int, cursor uint64, f masters.KeyFi
 func (l *Locks) Count(ctx context.Context, db int, counts func(key string) bool) (int64, error) {
 	keys, err := l.Keys(ctx, db, masters.KeyFilter{})
 	return int64(count.Func(keys, func(key *string) bool { return counts(*key) })), err
+}
+
+func (l *Locks) RandomKey(ctx context.Context, db int, visible func(key string) bool) (string, bool, error) {
+	keys, err := l.Keys(ctx, db, masters.KeyFilter{})
+	if i := slices.IndexFunc(keys, visible); i >= 0 {
+		return keys[i], true, err
+	}
+	return "", false, err
 }
 
 func (l *Locks) Keys(_ context.Context, db int, f masters.KeyFilter) ([]string, error) {

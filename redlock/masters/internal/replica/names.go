@@ -31,9 +31,12 @@ func (f *KeyFilter) Accepts(key, typ string) bool {
 	if keyname.IsReceipt(key) && !keyname.IsReceipt(f.Pattern) {
 		return false
 	}
-	nameMatches := f.Pattern == nil || string(f.Pattern) == "*" || glob.Match(string(f.Pattern), key)
+	nameMatches := f.AcceptsAnyName() || glob.Match(string(f.Pattern), key)
 	return nameMatches && (f.Type == "" || strings.EqualFold(f.Type, typ))
 }
+
+// AcceptsAnyName reports whether the filter has no pattern, or only an asterisk.
+func (f *KeyFilter) AcceptsAnyName() bool { return f.Pattern == nil || string(f.Pattern) == "*" }
 
 // Matches reports whether an embedded master lists a string at this key.
 func (f *KeyFilter) Matches(key string) bool { return f.Accepts(key, TypeString) }

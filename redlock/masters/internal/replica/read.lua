@@ -12,10 +12,9 @@ local now = time[1] * 1000000 + time[2]
 local room, most = tonumber(ARGV[1]), tonumber(ARGV[2])
 local measures = most <= 2 * large and select(2, pcall(redis.acl_check_cmd, 'HSTRLEN', KEYS[1], '')) == true
 
--- record is what a key holds that is no string, if it is a record. Lua cannot read a part of a
+-- record is what a hash holds, if it is a record. Lua cannot read a part of a
 -- field, so the first bytes of a value above 1 MiB are replaced by some that are no valid header.
 local function record(key)
-  if redis.call('TYPE', key).ok ~= 'hash' then return false end
   local huge = measures and call('HSTRLEN', key, 'value') > 2 ^ 20
   local r = call('HMGET', key, 'promised', 'accepted', 'born', huge and '' or 'value', 'owned', 'copy', 'tag', 'ends')
   if not r[1] then return false end
@@ -35,12 +34,24 @@ local out = {}
 local millis = math.floor(now / 1000)
 -- Whatever Lua reads blocks the master, so it counts against the room even if it is cut.
 local ranges = most <= large and select(2, pcall(redis.acl_check_cmd, 'GETRANGE', keys[1], 0, 0)) == true
+local function text(key)
+  local value = ranges and try('GETRANGE', key, 0, math.max(most - 1, 0))
+  if not value or value == '' then return try('GET', key) end -- GETRANGE hides that a key is absent
+  return value
+end
+
+-- A failed call is several times slower than TYPE, so TYPE comes first once a key was no string.
+local mixed = false
 for i = 1, #keys do
   if room < 0 then break end
   local key, tag, ttl = keys[i], false, nil
-  local value = ranges and try('GETRANGE', key, 0, math.max(most - 1, 0))
-  if not value or value == '' then value = try('GET', key) end -- GETRANGE hides that a key is absent
-  if type(value) == 'string' then
+  local kind = mixed and call('TYPE', key).ok or 'string'
+  local value = kind == 'string' and text(key)
+  if type(value) == 'table' then
+    if not string.find(value.err, 'WRONGTYPE', 1, true) then return value end
+    mixed, kind, value = true, call('TYPE', key).ok, false
+  end
+  if value then
     room = room - #value
     if #value > most then value = string.sub(value, 1, most) end
     if tags[i] then
@@ -48,8 +59,7 @@ for i = 1, #keys do
       tag = ends == call('PEXPIRETIME', companions[i]) and tags[i]
       ttl = ends >= millis and ends - millis
     end
-  elseif value then
-    if not string.find(value.err, 'WRONGTYPE', 1, true) then return value end
+  elseif kind == 'hash' then
     value = record(key)
     if value then
       room = room - #value[4] - #(value[6] or '')

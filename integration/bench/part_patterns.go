@@ -20,9 +20,14 @@ const (
 	patternRoundTrip = 4 * time.Millisecond
 	sidecars         = 12
 	locksInGroup     = 4000
+	locksListed      = 5000
+	keysInOneLock    = 900
 	largeValueBytes  = 8_000_000
 
 	countInEach = `for _, key in ipairs(KEYS) do redis.call('hincrby', key, 'n', 1) end return 1`
+	lockEach    = `for _, key in ipairs(KEYS) do if redis.call('exists', key) == 1 then return 0 end end
+for _, key in ipairs(KEYS) do redis.call('set', key, ARGV[1], 'px', 60000) end return 1`
+	unlockEach = `for _, key in ipairs(KEYS) do if redis.call('get', key) == ARGV[1] then redis.call('del', key) end end return 1`
 )
 
 // pattern is a use of the proxy that has a cost of its own.
@@ -37,6 +42,7 @@ type pattern struct {
 
 func patterns() []pattern {
 	hot := hotKeyWorkloads()[0]
+	fillGroup, fillDatabase := fillLocks("{group}", locksInGroup), fillLocks("order:", locksListed)
 	return []pattern{
 		{name: "`GET`, `INCR`, `EXPIRE` and `TTL` of a counter", callers: 1, roundTrip: patternRoundTrip, open: openCommands(useCounter), load: oneKey},
 		{name: "Scripts on two untagged keys, 20 callers on one connection", callers: 20, roundTrip: patternRoundTrip, open: openCommands(countTwice), load: oneKey},
@@ -46,6 +52,11 @@ func patterns() []pattern {
 			}},
 		{name: "Redisson's lock beside 4,000 others under one hash tag", callers: 1, open: openAwaitedHash, load: load{"tagged keys", callTagged}, prepare: fillGroup},
 		{name: "`SET NX`, `EXISTS` and `DEL` of 8 MB, 4 callers", callers: 4, open: openCommands(storeResult(strings.Repeat("x", largeValueBytes))), load: distinctKeys},
+		{name: "`KEYS order:7?` among 5,000 of Redisson's locks", callers: 1, open: openCommands(send("KEYS", "order:7?")), load: oneKey, prepare: fillDatabase},
+		{name: "`KEYS *:7?` among 5,000 of Redisson's locks", callers: 1, open: openCommands(send("KEYS", "*:7?")), load: oneKey, prepare: fillDatabase},
+		{name: "`DBSIZE` and `RANDOMKEY` among 5,000 of Redisson's locks", callers: 1, open: openCommands(countAndPick), load: oneKey, prepare: fillDatabase},
+		{name: "`SCAN` of 4,000 locks under one hash tag", callers: 1, open: openCommands(scanAll), load: oneKey, prepare: fillGroup},
+		{name: "Scripts that lock and release 900 keys, 2 callers", callers: 2, open: openCommands(lockMany), load: distinctKeys},
 	}
 }
 
@@ -90,25 +101,56 @@ func storeResult(value string) func(context.Context, rueidis.Client, string) err
 	}
 }
 
+// lockMany takes a lock whose reply is often late on a busy proxy, so that its keys are renewed.
+func lockMany(ctx context.Context, c rueidis.Client, key string) error {
+	args := []string{strconv.Itoa(keysInOneLock)}
+	for i := range keysInOneLock {
+		args = append(args, key+":"+strconv.Itoa(i))
+	}
+	args = append(args, newToken())
+	return inTurn(ctx, c, append([]string{"EVAL", lockEach}, args...), append([]string{"EVAL", unlockEach}, args...))
+}
+
+func send(args ...string) func(context.Context, rueidis.Client, string) error {
+	return func(ctx context.Context, c rueidis.Client, _ string) error { return inTurn(ctx, c, args) }
+}
+
+func countAndPick(ctx context.Context, c rueidis.Client, _ string) error {
+	return inTurn(ctx, c, []string{"DBSIZE"}, []string{"RANDOMKEY"})
+}
+
+func scanAll(ctx context.Context, c rueidis.Client, _ string) error {
+	for cursor := uint64(0); ; {
+		page, err := c.Do(ctx, c.B().Scan().Cursor(cursor).Count(1000).Build()).AsScanEntry()
+		if cursor = page.Cursor; err != nil || cursor == 0 {
+			return err
+		}
+	}
+}
+
 func callTagged(l locker, caller int, prefix string, over *atomic.Bool) outcome {
 	return callOne(l, caller, "{group}"+prefix, over)
 }
 
-// fillGroup takes the locks beside which callTagged works.
-func fillGroup(addr string) error {
+// fillLocks returns a function that takes n of Redisson's locks, whose names begin with prefix.
+func fillLocks(prefix string, n int) func(addr string) error {
+	return func(addr string) error { return takeLocks(addr, prefix, n) }
+}
+
+func takeLocks(addr, prefix string, n int) error {
 	c, err := newRueidis(addr, -1)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	var locks rueidis.Commands
-	for i := range locksInGroup {
-		locks = append(locks, c.B().Eval().Script(redissonLock).Numkeys(1).Key("{group}"+strconv.Itoa(i)).Arg("600000", newToken()).Build())
+	for i := range n {
+		locks = append(locks, c.B().Eval().Script(redissonLock).Numkeys(1).Key(prefix+strconv.Itoa(i)).Arg("600000", newToken()).Build())
 	}
 	for batch := range slices.Chunk(locks, 200) {
 		for _, reply := range c.DoMulti(context.Background(), batch...) {
 			if err := reply.Error(); !rueidis.IsRedisNil(err) {
-				return fmt.Errorf("a lock of the group was not granted: %v", err)
+				return fmt.Errorf("a lock was not granted: %v", err)
 			}
 		}
 	}

@@ -5,7 +5,7 @@ import "redlock-proxy/proxy/internal/status"
 // watchData looks for unsafe uses of the data backend until the server shuts down.
 func (s *Server) watchData() {
 	if s.data != nil {
-		s.moves.Join(s.cfg.Locks.Bus())
+		s.moves.Join(s.cfg.Locks.Bus(), s.cfg.name())
 		go s.moves.Watch(s.ctx, s.cfg.Logger)
 		go s.dropStrandedClients()
 		s.moves.AwaitFirstScan()

@@ -23,11 +23,16 @@ func (s *Server) checkPatterns(ctx context.Context) error {
 	if s.data == nil || s.cfg.EmbeddedMasters > 0 { // embedded masters share no phase
 		return nil
 	}
-	peers, err := s.data.ConflictingPeers(ctx)
+	peers, err := s.data.ServingPeers(ctx)
 	if err != nil && ctx.Err() == nil { // locks must not depend on the backend
 		s.cfg.Logger.Warn("starting without comparing --lock-keys with the running proxies", "error", err)
 	}
+	if s.data.HasMatch(peers) {
+		return nil
+	}
 	if len(peers) == 0 {
+		s.moves.Join(s.cfg.Locks.Bus(), s.cfg.name())
+		s.moves.BeginUnlistedAddition()
 		return nil
 	}
 	conflict := fmt.Sprintf("not starting: the proxy that connects to the data backend from %.100q has other --lock-keys or --data-keys, "+
@@ -40,7 +45,7 @@ func (s *Server) checkPatterns(ctx context.Context) error {
 	case term.Place() != membership.OnMasters:
 		return fmt.Errorf("%s, and a migration is under way.\n%s", conflict, changePatterns)
 	}
-	s.moves.Join(s.cfg.Locks.Bus())
+	s.moves.Join(s.cfg.Locks.Bus(), s.cfg.name())
 	if err := s.moves.BeginAddition(ctx, peers); err != nil {
 		return fmt.Errorf("%s; %w.\n%s", conflict, err, changePatterns)
 	}

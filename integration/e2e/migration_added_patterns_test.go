@@ -14,6 +14,7 @@ const (
 
 	pendingKey      = "-UNAVAILABLE redlock-proxy: this key's pattern is being added to --lock-keys"
 	patternsDiffer  = "Another proxy has different patterns."
+	hasVanished     = "has crashed or is cut off."
 	backendHasAdded = "The data backend has such keys."
 )
 
@@ -49,7 +50,8 @@ func TestRollingRestartAddsAPattern(t *testing.T) {
 	awaitFinding(t, first, wantedFinding{"lock_keys_pending", "warning", patternsDiffer, "Restart the other proxies"})
 	for _, args := range [][]string{
 		acquire("cron:job", "me", lockTTL), {"GET", "cron:job"}, {"INCR", "count:{cron:job}"}, {"MGET", "lock:held", "cron:job", "cache"},
-		{"REDLOCK", "LOCK", "cron:job", "me", lockTTL}, {"WATCH", "cron:job"}, {"EVAL", reentrantLock, "1", "cron:job", "me", lockTTL},
+		{"REDLOCK", "LOCK", "cron:job", "me", lockTTL}, {"WATCH", "cron:job"}, {"RPUSH", "redisson_lock_queue:{cron:job}", "me"},
+		{"EVAL", reentrantLock, "1", "cron:job", "me", lockTTL},
 		{"EVAL", "return redis.call('set', 'cron:' .. ARGV[1], 1, 'NX', 'PX', 1000)", "0", "job"},
 		{"EVAL", "return redis.call('set', 'cron:' .. redis.call('get', KEYS[1]), 1, 'NX', 'PX', 1000)", "1", "lock:held"},
 	} {
@@ -63,7 +65,8 @@ func TestRollingRestartAddsAPattern(t *testing.T) {
 
 	// The last old proxy has granted the new key, so its holder must be waited for.
 	expect(t, dial(t, old.Addr), "+OK", acquire("cron:job", "early", lockTTL)...)
-	old.Kill()
+	expect(t, c, `["cron:job"]`, "KEYS", "cron:*")
+	stopGracefully(t, old)
 	awaitObstacle(t, first, backendHasAdded)
 	awaitReplyParts(t, first, "REDLOCK STATUS", `match the added patterns: 1, including "cron:job"`)
 	wantStartRefused(t, m, backend, "--application=", "--lock-keys", oldPatterns)
@@ -83,53 +86,81 @@ func TestRollingRestartAddsAPattern(t *testing.T) {
 	}
 }
 
-func TestAddedPatternWaitsForAnOldProxyThatIsCutOff(t *testing.T) {
-	t.Parallel()
-	m, backend := startMasters(t, 3), startBackend(t)
+// startRelayedOld starts a proxy with the old patterns. The last relay leads to the backend.
+func startRelayedOld(t *testing.T, m masters, backend *harness.Redis) (*harness.Proxy, []*harness.Relay) {
+	t.Helper()
 	relays, addrs := relayed(t, append(m[:3:3], backend))
 	old := startProgram(t, binary, addrs[:3], "--data", addrs[3], "--lock-keys", oldPatterns)
 	noError(t, old.WaitReady(soon))
-	awaitAnnounced(t, backend, 1)
-	p := startWithPatterns(t, m, backend, newPatterns)
-	awaitObstacle(t, p, patternsDiffer)
+	return old, relays
+}
 
-	// A check asks the masters' subscribers first, so a later question shows that a whole check has ended.
-	wantPendingAfterACheck := func() {
-		t.Helper()
-		watcher := dial(t, m[0].Addr())
-		expect(t, watcher, "+OK", "MONITOR")
-		for asked, deadline := 0, time.Now().Add(soon); asked < 3 && time.Now().Before(deadline); {
-			line, err := watcher.Read()
-			if noError(t, err); strings.Contains(line, "Question") && strings.Contains(line, "Previous") {
-				asked++
-			}
-		}
-		awaitObstacle(t, p, patternsDiffer)
+func cutOff(relays []*harness.Relay) {
+	for _, relay := range relays {
+		relay.Retarget("") // refuses connections
+		relay.Cut()
 	}
-	for _, cut := range [][]*harness.Relay{relays[3:], relays[:3]} {
-		for _, relay := range cut {
-			relay.Retarget("") // refuses connections
-			relay.Cut()
+}
+
+func TestAddedPatternWaitsForAnOldProxyThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	_, relays := startRelayedOld(t, m, backend)
+	awaitAnnounced(t, backend, 1)
+	first := startWithPatterns(t, m, backend, newPatterns)
+	awaitObstacle(t, first, patternsDiffer)
+	cutOff(relays)
+	awaitObstacle(t, first, hasVanished)
+	second := startWithPatterns(t, m, backend, newPatterns)
+	first.Kill()
+	awaitObstacle(t, second, hasVanished)
+
+	third := startWithPatterns(t, m, backend, newPatterns)
+	awaitReplyParts(t, third, "REDLOCK MOVE MASTERS", "Locks are on the masters")
+	awaitActive(t, second)
+	awaitActive(t, third)
+}
+
+func TestAddedPatternWaitsForAnOldProxyThatOnlyTheBackendLists(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	reachable := startWithPatterns(t, m, backend, oldPatterns)
+	old, relays := startRelayedOld(t, m, backend)
+	awaitAnnounced(t, backend, 2)
+	cutOff(relays[:3])
+	p := startWithPatterns(t, m, backend, newPatterns)
+	stopGracefully(t, reachable)
+	// The first question can precede the stop, and the third shows that a later check has ended.
+	watcher := dial(t, m[0].Addr())
+	expect(t, watcher, "+OK", "MONITOR")
+	for asked, deadline := 0, time.Now().Add(soon); asked < 3 && time.Now().Before(deadline); {
+		line, err := watcher.Read()
+		if noError(t, err); strings.Contains(line, "Question") && strings.Contains(line, "Previous") {
+			asked++
 		}
-		wantPendingAfterACheck()
-		relays[3].Retarget(backend.Addr())
-		awaitAnnounced(t, backend, 2)
 	}
+	awaitObstacle(t, p, patternsDiffer)
 	old.Kill()
 	awaitActive(t, p)
 }
 
-func TestAddedPatternWaitsForAProxyThatHangs(t *testing.T) {
+func TestAddedPatternWaitsForAnOldProxyThatTheBackendDoesNotList(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
 	old := startWithPatterns(t, m, backend, oldPatterns)
-	awaitAnnounced(t, backend, 1)
 	p := startWithPatterns(t, m, backend, newPatterns)
+	awaitObstacle(t, p, patternsDiffer)
 	old.Signal(syscall.SIGSTOP)
-	do(t, backend.Addr(), "CLIENT", "KILL", "TYPE", "normal")
 	awaitObstacle(t, p, "Another proxy does not answer")
 	old.Kill()
+	awaitObstacle(t, p, hasVanished)
+	again, err := harness.StartProxyAs(old.Addr, old.Metrics, binary, "--listen", old.Addr, "--metrics-addr", old.Metrics,
+		"--masters", strings.Join(m.addrs(), ","), "--data", backend.Addr(), "--lock-keys", newPatterns)
+	noError(t, err)
+	t.Cleanup(again.Kill)
 	awaitActive(t, p)
+	awaitActive(t, again)
 }
 
 func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {
@@ -138,9 +169,9 @@ func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {
 	old := startWithPatterns(t, m, backend, oldPatterns)
 	awaitAnnounced(t, backend, 1)
 	p := startWithPatterns(t, m, backend, newPatterns)
-	startWithPatterns(t, m, backend, oldPatterns).Kill()
+	stopGracefully(t, startWithPatterns(t, m, backend, oldPatterns))
 	expect(t, dial(t, old.Addr), ":1", "INCR", "cron:fence")
-	old.Kill()
+	stopGracefully(t, old)
 	awaitObstacle(t, p, backendHasAdded)
 
 	awaitReplyParts(t, p, "REDLOCK MOVE DATA CARRY", "Locks are on the backend")

@@ -77,7 +77,7 @@ func TestPatternsThatDifferAreReported(t *testing.T) {
 	const metric, problem = "lock_keys_differ", "has other --lock-keys"
 	m, backend := startMasters(t, 3), startBackend(t)
 	backend.Kill() // a proxy that can compare the patterns does not start
-	old, changed := startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*,job:*")
+	old, changed := startWithPatterns(t, m, backend, "lock:*,a:*"), startWithPatterns(t, m, backend, "lock:*,job:*")
 	noError(t, backend.Start())
 	awaitHazard(t, old, metric, problem, true)
 	awaitFinding(t, old, wantedFinding{"lock_keys_differ", "unsafe", problem, "Run REDLOCK MOVE DATA"})

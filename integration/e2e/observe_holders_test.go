@@ -126,7 +126,7 @@ func TestChangingATTLMakesNoHolder(t *testing.T) {
 	granting.Kill()
 
 	operator := dialAs(t, p, "operator")
-	runAll(t, operator, [][]string{{"EVAL", renewReadLock, "1", "session", "user", lockTTL}})
+	runAll(t, operator, [][]string{{"EVAL", renewReadLock, "1", "session", "user", lockTTL}, {"EVAL", renewHashLock, "1", "session", "user", lockTTL}})
 	if row := awaitLockRow(t, p, "session", anyRow); row.state != "stored" {
 		t.Errorf("a hash with a sliding TTL is listed as a lock: %+v", row)
 	}

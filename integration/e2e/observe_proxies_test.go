@@ -94,6 +94,17 @@ func TestProxiesThatCannotTakeOver(t *testing.T) {
 	awaitStopProxy(t, a, 1, `it does not serve the Sentinel name "mymaster"`)
 }
 
+func TestProxyWithoutAPlainPortCannotTakeOver(t *testing.T) {
+	t.Parallel()
+	m := startMasters(t, 3)
+	plain := startProxy(t, m)
+	socket := filepath.Join(t.TempDir(), "s")
+	other, err := harness.Start(binary, []string{"--listen", "off", "--unixsocket", socket, "--masters", strings.Join(m.addrs(), ",")})
+	noError(t, err)
+	t.Cleanup(other.Kill)
+	awaitStopProxy(t, plain, 1, "it does not serve TCP without TLS")
+}
+
 func TestProxiesOfTheLastReleaseAreListed(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()

@@ -71,7 +71,11 @@ func (t Targets) ask(ctx context.Context, proxy *dial.Addr) (answer string, err 
 	if !t.Proxy {
 		return "", nil
 	}
-	return askField(ctx, proxy, "proxies", "ok_to_stop_proxy")
+	answer, err = askField(ctx, proxy, "proxies", "ok_to_stop_proxy")
+	if t.Master {
+		answer += " One master may be stopped too."
+	}
+	return answer, err
 }
 
 // askField reads a field of INFO, and returns its reason: as the answer for 1, and otherwise as the error.

@@ -5,17 +5,27 @@
  *
  * Asserted: the key is never held on both sides.
  *
- *  - Proxies stop and start in any order, with or without the pattern, but one always runs.
- *  - One running proxy at a time can be missing from the backend's CLIENT LIST, or from the masters' channel.
- *  - A start is one step, during which the backend lists every proxy. START=1 drops the second assumption.
+ *  - Proxies stop and start in any order, with or without the pattern, but one always runs. A start is one step.
+ *  - There is one fault: for a while, a proxy is missing from the backend's CLIENT LIST, the masters' channel, or both.
+ *  - A stop includes the farewell, or the operator's confirmation.
+ *  - UNSEEN and REMOVAL are off by default. Each allows a history in which the key gets two holders (docs/limits.md).
  */
-#ifndef START
-#define START 0        /* 1: a proxy can start while another is missing from CLIENT LIST */
+#ifndef UNSEEN
+#define UNSEEN 0       /* 1: a proxy can start with the pattern while another is missing from both, and no visible one awaits that one */
+#endif
+#ifndef REMOVAL
+#define REMOVAL 0      /* 1: a proxy can start without the pattern while another is missing from CLIENT LIST */
 #endif
 
 /* The rules. Each may be switched off, with -DRULE=0. */
+#ifndef ASK
+#define ASK 1          /* a proxy to which the backend lists no other asks through the masters when it starts */
+#endif
 #ifndef INHERIT
 #define INHERIT 1      /* a proxy that starts beside a pending one is pending too */
+#endif
+#ifndef COPY
+#define COPY 1         /* it also awaits the proxies that the pending one awaits */
 #endif
 #ifndef KEEP
 #define KEEP 1         /* an old proxy does not start beside pending ones alone */
@@ -23,8 +33,8 @@
 #ifndef ROSTER
 #define ROSTER 1       /* the backend lists no old proxy */
 #endif
-#ifndef INQUIRY
-#define INQUIRY 1      /* no old proxy answers through the masters */
+#ifndef FAREWELL
+#define FAREWELL 1     /* each old proxy that was heard has stopped */
 #endif
 #ifndef SCAN
 #define SCAN 1         /* the backend does not have the key */
@@ -35,11 +45,11 @@
 #define PENDING 2
 #define CHECKED 3
 #define ACTIVE  4
-#define NOBODY  3
 
 byte st[3] = OLD;
-byte unlisted = NOBODY, unheard = NOBODY;
-bit onBackend, onMasters;
+byte awaited[3];        /* sets of proxies, like the next two */
+byte unlisted, unheard;
+bit faulted, onBackend, onMasters;
 
 c_decl {
   extern int printf(const char *, ...);
@@ -47,40 +57,47 @@ c_decl {
   #define REACH(k, what) if (!seen_[k]) { seen_[k] = 1; printf("reached: %s\n", what); }
 }
 
-#define ANY(is)          (is(0) || is(1) || is(2))
-#define LISTED_OLD(p)    (st[p]==OLD && unlisted!=p)
-#define LISTED_ADDING(p) (st[p]>=PENDING && st[p]<ACTIVE && unlisted!=p)
-#define LISTED_ACTIVE(p) (st[p]==ACTIVE && unlisted!=p)
-#define ANSWERS_OLD(p)   (st[p]==OLD && unheard!=p)
-#define IS_OLD(p)        (st[p]==OLD)
-#define IS_ACTIVE(p)     (st[p]==ACTIVE)
-#define RUNNING          ((st[0]!=STOPPED) + (st[1]!=STOPPED) + (st[2]!=STOPPED))
-#define NO_OLD           (!(ROSTER && ANY(LISTED_OLD)) && !(INQUIRY && ANY(ANSWERS_OLD)))
-#define MAY_START(p)     (st[p]==STOPPED && (START || unlisted==NOBODY))
-#define NO_FAULT         (unlisted==NOBODY && unheard==NOBODY)
+#define SET(from, to) ((st[0]>=from && st[0]<=to) | (st[1]>=from && st[1]<=to)<<1 | (st[2]>=from && st[2]<=to)<<2)
+#define OLDS          SET(OLD, OLD)
+#define ADDING        SET(PENDING, CHECKED)
+#define ACTIVES       SET(ACTIVE, ACTIVE)
+#define RUNNING       SET(OLD, ACTIVE)
+#define LISTED(set)   ((set) & ~unlisted)
+#define HEARD(set)    ((set) & ~unheard)
+#define AWAITS(q)     (HEARD(ADDING & 1<<q) -> awaited[q] : 0)
+#define INHERITED     (AWAITS(0) | AWAITS(1) | AWAITS(2))
+
+/* The proxy refuses to start if a listed proxy's patterns are missing from the answers. */
+#define ANSWERED(set) (!LISTED(set) || HEARD(set))
+#define SEEN          (LISTED(RUNNING) || ASK -> HEARD(RUNNING) : 0)
+#define MUST_WAIT     (!LISTED(ACTIVES) && (SEEN & (OLDS | (INHERIT -> ADDING : 0))))
+#define ALL_KNOWN     (UNSEEN || !(unlisted & unheard & ~ACTIVES & ~INHERITED))
+#define TELL(p,q)     awaited[q] = awaited[q] | (HEARD(ADDING & 1<<q) -> 1<<p : 0)
 
 #define ACTIONS(p) \
-  :: d_step { st[p]!=STOPPED && RUNNING>1 -> st[p]=STOPPED; \
-       unlisted=(unlisted==p -> NOBODY : unlisted); unheard=(unheard==p -> NOBODY : unheard); printf("ACT %d stops\n",p) } \
-  :: d_step { MAY_START(p) && (ANY(LISTED_OLD) || !ANY(LISTED_ACTIVE) && !(KEEP && ANY(LISTED_ADDING))) -> \
-       if :: ANY(LISTED_ADDING) -> c_code { REACH(0, "an old proxy starts beside a pending one") } :: else -> skip fi; \
-       st[p]=OLD; printf("ACT %d starts without the pattern\n",p) } \
-  :: d_step { MAY_START(p) -> \
-       st[p]=(!ANY(LISTED_ACTIVE) && (ANY(LISTED_OLD) || INHERIT && ANY(LISTED_ADDING)) -> PENDING : ACTIVE); \
+  :: d_step { st[p]!=STOPPED && RUNNING!=1<<p -> st[p]=STOPPED; awaited[p]=0; unlisted=unlisted & ~(1<<p); unheard=unheard & ~(1<<p); \
+       awaited[0]=awaited[0] & ~(1<<p); awaited[1]=awaited[1] & ~(1<<p); awaited[2]=awaited[2] & ~(1<<p); printf("ACT %d stops\n",p) } \
+  :: d_step { st[p]==STOPPED && (REMOVAL || !unlisted) && (LISTED(OLDS) || !LISTED(ACTIVES) && !(KEEP && LISTED(ADDING))) -> \
+       if :: ADDING -> c_code { REACH(0, "an old proxy starts beside a pending one") } :: else -> skip fi; \
+       TELL(p,0); TELL(p,1); TELL(p,2); st[p]=OLD; printf("ACT %d starts without the pattern\n",p) } \
+  :: d_step { st[p]==STOPPED && ALL_KNOWN && (LISTED(ACTIVES) || ANSWERED(OLDS) && ANSWERED(ADDING)) -> \
+       if :: MUST_WAIT -> awaited[p]=HEARD(OLDS) | (COPY -> INHERITED : 0); st[p]=PENDING :: else -> st[p]=ACTIVE fi; \
        printf("ACT %d starts with the pattern, pending: %d\n",p,st[p]==PENDING) } \
-  :: d_step { st[p]==PENDING && NO_OLD -> st[p]=CHECKED; printf("ACT %d finds no old proxy\n",p) } \
+  :: d_step { st[p]==PENDING && !HEARD(OLDS) && !(ROSTER && LISTED(OLDS)) && !(FAREWELL && awaited[p]) -> \
+       st[p]=CHECKED; printf("ACT %d finds no old proxy\n",p) } \
   :: d_step { st[p]==CHECKED -> st[p]=(SCAN && onBackend -> PENDING : ACTIVE); printf("ACT %d scans the backend, active: %d\n",p,st[p]==ACTIVE) } \
-  :: d_step { st[p]!=STOPPED && NO_FAULT -> unlisted=p; printf("ACT %d is missing from CLIENT LIST\n",p) } \
-  :: d_step { st[p]!=STOPPED && NO_FAULT -> unheard=p; printf("ACT %d is missing from the channel\n",p) }
+  :: d_step { st[p]!=STOPPED && !faulted -> faulted=1; unlisted=1<<p; printf("ACT %d is missing from CLIENT LIST\n",p) } \
+  :: d_step { st[p]!=STOPPED && !faulted -> faulted=1; unheard=1<<p; printf("ACT %d is missing from the channel\n",p) } \
+  :: d_step { st[p]!=STOPPED && !faulted -> faulted=1; unlisted=1<<p; unheard=1<<p; printf("ACT %d is missing from both\n",p) }
 
 active proctype rollout() {
   do
   ACTIONS(0)
   ACTIONS(1)
   ACTIONS(2)
-  :: d_step { !NO_FAULT -> unlisted=NOBODY; unheard=NOBODY; printf("ACT the fault ends\n") }
-  :: d_step { ANY(IS_OLD) && !onBackend -> onBackend=1; printf("ACT a grant on the backend\n") }; assert(!onMasters)
-  :: d_step { ANY(IS_ACTIVE) && !onMasters -> onMasters=1; c_code { REACH(1, "a grant on the masters") }; printf("ACT a grant on the masters\n") };
+  :: d_step { unlisted || unheard -> unlisted=0; unheard=0; printf("ACT the fault ends\n") }
+  :: d_step { OLDS && !onBackend -> onBackend=1; printf("ACT a grant on the backend\n") }; assert(!onMasters)
+  :: d_step { ACTIVES && !onMasters -> onMasters=1; c_code { REACH(1, "a grant on the masters") }; printf("ACT a grant on the masters\n") };
      assert(!onBackend)
   :: d_step { onBackend -> onBackend=0; printf("ACT the lock on the backend ends\n") }
   :: d_step { onMasters -> onMasters=0; printf("ACT the lock on the masters ends\n") }

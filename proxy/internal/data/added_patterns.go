@@ -34,6 +34,21 @@ func (r *Redis) PendingKeys(ctx context.Context) (string, error) {
 	return left.String(), err
 }
 
+// NamesPending reports whether a command has a pending key, or a companion of one.
+func (r *Redis) NamesPending(args [][]byte) (pending bool) {
+	r.eachKey(args, func(key []byte) bool {
+		pending = r.IsPending(key)
+		return !pending
+	})
+	return pending
+}
+
+// IsSibling reports whether another proxy must have this one's patterns. The address counts too, because
+// two proxies have different run IDs for a moment when the backend restarts.
+func (p Routing) IsSibling(other Routing) bool {
+	return p.Application == other.Application && (p.Address == other.Address || p.SharesBackend(other))
+}
+
 // InForce returns the routing without its pending patterns.
 func (p Routing) InForce() Routing {
 	if p.Previous != nil {

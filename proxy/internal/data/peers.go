@@ -36,7 +36,8 @@ func (r *Redis) self() roster.Proxy {
 	return self
 }
 
-// ServingPeers returns the application's proxies that the backend lists, which can include this one.
+// ServingPeers returns the application's proxies that the backend lists. That includes this one
+// once [Redis.WatchPeers] has announced it.
 func (r *Redis) ServingPeers(ctx context.Context) (peers []roster.Peer, err error) {
 	err = withConn(ctx, r.openTracked, func(c *dial.Conn) error {
 		list, err := require(c, "CLIENT", "LIST")
@@ -46,15 +47,8 @@ func (r *Redis) ServingPeers(ctx context.Context) (peers []roster.Peer, err erro
 	return peers, err
 }
 
-// ConflictingPeers returns the application's serving proxies, unless one has this proxy's patterns in force.
-// It does not announce this proxy, and must precede [Redis.WatchPeers], which does.
-func (r *Redis) ConflictingPeers(ctx context.Context) ([]roster.Peer, error) {
-	peers, err := r.ServingPeers(ctx)
-	if r.self().HasMatch(peers) {
-		return nil, nil
-	}
-	return peers, err
-}
+// HasMatch is [roster.Proxy.HasMatch] for this proxy.
+func (r *Redis) HasMatch(peers []roster.Peer) bool { return r.self().HasMatch(peers) }
 
 // WatchPeers shows this proxy's routing to the others on the backend, by the name of a
 // connection. Until that or ctx ends, it regularly passes the addresses of the application's

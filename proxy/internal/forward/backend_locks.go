@@ -21,9 +21,11 @@ func (c *Conn) usesPendingKey(args [][]byte) bool {
 	if !r.HasPendingPatterns() {
 		return false
 	}
+	if r.NamesPending(args) || slices.ContainsFunc(slices.Concat(c.scriptLocks, c.accessed), r.IsPending) {
+		return true
+	}
 	locks, derived, _ := c.locksOf(args)
-	return slices.ContainsFunc(append(locks, derived...), func(key string) bool { return r.IsPending([]byte(key)) }) ||
-		slices.ContainsFunc(slices.Concat(c.scriptLocks, c.accessed), r.IsPending)
+	return slices.ContainsFunc(append(locks, derived...), func(key string) bool { return r.IsPending([]byte(key)) })
 }
 
 // checkBackendLocks keeps the routed command from creating a key on the masters that is known to exist

@@ -53,7 +53,7 @@ func (c *Conn) overlapsLocks(prefix string) bool {
 
 // onlyLocks reports whether every key with this prefix is a lock key, unless --data-keys excludes it.
 func (c *Conn) onlyLocks(prefix string) bool {
-	return c.cfg.Redis.IsLock([]byte(prefix)) && c.cfg.Redis.IsLock([]byte(prefix+scriptkeys.Unknown))
+	return c.cfg.Redis.IsLock([]byte(prefix)) && c.cfg.Redis.IsLock([]byte(prefix+scriptkeys.Unknown)) && !c.cfg.Redis.IsPending([]byte(prefix))
 }
 
 // listing says which sides KEYS or SCAN reads.

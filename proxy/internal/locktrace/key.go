@@ -26,7 +26,6 @@ type trace struct {
 	existed bool // before it was deleted
 	written bool // in any way, except by removing expired members
 
-	fetched bool // the owner's value was read, and is not a count
 	probed  bool // the owner was found without reading its value, which a counter's script would need
 	lowered bool // that owner's count was lowered by one
 	counter bool // another number in it was incremented or decremented
@@ -99,7 +98,6 @@ func (t *tracer) read(k *trace, d *descriptor.Descriptor, args [][]byte, r *keys
 		default:
 			if ttl, _ := t.keys.Lifetime(k.key); ttl > 0 { // a fair lock's queue has no TTL
 				k.owner, k.probed = owner, d.Name == "hexists"
-				k.fetched = d.Name == "hget" && !isCount
 			}
 		}
 	}
@@ -192,7 +190,7 @@ func (t *tracer) useOf(k *trace, changed bool) Use {
 		use.Action = Released
 	case k.removed != nil:
 		use.Action, use.Owner = Removed, k.removed
-	case k.expires && (k.added != nil || k.owner != nil && !k.fetched): // a session with a sliding TTL is not a lock
+	case k.expires && (k.added != nil || k.owner != nil):
 		if k.added != nil {
 			use.Owner = k.added
 		}

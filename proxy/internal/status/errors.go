@@ -15,7 +15,7 @@ var causeTexts = [fault.Counted]struct{ label, problem, action string }{
 	fault.NoQuorum:    {"no_quorum", "the masters did not decide in time", "Run REDLOCK FAILURES to see which masters; check their latency and load, or raise --op-timeout to 5s or more."},
 	fault.Backend:     {"data_backend", "the data backend is not usable", finding.RestoreBackend + " " + dataWaitAdvice},
 	fault.MixedKeys:   {"mixed_keys", "they use lock keys together with other keys", "Run REDLOCK FAILURES for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
-	fault.Migration:   {"migration", "locks are migrating", "Complete the migration with REDLOCK MOVE, and give every proxy the same --data."},
+	fault.Migration:   {"migration", "locks are migrating, or a pattern is being added", "Complete the migration with REDLOCK MOVE, or the rollout of --lock-keys. Give every proxy the same --data."},
 	fault.Limit:       {"limit", "they exceed a limit", "Run REDLOCK FAILURES for the clients and the limit."},
 	fault.Unsupported: {"unsupported", "the proxy does not support them", "Run REDLOCK FAILURES for the commands; use --data for non-lock keys."},
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -48,17 +49,22 @@ func (j *Journal) addRegisterHolders(holders map[string]*holding, db int, keys [
 	}
 }
 
-// ownersOf returns a string's value, a hash's fields or a sorted set's members.
+// ownersOf returns a string's value, a hash's counted fields or a sorted set's members.
 func ownersOf(keys *keyspace.Keys, key []byte) (owners [][]byte) {
 	if l, isString := keys.Lock(key); isString {
 		return [][]byte{l.Token}
 	}
-	r := keys.Do([][]byte{[]byte("HKEYS"), key}, time.Now())
-	if r.Kind == keyspace.Error {
-		r = keys.Do([][]byte{[]byte("ZRANGE"), key, []byte("0"), []byte("-1")}, time.Now())
+	fields := keys.Do([][]byte{[]byte("HGETALL"), key}, time.Now())
+	if fields.Kind == keyspace.Error {
+		members := keys.Do([][]byte{[]byte("ZRANGE"), key, []byte("0"), []byte("-1")}, time.Now()).Items
+		for _, member := range members[:min(len(members), maxOwners)] {
+			owners = append(owners, member.Text)
+		}
 	}
-	for _, item := range r.Items[:min(len(r.Items), maxOwners)] {
-		owners = append(owners, item.Text)
+	for field := range slices.Chunk(fields.Items[:min(len(fields.Items), 2*maxOwners)], 2) {
+		if _, isCount := keyspace.ParseInt(field[1].Text); isCount { // a session with a sliding TTL is extended like a lock
+			owners = append(owners, field[0].Text)
+		}
 	}
 	return owners
 }

@@ -35,7 +35,7 @@ var adviceOnFailures = map[string]struct{ what, remedy string }{
 
 	reasonFor(fault.Backend):     {"Data backend not usable", causeTexts[fault.Backend].action},
 	reasonFor(fault.MixedKeys):   {"Lock keys used together with other keys", "Expand this row for the keys, and correct --lock-keys or --data-keys after REDLOCK MOVE DATA."},
-	reasonFor(fault.Migration):   {"Rejected during a migration", causeTexts[fault.Migration].action},
+	reasonFor(fault.Migration):   {"Rejected during a migration or a change of patterns", causeTexts[fault.Migration].action},
 	reasonFor(fault.Limit):       {"Limit exceeded", "Expand this row for the clients and the limit."},
 	reasonFor(fault.Unsupported): {"Unsupported option, script or transaction", "Expand this row for the commands. Forward non-lock keys with --data."},
 }

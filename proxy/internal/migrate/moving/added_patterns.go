@@ -1,6 +1,7 @@
 package moving
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,27 +23,38 @@ import (
 //
 //  1. Every proxy of the application has the same patterns. Both the masters and the backend must show
 //     that, because a proxy can lose its connections to either and go on serving.
-//  2. That stays so, because a proxy without the patterns starts only beside another that lacks them.
-//  3. A scan of the backend then finds no pending key.
+//  2. Each proxy that had other patterns has said that it stops, because it can also lose both; see [rollout].
+//  3. That stays so, because a proxy without the patterns starts only beside another that lacks them.
+//  4. A scan of the backend then finds no pending key.
 //
 // redlock/model/patterns.pml has a violation without each of these rules.
 
-// startScanTime is how long a starting proxy looks for keys that its new patterns match. If it misses
-// them, they only stay pending.
-const startScanTime = 5 * time.Second
-
-// pendingScanPace is shorter than scanPace, because clients get errors until the next scan.
-const pendingScanPace = 4
+const (
+	// startScanTime is how long a starting proxy looks for keys that its new patterns match. A later scan
+	// reports those that it has missed.
+	startScanTime = 5 * time.Second
+	// unlistedWait is how long a starting proxy waits for proxies that the backend does not list.
+	unlistedWait = time.Second
+	// pendingScanPace is shorter than scanPace, because clients get errors until the next scan.
+	pendingScanPace = 4
+)
 
 // BeginAddition makes the patterns pending that the serving proxies do not have in force. Its error
 // says why this proxy's patterns need a migration instead. It needs [Moves.Join].
 func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error {
-	previous, err := m.previousPatterns(serving)
-	own := m.Routing().Digest()
-	if err != nil || own == previous.Digest() {
+	siblings, err := m.beginRollout(answersAwaited)
+	if err != nil {
 		return err
 	}
-	m.AddPatterns(previous.LockKeys)
+	for _, peer := range serving {
+		if !slices.ContainsFunc(siblings, func(r data.Routing) bool { return r.Digest() == peer.Digest }) {
+			return errors.New("it does not answer through the masters")
+		}
+	}
+	if err := m.addPatterns(siblings); err != nil {
+		return err
+	}
+	own := m.Routing().Digest()
 	if slices.ContainsFunc(serving, func(p roster.Peer) bool { return p.Digest == own }) {
 		return nil // the rollout is under way, and a key that has appeared since must not stop it
 	}
@@ -57,42 +69,41 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 	return nil
 }
 
-// previousPatterns returns this proxy's routing with only the lock patterns that all others have in force.
-func (m *Moves) previousPatterns(serving []roster.Peer) (data.Routing, error) {
-	others, _, err := m.applicationRoutings()
-	if err != nil {
-		return data.Routing{}, err
-	}
-	for _, peer := range serving {
-		if !slices.ContainsFunc(others, func(r data.Routing) bool { return r.Digest() == peer.Digest }) {
-			return data.Routing{}, errors.New("it does not answer through the masters")
-		}
-	}
+// BeginUnlistedAddition is [Moves.BeginAddition] for a proxy to which the backend lists no other, as
+// just after its restart. If its patterns are no addition, it starts with them, and status reports that.
+func (m *Moves) BeginUnlistedAddition() {
+	siblings, _ := m.beginRollout(unlistedWait) // the data backend must not depend on the masters
+	_ = m.addPatterns(siblings)
+}
+
+// beginRollout begins to follow the application's other proxies, and returns their routings.
+func (m *Moves) beginRollout(patience time.Duration) ([]data.Routing, error) {
+	p, r := m.peers.Load(), newRollout()
+	p.rollout.Store(r)
+	siblings, _, err := p.askSiblings(patience)
+	r.inherit(siblings)
+	return routingsOf(siblings), err
+}
+
+// addPatterns makes the patterns pending that are not in force on all of some proxies.
+func (m *Moves) addPatterns(others []data.Routing) error {
 	own := m.Routing()
 	previous := own
 	for _, other := range others {
 		if !own.Includes(other) { // a pending pattern counts, because a proxy that has stopped may have activated it
-			return data.Routing{}, errors.New("this proxy removes a pattern or changes --data-keys")
+			return errors.New("this proxy removes a pattern or changes --data-keys")
 		}
 		missing := previous.PatternsBeyond(other.InForce())
 		previous.LockKeys = slices.DeleteFunc(slices.Clone(previous.LockKeys), func(p string) bool { return slices.Contains(missing, p) })
 	}
-	if len(previous.LockKeys) == 0 && len(own.LockKeys) > 0 { // a scan can miss short locks, and all of them would fail
-		return data.Routing{}, errors.New("it has no lock patterns yet")
+	switch {
+	case previous.Digest() == own.Digest():
+	case len(previous.LockKeys) == 0: // a scan can miss short locks, and all of them would fail
+		return errors.New("it has no lock patterns yet")
+	default:
+		m.AddPatterns(previous.LockKeys)
 	}
-	return previous, nil
-}
-
-// applicationRoutings returns those of the application's other proxies, and whether every proxy has answered.
-func (m *Moves) applicationRoutings() (routings []data.Routing, complete bool, err error) {
-	answers, complete, err := m.peers.Load().ask()
-	own := m.Routing().Application
-	for _, answer := range answers {
-		if answer.Application == own {
-			routings = append(routings, answer.Routing)
-		}
-	}
-	return routings, complete, err
+	return nil
 }
 
 // obstacle is why patterns are still pending.
@@ -101,23 +112,27 @@ type obstacle struct {
 	keys string // the pending keys on the backend, see [data.Left]
 }
 
+func newObstacle(problem, action string) *obstacle { return &obstacle{Hazard: Hazard{problem, action}} }
+
 var (
-	unfinishedRollout = &obstacle{Hazard: Hazard{"Another proxy has different patterns.",
-		"Restart the other proxies with the same patterns, or remove the new ones here. If they serve different applications, set --application."}}
-	silentProxy = &obstacle{Hazard: Hazard{"Another proxy does not answer through the masters.",
-		"Restore or stop that proxy. A failed host counts until the masters close its connections."}}
-	scanUnderWay = &obstacle{Hazard: Hazard{"The proxy is checking that the data backend has none of them.", "Wait for the check to end."}}
+	scanUnderWay      = newObstacle("The proxy is checking that the data backend has none of them.", "Wait for the check to end before you restart another proxy.")
+	unfinishedRollout = newObstacle("Another proxy has different patterns.",
+		"Restart the other proxies with the same patterns, or remove the new ones here. If they serve different applications, set --application.")
+	silentProxy = newObstacle("Another proxy does not answer through the masters.",
+		"Restore or stop that proxy. A failed host counts until the masters close its connections.")
 )
 
 func backendObstacle(err error) *obstacle {
-	return &obstacle{Hazard: Hazard{fmt.Sprintf("The data backend cannot be checked: %v.", err), finding.RestoreBackend}}
+	return newObstacle(fmt.Sprintf("The data backend cannot be checked: %v.", err), finding.RestoreBackend)
 }
 
 // completeAddition activates the pending patterns as soon as that is safe.
 func (m *Moves) completeAddition(ctx context.Context, log *slog.Logger) {
-	for m.HasPendingPatterns() && ctx.Err() == nil {
-		found, pause := m.findObstacle(ctx)
-		if found != nil {
+	if p := m.peers.Load(); p != nil {
+		defer p.rollout.Store(nil)
+	}
+	for a := (addition{Moves: m}); m.HasPendingPatterns() && ctx.Err() == nil; {
+		if found, pause := a.findObstacle(ctx); found != nil {
 			m.findings.obstacle.Store(found)
 			dial.Pause(ctx, pause)
 			continue
@@ -128,44 +143,65 @@ func (m *Moves) completeAddition(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// findObstacle returns nil if the pending patterns may become active, and otherwise when to check again.
-func (m *Moves) findObstacle(ctx context.Context) (_ *obstacle, pause time.Duration) {
-	if t := m.Present(); t != nil && t.Place() == membership.OnData { // REDLOCK MOVE MASTERS compares the patterns
+// addition is the state of [Moves.completeAddition].
+type addition struct {
+	*Moves
+	seenFree bool // the last scan has found no pending key
+}
+
+// findObstacle returns nil if the patterns may become active, and otherwise when to check again. It also scans
+// before the rollout is complete, so that the operator learns of a key while the rollout can be reverted.
+func (a *addition) findObstacle(ctx context.Context) (_ *obstacle, pause time.Duration) {
+	if t := a.Present(); t != nil && t.Place() == membership.OnData { // REDLOCK MOVE MASTERS compares the patterns
 		return nil, 0
 	}
-	if found := m.findOtherPatterns(ctx); found != nil {
-		return found, recheckInterval
+	otherPatterns := a.findOtherPatterns(ctx)
+	if a.seenFree {
+		if otherPatterns != nil {
+			return otherPatterns, recheckInterval
+		}
+		a.findings.obstacle.Store(scanUnderWay)
 	}
-	if last := m.findings.obstacle.Load(); last == unfinishedRollout || last == silentProxy {
-		m.findings.obstacle.Store(scanUnderWay)
+	onBackend, pause := a.findPendingKeys(ctx)
+	if a.seenFree = onBackend == nil; a.seenFree {
+		return otherPatterns, recheckInterval
 	}
+	return onBackend, pause
+}
+
+// findPendingKeys returns nil if the backend has no pending key, and otherwise when to scan again.
+func (m *Moves) findPendingKeys(ctx context.Context) (_ *obstacle, pause time.Duration) {
 	begun := time.Now()
 	switch keys, err := m.PendingKeys(ctx); {
 	case err != nil:
 		return backendObstacle(err), rescanSoon
 	case keys != "":
-		return &obstacle{Hazard{"The data backend has such keys.",
-			"Wait until they expire, or run REDLOCK MOVE DATA CARRY and then REDLOCK MOVE MASTERS CARRY."}, keys}, max(rescanSoon, time.Since(begun)*pendingScanPace)
+		const action = "Wait until they expire, revert the rollout while an old proxy runs, or run REDLOCK MOVE DATA CARRY and then REDLOCK MOVE MASTERS CARRY."
+		return &obstacle{Hazard{"The data backend has such keys.", action}, keys}, max(rescanSoon, pendingScanPace*time.Since(begun))
 	}
 	return nil, 0
 }
 
 // findOtherPatterns returns nil if every proxy of the application is known to have this one's patterns.
 func (m *Moves) findOtherPatterns(ctx context.Context) *obstacle {
-	own := m.Routing().Digest()
-	others, complete, _ := m.applicationRoutings() // an error leaves the answers incomplete
-	if slices.ContainsFunc(others, func(r data.Routing) bool { return r.Digest() != own }) {
+	p, own := m.peers.Load(), m.Routing().Digest()
+	siblings, complete, _ := p.askSiblings(answersAwaited) // an error leaves the answers incomplete
+	if slices.ContainsFunc(siblings, func(i introduction) bool { return i.Digest() != own }) {
 		return unfinishedRollout
 	}
 	if !complete {
 		return silentProxy
 	}
 	serving, err := m.ServingPeers(ctx)
-	if err != nil {
+	if _, denied := errors.AsType[*data.DeniedError](err); err != nil && !denied {
 		return backendObstacle(err)
 	}
 	if slices.ContainsFunc(serving, func(p roster.Peer) bool { return p.Digest != own }) {
 		return unfinishedRollout
+	}
+	if names := p.rollout.Load().awaited(); len(names) > 0 {
+		return newObstacle(fmt.Sprintf("The proxy %.100q had different patterns, and has crashed or is cut off.", names[0]),
+			"Restart it with the same patterns. If it has stopped for good, run REDLOCK MOVE MASTERS.")
 	}
 	return nil
 }
@@ -174,10 +210,10 @@ func pendingPatterns(r data.Routing) string { return strings.Join(r.PatternsBeyo
 
 // pendingFinding returns the zero finding if no pattern is pending.
 func (m *Moves) pendingFinding() health.Finding {
-	found := m.findings.obstacle.Load()
-	if found == nil || !m.HasPendingPatterns() {
+	if !m.HasPendingPatterns() {
 		return health.Finding{}
 	}
+	found := cmp.Or(m.findings.obstacle.Load(), scanUnderWay)
 	return health.Finding{
 		Name: finding.LockKeysPending, Severity: health.Warning, Action: found.Action, State: found.Action,
 		Problem: fmt.Sprintf("Commands on keys that match only the added --lock-keys %.200q fail for now. %s", pendingPatterns(m.Routing()), found.Problem),

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/proxy/internal/data"
@@ -31,15 +32,25 @@ type introduction struct {
 	Usage    movable.Report `json:",omitzero"`
 	Wanted   []string       `json:",omitempty"` // SHA1 of scripts that a proxy lacks
 	data.Routing
+
+	// These are for a [rollout].
+	Proxy    string   // the sender's name
+	Sent     int64    // in Unix nanoseconds
+	Leaving  bool     `json:",omitempty"` // it serves no more clients
+	Awaited  []string `json:",omitempty"`
+	Confirms bool     `json:",omitempty"` // see [peers.confirmRollout]
 }
 
 func (i introduction) Header() (id string, isQuestion bool) { return i.ID, i.Question }
 
 // peers knows the routings of the other proxies that have a data backend.
 type peers struct {
+	name        string // of this proxy
 	redis       *data.Redis
 	coordinator *coordinator
 	channel     *inquiry.Channel[introduction]
+	rollout     atomic.Pointer[rollout] // nil once no pattern is pending
+	leaving     atomic.Bool
 
 	mu    sync.Mutex
 	heard map[string]data.Routing // since all proxies last answered; they stand in for a silent one
@@ -47,12 +58,15 @@ type peers struct {
 
 // Join makes this proxy known to the others on the bus. Until then, [Moves.Move] assumes that all
 // proxies route alike. It may be repeated.
-func (m *Moves) Join(bus *pubsub.Bus) {
+func (m *Moves) Join(bus *pubsub.Bus, name string) {
 	if m.peers.Load() != nil {
 		return
 	}
-	p := &peers{redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
+	p := &peers{name: name, redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
+		if question.Confirms {
+			p.rollout.Load().forget()
+		}
 		p.note(false, question)
 		p.coordinator.offer(question.Wanted)
 		return p.introduce(question.ID, false)
@@ -62,9 +76,15 @@ func (m *Moves) Join(bus *pubsub.Bus) {
 }
 
 func (p *peers) introduce(id string, question bool) introduction {
-	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
-	return introduction{ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing()}
+	_ = p.redis.AwaitCommands()   // and with them the run ID; the address is compared without it
+	sent := time.Now().UnixNano() // before leaving is read, so that a farewell is always the later message
+	return introduction{
+		ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing(),
+		Proxy: p.name, Sent: sent, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(),
+	}
 }
+
+func (p *peers) question() introduction { return p.introduce(rand.Text(), true) }
 
 // ask returns the answers of the other proxies, and whether all have answered. A nil p has none.
 // Before they answer, they send the wanted scripts that they have to all proxies.
@@ -72,9 +92,13 @@ func (p *peers) ask(wanted ...string) (answers []introduction, complete bool, er
 	if p == nil {
 		return nil, true, nil
 	}
-	question := p.introduce(rand.Text(), true)
+	question := p.question()
 	question.Wanted = wanted
-	answers, complete, err = p.channel.Ask(question, answersAwaited)
+	return p.send(question, answersAwaited)
+}
+
+func (p *peers) send(question introduction, patience time.Duration) (answers []introduction, complete bool, err error) {
+	answers, complete, err = p.channel.Ask(question, patience)
 	if err != nil {
 		return nil, false, fmt.Errorf("cannot ask the other proxies for their data backends: %w", err)
 	}
@@ -89,7 +113,11 @@ func (p *peers) note(complete bool, from ...introduction) {
 	if complete {
 		clear(p.heard)
 	}
+	own := p.redis.Routing()
 	for _, i := range from {
+		if own.IsSibling(i.Routing) {
+			p.rollout.Load().note(&i, own.Digest())
+		}
 		if len(p.heard) < maxRoutings {
 			p.heard[fmt.Sprintf("%q", i.Routing)] = i.Routing
 		}

@@ -62,7 +62,7 @@ type unreadGroups struct {
 
 const (
 	maxUnreadMemory    = 8 << 20
-	memoryPerCandidate = 128 // besides its name and tokens
+	memoryPerCandidate = 128 // besides its name
 )
 
 func (u *unreadGroups) postpone(g *listedGroup) {
@@ -75,9 +75,6 @@ func (u *unreadGroups) postpone(g *listedGroup) {
 		}
 		u.candidates++
 		u.memory += memoryPerCandidate + len(c.name)
-		for _, l := range c.locks {
-			u.memory += len(l.Key) + len(l.Token)
-		}
 	}
 }
 
@@ -87,16 +84,20 @@ func (s *scan) resolveGroups(groups []listedGroup, heads [][]replica.Head, yield
 	if err != nil {
 		return err
 	}
+	// A group forgets that it has made a lock void soon after the lock's copies are deleted, so
+	// it must be read right after them.
+	urgent := false
 	for k := range groups {
 		g := &groups[k]
 		g.size = values[k].Size
 		if contents := s.chosenContents(heads, k, &values[k]); contents == nil || contents.Pending() {
 			s.unread.postpone(g)
+			urgent = urgent || slices.ContainsFunc(g.candidates, func(c candidate) bool { return len(c.locks) > 0 })
 		} else if err := yield(s.keysAt(g, contents)...); err != nil {
 			return err
 		}
 	}
-	if s.unread.memory > maxUnreadMemory {
+	if urgent || s.unread.memory > maxUnreadMemory {
 		return s.readUnread(yield)
 	}
 	return nil

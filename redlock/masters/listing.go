@@ -47,7 +47,8 @@ func (c *Cluster) Scan(ctx context.Context, db int, from uint64, f KeyFilter) (k
 }
 
 // Count returns for how many keys of a database counts is true. It needs time in proportion
-// to the number of keys, and bounded memory. If a master fails, it starts over.
+// to the number of keys, and memory only for those on which the masters differ. If a master
+// fails, it starts over.
 func (c *Cluster) Count(ctx context.Context, db int, counts func(key string) bool) (n int64, err error) {
 	err = c.listIn(ctx, c.listing, db, KeyFilter{}, func(ctx context.Context, d *keyscan.Directory) (err error) {
 		n, err = d.Count(ctx, counts)

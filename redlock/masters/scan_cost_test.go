@@ -3,6 +3,8 @@ package masters
 import (
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -90,4 +92,30 @@ func TestScanDoesNotReadALargeGroupForEachPage(t *testing.T) {
 	if most := 5 * len(servers) * tagged * size; sent > most {
 		t.Errorf("the scan read %d bytes, want at most %d", sent, most)
 	}
+}
+
+func TestTypesOfStringsTakeOneRoundTrip(t *testing.T) {
+	t.Parallel()
+	c, servers, _ := openUnscrubbed(t)
+	fillServers(1, servers...)
+	l, err := c.databases[0].directory().Members[0].OpenLister(t.Context(), t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := &l.(*serverLister).own.Conn
+	counter := &writeCounter{Conn: conn.Conn}
+	conn.Conn = counter
+	if types, err := l.Types([]string{"k1", "k2"}); err != nil || !slices.Equal(types, []string{"string", "none"}) || counter.writes != 1 {
+		t.Errorf("got %q, %v after %d writes; want string and none after one", types, err, counter.writes)
+	}
+}
+
+type writeCounter struct {
+	net.Conn
+	writes int
+}
+
+func (c *writeCounter) Write(b []byte) (int, error) {
+	c.writes++
+	return c.Conn.Write(b)
 }

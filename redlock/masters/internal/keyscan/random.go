@@ -24,7 +24,7 @@ func (d *Directory) Random(ctx context.Context, visible func(key string) bool) (
 		if err := s.sample(visible, offer); err != nil || picked.seen > 0 {
 			return err
 		}
-		return s.all(s.skipPresent, offer) // the sample may have only deleted keys and groups
+		return s.all(s.skipRepeated(), offer) // the sample may have only deleted keys and groups
 	})
 	if err != nil || picked.seen == 0 {
 		return "", false, err

@@ -54,6 +54,9 @@ const (
 // TypeExpired stands for a string that has only its padding left.
 const TypeExpired = "expired"
 
+// Gone is what PTTL answers for a key that does not exist.
+const Gone = -2
+
 // InlineBytes is the size of the largest group that is decoded from a master's copy. A larger
 // one is read through the register.
 const InlineBytes = 4 << 10

@@ -23,7 +23,7 @@ func (s *Server) checkPatterns(ctx context.Context) error {
 	if s.data == nil || s.cfg.EmbeddedMasters > 0 { // embedded masters share no phase
 		return nil
 	}
-	peers, err := s.data.ServingPeers(ctx)
+	peers, silent, err := s.data.ListPeers(ctx)
 	if err != nil && ctx.Err() == nil { // locks must not depend on the backend
 		s.cfg.Logger.Warn("starting without comparing --lock-keys with the running proxies", "error", err)
 	}
@@ -32,8 +32,11 @@ func (s *Server) checkPatterns(ctx context.Context) error {
 	}
 	if len(peers) == 0 {
 		s.moves.Join(s.cfg.Locks.Bus(), s.cfg.name())
-		s.moves.BeginUnlistedAddition()
-		return nil
+		// A silent proxy has died if the masters have closed its connections. Otherwise it may only be paused.
+		if allAnswered := s.moves.BeginUnlistedAddition(ctx); allAnswered || len(silent) == 0 || s.data.HasMatch(silent) {
+			return nil
+		}
+		peers = silent
 	}
 	conflict := fmt.Sprintf("not starting: the proxy that connects to the data backend from %.100q has other --lock-keys or --data-keys, "+
 		"so a lock could have two holders", peers[0].Address)

@@ -1,12 +1,14 @@
 package e2e
 
 import (
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 
 	pendingKey      = "-UNAVAILABLE redlock-proxy: this key's pattern is being added to --lock-keys"
 	patternsDiffer  = "Another proxy has different patterns."
-	hasVanished     = "has crashed or is cut off."
+	hasVanished     = "was killed or is cut off."
 	backendHasAdded = "The data backend has such keys."
 )
 
@@ -66,6 +68,7 @@ func TestRollingRestartAddsAPattern(t *testing.T) {
 	// The last old proxy has granted the new key, so its holder must be waited for.
 	expect(t, dial(t, old.Addr), "+OK", acquire("cron:job", "early", lockTTL)...)
 	expect(t, c, `["cron:job"]`, "KEYS", "cron:*")
+	awaitObstacle(t, first, backendHasAdded)
 	stopGracefully(t, old)
 	awaitObstacle(t, first, backendHasAdded)
 	awaitReplyParts(t, first, "REDLOCK STATUS", `match the added patterns: 1, including "cron:job"`)
@@ -155,12 +158,47 @@ func TestAddedPatternWaitsForAnOldProxyThatTheBackendDoesNotList(t *testing.T) {
 	awaitObstacle(t, p, "Another proxy does not answer")
 	old.Kill()
 	awaitObstacle(t, p, hasVanished)
-	again, err := harness.StartProxyAs(old.Addr, old.Metrics, binary, "--listen", old.Addr, "--metrics-addr", old.Metrics,
-		"--masters", strings.Join(m.addrs(), ","), "--data", backend.Addr(), "--lock-keys", newPatterns)
-	noError(t, err)
-	t.Cleanup(again.Kill)
+	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS", "no longer wait")
 	awaitActive(t, p)
-	awaitActive(t, again)
+}
+
+func TestSecondAdditionDuringTheFirstNeedsNoConfirmation(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns)
+	awaitAnnounced(t, backend, 1)
+	first := startWithPatterns(t, m, backend, newPatterns)
+	second := startWithPatterns(t, m, backend, newPatterns+",job:*")
+	stopGracefully(t, old)
+	stopGracefully(t, first)
+	awaitActive(t, second)
+}
+
+func TestProxyOfAnotherBackendAtTheSameAddressMakesNoPatternPending(t *testing.T) {
+	t.Parallel()
+	m, backend, other := startMasters(t, 3), startBackend(t), startBackend(t)
+	relays, addrs := relayed(t, masters{other})
+	startProxy(t, m, "--data", addrs[0], "--lock-keys", oldPatterns)
+	awaitAnnounced(t, other, 1)
+	relays[0].Retarget(backend.Addr()) // existing connections stay
+	p := startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns)
+	expect(t, dial(t, p.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
+}
+
+func TestRolloutStopsBesideAProxyThatIsPausedForLong(t *testing.T) {
+	tier.Set(t, tier.Variants) // the backend's list counts a proxy as serving for 30 s
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns, "--application", "shop")
+	awaitAnnounced(t, backend, 1)
+	old.Signal(syscall.SIGSTOP)
+	longIdle := regexp.MustCompile(`name=redlock-proxy:\S+ age=\d+ idle=(3[1-9]|[4-9]\d)`)
+	eventually(t, 2*time.Minute, func() error {
+		return errorUnless(longIdle.MatchString(do(t, backend.Addr(), "CLIENT", "LIST")), "not idle")
+	})
+	if out := wantStartRefused(t, m, backend, "--lock-keys", newPatterns); !strings.Contains(out, "does not answer") {
+		t.Errorf("the silent proxy is not mentioned: %s", out)
+	}
 }
 
 func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {

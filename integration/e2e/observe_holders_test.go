@@ -187,3 +187,24 @@ func TestTokenHashDependsOnTheQuorum(t *testing.T) {
 		t.Errorf("the hash is %s in another quorum too, so anyone can try tokens against it", got)
 	}
 }
+
+func TestTheReadmesReleaseOfARedissonLock(t *testing.T) {
+	t.Parallel()
+	var command []string
+	for _, b := range blocksOf(t, "../../docs/troubleshooting.md") {
+		if strings.Contains(b.lines[0], "hkeys") {
+			command = shellWords(b.lines[1])[3:]
+		}
+	}
+	p := startProxy(t, startMasters(t, 3))
+	c, waiter := dial(t, p.Addr), dial(t, p.Addr)
+	on(t, waiter, "SUBSCRIBE", "redisson_lock__channel:{order:7777}")
+	expect(t, c, ":1", "EVAL", reentrantLock, "1", "order:7777", "uuid:1", lockTTL)
+	expect(t, c, ":0", command...)
+	command[len(command)-1] = "uuid:1"
+	expect(t, c, ":1", command...)
+	expect(t, c, ":0", "EXISTS", "order:7777")
+	if message, err := waiter.Read(); err != nil || !strings.HasSuffix(message, ` "0"]`) {
+		t.Errorf("the waiter got %s, %v", message, err)
+	}
+}

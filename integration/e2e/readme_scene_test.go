@@ -79,10 +79,20 @@ func startFlags(command string) []string {
 	return strings.Fields(strings.TrimPrefix(strings.TrimPrefix(command, "go run ."), "redlock-proxy"))
 }
 
+var shellWord = regexp.MustCompile(`"([^"]*)"|(\S+)`)
+
+// shellWords splits a command at the spaces outside double quotes.
+func shellWords(command string) (words []string) {
+	for _, m := range shellWord.FindAllStringSubmatch(command, -1) {
+		words = append(words, m[1]+m[2])
+	}
+	return words
+}
+
 func (s *scene) run(t *testing.T, command string, want []string) {
 	t.Helper()
 	t.Log(command)
-	words := strings.Fields(command)
+	words := shellWords(command)
 	switch {
 	case strings.HasPrefix(command, "redis-cli -p 6380 "):
 		s.redisCLI(t, words[3:], want)

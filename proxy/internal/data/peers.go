@@ -36,15 +36,15 @@ func (r *Redis) self() roster.Proxy {
 	return self
 }
 
-// ServingPeers returns the application's proxies that the backend lists. That includes this one
+// ListPeers is [roster.Proxy.Siblings] for the backend's clients. That includes this one
 // once [Redis.WatchPeers] has announced it.
-func (r *Redis) ServingPeers(ctx context.Context) (peers []roster.Peer, err error) {
+func (r *Redis) ListPeers(ctx context.Context) (serving, silent []roster.Peer, err error) {
 	err = withConn(ctx, r.openTracked, func(c *dial.Conn) error {
 		list, err := require(c, "CLIENT", "LIST")
-		peers = r.self().Serving(list.Text)
+		serving, silent = r.self().Siblings(list.Text)
 		return err
 	})
-	return peers, err
+	return serving, silent, err
 }
 
 // HasMatch is [roster.Proxy.HasMatch] for this proxy.

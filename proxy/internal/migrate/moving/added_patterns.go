@@ -35,6 +35,8 @@ const (
 	startScanTime = 5 * time.Second
 	// unlistedWait is how long a starting proxy waits for proxies that the backend does not list.
 	unlistedWait = time.Second
+	// noticeTime is how long a proxy may need to learn the run ID of a backend that has restarted.
+	noticeTime = 2 * time.Second
 	// pendingScanPace is shorter than scanPace, because clients get errors until the next scan.
 	pendingScanPace = 4
 )
@@ -42,7 +44,7 @@ const (
 // BeginAddition makes the patterns pending that the serving proxies do not have in force. Its error
 // says why this proxy's patterns need a migration instead. It needs [Moves.Join].
 func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error {
-	siblings, err := m.beginRollout(answersAwaited)
+	siblings, _, err := m.beginRollout(answersAwaited)
 	if err != nil {
 		return err
 	}
@@ -70,19 +72,35 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 }
 
 // BeginUnlistedAddition is [Moves.BeginAddition] for a proxy to which the backend lists no other, as
-// just after its restart. If its patterns are no addition, it starts with them, and status reports that.
-func (m *Moves) BeginUnlistedAddition() {
-	siblings, _ := m.beginRollout(unlistedWait) // the data backend must not depend on the masters
+// just after its restart. If its patterns are no addition, it starts with them. It reports whether every
+// proxy has answered.
+func (m *Moves) BeginUnlistedAddition(ctx context.Context) (complete bool) {
+	siblings, complete, _ := m.beginRollout(unlistedWait) // the data backend must not depend on the masters
+	own := m.Routing()
+	elsewhere := func(r data.Routing) bool { return !own.SharesBackend(r) }
+	if slices.ContainsFunc(siblings, func(r data.Routing) bool { return elsewhere(r) && r.Digest() != own.Digest() }) {
+		// Either it has not noticed the restart yet, or the address leads to another server on its host.
+		dial.Pause(ctx, noticeTime)
+		siblings, complete, _ = m.beginRollout(unlistedWait)
+		siblings = slices.DeleteFunc(siblings, elsewhere)
+	}
 	_ = m.addPatterns(siblings)
+	return complete
 }
 
 // beginRollout begins to follow the application's other proxies, and returns their routings.
-func (m *Moves) beginRollout(patience time.Duration) ([]data.Routing, error) {
-	p, r := m.peers.Load(), newRollout()
+func (m *Moves) beginRollout(patience time.Duration) (routings []data.Routing, complete bool, err error) {
+	p := m.peers.Load()
+	r := &rollout{seen: map[process]bool{p.self: false}}
 	p.rollout.Store(r)
-	siblings, _, err := p.askSiblings(patience)
-	r.inherit(siblings)
-	return routingsOf(siblings), err
+	siblings, complete, err := p.askSiblings(patience)
+	for _, sibling := range siblings {
+		routings = append(routings, sibling.Routing)
+		for _, awaited := range sibling.Awaited { // it may have disappeared before this proxy started
+			r.await(awaited)
+		}
+	}
+	return routings, complete, err
 }
 
 // addPatterns makes the patterns pending that are not in force on all of some proxies.
@@ -118,6 +136,8 @@ var (
 	scanUnderWay      = newObstacle("The proxy is checking that the data backend has none of them.", "Wait for the check to end before you restart another proxy.")
 	unfinishedRollout = newObstacle("Another proxy has different patterns.",
 		"Restart the other proxies with the same patterns, or remove the new ones here. If they serve different applications, set --application.")
+	keysOnBackend = Hazard{"The data backend has such keys.",
+		"Wait until they expire, revert the rollout while an old proxy runs, or run REDLOCK MOVE DATA CARRY and then REDLOCK MOVE MASTERS CARRY."}
 	silentProxy = newObstacle("Another proxy does not answer through the masters.",
 		"Restore or stop that proxy. A failed host counts until the masters close its connections.")
 )
@@ -146,40 +166,35 @@ func (m *Moves) completeAddition(ctx context.Context, log *slog.Logger) {
 // addition is the state of [Moves.completeAddition].
 type addition struct {
 	*Moves
-	seenFree bool // the last scan has found no pending key
+	freeUntil time.Time // when to scan again during the rollout, after a scan has found no pending key
 }
 
 // findObstacle returns nil if the patterns may become active, and otherwise when to check again. It also scans
 // before the rollout is complete, so that the operator learns of a key while the rollout can be reverted.
-func (a *addition) findObstacle(ctx context.Context) (_ *obstacle, pause time.Duration) {
+func (a *addition) findObstacle(ctx context.Context) (found *obstacle, pause time.Duration) {
 	if t := a.Present(); t != nil && t.Place() == membership.OnData { // REDLOCK MOVE MASTERS compares the patterns
 		return nil, 0
 	}
 	otherPatterns := a.findOtherPatterns(ctx)
-	if a.seenFree {
+	begun := time.Now()
+	if begun.Before(a.freeUntil) {
 		if otherPatterns != nil {
 			return otherPatterns, recheckInterval
 		}
 		a.findings.obstacle.Store(scanUnderWay)
 	}
-	onBackend, pause := a.findPendingKeys(ctx)
-	if a.seenFree = onBackend == nil; a.seenFree {
+	keys, err := a.PendingKeys(ctx)
+	switch took := time.Since(begun); {
+	case err != nil:
+		found, pause = backendObstacle(err), rescanSoon
+	case keys != "":
+		found, pause = &obstacle{keysOnBackend, keys}, max(rescanSoon, pendingScanPace*took)
+	default:
+		a.freeUntil = time.Now().Add(max(rescanSoon, scanPace*took))
 		return otherPatterns, recheckInterval
 	}
-	return onBackend, pause
-}
-
-// findPendingKeys returns nil if the backend has no pending key, and otherwise when to scan again.
-func (m *Moves) findPendingKeys(ctx context.Context) (_ *obstacle, pause time.Duration) {
-	begun := time.Now()
-	switch keys, err := m.PendingKeys(ctx); {
-	case err != nil:
-		return backendObstacle(err), rescanSoon
-	case keys != "":
-		const action = "Wait until they expire, revert the rollout while an old proxy runs, or run REDLOCK MOVE DATA CARRY and then REDLOCK MOVE MASTERS CARRY."
-		return &obstacle{Hazard{"The data backend has such keys.", action}, keys}, max(rescanSoon, pendingScanPace*time.Since(begun))
-	}
-	return nil, 0
+	a.freeUntil = time.Time{}
+	return found, pause
 }
 
 // findOtherPatterns returns nil if every proxy of the application is known to have this one's patterns.
@@ -192,16 +207,16 @@ func (m *Moves) findOtherPatterns(ctx context.Context) *obstacle {
 	if !complete {
 		return silentProxy
 	}
-	serving, err := m.ServingPeers(ctx)
+	serving, _, err := m.ListPeers(ctx)
 	if _, denied := errors.AsType[*data.DeniedError](err); err != nil && !denied {
 		return backendObstacle(err)
 	}
 	if slices.ContainsFunc(serving, func(p roster.Peer) bool { return p.Digest != own }) {
 		return unfinishedRollout
 	}
-	if names := p.rollout.Load().awaited(); len(names) > 0 {
-		return newObstacle(fmt.Sprintf("The proxy %.100q had different patterns, and has crashed or is cut off.", names[0]),
-			"Restart it with the same patterns. If it has stopped for good, run REDLOCK MOVE MASTERS.")
+	if awaited := p.rollout.Load().awaited(); len(awaited) > 0 {
+		return newObstacle(fmt.Sprintf("The proxy %.100q had different patterns, and was killed or is cut off.", cmp.Or(awaited[0].Name, "unknown")),
+			"Make sure that no proxy runs with other patterns, then run REDLOCK MOVE MASTERS on this proxy to confirm that.")
 	}
 	return nil
 }

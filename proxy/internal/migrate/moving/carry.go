@@ -259,17 +259,14 @@ func (m *Moves) checkProxies(to membership.Phase) (seen seenScripts, err error) 
 }
 
 // checkArrived reports lock keys that the backend has although locks are on the masters, as after a
-// start that skipped REDLOCK MOVE DATA. Without any, the command confirms a [rollout].
+// start that skipped REDLOCK MOVE DATA.
 func (m *Moves) checkArrived(ctx context.Context, at membership.Phase) error {
 	if at != membership.OnMasters {
 		return nil
 	}
 	left, err := m.left(ctx, at, []data.Routing{m.Routing()})
-	if err != nil {
+	if err != nil || left == "" {
 		return err
-	}
-	if left == "" {
-		return m.peers.Load().confirmRollout()
 	}
 	return fmt.Errorf("locks are acquired on the masters, but the data backend has keys that match --lock-keys (%s). "+
 		"Make all clients use the proxies, run REDLOCK MOVE DATA CARRY, then repeat this command", left)

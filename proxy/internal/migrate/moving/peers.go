@@ -34,18 +34,17 @@ type introduction struct {
 	data.Routing
 
 	// These are for a [rollout].
-	Proxy    string   // the sender's name
-	Sent     int64    // in Unix nanoseconds
-	Leaving  bool     `json:",omitempty"` // it serves no more clients
-	Awaited  []string `json:",omitempty"`
-	Confirms bool     `json:",omitempty"` // see [peers.confirmRollout]
+	Sender   process
+	Leaving  bool      `json:",omitempty"` // it serves no more clients
+	Awaited  []process `json:",omitempty"`
+	Confirms bool      `json:",omitempty"` // see [peers.confirmRollout]
 }
 
 func (i introduction) Header() (id string, isQuestion bool) { return i.ID, i.Question }
 
 // peers knows the routings of the other proxies that have a data backend.
 type peers struct {
-	name        string // of this proxy
+	self        process
 	redis       *data.Redis
 	coordinator *coordinator
 	channel     *inquiry.Channel[introduction]
@@ -62,11 +61,8 @@ func (m *Moves) Join(bus *pubsub.Bus, name string) {
 	if m.peers.Load() != nil {
 		return
 	}
-	p := &peers{name: name, redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
+	p := &peers{self: process{name, rand.Text()}, redis: m.Redis, coordinator: m.coordinator, heard: map[string]data.Routing{}}
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
-		if question.Confirms {
-			p.rollout.Load().forget()
-		}
 		p.note(false, question)
 		p.coordinator.offer(question.Wanted)
 		return p.introduce(question.ID, false)
@@ -76,11 +72,10 @@ func (m *Moves) Join(bus *pubsub.Bus, name string) {
 }
 
 func (p *peers) introduce(id string, question bool) introduction {
-	_ = p.redis.AwaitCommands()   // and with them the run ID; the address is compared without it
-	sent := time.Now().UnixNano() // before leaving is read, so that a farewell is always the later message
+	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
 	return introduction{
 		ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing(),
-		Proxy: p.name, Sent: sent, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(),
+		Sender: p.self, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(),
 	}
 }
 
@@ -113,11 +108,8 @@ func (p *peers) note(complete bool, from ...introduction) {
 	if complete {
 		clear(p.heard)
 	}
-	own := p.redis.Routing()
 	for _, i := range from {
-		if own.IsSibling(i.Routing) {
-			p.rollout.Load().note(&i, own.Digest())
-		}
+		p.follow(&i)
 		if len(p.heard) < maxRoutings {
 			p.heard[fmt.Sprintf("%q", i.Routing)] = i.Routing
 		}

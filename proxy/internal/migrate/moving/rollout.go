@@ -1,6 +1,8 @@
 package moving
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -13,43 +15,35 @@ const farewellWait = 500 * time.Millisecond
 
 // rollout remembers which proxies a proxy with pending patterns has heard to have other patterns. One
 // that disappears may only be cut off, and would grant the new keys on the backend when it returns. So it
-// is awaited until it says that it stops, a proxy of its name has the patterns, or the operator confirms.
-// A nil rollout remembers nothing.
+// is awaited until it says that it stops, or the operator confirms that. A nil rollout remembers nothing.
 type rollout struct {
-	mu     sync.Mutex
-	latest map[string]sighting // by the proxy's name
+	mu   sync.Mutex
+	seen map[process]bool // true while it is awaited
 }
 
-type sighting struct {
-	sent    int64 // see [introduction.Sent]
-	awaited bool
-}
+// process identifies one run of a proxy. Names need not be unique.
+type process struct{ Name, ID string }
 
-func newRollout() *rollout { return &rollout{latest: map[string]sighting{}} }
-
-// note takes an introduction from a proxy of the application. They can arrive in any order.
-func (r *rollout) note(from *introduction, ownDigest string) {
+// await adds a proxy, unless it has already said that it stops. Messages can arrive in any order.
+func (r *rollout) await(p process) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if from.Sent >= r.latest[from.Proxy].sent {
-		r.latest[from.Proxy] = sighting{from.Sent, !from.Leaving && from.Digest() != ownDigest}
+	if _, known := r.seen[p]; !known {
+		r.seen[p] = true
 	}
 }
 
-// inherit awaits the proxies that others have heard before this one started.
-func (r *rollout) inherit(from []introduction) {
+// dismiss notes that a proxy serves no more clients.
+func (r *rollout) dismiss(p process) {
+	if r == nil {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range from {
-		for _, name := range from[i].Awaited {
-			if _, heard := r.latest[name]; !heard {
-				r.latest[name] = sighting{awaited: true}
-			}
-		}
-	}
+	r.seen[p] = false
 }
 
 // forget ends the wait for all proxies. One that still runs is heard again.
@@ -59,23 +53,36 @@ func (r *rollout) forget() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	clear(r.latest)
+	maps.DeleteFunc(r.seen, func(_ process, awaited bool) bool { return awaited })
 }
 
-// awaited returns the sorted names of the proxies that may still have other patterns.
-func (r *rollout) awaited() (names []string) {
+// awaited returns the proxies that may still have other patterns, sorted by name.
+func (r *rollout) awaited() (all []process) {
 	if r == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for name, s := range r.latest {
-		if s.awaited {
-			names = append(names, name)
+	for p, awaited := range r.seen {
+		if awaited {
+			all = append(all, p)
 		}
 	}
-	slices.Sort(names)
-	return names
+	slices.SortFunc(all, func(a, b process) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// follow passes another proxy's introduction to the rollout.
+func (p *peers) follow(from *introduction) {
+	r, own := p.rollout.Load(), p.redis.Routing()
+	switch {
+	case from.Confirms:
+		r.forget()
+	case from.Leaving:
+		r.dismiss(from.Sender)
+	case own.IsSibling(from.Routing) && from.Digest() != own.Digest():
+		r.await(from.Sender)
+	}
 }
 
 // askSiblings returns the answers of the application's other proxies, and whether every proxy has answered.
@@ -85,23 +92,19 @@ func (p *peers) askSiblings(patience time.Duration) (siblings []introduction, co
 	return slices.DeleteFunc(answers, func(i introduction) bool { return !own.IsSibling(i.Routing) }), complete, err
 }
 
-func routingsOf(all []introduction) (routings []data.Routing) {
-	for i := range all {
-		routings = append(routings, all[i].Routing)
+// confirmRollout passes on the operator's word that the awaited proxies are not merely cut off. It
+// returns a line for the reply, or none if no proxy is awaited.
+func (p *peers) confirmRollout() ([]string, error) {
+	if p == nil || len(p.rollout.Load().awaited()) == 0 {
+		return nil, nil
 	}
-	return routings
-}
-
-// confirmRollout passes on the operator's word that no proxy with other patterns is merely cut off.
-func (p *peers) confirmRollout() error {
-	if p == nil {
-		return nil
-	}
-	p.rollout.Load().forget()
 	question := p.question()
 	question.Confirms = true
-	_, _, err := p.send(question, answersAwaited)
-	return err
+	if _, _, err := p.send(question, answersAwaited); err != nil {
+		return nil, err
+	}
+	p.rollout.Load().forget()
+	return []string{"The added patterns no longer wait for proxies that have disappeared."}, nil
 }
 
 // Leave tells the proxies that have other patterns that this one has stopped serving. A nil m has none.

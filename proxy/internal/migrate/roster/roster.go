@@ -69,10 +69,19 @@ func (p Proxy) peers(clients string) (peers []Peer) {
 	return peers
 }
 
-// Serving returns the serving proxies of the application in a reply to CLIENT LIST.
-func (p Proxy) Serving(clients string) []Peer {
+// Siblings returns the application's proxies in a reply to CLIENT LIST. A silent one has died, or is paused.
+func (p Proxy) Siblings(clients string) (serving, silent []Peer) {
 	own := url.QueryEscape(p.Application)
-	return slices.DeleteFunc(p.peers(clients), func(peer Peer) bool { return peer.application != own || !peer.serves })
+	for _, peer := range p.peers(clients) {
+		switch {
+		case peer.application != own:
+		case peer.serves:
+			serving = append(serving, peer)
+		default:
+			silent = append(silent, peer)
+		}
+	}
+	return serving, silent
 }
 
 // HasMatch reports whether one of some peers has this proxy's patterns, with none of them pending.

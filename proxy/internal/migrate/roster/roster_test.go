@@ -40,7 +40,7 @@ func TestCompare(t *testing.T) {
 		if got := self.Compare(list.String()); !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
 		}
-		if serving := self.Serving(list.String()); (len(serving) > 0 && !self.HasMatch(serving)) != tt.conflicts {
+		if serving, _ := self.Siblings(list.String()); (len(serving) > 0 && !self.HasMatch(serving)) != tt.conflicts {
 			t.Errorf("%s: serving %+v, want a conflict: %v", tt.name, serving, tt.conflicts)
 		}
 	}

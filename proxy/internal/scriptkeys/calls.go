@@ -14,7 +14,11 @@ import (
 // unknown values stand for the rest.
 func (a *analyzer) arguments(exprs []ast.Expr) []value {
 	values := a.list(exprs)
-	if len(exprs) > 0 && values[len(values)-1] == nil {
+	if len(exprs) == 0 {
+		return nil
+	}
+	switch values[len(values)-1].(type) {
+	case nil, varargs:
 		switch exprs[len(exprs)-1].(type) {
 		case *ast.FuncCallExpr, *ast.Comma3Expr:
 			values = append(values, nil, nil, nil)
@@ -79,9 +83,9 @@ func (a *analyzer) inline(f *function, args []value) value {
 		a.complete = false
 		return nil
 	}
-	outer, names := a.returned, f.code.ParList.Names
-	f.running, a.returned = true, nil
-	defer func() { f.running, a.returned = false, outer }()
+	outer, rest, names := a.returned, a.rest, f.code.ParList.Names
+	f.running, a.returned, a.rest = true, nil, first(at(args, len(names)))
+	defer func() { f.running, a.returned, a.rest = false, outer, rest }()
 	a.escape(args[min(len(names), len(args)):]...)
 	a.branch(func() {
 		a.scope = f.scope
@@ -97,14 +101,21 @@ func (a *analyzer) inline(f *function, args []value) value {
 	return nil
 }
 
+// first returns the first value of "...", or any other value itself.
+func first(v value) value {
+	if rest, ok := v.(varargs); ok {
+		return rest.first
+	}
+	return v
+}
+
 // command records the name and the keys of a redis.call.
 func (a *analyzer) command(args []value, caught bool) {
 	if a.dryRun || len(args) == 0 {
 		return
 	}
-	name := single(args[0])
-	a.recordName(name, caught)
-	if name.source == fromArgv && len(a.named) < maxParts {
+	a.recordName(single(first(args[0])), caught)
+	if name := single(args[0]); name.source == fromArgv && len(a.named) < maxParts {
 		a.named = append(a.named, name)
 		return
 	}
@@ -131,15 +142,16 @@ func (a *analyzer) recordName(name part, caught bool) {
 		return
 	}
 	name.text = strings.ToLower(name.text)
-	guards := a.guards
+	guards, when := a.guards, a.when
 	if len(a.commands) >= maxUses { // from here on, each name takes at most two more entries
-		guards = nil
+		guards, when = nil, nil
 	}
 	covers := func(c command) bool {
-		return c.name == name && c.caught == caught && (len(c.guards) == 0 || slices.Equal(c.guards, guards))
+		reached := (len(c.guards) == 0 || slices.Equal(c.guards, guards)) && (c.when == nil || c.when == when)
+		return c.name == name && c.caught == caught && reached
 	}
 	if !slices.ContainsFunc(a.commands, covers) {
-		a.commands = append(a.commands, command{name, guards, caught})
+		a.commands = append(a.commands, command{name, guards, when, caught})
 	}
 }
 

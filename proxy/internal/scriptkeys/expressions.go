@@ -17,6 +17,9 @@ type global string
 // iterator is the result of pairs or ipairs.
 type iterator struct{ table value }
 
+// varargs is "...", of which only the name of a command is followed.
+type varargs struct{ first value }
+
 type function struct {
 	code    *ast.FunctionExpr
 	scope   *variable
@@ -80,6 +83,8 @@ func (a *analyzer) eval(expr ast.Expr) value {
 		return concat(templateOf(a.eval(e.Lhs)), templateOf(a.eval(e.Rhs)))
 	case *ast.RelationalOpExpr:
 		return compare(e.Operator, single(a.eval(e.Lhs)), single(a.eval(e.Rhs)))
+	case *ast.Comma3Expr:
+		return varargs{a.rest}
 	case *ast.FunctionExpr:
 		return &function{code: e, scope: a.scope}
 	case *ast.FuncCallExpr:
@@ -96,7 +101,7 @@ func (a *analyzer) operands(expr ast.Expr) {
 	switch e := expr.(type) {
 	case *ast.LogicalOpExpr:
 		left := a.eval(e.Lhs)
-		a.branch(func() { a.assume(left, e.Operator == "and"); a.escape(left, a.eval(e.Rhs)) })
+		a.branch(func() { a.assume(left, a.formulaOf(e.Lhs), e.Operator == "and"); a.escape(left, a.eval(e.Rhs)) })
 	case *ast.TableExpr:
 		for _, field := range e.Fields {
 			a.escape(a.eval(field.Key), a.eval(field.Value))

@@ -42,6 +42,7 @@ type Script struct {
 	named    []part    // the arguments that name a command
 	lists    bool      // it sees keys that it does not name
 	selects  bool      // it may use another database
+	formulas int       // how many were built
 }
 
 // use is a key that the script may use if all guards hold.
@@ -50,10 +51,11 @@ type use struct {
 	guards []guard
 }
 
-// command is a command that the script may run if all guards hold.
+// command is a command that the script may run if all guards and conditions hold.
 type command struct {
 	name   part // a literal is in lower case
 	guards []guard
+	when   *condition
 	caught bool // its error does not end the script
 }
 
@@ -110,7 +112,7 @@ func (s *Script) Size() (size int) {
 	for _, c := range s.commands {
 		size += partSize * (2 + 2*len(c.guards))
 	}
-	return size
+	return size + partSize*s.formulas
 }
 
 // MayRun reports whether the script may run a command whose name matches.
@@ -126,7 +128,7 @@ func (s *Script) FindCommand(keys, argv [][]byte, matches func(name []byte, caug
 		if slices.ContainsFunc(command.guards, c.violates) {
 			continue
 		}
-		if name, ok := c.expand(nil, template{command.name}); ok && matches(name, command.caught) {
+		if name, ok := c.expand(nil, template{command.name}); ok && matches(name, command.caught) && !c.excludes(command.when) {
 			return name
 		}
 	}
@@ -213,6 +215,7 @@ func (s *Script) eachUse(buf []byte, keys, argv [][]byte, visit func(key []byte)
 type call struct {
 	keys, argv [][]byte
 	variant    int // the index that anyKey stands for
+	steps      int // see [call.compute]
 }
 
 // expand reports false if an argument is missing, which ends the script with an error.

@@ -43,6 +43,7 @@ var cases = []struct{ name, script, want string }{
 func keysOfCall(text string) string {
 	var found []string
 	script := scriptkeys.Analyze([]byte(text), data.KeysOf)
+	script.FindCommand(nil, nil, func([]byte, bool) bool { return true }) // it must not crash either
 	if !script.EachKey(nil, bytes.Fields([]byte("a b")), bytes.Fields([]byte("x y")), func(key []byte) { found = append(found, string(key)) }) {
 		found = append(found, "...")
 	}
@@ -67,4 +68,43 @@ func FuzzAnalyze(f *testing.F) {
 			t.Errorf("got %q", got)
 		}
 	})
+}
+
+// The call has the keys a and b, and the arguments "0" and "".
+func TestFindCommandFollowsConditions(t *testing.T) {
+	const info = " redis.call('info') "
+	when := func(condition string) string { return "if " + condition + " then" + info + "end " }
+	for want, scripts := range map[bool][]string{
+		false: {
+			when("KEYS[3]"), when("#KEYS>2"), when("3<=#ARGV"), when("ARGV[3]"), when("not ARGV[2]"), when("ARGV[3]~=nil"),
+			when("ARGV[2] and ARGV[2]~=''"), when("tonumber(ARGV[1])==1"), when("tonumber(ARGV[3])"), when("ARGV[1]==0"),
+			when("redis.call('get','p') and KEYS[3]"), when("KEYS[3] or ARGV[3]"),
+			"local DEBUG=false " + when("DEBUG"), "local n=tonumber(ARGV[3] or '0') " + when("n>0"),
+			"local function f(k) " + when("k") + "end f(KEYS[3])",
+			"if not KEYS[3] then return end" + info, "if KEYS[2] then else" + info + "end", "local v=KEYS[3] and" + info,
+		},
+		true: {
+			when("KEYS[2]"), when("#KEYS>1"), when("ARGV[2]"), when("tonumber(ARGV[1])"), when("tonumber(ARGV[1])==0"),
+			when("redis.call('get','p') or KEYS[3]"), when("not (redis.call('get','p') and KEYS[2])"), when("(redis.call('get','p') and nil)==false"),
+			when("KEYS[3]") + info, when("KEYS[3]") + when("KEYS[2]"),
+			"local on=false if redis.call('get','p') then on=true end " + when("on"),
+			"local on=false for i=1,2 do " + when("on") + "on=true end",
+			"local on=false local function f() on=true end f() " + when("on"),
+			"local on,t=false,{} function t.f() " + when("on") + "end on=true t.f()",
+			"local on,off=true,false local on,off=off,on " + when("off"),
+			"table.insert(KEYS,'c') " + when("#KEYS>2"), "local KEYS={1,2,3} " + when("KEYS[3]"),
+			"local function tonumber() return 1 end " + when("tonumber(ARGV[1])==1"),
+			"local v=KEYS[1] " + strings.Repeat("local v=v and v ", 100) + when("v"),
+			"local function r(...) return redis.call(...) end r('info')",
+			"local function r(...) return redis.call(...) end local function s(n,...) return r(...) end s(1,'info')",
+		},
+	} {
+		for _, text := range scripts {
+			script := scriptkeys.Analyze([]byte(text), data.KeysOf)
+			name := script.FindCommand(bytes.Fields([]byte("a b")), [][]byte{[]byte("0"), {}}, func(name []byte, _ bool) bool { return string(name) == "info" })
+			if got := name != nil; got != want {
+				t.Errorf("%.200s: got %v, want %v", text, got, want)
+			}
+		}
+	}
 }

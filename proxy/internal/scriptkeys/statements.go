@@ -10,6 +10,8 @@ type analyzer struct {
 
 	scope    *variable       // the innermost
 	guards   []guard         // hold at the current statement
+	when     *condition      // like guards
+	rest     value           // the first of the current function's "..."
 	assigned []*variable     // within the open branches
 	modified map[global]bool // KEYS or ARGV may have changed
 	returned []value         // by the current function
@@ -23,11 +25,13 @@ type variable struct {
 	name  string
 	value value
 	outer *variable
+	// formula is nil for a parameter. Any assignment clears its target, also for earlier reads.
+	formula *formula
 }
 
 func (a *analyzer) declare(name string, v value) {
 	a.steps++
-	a.scope = &variable{name, v, a.scope}
+	a.scope = &variable{name: name, value: v, outer: a.scope}
 }
 
 func (a *analyzer) lookup(name string) *variable {
@@ -47,9 +51,9 @@ func (a *analyzer) exhausted() bool {
 }
 
 func (a *analyzer) block(stmts []ast.Stmt) {
-	scope, guards := a.scope, a.guards
+	scope, guards, when := a.scope, a.guards, a.when
 	a.statements(stmts)
-	a.scope, a.guards = scope, guards
+	a.scope, a.guards, a.when = scope, guards, when
 }
 
 func (a *analyzer) statements(stmts []ast.Stmt) {
@@ -60,14 +64,14 @@ func (a *analyzer) statements(stmts []ast.Stmt) {
 
 // branch analyzes code that may not run. Variables that it assigns become unknown.
 func (a *analyzer) branch(body func()) {
-	scope, guards, assigned := a.scope, a.guards, a.assigned
+	scope, guards, when, assigned := a.scope, a.guards, a.when, a.assigned
 	a.assigned = nil
 	body()
 	for _, v := range a.assigned {
 		a.escape(v.value)
 		v.value = nil
 	}
-	a.scope, a.guards, a.assigned = scope, guards, assigned
+	a.scope, a.guards, a.when, a.assigned = scope, guards, when, assigned
 }
 
 // loop first finds the variables that change between iterations.
@@ -121,8 +125,13 @@ func (a *analyzer) statement(stmt ast.Stmt) {
 
 func (a *analyzer) local(s *ast.LocalAssignStmt) {
 	values := a.list(s.Exprs)
+	formulas := make([]formula, len(s.Names))
+	for i := range min(len(s.Names), len(s.Exprs)) {
+		formulas[i] = a.formulaOf(s.Exprs[i])
+	}
 	for i, name := range s.Names {
 		a.declare(name, at(values, i))
+		a.scope.formula = &formulas[i]
 	}
 	if f, ok := at(values, 0).(*function); ok && len(s.Names) == 1 && s.Exprs[0] == ast.Expr(f.code) {
 		f.scope = a.scope // it may call itself
@@ -135,6 +144,9 @@ func (a *analyzer) assign(target ast.Expr, v value) {
 		if local := a.lookup(t.Value); local != nil {
 			a.escape(local.value) // another branch may keep it
 			local.value, a.assigned = v, append(a.assigned, local)
+			if local.formula != nil {
+				*local.formula = nil
+			}
 			return
 		}
 		a.escape(global(t.Value))
@@ -145,19 +157,22 @@ func (a *analyzer) assign(target ast.Expr, v value) {
 }
 
 func (a *analyzer) conditional(s *ast.IfStmt) {
-	condition := a.eval(s.Condition)
-	a.branch(func() { a.assume(condition, true); a.statements(s.Then) })
-	a.branch(func() { a.assume(condition, false); a.statements(s.Else) })
+	condition, test := a.eval(s.Condition), a.formulaOf(s.Condition)
+	a.branch(func() { a.assume(condition, test, true); a.statements(s.Then) })
+	a.branch(func() { a.assume(condition, test, false); a.statements(s.Else) })
 	if n := len(s.Then); n > 0 {
 		if _, returns := s.Then[n-1].(*ast.ReturnStmt); returns {
-			a.assume(condition, false)
+			a.assume(condition, test, false)
 		}
 	}
 }
 
-// assume adds a guard until the end of the current block.
-func (a *analyzer) assume(condition value, holds bool) {
-	if g, ok := condition.(guard); ok && len(a.guards) < maxGuards {
+// assume adds a guard and a condition until the end of the current block.
+func (a *analyzer) assume(v value, test formula, holds bool) {
+	if test != nil {
+		a.when = &condition{test, holds, a.when}
+	}
+	if g, ok := v.(guard); ok && len(a.guards) < maxGuards {
 		g.equal = g.equal == holds
 		a.guards = append(a.guards[:len(a.guards):len(a.guards)], g)
 	}

@@ -130,13 +130,20 @@ func TestDeniedProbesAreHints(t *testing.T) {
 }
 
 // Most libraries send a script's digest first, and its text only after NOSCRIPT.
-func TestUnknownScriptIsAHint(t *testing.T) {
+func TestUnknownScriptIsAFailureUntilItsTextArrives(t *testing.T) {
 	_, withBackend := serveData(t)
 	for _, addr := range []string{serveEmbedded(t), withBackend} {
-		call := "EVALSHA " + strings.Repeat("a", 40)
-		c := connectAfter(t, addr, call+" 1 lock:a", call+" 1 page")
-		if wantOnlyHints(t, c); len(listedReasons(c)) == 0 {
-			t.Error("NOSCRIPT is not listed")
+		for _, key := range []string{"lock:a", "page"} {
+			script := `"return redis.call('exists',KEYS[1]) --` + key + `"`
+			call := "EVALSHA " + digestOf(script) + " 1 " + key
+			c := connectAfter(t, addr, call, call)
+			if got := listedReasons(c); key == "lock:a" && !slices.Contains(got, "invalid") {
+				t.Errorf("got %q before the text, want invalid", got)
+			}
+			dial(t, addr).exchange("EVAL "+script+" 1 "+key, ":0") // a pool may use another connection
+			if wantOnlyHints(t, c); len(listedReasons(c)) == 0 {
+				t.Error("NOSCRIPT is not listed")
+			}
 		}
 	}
 }

@@ -60,34 +60,31 @@ func TestShardSubscribersOfAllProxiesAreCounted(t *testing.T) {
 		"PUBSUB NUMSUB news", "*2 $4 news :0", "PUBSUB CHANNELS", "*0", "PUBLISH news 1", ":0")
 }
 
-// Each count makes a master read the names of all shard channels.
-func TestPublishRunsNoCountBesideManyShardChannels(t *testing.T) {
+// To count subscribers, a master reads the names of all its shard channels.
+func TestClientsAddNoShardChannelsToTheMasters(t *testing.T) {
 	servers := threeServers(t)
-	addr, _ := twoProxies(t, servers)
-	subscriber, publisher := dial(t, addr), dial(t, addr)
+	a, b := twoProxies(t, servers)
+	subscriber := dial(t, a)
 	for i := range 150 {
-		subscriber.exchange(fmt.Sprint("SSUBSCRIBE channel:", i), "*3")
+		subscriber.exchange(fmt.Sprint("SSUBSCRIBE room:", i), "*3")
 	}
-	counts := func() (n int) {
-		for _, m := range servers {
-			n += strings.Count(dial(t, m.Address).askLine("INFO commandstats"), "pubsub|shardchannels")
+	for _, m := range servers {
+		if listed := dial(t, m.Address).askLine("PUBSUB SHARDCHANNELS"); strings.Contains(listed, "room:") {
+			t.Errorf("a master has the shard channels %.100q", listed)
 		}
-		return n
 	}
-	if publisher.exchange("SPUBLISH channel:1 m", ":1", "PUBLISH news m", ":0"); counts() > 0 {
-		t.Error("a master has listed its shard channels")
-	}
-	subscriber.wantShardMessage("channel:1", "m")
-	subscriber.exchange("RESET", "+RESET")
-	if publisher.exchange("PUBLISH news m", ":0"); counts() == 0 {
-		t.Error("PUBLISH does not count again after the subscriptions have ended")
-	}
+	dial(t, a).exchange("SSUBSCRIBE room:1", "*3")
+	dial(t, a).exchange("PSUBSCRIBE *", "*3")
+	dial(t, b).exchange("SPUBLISH room:1 m", ":2", "SPUBLISH nobody m", ":0", "PUBSUB SHARDCHANNELS room:149*", "*1 $8 room:149",
+		"PUBSUB SHARDCHANNELS redlock-proxy:*", "*0", "PUBSUB CHANNELS redlock-proxy:seat:shard:*", "*0")
+	subscriber.wantShardMessage("room:1", "m")
 }
 
 func TestTheProxiesOwnShardChannelsAreReserved(t *testing.T) {
 	c := dial(t, serveEmbedded(t))
 	for _, line := range []string{
 		"SSUBSCRIBE news redlock-proxy:turns", "SPUBLISH redlock-proxy:turns 1", evalOf("redis.pcall('spublish','redlock-proxy:turns',1)", "0"),
+		"SUBSCRIBE redlock-proxy:seat:shard:news", "PUBLISH redlock-proxy:seat:shard:news 1", evalOf("redis.pcall('publish','redlock-proxy:seat:shard:news',1)", "0"),
 	} {
 		if got := c.askLine(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, "reserved") {
 			t.Errorf("%s: got %q, want a reserved name", line, got)
@@ -113,6 +110,44 @@ func TestScriptCannotSpublishIfTheBackendHasNoShardChannels(t *testing.T) {
 	for _, lock := range shardedLocks {
 		c.askLine(lock.acquire)
 		c.exchange(lock.release, "-ERR redlock-proxy: this script calls 'SPUBLISH'", "DEL lock:a", ":1")
+	}
+}
+
+func TestScriptFallsBackIfTheBackendHasNoSpublish(t *testing.T) {
+	_, addr := serveBackend(t, realredis.Run(t, "--rename-command", "SPUBLISH", "").Addr, patience)
+	c, waiter := dial(t, addr), dial(t, addr)
+	waiter.exchange("SUBSCRIBE freed", "*3 $9 subscribe $5 freed :1")
+	for _, lock := range shardedLocks {
+		c.askLine(lock.acquire)
+		c.exchange(strings.Replace(lock.release, "redis.call('spublish',ARGV[2],'free')",
+			"if type(redis.pcall('spublish',ARGV[2],'free'))=='table' then redis.call('publish',ARGV[2],'free') end", 1), ":1", "EXISTS lock:a", ":0")
+		waiter.want("*3", "$7", "message", "$5", "freed", "$4", "free")
+	}
+}
+
+// Kvrocks lacks only SPUBLISH.
+func TestShardSubscriptionsNeedNoSpublish(t *testing.T) {
+	_, addr := serveBackend(t, realredis.Run(t, "--rename-command", "SPUBLISH", "").Addr, patience)
+	dial(t, addr).exchange("SSUBSCRIBE a", "*3 $10 ssubscribe $1 a :1", "SUNSUBSCRIBE a", "*3 $12 sunsubscribe $1 a :0")
+}
+
+func TestLostShardMessageIsListed(t *testing.T) {
+	for reason, lose := range map[string]func(*testing.T, *realredis.Server){
+		"NOPERM": func(t *testing.T, s *realredis.Server) {
+			dial(t, s.Addr).exchange("ACL SETUSER default -spublish", "+OK")
+		},
+		"127.0.0.1": func(_ *testing.T, s *realredis.Server) { s.Kill() },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			backend, addr := serveData(t)
+			lose(t, backend)
+			c, lock := dial(t, addr), shardedLocks["string"]
+			c.exchange(lock.acquire, "+OK", lock.release, ":1")
+			eventually(t, "the lost message is listed", func() bool {
+				_, row, _ := strings.Cut(c.askLine("REDLOCK FAILURES"), "spublish")
+				return strings.Contains(row, "freed") && strings.Contains(row, reason)
+			})
+		})
 	}
 }
 

@@ -1,5 +1,5 @@
 -- Lists channels other than seats. Many channels would stall the server, and an oversized reply
--- would end the connection. ARGV: the seats' prefix, then the arguments of PUBSUB.
+-- would end the connection. ARGV: the prefix to omit, then the arguments of PUBSUB.
 local field = ARGV[2] == 'CHANNELS' and 'pubsub_channels' or 'pubsubshard_channels'
 if tonumber(tostring(redis.pcall('INFO', 'stats')):match(field .. ':(%d+)') or 0) > 50000 then
   return redis.error_reply('TOOLARGE a server has more than 50000 channels, and listing them would stall it')

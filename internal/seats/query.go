@@ -42,8 +42,12 @@ type Group struct {
 
 // Count returns the query for the subscribers of some channels.
 func (p Presence) Count(channels []string, shard bool) Query {
-	connections := dial.AppendCommand(nil, append([]string{"PUBSUB", subcommand("NUMSUB", shard)}, channels...)...)
-	return Query{[][]byte{connections, p.Command(shard, channels...)}, func(replies []dial.Reply) Tally {
+	prefix, isShard := p.Carrier("", shard)
+	connections := []string{"PUBSUB", subcommand("NUMSUB", isShard)}
+	for _, channel := range channels {
+		connections = append(connections, prefix+channel)
+	}
+	return Query{[][]byte{dial.AppendCommand(nil, connections...), p.Command(shard, channels...)}, func(replies []dial.Reply) Tally {
 		tally := Tally{}
 		counts := replies[0].Elements()
 		proxies := p.read(replies[1], len(channels))
@@ -107,16 +111,17 @@ func (p Presence) visible(seated int64) int64 {
 
 // List returns the query for the channels that begin like a pattern. The server gets only the
 // pattern's literal prefix, because a complex pattern could stall it.
-func List(pattern string, shard bool) Query {
+func (p Presence) List(pattern string, shard bool) Query {
 	const longestPrefix = 256
-	args := []string{"EVAL", listScript, "0", Prefix, subcommand("CHANNELS", shard)}
-	if n := min(strings.IndexAny(pattern+"*", `*?[\`), longestPrefix); n > 0 {
-		args = append(args, pattern[:n]+"*")
+	prefix, isShard := p.Carrier("", shard)
+	args := []string{"EVAL", listScript, "0", prefix + Prefix, subcommand("CHANNELS", isShard)}
+	if start := prefix + pattern[:min(strings.IndexAny(pattern+"*", `*?[\`), longestPrefix)]; start != "" {
+		args = append(args, start+"*")
 	}
 	return Query{[][]byte{dial.AppendCommand(nil, args...)}, func(replies []dial.Reply) Tally {
 		tally := Tally{}
 		for _, name := range replies[0].Elements() {
-			tally[Group{Channel: name.Text}] = 1
+			tally[Group{Channel: strings.TrimPrefix(name.Text, prefix)}] = 1
 		}
 		return tally
 	}}

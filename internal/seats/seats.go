@@ -21,7 +21,7 @@ import (
 	"redlock-proxy/internal/keyname"
 )
 
-// Prefix begins the name of every seat and presence.
+// Prefix begins the name of every seat, presence and carrier.
 const Prefix = keyname.ReservedPrefix + "seat:"
 
 // count.lua has the same numbers.
@@ -37,9 +37,21 @@ type Presence string
 // proxies share their seats, and the server adds them up. The first subscriber needs no seat there.
 const Shared Presence = Prefix
 
-// NewPresence returns a presence for the masters. It is a shard channel, of which they usually have few,
+// NewPresence returns a presence for the masters. It is a shard channel, of which they have few,
 // so they can list the proxies quickly.
 func NewPresence() Presence { return Presence(Prefix + rand.Text()[:12] + ":") }
+
+// CarrierPrefix begins the name of each ordinary channel that carries a client's shard channel on
+// the masters. As shard channels, thousands of them would slow down every listing of the presences.
+const CarrierPrefix = Prefix + "shard:"
+
+// Carrier returns the channel that a server has for a client's channel.
+func (p Presence) Carrier(channel string, shard bool) (name string, isShard bool) {
+	if shard && p != Shared {
+		return CarrierPrefix + channel, false
+	}
+	return channel, shard
+}
 
 // Key stands for a channel in the names of its seats, and has a fixed length.
 type Key string

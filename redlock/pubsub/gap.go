@@ -37,7 +37,7 @@ func (b *Bus) unlockAndReport(all bool) {
 	b.mu.Unlock()
 	hasGap := all || some != nil
 	if f := b.onGap.Load(); hasGap && f != nil && b.ctx.Err() == nil {
-		(*f)(func(t Topic) bool { return all || some[t] })
+		(*f)(func(t Topic) bool { return all || some[b.carrier(t)] })
 	}
 }
 

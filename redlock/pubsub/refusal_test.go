@@ -273,3 +273,16 @@ func TestHoveringMasterEndsInSync(t *testing.T) {
 		})
 	}
 }
+
+func TestRefusedCarrierIsAGapOfItsShardChannel(t *testing.T) {
+	played(t, 1, func(t *testing.T, b *Bus) {
+		m, room, gap := players(b)[0], Topic{Name: "room", Shard: true}, false
+		serve(t, m)
+		b.OnTopicGap(func(affects func(Topic) bool) { gap = gap || affects(room) && !affects(Topic{Name: "room"}) })
+		m.refuses = whenFull
+		b.Subscribe(room, func(*Message) {})
+		if serve(t, m); !gap {
+			t.Error("the shard channel had no gap of its own")
+		}
+	})
+}

@@ -1,7 +1,7 @@
 package pubsub
 
-// Stats counts the messages and subscriptions of clients. It excludes shard channels, which
-// serve the traffic between proxies.
+// Stats counts the messages and subscriptions of clients. It excludes the
+// traffic between proxies.
 type Stats struct {
 	Published   uint64 // messages that a quorum of masters accepted
 	Unpublished uint64 // messages that reached no quorum
@@ -31,7 +31,7 @@ func (b *Bus) Stats() (s Stats) {
 // count records an incoming message. The caller holds b.mu.
 func (b *Bus) count(topic Topic, first bool) {
 	switch {
-	case topic.IsInternal():
+	case topic.isInternal():
 	case first:
 		b.received++
 	default:

@@ -52,8 +52,7 @@ func (b *Bus) Subscribers(channels []string, shard bool) (map[string]int64, erro
 func (b *Bus) Channels(pattern string, shard bool) ([]string, error) {
 	b.listing.Lock()
 	defer b.listing.Unlock()
-	found, err := b.survey(seats.List(pattern, shard))
-	maps.DeleteFunc(found, func(name string, _ int64) bool { return Topic{Name: name, Shard: shard}.IsInternal() })
+	found, err := b.survey(b.presence.List(pattern, shard))
 	return slices.Collect(maps.Keys(found)), err
 }
 

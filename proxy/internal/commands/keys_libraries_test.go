@@ -283,3 +283,12 @@ func TestServedInScriptsIncludesTheModelsCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestUncaughtSpublishNeedsShardChannels(t *testing.T) {
+	for _, lacks := range []bool{false, true} {
+		e := Env{LacksShardChannels: func() bool { return lacks }}
+		if uncaught, caught := e.RejectsScript([]byte("SPUBLISH"), false), e.RejectsScript([]byte("SPUBLISH"), true); uncaught != lacks || caught {
+			t.Errorf("without shard channels %v: rejects an uncaught call %v, and a caught one %v", lacks, uncaught, caught)
+		}
+	}
+}

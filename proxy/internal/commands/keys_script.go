@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,11 +46,19 @@ func ServedInScripts(name []byte) bool {
 // RejectsScript reports whether a call of this command rejects its script. If Redis may not have the
 // command either, a script that catches errors gets one instead, and can fall back.
 func (e *Env) RejectsScript(name []byte, caught bool) bool {
-	return !ServedInScripts(name) && (!caught || e.isExpected(name))
+	return (!ServedInScripts(name) || e.backendLacks(name)) && (!caught || e.isExpected(name))
+}
+
+// backendLacks reports whether a command is SPUBLISH, and the data backend could not deliver its message.
+func (e *Env) backendLacks(name []byte) bool {
+	return bytes.EqualFold(name, []byte("spublish")) && e.lacksShardChannels()
 }
 
 // isExpected reports whether a script may assume that every Redis has a command.
 func (e *Env) isExpected(name []byte) bool {
+	if e.backendLacks(name) {
+		return false
+	}
 	name = name[:min(len(name), descriptor.MaxName)]
 	return descriptor.RouteOf(name) != descriptor.Unknown || e.Unsupported[strings.ToLower(string(name))]
 }

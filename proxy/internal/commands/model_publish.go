@@ -2,7 +2,6 @@ package commands
 
 import (
 	"redlock-proxy/internal/fault"
-	"redlock-proxy/internal/keyname"
 	"redlock-proxy/proxy/internal/lua"
 	"redlock-proxy/redlock/pubsub"
 )
@@ -33,14 +32,10 @@ func modelPublish(m *machine, args [][]byte) (lua.Value, error) {
 }
 
 func modelShardPublish(m *machine, args [][]byte) (lua.Value, error) {
-	p := Publication{Channel: args[1], Payload: args[2], Shard: true}
-	switch {
-	case m.env.lacksShardChannels():
+	if m.env.lacksShardChannels() {
 		return lua.Value{}, m.Refuse("calls 'SPUBLISH', but the data backend has no shard channels")
-	case p.Topic().IsInternal():
-		return lua.Value{}, m.refuseFor(fault.Client, "uses a shard channel with the reserved prefix '%s'", keyname.ReservedPrefix)
 	}
-	return m.publish(p)
+	return m.publish(Publication{Channel: args[1], Payload: args[2], Shard: true})
 }
 
 func (e *Env) lacksShardChannels() bool { return e.LacksShardChannels != nil && e.LacksShardChannels() }
@@ -51,6 +46,10 @@ func (e *Env) lacksShardChannels() bool { return e.LacksShardChannels != nil && 
 // How many receive it is asked once per script and channel, so that all runs of
 // one EVAL see the same.
 func (m *machine) publish(p Publication) (lua.Value, error) {
+	to := p.Topic()
+	if to.IsReserved() {
+		return lua.Value{}, m.refuseFor(fault.Client, "publishes to a reserved channel")
+	}
 	if len(m.published) == maxPublications {
 		return lua.Value{}, m.refuseFor(fault.Limit, "publishes more than %d messages", maxPublications)
 	}
@@ -59,7 +58,7 @@ func (m *machine) publish(p Publication) (lua.Value, error) {
 		return lua.Value{}, err
 	}
 	m.published = append(m.published, p)
-	return lua.Num(float64(m.receivers(p.Topic()))), m.Step(1)
+	return lua.Num(float64(m.receivers(to))), m.Step(1)
 }
 
 // receivers is what PUBLISH returns.

@@ -111,7 +111,7 @@ func (m *machine) command(args []lua.Value) (lua.Value, error) {
 	name := m.words[0]
 	c := m.commandOf(name)
 	switch {
-	case c.run == nil:
+	case c.run == nil, !m.raising && m.env.backendLacks(name):
 		return lua.Value{}, m.unknown()
 	case !catalog.Fits(c.arity, len(args)):
 		return m.fail("ERR Wrong number of args calling Redis command from script")

@@ -23,7 +23,7 @@ func join(t *testing.T, master *realredis.Server) *Channel[note] {
 	start := time.Now()
 	bus := pubsub.Open([]dial.Addr{{Address: master.Addr}}, time.Second, func() time.Duration { return time.Since(start) }, slog.New(slog.DiscardHandler))
 	t.Cleanup(bus.Close)
-	c := Open(bus, "notes", func(question note) note { return note{ID: question.ID} })
+	c := Open(bus, "redlock-proxy:notes", func(question note) note { return note{ID: question.ID} })
 	<-c.ready
 	return c
 }

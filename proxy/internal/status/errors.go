@@ -1,12 +1,14 @@
 package status
 
 import (
+	"errors"
 	"strings"
 	"time"
 
 	"redlock-proxy/internal/descriptor"
 	"redlock-proxy/internal/fault"
 	"redlock-proxy/internal/finding"
+	"redlock-proxy/redlock/pubsub"
 )
 
 // causeTexts has the metric label of each cause, and what the headline says about it.
@@ -32,7 +34,7 @@ func (j *Journal) Fault(c Client, args [][]byte, err *fault.Error, listed bool) 
 		why, text = fault.Client, scriptError
 	}
 	j.errors[why].Add(1)
-	f := failure{at: time.Now(), kind: "protocol", reason: reasonOfReply(why, text), text: text, client: c.Addr()}
+	f := failure{at: time.Now(), kind: "protocol", reason: reasonFor(why), script: missingScript(err, args), text: text, client: c.Addr()}
 	if len(args) > 0 {
 		f.kind = commandName(args[0])
 	}
@@ -56,13 +58,12 @@ func reasonFor(why fault.Cause) string {
 	return causeTexts[why].label
 }
 
-// reasonOfReply is reasonFor, except for NOSCRIPT. Most libraries send a script's digest first, and
-// its text only after that reply.
-func reasonOfReply(why fault.Cause, text string) string {
-	if why == fault.Client && text == fault.NoScript {
-		return reasonHint
+// missingScript returns the digest of the script that a NOSCRIPT error is about, or is empty.
+func missingScript(err *fault.Error, args [][]byte) string {
+	if err.Text != fault.NoScript || len(args) < 2 || len(args[1]) != descriptor.SHALength {
+		return ""
 	}
-	return reasonFor(why)
+	return string(args[1])
 }
 
 // describe adds a command's first key, and removes its values from the text.
@@ -90,6 +91,21 @@ func (j *Journal) noteFailure(why fault.Cause, f *failure) {
 	if more, due := j.notices.due(causeTexts[why].label, "", f.at, noticePause); due {
 		j.cfg.Logger.Warn("commands fail because "+causeTexts[why].problem,
 			"command", f.kind, "client", f.client, "not_logged", more, "what_to_do", causeTexts[why].action)
+	}
+}
+
+// LostShardMessage notes that the data backend did not take the SPUBLISH of a lock script or
+// transaction. Its client has had no error.
+func (j *Journal) LostShardMessage(channel string, err error) {
+	why := err.Error()
+	if refused, ok := errors.AsType[*pubsub.Error](err); ok {
+		why = refused.Reason // the rest of its text is about masters
+	}
+	const problem = "the data backend did not take the shard message of a lock script or transaction"
+	f := failure{at: time.Now(), kind: "spublish", reason: reasonFor(fault.Backend), key: string(shown([]byte(channel))), text: problem + ": " + why}
+	j.failures.note(f)
+	if more, due := j.notices.due(f.kind, "", f.at, noticePause); due {
+		j.cfg.Logger.Warn(problem, "channel", f.key, "reason", why, "not_logged", more)
 	}
 }
 

@@ -109,3 +109,18 @@ func TestOnlyTheProxysFailuresChangeTheHeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestNoScriptCountsWhileTheScriptIsMissing(t *testing.T) {
+	loaded := false
+	j := New(Config{HasScript: func([]byte) bool { return loaded }})
+	for range 3 {
+		j.Fault(peer{}, words("EVALSHA|"+strings.Repeat("a", 40)+"|1|key"), fault.Invalid(fault.NoScript), false)
+	}
+	if got := j.failures.lately(time.Now()); got[resultInvalid.String()] != 3 {
+		t.Errorf("got %v without the script, want 3 invalid commands", got)
+	}
+	loaded = true
+	if got := j.failures.lately(time.Now()); len(got) > 0 {
+		t.Errorf("got %v with the script, want no failures", got)
+	}
+}

@@ -17,7 +17,12 @@ import (
 //
 // A failure like one of the latest is counted there: a client that tries again
 // and again does not push the others out.
+//
+// Most libraries send a script's digest first, and its text only after NOSCRIPT, possibly on another
+// connection. So NOSCRIPT is kept as a hint, and is shown as a failure while the script is missing.
 type failures struct {
+	hasScript func(digest []byte) bool // may be nil
+
 	mu   sync.Mutex
 	ring [failuresKept]failure
 	next int                  // where the next one goes
@@ -36,8 +41,14 @@ type failure struct {
 	kind   string // of lock command, or the command's name
 	reason string // one word, of few
 	key    string // see cut; empty if there is none
+	script string // the digest, if the error is NOSCRIPT
 	text   string // for people
 	client string // address of the last client
+}
+
+func (f *failure) isLike(other *failure) bool {
+	sameCommand := f.kind == other.kind && f.key == other.key && f.script == other.script
+	return sameCommand && f.reason == other.reason
 }
 
 // Reasons beside those of result.
@@ -55,6 +66,9 @@ const maxFailureText = 600
 // note takes up a failure.
 func (f *failures) note(n failure) {
 	n.kind, n.text = escaped(n.kind), escaped(n.text)
+	if n.script != "" {
+		n.reason = reasonHint
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.late == nil {
@@ -66,7 +80,7 @@ func (f *failures) note(n failure) {
 	f.late[n.reason].add(n.at)
 	for back := 1; back <= failuresLike; back++ {
 		old := &f.ring[(f.next-back+failuresKept)%failuresKept]
-		if old.times > 0 && old.kind == n.kind && old.reason == n.reason && old.key == n.key {
+		if old.times > 0 && old.isLike(&n) {
 			n.times = old.times + 1
 			*old = n
 			return
@@ -88,18 +102,28 @@ func (f *failures) latest(n int) []failure {
 	f.mu.Lock()
 	all := slices.DeleteFunc(slices.Clone(f.ring[:]), func(x failure) bool { return x.times == 0 })
 	f.mu.Unlock()
+	for i, x := range all {
+		if x.script != "" && (f.hasScript == nil || !f.hasScript([]byte(x.script))) {
+			all[i].reason = resultInvalid.String()
+		}
+	}
 	slices.SortStableFunc(all, func(a, b failure) int { return b.at.Compare(a.at) })
 	return all[:min(n, len(all))]
 }
 
 // lately returns how many there were in the last minutes, by reason.
 func (f *failures) lately(now time.Time) map[string]uint64 {
+	counts := map[string]uint64{}
+	for _, x := range f.latest(failuresKept) {
+		if x.script != "" && x.reason != reasonHint && now.Sub(x.at) < latelyMinutes*time.Minute {
+			counts[x.reason] += x.times
+		}
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	counts := map[string]uint64{}
 	for reason, l := range f.late {
 		if n := l.sum(now); n > 0 && reason != reasonHint {
-			counts[reason] = n
+			counts[reason] += n
 		}
 	}
 	return counts

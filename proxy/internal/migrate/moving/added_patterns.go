@@ -12,6 +12,7 @@ import (
 
 	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/finding"
+	"redlock-proxy/internal/wait"
 	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/roster"
 	"redlock-proxy/redlock/health"
@@ -80,7 +81,7 @@ func (m *Moves) BeginUnlistedAddition(ctx context.Context) (complete bool) {
 	elsewhere := func(r data.Routing) bool { return !own.SharesBackend(r) }
 	if slices.ContainsFunc(siblings, func(r data.Routing) bool { return elsewhere(r) && r.Digest() != own.Digest() }) {
 		// Either it has not noticed the restart yet, or the address leads to another server on its host.
-		dial.Pause(ctx, noticeTime)
+		_ = wait.Sleep(ctx, noticeTime) // if it ends early, so does the proxy
 		siblings, complete, _ = m.beginRollout(unlistedWait)
 		siblings = slices.DeleteFunc(siblings, elsewhere)
 	}

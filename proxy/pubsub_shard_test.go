@@ -160,3 +160,7 @@ func TestReleaseWithSpublishOutlivesTheBackend(t *testing.T) {
 		c.exchange(lock.release, ":1", "EXISTS lock:a", ":0")
 	}
 }
+
+func TestShardMessageInAScriptDoesNotStopTheMove(t *testing.T) {
+	wantMovable(t, releaseThat("redis.call('spublish','freed',1)"))
+}

@@ -91,3 +91,14 @@ func TestNoIDOfAnUnprotectedLockIsShown(t *testing.T) {
 		t.Errorf("want the shape once in status and once in the log: %s", shown)
 	}
 }
+
+func TestDryRunReportsOnlyTheLocksThatItsPatternsMiss(t *testing.T) {
+	_, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+	status := statusAfter(t, addr, "SET lock:1 t NX EX 600", "EVAL "+hashAcquire+" 1 {lock:2}:mutex u")
+	if strings.Contains(status, "--data-keys") || !strings.Contains(status, "would move to the masters: 2") {
+		t.Errorf("want two commands that would move, and no advice to leave their keys on the backend: %s", status)
+	}
+	if status = statusAfter(t, addr, "SET job:mutex t NX EX 600"); !strings.Contains(status, "(uses: 1): job:mutex;") {
+		t.Errorf("want only job:mutex as an unprotected lock: %s", status)
+	}
+}

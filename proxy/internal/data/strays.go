@@ -93,6 +93,9 @@ func (r *Redis) reportStray(key []byte) {
 	if matchesAny(r.cfg.DataKeys, key) {
 		return
 	}
+	if r.trial != nil && r.trial.Rules.IsLock(key) { // the dry run lists it, and --data-keys would keep it from moving
+		return
+	}
 	if shape := keyshape.Of(string(key)); r.strays.note(shape) {
 		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per key shape)",
 			"key", shape, "what_to_do", strayAdvice)

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -41,6 +42,7 @@ func TestPackageUnderSystemd(t *testing.T) {
 		"Debian package":  func(h *systemdHost) { h.followChecklist(debianPackage) },
 		"RPM":             func(h *systemdHost) { h.followChecklist(rpmPackage) },
 		"unresolved name": (*systemdHost).startBeforeNamesResolve,
+		"settings":        (*systemdHost).checkSettingsAsTheService,
 		"taken port":      (*systemdHost).startOnTakenPort,
 		"skipped masters": (*systemdHost).startWithSkippedMasters,
 		"RPM scriptlets":  (*systemdHost).failInScriptlets,
@@ -115,6 +117,7 @@ func (h *systemdHost) checkLocks(client, key string) {
 // followChecklist runs the service with a masters' password file, an ACL file and TLS, and rotates each.
 func (h *systemdHost) followChecklist(format packageFormat) {
 	h.run(format.install)
+	h.checkFilesToCopy()
 	h.resolveMasters()
 	h.installSecret("masters-password", "echo old")
 	h.installUsers("first")
@@ -143,6 +146,52 @@ func (h *systemdHost) followChecklist(format packageFormat) {
 	h.run(format.remove)
 	h.expect("systemctl show --value --property ActiveState redlock-proxy", "inactive")
 	h.expect("cat /etc/redlock-proxy/masters-password", "new")
+	h.run("test ! -e /usr/share/redlock-proxy")
+}
+
+// checkFilesToCopy compares the installed examples and alerts with their sources, as an ordinary user.
+func (h *systemdHost) checkFilesToCopy() {
+	h.t.Helper()
+	for _, source := range []string{"redis.conf", "redlock-proxy.env", "haproxy.cfg", "haproxy.lua", "../observe/alerts.yml", "../observe/dashboard.json"} {
+		h.expect("runuser -u nobody cat /usr/share/redlock-proxy/"+filepath.Base(source), strings.TrimSpace(readFile(h.t, source)))
+	}
+}
+
+// checkSettingsAsTheService requires that redlock-proxy-check-config sees what the service would see.
+func (h *systemdHost) checkSettingsAsTheService() {
+	const check = "redlock-proxy-check-config"
+	setting := func(name string) string { return check + " 2>/dev/null | awk '$1 == \"" + name + "\" { print $2 }'" }
+	refuses := func(problem string) {
+		h.t.Helper()
+		if out, err := h.try(check); err == nil || !strings.Contains(out, problem) {
+			h.t.Fatalf("got %q, %v; want a failure that names %q", out, err, problem)
+		}
+	}
+	h.run(debianPackage.install + "; : >/etc/redlock-proxy/env")
+	refuses("REDLOCK_MASTERS: lists no masters")
+
+	h.configure(mastersSetting, "REDLOCK_MASTERS_PASSWORD_FILE=/etc/redlock-proxy/masters-password")
+	h.run("install -m 600 <(echo old) /etc/redlock-proxy/masters-password")
+	refuses("permission denied")
+	h.installSecret("masters-password", "echo old")
+	h.expect(setting("masters"), "m1:7001,m2:7002,m3:7003")
+	h.expect(setting("listen"), "0.0.0.0:6379")
+	h.expect(setting("metrics-addr"), "127.0.0.1:9479")
+
+	h.resolveMasters()
+	h.run(`install -m 600 <(echo secret) /root/sentinel
+		install -Dm644 /dev/stdin /etc/systemd/system/redlock-proxy.service.d/sentinel.conf <<-END
+			[Service]
+			LoadCredential=sentinel:/root/sentinel
+			Environment=REDLOCK_SENTINEL_LISTEN=0.0.0.0:26379 REDLOCK_SENTINEL_PASSWORD_FILE=%d/sentinel
+		END
+		systemctl daemon-reload
+		systemctl start redlock-proxy`)
+	h.expect(setting("sentinel-listen"), "0.0.0.0:26379")
+	h.configure("REDLOCK_DRAIN_TIME=soon")
+	refuses("REDLOCK_DRAIN_TIME")
+	h.checkLocks(cli, "still-served")
+	h.expect("systemctl --failed --no-legend 'redlock-*'", "")
 }
 
 // failInScriptlets reinstalls and removes the RPM while systemd refuses to restart or stop the service.
@@ -210,7 +259,7 @@ func (h *systemdHost) checkSecretsArePrivate() {
 }
 
 // upgradeAndPurge installs the later packages over a running first one that holds a lock. Its settings
-// predate the metrics port of new installations, and it gets a secret by LoadCredential.
+// keep the metrics port of earlier units, and it gets a secret by LoadCredential.
 func (h *systemdHost) upgradeAndPurge(first string, later ...string) {
 	h.run(first)
 	h.resolveMasters()
@@ -223,7 +272,7 @@ func (h *systemdHost) upgradeAndPurge(first string, later ...string) {
 			Environment=REDLOCK_MASTERS_PASSWORD_FILE=%d/masters
 		END
 		systemctl daemon-reload`)
-	h.configure(mastersSetting)
+	h.configure(mastersSetting, "REDLOCK_METRICS_ADDR=127.0.0.1:9100")
 	h.run("systemctl enable --now redlock-proxy")
 	h.checkLocks(cli, "held")
 	const files = "cd /etc/redlock-proxy; stat --format '%n %a %U:%G' *; sha256sum *"

@@ -30,7 +30,7 @@ func haproxyConfig(t *testing.T, addr string, proxies [3]*harness.Proxy, edits .
 	for i, p := range proxies {
 		if p != nil {
 			_, port, _ := net.SplitHostPort(p.Metrics)
-			edits = append(edits, fmt.Sprintf("proxy-%d:6380 port 9100", i+1), p.Addr+" port "+port)
+			edits = append(edits, fmt.Sprintf("proxy-%d:6380 port 9479", i+1), p.Addr+" port "+port)
 		}
 	}
 	return shippedFile(t, "haproxy.cfg", edits...)

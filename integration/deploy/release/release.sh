@@ -70,11 +70,15 @@ packages() {
 	local tree=$work/$arch machine=x86_64 size=$(($(stat --format %s "$1") / 1024))
 	install -D "$1" "$tree/usr/bin/redlock-proxy"
 	install -Dm644 integration/deploy/redlock-proxy.service -t "$tree/usr/lib/systemd/system"
+	install -D integration/deploy/redlock-proxy-check-config -t "$tree/usr/bin"
+	# Minimal systems do not install /usr/share/doc.
+	install -Dm644 integration/deploy/{redis.conf,redlock-proxy.env,haproxy.cfg,haproxy.lua} \
+		integration/observe/{alerts.yml,dashboard.json} -t "$tree/usr/share/redlock-proxy"
 	install -Dm644 "$work/LICENSE" "$tree/usr/share/doc/redlock-proxy/copyright"
 
 	[ "$arch" = amd64 ] || machine=aarch64
 	# All other folders belong to other packages.
-	pack "$tree" usr | go run "$tar2rpm" -use_dir_allowlist -dir_allowlist_file <(echo /usr/share/doc/redlock-proxy) \
+	pack "$tree" usr | go run "$tar2rpm" -use_dir_allowlist -dir_allowlist_file <(printf '%s\n' /usr/share/{doc/,}redlock-proxy) \
 		-name redlock-proxy -version "$package_version" -release 1 -arch "$machine" -build_time "$SOURCE_DATE_EPOCH" \
 		-licence MIT -requires 'systemd>=250' \
 		-summary "$(sed -n 's/^Description: //p' $here/control)" -description "$(sed -n 's/^ //p' $here/control)" \

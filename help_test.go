@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,15 +25,8 @@ func submatches(pattern, text string) (found []string) {
 	return found
 }
 
-func TestHelpBeginsWithSubcommandsAndChecklist(t *testing.T) {
-	checklist, err := os.ReadFile("docs/production.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	flags := submatches("(?m)^\\| `(--[a-z-]+)", string(checklist))
-	if len(flags) == 0 {
-		t.Fatal("the checklist has no table of flags")
-	}
+func TestHelpBeginsWithSubcommandsAndProductionFlags(t *testing.T) {
+	flags := []string{"--masters", "--masters-password-file", "--listen", "--requirepass-file", "--op-timeout", "--drain-time", "--metrics-addr"}
 	lines := strings.Split(outputOf(t, "--help"), "\n")[:screenRows]
 	words := strings.Fields(strings.Join(lines, " "))
 	for _, want := range append(flags, "--print-config", "--ok-to-stop", "redis-server", "healthcheck", "run", "advise") {

@@ -108,11 +108,12 @@ install_conda() {
 # install_debian_root installs the machine that the step "package" boots, unless it exists.
 install_debian_root() {
 	local partial=$TEST_DEBIAN_ROOT.partial
-	[ ! -d "$TEST_DEBIAN_ROOT" ] || return 0
+	[ ! -e "$TEST_DEBIAN_ROOT/usr/sbin/haproxy" ] || return 0 # an older root lacks it
 	echo "debootstrap bookworm"
 	rm -rf "$partial"
 	unshare --mount debootstrap --variant=minbase \
-		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,curl,openssl,rpm bookworm "$partial" >/dev/null
+		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,haproxy,cron,curl,openssl,rpm bookworm "$partial" >/dev/null
+	rm -rf "$TEST_DEBIAN_ROOT"
 	mv "$partial" "$TEST_DEBIAN_ROOT"
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// overview fits a screen of 80 by 24. Its flags are those of docs/production.md.
+// overview fits a screen of 80 by 24.
 const overview = `redlock-proxy gives Redis lock clients the safety of Redlock.
 
 Usage:

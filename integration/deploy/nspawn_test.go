@@ -18,28 +18,40 @@ import (
 // has no route to the outside, and its changes to the disk end with the test.
 type systemdHost struct {
 	t    *testing.T
+	name string
 	init string // the ID of its process 1, on this machine
 }
 
 // systemdHostIP is the address of the machine's only external interface.
 const systemdHostIP = "10.201.0.1"
 
-// bootScript takes the Debian root, a scratch directory, a directory that the machine sees as /dist, and cgroups.
+// bootScript takes the Debian root, a scratch directory, a directory that the machine sees as /dist,
+// its host name, and cgroups.
 const bootScript = `
-	root=$1 scratch=$2 dist=$3
-	shift 3
+	root=$1 scratch=$2 dist=$3 name=$4
+	shift 4
 	for cgroup; do echo $$ >"$cgroup/cgroup.procs"; done
 	mkdir -m 755 "$scratch/changes" "$scratch/work" "$scratch/root"
 	mount -t overlay -o "lowerdir=$root,upperdir=$scratch/changes,workdir=$scratch/work" overlay "$scratch/root"
 	mount -t tmpfs tmpfs /run
 	echo 'nameserver 127.0.0.1' >"$scratch/root/etc/resolv.conf"
 	echo '127.0.0.1 localhost' >"$scratch/root/etc/hosts"
-	rm -f "$scratch"/root/etc/systemd/system/multi-user.target.wants/redis-server.service
-	exec systemd-nspawn --directory "$scratch/root" --machine redlock --bind-ro "$dist:/dist" --boot --register=no --keep-unit \
+	rm -f "$scratch"/root/etc/systemd/system/multi-user.target.wants/redis-server.service \
+		"$scratch"/root/etc/systemd/system/multi-user.target.wants/haproxy.service
+	echo "$name" >"$scratch/root/etc/hostname"
+	exec systemd-nspawn --directory "$scratch/root" --machine "$name" --bind-ro "$dist:/dist" --boot --register=no --keep-unit \
 		--private-network --resolv-conf=off --timezone=off --link-journal=no --console=passive`
 
-// bootSystemd boots the root that integration/run.sh has installed.
+// bootSystemd boots a single machine, with the address systemdHostIP.
 func bootSystemd(t *testing.T, dist string) *systemdHost {
+	t.Helper()
+	h := bootMachine(t, dist, "redlock")
+	h.run("ip link add lan type bridge; ip address add " + systemdHostIP + "/24 dev lan; ip link set lan up")
+	return h
+}
+
+// bootMachine boots the root that integration/run.sh has installed. It has only a loopback interface.
+func bootMachine(t *testing.T, dist, name string) *systemdHost {
 	t.Helper()
 	requireChroot(t)
 	requireTools(t, "systemd-nspawn", "unshare", "nsenter")
@@ -49,8 +61,8 @@ func bootSystemd(t *testing.T, dist string) *systemdHost {
 	}
 	// The outer PID namespace takes the whole machine with it when unshare is killed.
 	outer := startProcess(t, "unshare", append([]string{"--mount", "--pid", "--kill-child", "--mount-proc",
-		"sh", "-ec", bootScript, "sh", root, t.TempDir(), dist}, newSystemdCgroups(t)...)...)
-	h := &systemdHost{t: t}
+		"sh", "-ec", bootScript, "sh", root, t.TempDir(), dist, name}, newSystemdCgroups(t)...)...)
+	h := &systemdHost{t: t, name: name}
 	err := harness.Eventually(time.Minute, func() (err error) {
 		if h.init, err = findInit(fmt.Sprint(outer.PID())); err == nil {
 			_, err = h.try("systemctl is-active multi-user.target")
@@ -66,7 +78,6 @@ func bootSystemd(t *testing.T, dist string) *systemdHost {
 			t.Log(journal)
 		}
 	})
-	h.run("ip link add lan type bridge; ip address add " + systemdHostIP + "/24 dev lan; ip link set lan up")
 	return h
 }
 

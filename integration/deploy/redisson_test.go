@@ -51,7 +51,7 @@ func documentedLease(t *testing.T, page, pattern string) time.Duration {
 // leader's node. It only logs what happens to the default lease, because that varies.
 func (r *installation) losesNodeUnderRedisson() {
 	r.apply("helm", "new")
-	single := documentedLease(r.t, "production.md", `\| \[Kubernetes Service\][^|]+\|[^|]+\| (\d+) s`)
+	single := documentedLease(r.t, "guarantees.md", `\| \[Kubernetes Service\][^|]+\|[^|]+\| (\d+) s`)
 	sentinel := documentedLease(r.t, "clients.md", `setLockWatchdogTimeout\((\d+)_000\)`)
 	groups := []*holderGroup{
 		{mode: "single", port: "6379"}, {mode: "single", port: "6379", lease: single},

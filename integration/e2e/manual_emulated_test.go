@@ -21,5 +21,4 @@ func TestTheReadmesOnArm64(t *testing.T) {
 
 	t.Run("commands", TestTheReadmesCommands)
 	t.Run("three masters", TestTheReadmesThreeMasters)
-	t.Run("failure drill", TestFailureDrill)
 }

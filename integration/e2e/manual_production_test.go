@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
@@ -55,7 +54,7 @@ func startShippedProxy(t *testing.T, m masters, dir string) *harness.Proxy {
 	t.Helper()
 	addr, metrics := freeAddr(t), freeAddr(t)
 	file := shippedFile(t, "redlock-proxy.env", "redis-1:6379,redis-2:6379,redis-3:6379", strings.Join(m.addrs(), ","),
-		"0.0.0.0:6380", addr, "0.0.0.0:9100", metrics, "=/etc/redlock-proxy", "="+dir)
+		"0.0.0.0:6380", addr, "0.0.0.0:9479", metrics, "=/etc/redlock-proxy", "="+dir)
 	command := append(settingLine.FindAllString(file, -1), "REDLOCK_REQUIREPASS_FILE="+filepath.Join(dir, "password"), binary)
 	p, err := harness.StartProxyAs(addr, metrics, "env", command...)
 	if err != nil {
@@ -69,45 +68,4 @@ func startShippedProxy(t *testing.T, m masters, dir string) *harness.Proxy {
 		t.Fatal(err)
 	}
 	return p
-}
-
-// TestFailureDrill runs the checklist's drill on the shipped files, in which it changes only addresses,
-// directories and passwords. It stops and starts the servers itself, in place of ssh and systemd.
-func TestFailureDrill(t *testing.T) {
-	t.Parallel()
-	const password, mastersPassword = "secret", "other-secret"
-	dir := t.TempDir()
-	writeTestFile(t, filepath.Join(dir, "password"), password)
-	writeTestFile(t, filepath.Join(dir, "masters-password"), mastersPassword)
-	m := masters{startShippedMaster(t, mastersPassword), startShippedMaster(t, mastersPassword), startShippedMaster(t, mastersPassword)}
-	first, second := startShippedProxy(t, m, dir), startShippedProxy(t, m, dir)
-	_, balancer := startHAProxy(t, [3]*harness.Proxy{first, second})
-
-	addresses := strings.NewReplacer(
-		"proxy-1:6380", first.Addr, "proxy-2:6380", second.Addr, "-h proxy-2 -p 6380", cliAddress(t, second),
-		"-p 6379", cliAddress(t, &harness.Proxy{Addr: balancer}), "-file password", "-file "+filepath.Join(dir, "password"))
-	remote := map[string]func() error{
-		"ssh redis-1 systemctl stop redis-server":  m[0].Stop,
-		"ssh redis-1 systemctl start redis-server": m[0].Start,
-		"ssh proxy-1 systemctl stop redlock-proxy": func() error {
-			first.Signal(syscall.SIGTERM)
-			_, err := first.Wait(2 * soon)
-			return err
-		},
-	}
-	forEachCommand(sectionCode(t, "../../docs/production.md", "Failure drill"), func(command string, want []string) {
-		if step := remote[command]; step == nil {
-			runDocumented(t, addresses.Replace(command), want, "REDISCLI_AUTH="+password)
-		} else if err := step(); err != nil {
-			t.Fatalf("%s: %v", command, err)
-		}
-		delete(remote, command)
-	})
-	for command := range remote {
-		t.Errorf("the drill lacks %q", command)
-	}
-	second.Metrics = "any:change-this-metrics-password@" + second.Metrics
-	if wait, err := second.Metric("redlock_proxy_recovery_wait_seconds"); err != nil || wait != 0 {
-		t.Errorf("got a recovery wait of %v s, %v; want 0 on durable masters", wait, err)
-	}
 }

@@ -18,8 +18,6 @@ var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
 	"go run . --listen 6381":            "run by TestTheReadmesThreeMasters",
 	"$ redis-cli -p 6380 set job":       "run by TestTheReadmesThreeMasters",
-	"$ redlock-proxy healthcheck":       "run by TestFailureDrill",
-	"$ ssh redis-1":                     "run by TestFailureDrill",
 	"for host in proxy-1":               "needs remote hosts; TestHostsRebootInTurn runs the loop",
 	"for host in redis-1":               "needs remote hosts; TestOKToStopCarriesIdleDatabasesThroughARollingRestart runs the loop",
 	"./check.sh":                        "run by integration/run.sh",
@@ -32,7 +30,7 @@ var notRun = map[string]string{
 	"kubectl":                           "needs a cluster; TestManifestsFitTogether in integration/deploy",
 	"helm install":                      "needs a cluster; TestAPIServer in integration/deploy",
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
-	"systemctl":                         "run by TestPackageUnderSystemd in integration/deploy",
+	"redlock-proxy-check-config":        "run by TestPackageUnderSystemd in integration/deploy",
 	"install -m 640":                    "run by TestPackageUnderSystemd in integration/deploy",
 	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
 	"redlock-proxy --sentinel-listen":   "needs fixed ports; failover_sentinel_test.go chooses its own",
@@ -141,6 +139,9 @@ func TestTheReadmesCommands(t *testing.T) {
 		unused[start] = true
 	}
 	for _, path := range documents() {
+		if filepath.Base(path) == "production.md" { // TestWalkThrough in integration/deploy runs all of it
+			continue
+		}
 		sections := map[string][]block{}
 		var order []string
 		for _, b := range blocksOf(t, path) {

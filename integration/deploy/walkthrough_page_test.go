@@ -55,10 +55,14 @@ func parseWalkThrough(t *testing.T, page string) (steps []*pageStep) {
 // variableOutput matches what differs between runs: addresses, hashes of tokens, durations, and two counts.
 var variableOutput = regexp.MustCompile(`\b(\d+\.){3}\d+:\d+|\b[0-9a-f]{8}\b|\b\d[\d.m]*s\b|(move to the masters: |\*" )[1-9]\d*`)
 
+// lineNumber is what redis-cli puts before each element of an array.
+var lineNumber = regexp.MustCompile(`^ *\d+\)`)
+
 func normalizeOutput(lines []string) string {
 	var text strings.Builder
 	for _, line := range lines {
-		text.WriteString(variableOutput.ReplaceAllString(strings.Join(strings.Fields(line), " "), "${2}N") + "\n")
+		words := strings.Fields(lineNumber.ReplaceAllString(line, ""))
+		text.WriteString(variableOutput.ReplaceAllString(strings.Join(words, " "), "${2}N") + "\n")
 	}
 	return text.String()
 }

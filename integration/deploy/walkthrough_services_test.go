@@ -17,6 +17,8 @@ var directConnections = map[string]string{
 		RedissonClient redisson = Redisson.create(config);`,
 }
 
+var serviceLocks = map[string]string{"python": "lock:invoices lock:tax:4711", "java": "lock:shipping lock:stock:4711"}
+
 // service is one of the two programs in testdata. It holds one lock for its whole life, and prints
 // "holding" whenever it has confirmed that. Two more threads contend for another lock and use the cache,
 // and print "cycle" each time. A failed command prints "error". A lost lock or a second holder ends it.
@@ -24,13 +26,14 @@ type service struct{ *harness.Process }
 
 var serviceError = regexp.MustCompile(`(?m)^error .*`)
 
-// deploy replaces a service with one that connects by the given code. The old one is killed, so the
-// new one can only start once the old one's locks have expired.
+// deploy replaces a service with one that connects by the given code. The page does that only while
+// all locks are on cache, where the old service's locks are deleted to save the wait for their expiry.
 func (w *walkThrough) deploy(language, connection string) {
 	w.t.Helper()
 	if old, running := w.services[language]; running {
 		w.checkErrors(language, old)
 		old.Kill()
+		w.machines["cache"].run(shellPreamble + "redis-cli del " + serviceLocks[language])
 	}
 	command := []string{"../clients/python/.venv-redis8/bin/python", "-u", "testdata/billing.py", existingPassword, connection}
 	if language == "java" {

@@ -115,7 +115,7 @@ func (w *walkThrough) runCommand(h *systemdHost, shell string, command pageComma
 		if len(command.output) > 0 && !command.shows(out) {
 			return fmt.Errorf("%s: got\n%s\nwant\n%s", command.text, out, strings.Join(command.output, "\n"))
 		}
-		w.t.Logf("%s$ %s\n%s", h.name, command.text, out)
+		w.t.Logf("%s$ %s", h.name, command.text)
 		return nil
 	}))
 }

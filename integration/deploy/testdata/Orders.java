@@ -28,7 +28,7 @@ public final class Orders {
     }
 
     private static void contend(RedissonClient redisson) {
-        RLock lock = redisson.getLock("lock:order:4711");
+        RLock lock = redisson.getLock("lock:stock:4711");
         lock.lock();
         require(INSIDE.incrementAndGet() == 1, "two holders");
         pause();

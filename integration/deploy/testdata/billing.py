@@ -23,7 +23,7 @@ def fail(problem):
 def contend():
     while True:
         try:
-            with r.lock("lock:payment:4711", timeout=30, sleep=0.02):
+            with r.lock("lock:tax:4711", timeout=30, sleep=0.02):
                 if not inside.acquire(blocking=False):
                     fail("two holders")
                 time.sleep(0.02)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/keyname"
+	"redlock-proxy/internal/testenv/realredis"
 	"redlock-proxy/redlock/keyspace"
 	"redlock-proxy/redlock/masters/internal/replica"
 )
@@ -27,6 +28,15 @@ func storeKeys(t *testing.T, c *Cluster, value string, names ...string) {
 		}
 	}
 	storeGroup(t, c, keys, jsonObject{}, frozen...)
+}
+
+// openQuiet is openUnscrubbed, after the comparison that follows the bootstrap. That comparison
+// reads the start of every value, which [bytesSent] would count.
+func openQuiet(t *testing.T) (*Cluster, []*realredis.Server, []testClient) {
+	t.Helper()
+	c, servers, masters := openUnscrubbed(t)
+	awaitOKToStop(t, c)
+	return c, servers, masters
 }
 
 // bytesSent returns how many bytes the servers send while f runs.
@@ -51,7 +61,7 @@ func bytesSent(t *testing.T, servers []testClient, f func()) int {
 func TestListingsReadOnlyTheValuesThatTheyNeed(t *testing.T) {
 	t.Parallel()
 	const groups, size = 500, 3500
-	c, _, masters := openUnscrubbed(t)
+	c, _, masters := openQuiet(t)
 	for i := range groups {
 		storeKeys(t, c, strings.Repeat("v", size), fmt.Sprint("order:", i))
 	}
@@ -77,7 +87,7 @@ func TestListingsReadOnlyTheValuesThatTheyNeed(t *testing.T) {
 func TestScanDoesNotReadALargeGroupForEachPage(t *testing.T) {
 	t.Parallel()
 	const tagged, plain, size = 3000, 6000, 250
-	c, servers, masters := openUnscrubbed(t)
+	c, servers, masters := openQuiet(t)
 	names := make([]string, tagged)
 	for i := range names {
 		names[i] = fmt.Sprint("{g}", i)

@@ -154,11 +154,11 @@ func TestWithheldReleaseGetsAnError(t *testing.T) {
 	}
 }
 
-// The backend executes two of three commands, whose replies share a slot.
+// The backend answers two of three commands, whose replies share a slot.
 func TestRepliesBeforeABackendsFailureAreDelivered(t *testing.T) {
 	t.Parallel()
 	redis := realredis.Run(t)
-	_, addr := serveBackend(t, cutAfter(t, redis.Addr, ":1002\r\n"), patience)
+	_, addr := serveBackend(t, cutBefore(t, redis.Addr, ":1002\r\n", ":1003\r\n"), patience)
 	redis.Must("SET n 1000")
 	c := dial(t, addr)
 	if _, err := io.WriteString(c.TCPConn, "INCR n\r\nINCR n\r\nINCR n\r\n"); err != nil {
@@ -168,12 +168,18 @@ func TestRepliesBeforeABackendsFailureAreDelivered(t *testing.T) {
 	c.wantEnd()
 }
 
-// cutAfter relays connections to a server, and ends one after a certain line of its replies.
-func cutAfter(t *testing.T, target, last string) string {
+// cutBefore relays connections to a server, and ends one between two lines of its replies. It
+// holds the first line until the second arrives, so the proxy has sent both commands by then.
+func cutBefore(t *testing.T, target, last, lost string) string {
 	t.Helper()
 	return relayWith(t, func() string { return target }, func(to io.Writer, from io.Reader) {
 		for replies := bufio.NewReader(from); ; {
 			line, err := replies.ReadString('\n')
+			if line == last {
+				if next, err := replies.ReadString('\n'); next != lost {
+					t.Errorf("the reply after %q is %q, %v; want %q", last, next, err, lost)
+				}
+			}
 			if _, writeErr := io.WriteString(to, line); err != nil || writeErr != nil || line == last {
 				return
 			}

@@ -124,7 +124,7 @@ func TestManualShowsTheTestedRedissonConfiguration(t *testing.T) {
 		text := regexp.MustCompile(`(?s)new Config\(\).*?addSentinelAddress`).FindString(read(t, path))
 		return strings.Join(strings.Fields(text), "")
 	}
-	got, want := settings("../../docs/clients.md"), settings("../clients/java/redisson/src/main/java/locks/redisson/Busy.java")
+	got, want := settings("../../docs/clients.md"), settings("../clients/java/plain/src/main/java/locks/redisson/SentinelConfig.java")
 	if got != want || got == "" {
 		t.Errorf("got %q, want %q", got, want)
 	}

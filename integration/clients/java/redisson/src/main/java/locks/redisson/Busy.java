@@ -6,7 +6,6 @@ import org.redisson.api.RLock;
 import org.redisson.api.RPermitExpirableSemaphore;
 import org.redisson.api.RSemaphore;
 import org.redisson.api.RedissonClient;
-import org.redisson.config.Config;
 
 /** Busy threads on the manual's Sentinel configuration. failover_sentinel_redisson_test.go describes the protocol. */
 public final class Busy {
@@ -15,13 +14,7 @@ public final class Busy {
     public static void main(String[] threads) {
         String[] sentinels = System.getenv("SENTINELS").split(",");
         String password = System.getenv("PASSWORD");
-        Config config = new Config();
-        config.useSentinelServers()
-                .setMasterName("mymaster")
-                .setPassword(password)
-                .setCheckSentinelsList(false)
-                .addSentinelAddress(sentinels);
-        RedissonClient redis = Redisson.create(config);
+        RedissonClient redis = Redisson.create(SentinelConfig.of(sentinels, password, "busy"));
         redis.getLock("lock:watched").lock();
         for (String name : threads) {
             new Thread(() -> run(redis, name)).start();

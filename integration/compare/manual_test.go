@@ -47,7 +47,7 @@ func TestSummaryAddsCountsAndKeepsTheLongestTimes(t *testing.T) {
 		saved[cell{w, proxyKill, defaults}] = r
 	}
 	want := savedRow{9, figures{[harmCount]int{2, 11, 22, 33, 44}, 1.5, 9}, figures{[harmCount]int{1, 5, 0, 0, 7}, 4, 6}}
-	if got := saved.sum(summary{fault: proxyKill}); got != want {
+	if got := saved.sum(summary{fault: proxyKill}.covers); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -6,7 +6,7 @@
 //
 // A check may attribute a finding to an entry only with evidence of the entry's cause on the same
 // key; any other finding fails the check. Each entry has a scene in the gate that must fail, so a
-// fix must delete the entry. docs/limits.md describes their effects, and also lists the open bugs.
+// fix must delete the entry. docs/limits.md describes their effects.
 //
 // "Avoided by consensus" marks the failures that do not affect a key which every proxy lists in
 // --consensus-keys. "Simulated" means that the single-fault simulation finds the
@@ -17,25 +17,28 @@ package expected
 // Failure names a cause of findings.
 type Failure string
 
-// Inherent in Redlock: two histories need different replies, and leave the same state on the
-// masters that a proxy can read. redlock/README.md lists them under "Limits of Redlock".
+// As on Redis: a single Redis gives the same result for the same sequence of commands.
+const (
+	// LateRelease: the network delivered a release after its client had given up and locked again with the
+	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
+	LateRelease Failure = "late release"
+
+	// OvertakenRelease: a release timed out while it was in flight to the masters. Its client's read overtook
+	// it and showed the token, and the release then freed the lock. One Redis has the same race.
+	OvertakenRelease Failure = "overtaken release"
+
+	// ShortPause: a client gave up on the release of a hash lock, and locked again through another proxy, during
+	// a pause that was too short for an absence. One Redis has the same race. No check accepts it as a cause.
+	ShortPause Failure = "short pause"
+)
+
+// Undecided keys get errors or stay blocked: two histories need different replies, and leave the same
+// state on the masters that a proxy can read. redlock/README.md lists them under "Limits of Redlock".
 // A further repair rule could only shorten the time in which they occur.
 const (
-	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
-	// its release was in flight. Only that master's vote could decide the key.
-	OrphanedAttempt Failure = "orphaned attempt" // avoided by consensus: simulated
-
-	// OrphanedDiscard: masters skipped a release of several keys because one key was frozen. A proxy
-	// and a master then failed together, while that proxy was deleting the remaining copies.
-	OrphanedDiscard Failure = "orphaned discard" // avoided by consensus: reasoned
-
 	// FrozenMajority: the register froze a key before its grant was completed, and one of the
 	// granting masters was missing.
 	FrozenMajority Failure = "frozen majority" // avoided by consensus: simulated
-
-	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
-	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
-	DividedZones Failure = "divided zones" // avoided by consensus: simulated
 
 	// FrozenContenders: the leaver and the joiner of a replacement both hung, so two attempts were left
 	// undecided. The register froze both, and only the leaver's vote could decide between them.
@@ -52,34 +55,15 @@ const (
 	// AmbiguousRelease: a release of a shared token met another grant of that token, or a freeze,
 	// while a master was missing. It cannot tell which grant held the lock.
 	AmbiguousRelease Failure = "ambiguous release" // avoided by consensus: simulated
-
-	// LateRelease: the network delivered a release after its client had given up and locked again with the
-	// same token. Its proxy had not been replaced, so it could not tell that release from a new one.
-	LateRelease Failure = "late release"
-
-	// RevertedWatch: another proxy wrote a Redlock lock that was watched alone, and so had no mark. EXEC
-	// ran the transaction because the token, the grant ID and roughly the expiry were as WATCH had read them.
-	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned
 )
 
-// Accepted costs follow from this project's own choices, and a fix would cost more than it gains.
-// With at most one fault, a second holder or a lost write is accepted only if Redis has the same race,
-// if --consensus-keys avoids it, or if it needs values that the production checklist excludes. The only
-// exception is UnclosedRelease, whose fix harmed clients that had done nothing wrong.
+// Accepted costs are errors or delays, or need several faults. A fix would cost more than it gains.
 // redlock/README.md has the reason for each entry under "Accepted costs".
 const (
 	// LateCompletion: a granting master was missing, and contenders kept the completion out until the
 	// acquire's deadline. The holder's commands fail meanwhile. The copy is then on probation, so
 	// "set, or extend if mine" cannot count it.
 	LateCompletion Failure = "late completion" // avoided by consensus: reasoned
-
-	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
-	// received or had revoked one of its votes. The denied client then read the lock as free.
-	YieldedGrant Failure = "yielded grant" // avoided by consensus: simulated
-
-	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
-	// denied another acquire. It then gave way, and the denied client read the lock as free.
-	TiedContender Failure = "tied contender" // avoided by consensus: reasoned
 
 	// AdoptedLeftover: one master kept a frozen copy of a revoked attempt, and another lost its
 	// data. The register could not rule out a quorum of the two, and adopted the attempt.
@@ -101,42 +85,13 @@ const (
 	// the members restarted. A resync copied its leftover to an intact master.
 	ReplacedSource Failure = "replaced source" // avoided by consensus: reasoned
 
-	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With the
-	// masters that the release had not reached, a quorum showed the lock. No other master ruled that out,
-	// because it was slow or down. Nothing is granted twice, but a client that works on that wrong reply,
-	// without an acquire, can be a second holder. A fix needs tombstones, or reads that wait for every master.
-	LateCopy Failure = "late copy" // avoided by consensus: reasoned
-
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
 	// This needs two bad links, and only blocks the key. A fix needs tombstones.
 	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned
 
-	// UnextendedCopy: a client read its token after a failed release. Of the copies that the release had left,
-	// one had missed an extension, so the lock lost its quorum before the extended TTL had passed.
-	UnextendedCopy Failure = "unextended copy" // avoided by consensus: reasoned
-
-	// OvertakenRelease: a release timed out while it was in flight to the masters. Its client's read overtook
-	// it and showed the token, and the release then freed the lock. One Redis has the same race.
-	OvertakenRelease Failure = "overtaken release"
-
-	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
-	// same token through another proxy. Its first proxy could not tell it from a client that still waited,
-	// because it knew either no time of the release, or none of the grant.
-	// Closing every connection of a replaced proxy would prevent it, but would fail the clients that do wait.
-	UnclosedRelease Failure = "unclosed release"
-
-	// ShortPause: a client gave up on the release of a hash lock, and locked again through another proxy, during
-	// a pause that was too short for an absence. One Redis has the same race. No check accepts it as a cause.
-	ShortPause Failure = "short pause"
-
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
 	// The client gets an error, and can release the lock again with its token.
 	DeleteInChange Failure = "delete in a membership change" // avoided by consensus: simulated
-
-	// StuckCopy: a lock was copied to a master that had executed its release, by a repair that crossed
-	// the release or by a handoff that did not hear a witness in time. The copy formed a quorum with masters
-	// that never got the release. It was not taken back, so the released lock stayed held until it expired.
-	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
 
 	// StaleRepair: a repair read a lock on one master just before its release there, and on another that
 	// never got the release. A slow answer delayed the repair's copy until after the release. A read or
@@ -176,11 +131,6 @@ const (
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
 	MissedInheritance Failure = "missed inheritance"
 
-	// DroppedRelease: a client gave up on the acquire of a hash lock and on its release, while another
-	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
-	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
-	DroppedRelease Failure = "dropped release"
-
 	// UnsentAcquire: a client half-closed its connection, and one of its commands then got an error, because an
 	// acquire of its key had to be sent late: after a wait for an earlier acquire, or again for a large value.
 	UnsentAcquire Failure = "unsent acquire" // avoided by consensus: reasoned
@@ -212,9 +162,60 @@ const (
 	ErasedVote Failure = "erased vote"
 )
 
-// Open bugs are the failures that we intend to fix. docs/limits.md lists them under "Open bugs",
+// Open bugs can give a second holder, a wrong reply or a lost write with default settings and at most
+// one fault. An option that avoids one does not close it. docs/limits.md lists them under "Open bugs",
 // together with those that no check recognizes.
 const (
+	// UnclosedRelease: a client gave up on a release without closing its connection, and locked again with the
+	// same token through another proxy. Its first proxy could not tell it from a client that still waited,
+	// because it knew either no time of the release, or none of the grant.
+	// Closing every connection of a replaced proxy would prevent it, but would fail the clients that do wait.
+	UnclosedRelease Failure = "unclosed release"
+
+	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With the
+	// masters that the release had not reached, a quorum showed the lock. No other master ruled that out,
+	// because it was slow or down. Nothing is granted twice, but a client that works on that wrong reply,
+	// without an acquire, can be a second holder. A fix needs tombstones, or reads that wait for every master.
+	LateCopy Failure = "late copy" // avoided by consensus: reasoned
+
+	// UnextendedCopy: a client read its token after a failed release. Of the copies that the release had left,
+	// one had missed an extension, so the lock lost its quorum before the extended TTL had passed.
+	UnextendedCopy Failure = "unextended copy" // avoided by consensus: reasoned
+
+	// RevertedWatch: another proxy wrote a Redlock lock that was watched alone, and so had no mark. EXEC
+	// ran the transaction because the token, the grant ID and roughly the expiry were as WATCH had read them.
+	RevertedWatch Failure = "reverted watched key" // avoided by consensus: reasoned
+
+	// DroppedRelease: a client gave up on the acquire of a hash lock and on its release, while another
+	// proxy wrote to the lock's group. Its proxy granted the acquire late, and then dropped the release,
+	// because it could not tell that grant from one of the other proxy. The lock stays held until it expires.
+	DroppedRelease Failure = "dropped release"
+
+	// StuckCopy: a lock was copied to a master that had executed its release, by a repair that crossed
+	// the release or by a handoff that did not hear a witness in time. The copy formed a quorum with masters
+	// that never got the release. It was not taken back, so the released lock stayed held until it expired.
+	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
+
+	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
+	// its release was in flight. Only that master's vote could decide the key.
+	OrphanedAttempt Failure = "orphaned attempt" // avoided by consensus: simulated
+
+	// OrphanedDiscard: masters skipped a release of several keys because one key was frozen. A proxy
+	// and a master then failed together, while that proxy was deleting the remaining copies.
+	OrphanedDiscard Failure = "orphaned discard" // avoided by consensus: reasoned
+
+	// DividedZones: the link between two zones was cut, and a lock's copies differed between them.
+	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
+	DividedZones Failure = "divided zones" // avoided by consensus: simulated
+
+	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
+	// received or had revoked one of its votes. The denied client then read the lock as free.
+	YieldedGrant Failure = "yielded grant" // avoided by consensus: simulated
+
+	// TiedContender: a member hung during a replacement, and an attempt on exactly half of the masters
+	// denied another acquire. It then gave way, and the denied client read the lock as free.
+	TiedContender Failure = "tied contender" // avoided by consensus: reasoned
+
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
 	// among them assumed that another had removed a majority, so it wrongly answered 0.
 	SplitDelete Failure = "split delete" // avoided by consensus: reasoned

@@ -11,7 +11,7 @@ import (
 
 // AddPatterns makes the keys pending that the previous patterns do not match. Call it before serving.
 func (r *Redis) AddPatterns(previous []string) {
-	r.previous.Store(&Redis{cfg: Config{LockKeys: previous, DataKeys: r.cfg.DataKeys}})
+	r.previous.Store(withPatterns(previous, r.cfg.DataKeys))
 }
 
 // ActivatePatterns ends the pending state.

@@ -49,7 +49,12 @@ func (p Routing) SharesBackend(other Routing) bool {
 
 // Matcher returns [Redis.IsLock] of a proxy with this routing.
 func (p Routing) Matcher() func(key []byte) bool {
-	return (&Redis{cfg: Config{LockKeys: p.LockKeys, DataKeys: p.DataKeys}}).IsLock
+	return withPatterns(p.LockKeys, p.DataKeys).IsLock
+}
+
+// withPatterns returns a backend that has no server, and can only classify keys.
+func withPatterns(lockKeys, dataKeys []string) *Redis {
+	return &Redis{cfg: Config{LockKeys: lockKeys, DataKeys: dataKeys}}
 }
 
 // DeniedError is the backend's lasting refusal of a command of the proxy's own.

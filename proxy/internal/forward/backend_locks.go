@@ -15,15 +15,20 @@ var errPendingKey = fault.New(fault.Migration, "ERR redlock-proxy: this key's pa
 	"retry when every proxy has it, and the data backend has no such key. See REDLOCK STATUS")
 
 // usesPendingKey reports whether the routed command names a key that other proxies may still send to
-// the data backend. A script's key can be known only by its prefix.
+// the data backend.
 func (c *Conn) usesPendingKey(args [][]byte) bool {
 	r := c.cfg.Redis
 	if !r.HasPendingPatterns() {
 		return false
 	}
-	if r.NamesPending(args) || slices.ContainsFunc(slices.Concat(c.scriptLocks, c.accessed), r.IsPending) {
+	if r.NamesPending(args) {
 		return true
 	}
+	// The analysis of a script finds further keys, some of them only by a prefix.
+	if slices.ContainsFunc(slices.Concat(c.scriptLocks, c.accessed), r.IsPending) {
+		return true
+	}
+	// Evaluating the script can complete such a name, which may then match a narrower pattern.
 	locks, derived, _ := c.locksOf(args)
 	return slices.ContainsFunc(append(locks, derived...), func(key string) bool { return r.IsPending([]byte(key)) })
 }

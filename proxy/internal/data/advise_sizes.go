@@ -25,7 +25,7 @@ func (a *adviser) withdrawUnmovable(ctx context.Context, c *dial.Conn, patterns,
 	if len(patterns) == len(approved) {
 		return nil
 	}
-	moving, passed := &Redis{cfg: Config{LockKeys: patterns}}, &Redis{cfg: Config{LockKeys: approved}}
+	moving, passed := withPatterns(patterns, nil), withPatterns(approved, nil)
 	until, found := time.Now().Add(maxScanTime), false
 	err := findUnmovable(ctx, c, moving.IsLock, until, func(key movable.Key) {
 		if !passed.IsLock([]byte(key.Name)) {

@@ -185,7 +185,7 @@ func (r *Redis) accompaniesLock(key []byte) bool {
 
 // Matcher returns [Redis.IsLock] for a proxy whose only lock pattern is the given one.
 func Matcher(pattern string) func(key []byte) bool {
-	return (&Redis{cfg: Config{LockKeys: []string{pattern}}}).IsLock
+	return withPatterns([]string{pattern}, nil).IsLock
 }
 
 // isLockItself reports whether a key is no companion, if it belongs to a lock.

@@ -54,7 +54,7 @@ func newTrial(cfg *Config) *Trial {
 	if len(cfg.TryLockKeys) == 0 {
 		return nil
 	}
-	t := &Trial{Rules: &Redis{cfg: Config{LockKeys: cfg.TryLockKeys, DataKeys: cfg.DataKeys}}}
+	t := &Trial{Rules: withPatterns(cfg.TryLockKeys, cfg.DataKeys)}
 	t.unmovable = []string{unmovableTitle + ": unknown until the first scan is complete."}
 	t.Rules.table.Store(builtinTable())
 	return t

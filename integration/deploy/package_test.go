@@ -191,7 +191,7 @@ func (h *systemdHost) checkSettingsAsTheService() {
 	h.configure("REDLOCK_DRAIN_TIME=soon")
 	refuses("REDLOCK_DRAIN_TIME")
 	h.checkLocks(cli, "still-served")
-	h.expect("systemctl --failed --no-legend 'redlock-*'", "")
+	h.expect("systemctl list-units --failed --no-legend 'redlock-*'", "")
 }
 
 // failInScriptlets reinstalls and removes the RPM while systemd refuses to restart or stop the service.

@@ -37,7 +37,7 @@ ENTRYPOINT ["/redlock-proxy"]
 
 # The default target adds a shell for commands and health checks. Its settings
 # repeat those above, because a stage inherits from only one base.
-FROM busybox:1.37
+FROM busybox:1.38
 ARG VERSION=0.11.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="redlock-proxy" \

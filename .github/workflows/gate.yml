@@ -25,13 +25,13 @@ jobs:
       # They also orphan processes, which process 1 must reap.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the linters and the upgrade tests read earlier releases
           persist-credentials: false
       - name: Let root use the runner's checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba

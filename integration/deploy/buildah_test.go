@@ -27,7 +27,7 @@ func newBuildah(t *testing.T) buildah {
 	dir := t.TempDir()
 	b := buildah{"--root", dir + "/images", "--runroot", dir + "/run", "--storage-driver", "vfs"}
 	b.createBuilder(t, "golang:1.27")
-	b.createBusyBox(t, "busybox:1.37")
+	b.createBusyBox(t, "busybox:1.38")
 	return b
 }
 

@@ -9,7 +9,7 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// TestManualFreesAPulpWorkersLocks runs the manual's loop on more locks than one script may use.
+// TestManualFreesAPulpWorkersLocks runs a repair script on more locks than one script may use.
 func TestManualFreesAPulpWorkersLocks(t *testing.T) {
 	t.Parallel()
 	const (
@@ -33,10 +33,10 @@ func TestManualFreesAPulpWorkersLocks(t *testing.T) {
 	expect(t, c, "+OK", "SET", taken, live)
 	expect(t, c, ":1", "SADD", shared, live)
 
-	args := append([]string{"../../docs/pulp-free-locks.sh", dead}, strings.Fields(cliAddress(t, p))...)
-	for range 2 { // the manual says that it is safe to repeat
+	args := append([]string{"testdata/pulp-free-locks.sh", dead}, strings.Fields(cliAddress(t, p))...)
+	for range 2 { // it must be safe to repeat
 		if out, err := exec.CommandContext(t.Context(), "sh", args...).CombinedOutput(); err != nil {
-			t.Fatalf("the manual's script: %v\n%s", err, out)
+			t.Fatalf("the script: %v\n%s", err, out)
 		}
 		expect(t, c, "[]", "KEYS", "task:*")
 		expect(t, c, `["`+taken+`"]`, "KEYS", "pulp:resource_lock:exclusive:*")

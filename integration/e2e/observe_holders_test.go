@@ -193,7 +193,7 @@ func TestTheReadmesReleaseOfARedissonLock(t *testing.T) {
 	var command []string
 	for _, b := range blocksOf(t, "../../docs/troubleshooting.md") {
 		if strings.Contains(b.lines[0], "hkeys") {
-			command = shellWords(b.lines[1])[3:]
+			command = shellWords(b.lines[2])[4:]
 		}
 	}
 	p := startProxy(t, startMasters(t, 3))

@@ -20,8 +20,8 @@ var notRun = map[string]string{
 	"$ redis-cli -p 6380 set job":       "run by TestTheReadmesThreeMasters",
 	"$ redlock-proxy healthcheck":       "run by TestFailureDrill",
 	"$ ssh redis-1":                     "run by TestFailureDrill",
-	"for host in proxy-1":               "needs remote hosts; TestHostsRebootInTurn runs the loop",
-	"for host in redis-1":               "needs remote hosts; TestOKToStopCarriesIdleDatabasesThroughARollingRestart runs the loop",
+	"for host in proxy-1":               "run by TestRunbookRotatesThePasswordUnderTraffic",
+	"for host in redis-1":               "run by TestRunbookRestartsTheMasters",
 	"./check.sh":                        "run by integration/run.sh",
 	"user redlock on":                   "run by TestDocumentedMasterACL",
 	"UPDATE report":                     "no command: clients/python/fencing.py does it",
@@ -34,7 +34,6 @@ var notRun = map[string]string{
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
 	"systemctl":                         "run by TestPackageUnderSystemd in integration/deploy",
 	"install -m 640":                    "run by TestPackageUnderSystemd in integration/deploy",
-	"redlock-proxy --listen off":        "needs certificates; tls_test.go makes its own",
 	"redlock-proxy --sentinel-listen":   "needs fixed ports; failover_sentinel_test.go chooses its own",
 	"redlock-proxy run":                 "needs remote hosts; run_linux_test.go starts its own proxies",
 	"command: [/redlock-proxy, run":     "needs a cluster; integration/deploy runs it as the image's entry point",
@@ -44,8 +43,7 @@ var notRun = map[string]string{
 	"redlock-proxy --cluster-listen":    "needs fixed ports; failover_cluster_test.go chooses its own",
 	"nodes = [ClusterNode":              "Python: clients/python/cluster.py",
 	"user ops on":                       "no command: a file that TestUsersOfTheReadme reads",
-	"$ redis-cli -p 6380 redlock locks": "needs locks that are on some masters only; the proxy's own tests have them",
-	"Locks work: 3 of 3":                "no command: sample output",
+	"$ redis-cli -p 6380 redlock locks": "run by TestRunbookCommands",
 	"time=":                             "no command: sample output",
 	"appendonly yes":                    "no command: run by TestTheReadmesPersistence",
 	"maxslewrate":                       "no command: a line of chrony.conf",
@@ -147,6 +145,9 @@ func TestTheReadmesCommands(t *testing.T) {
 			if start := skipped(b); start != "" {
 				delete(unused, start)
 				continue
+			}
+			if slices.Contains(runbooks, path) {
+				continue // run with passwords in manual_runbook_test.go
 			}
 			if sections[b.section] == nil {
 				order = append(order, b.section)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Frees the locks of a Pulp worker that has stopped, in batches. See clients.md.
+# Frees the locks of a Pulp worker that has stopped, in batches.
 #
 #	pulp-free-locks.sh WORKER OPTION...    the options are redis-cli's, such as -p 6380
 worker=${1:?name of the dead worker}

@@ -12,7 +12,7 @@ toolchains_long=(node:26 javac:25 mvn:3.10 cargo:1.100)
 debian_gate=(
 	redis-server:redis-server redis-cli:redis-tools git:git /usr/include/stdio.h:libc6-dev
 	ip:iproute2 iptables:iptables systemd-analyze:systemd prometheus:prometheus haproxy:haproxy
-	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle
+	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle curl:curl
 )
 debian_long=(
 	tcc:tcc spin:spin etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java

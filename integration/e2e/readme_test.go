@@ -18,8 +18,6 @@ var notRun = map[string]string{
 	"for port in":                       "run by TestTheReadmesThreeMasters",
 	"go run . --listen 6381":            "run by TestTheReadmesThreeMasters",
 	"$ redis-cli -p 6380 set job":       "run by TestTheReadmesThreeMasters",
-	"$ redlock-proxy healthcheck":       "run by TestFailureDrill",
-	"$ ssh redis-1":                     "run by TestFailureDrill",
 	"for host in proxy-1":               "run by TestRunbookRotatesThePasswordUnderTraffic",
 	"for host in redis-1":               "run by TestRunbookRestartsTheMasters",
 	"./check.sh":                        "run by integration/run.sh",
@@ -32,7 +30,7 @@ var notRun = map[string]string{
 	"kubectl":                           "needs a cluster; TestManifestsFitTogether in integration/deploy",
 	"helm install":                      "needs a cluster; TestAPIServer in integration/deploy",
 	"integration/deploy/release":        "run by TestRelease in integration/deploy",
-	"systemctl":                         "run by TestPackageUnderSystemd in integration/deploy",
+	"redlock-proxy-check-config":        "run by TestPackageUnderSystemd in integration/deploy",
 	"install -m 640":                    "run by TestPackageUnderSystemd in integration/deploy",
 	"redlock-proxy --sentinel-listen":   "needs fixed ports; failover_sentinel_test.go chooses its own",
 	"redlock-proxy run":                 "needs remote hosts; run_linux_test.go starts its own proxies",
@@ -139,6 +137,9 @@ func TestTheReadmesCommands(t *testing.T) {
 		unused[start] = true
 	}
 	for _, path := range documents() {
+		if filepath.Base(path) == "production.md" { // TestWalkThrough in integration/deploy runs all of it
+			continue
+		}
 		sections := map[string][]block{}
 		var order []string
 		for _, b := range blocksOf(t, path) {

@@ -166,7 +166,7 @@ func (s *runbookSite) localize(h *proxyHost, script string) string {
 		addresses += fmt.Sprintf("address[%s]=%s\n", p.name, p.Addr)
 	}
 	for name, master := range s.masters {
-		pairs = append(pairs, name+":6379", master.Addr())
+		pairs = append(pairs, name+":6379", master.Addr(), "-h "+name, "-p "+strconv.Itoa(master.Port))
 	}
 	return addresses + strings.NewReplacer(pairs...).Replace(script)
 }

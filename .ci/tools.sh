@@ -12,7 +12,7 @@ toolchains_long=(node:26 javac:25 mvn:3.10 cargo:1.100)
 debian_gate=(
 	redis-server:redis-server redis-cli:redis-tools git:git /usr/include/stdio.h:libc6-dev
 	ip:iproute2 iptables:iptables systemd-analyze:systemd prometheus:prometheus haproxy:haproxy
-	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle
+	ruby:ruby php:php-cli luacheck:lua-check yamllint:yamllint checkstyle:checkstyle curl:curl
 )
 debian_long=(
 	tcc:tcc spin:spin etcd:etcd-server /usr/share/java/zookeeper.jar:libzookeeper-java
@@ -108,11 +108,12 @@ install_conda() {
 # install_debian_root installs the machine that the step "package" boots, unless it exists.
 install_debian_root() {
 	local partial=$TEST_DEBIAN_ROOT.partial
-	[ ! -d "$TEST_DEBIAN_ROOT" ] || return 0
+	[ ! -e "$TEST_DEBIAN_ROOT/usr/sbin/haproxy" ] || return 0 # an older root lacks it
 	echo "debootstrap bookworm"
 	rm -rf "$partial"
 	unshare --mount debootstrap --variant=minbase \
-		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,curl,openssl,rpm bookworm "$partial" >/dev/null
+		--include=systemd,systemd-sysv,libnss-systemd,dbus,iproute2,redis-server,haproxy,cron,curl,openssl,rpm bookworm "$partial" >/dev/null
+	rm -rf "$TEST_DEBIAN_ROOT"
 	mv "$partial" "$TEST_DEBIAN_ROOT"
 }
 

@@ -94,3 +94,17 @@ func TestHealthcheckWithAServerOnlyCertificate(t *testing.T) {
 	expectProgram(t, 1, "WRONGPASS", binary, append(flags, "healthcheck", "--requirepass", "wrong")...)
 	expectProgram(t, 0, "", binary, append(flags, "healthcheck", "--ok-to-stop", "--ok-to-stop-timeout", soon.String())...)
 }
+
+// In a container, the check reads the proxy's command line, in which the password is masked.
+func TestHealthcheckWithoutThePasswordIsNoFailure(t *testing.T) {
+	t.Parallel()
+	p := startProxy(t, nil, "--requirepass", "hush")
+	failures := func() string {
+		return expectProgram(t, 0, "failures and rejections", "redis-cli", "-u", "redis://hush@"+p.Addr, "redlock", "failures")
+	}
+	before := failures()
+	expectProgram(t, 0, "", binary, "--listen", p.Addr, "--requirepass", "****", "healthcheck")
+	if after := failures(); after != before {
+		t.Errorf("the check has changed the failures from %s to %s", before, after)
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"strings"
 	"time"
 
 	"redlock-proxy/internal/dial"
@@ -14,7 +13,7 @@ import (
 )
 
 // Ask connects to the proxy at address (host:port), with TLS unless config is nil,
-// logs in if there is a password, and returns nil if it answers PING. It says nothing of the
+// logs in if there is a password, and returns nil if it answers. It says nothing of the
 // masters: a proxy that is waiting for them must not be restarted for it.
 //
 // A proxy that asks for a password or a certificate which is not known here is alive too.
@@ -23,12 +22,11 @@ func Ask(ctx context.Context, address string, config *tls.Config, user, password
 	if config != nil {
 		at.TLS = func() *tls.Config { return config }
 	}
-	_, err := query(ctx, &at, dial.Timeout, []string{"PING"}, func(text string) error {
-		if strings.HasPrefix(text, "NOAUTH ") {
-			return nil
-		}
-		return errors.New(redact.AuthReply(text))
-	})
+	command := "PING"
+	if password == "" {
+		command = "QUIT" // it needs no login, so the proxy records no failure
+	}
+	_, err := query(ctx, &at, dial.Timeout, []string{command}, func(text string) error { return errors.New(redact.AuthReply(text)) })
 	return unlessAlert(err)
 }
 

@@ -39,7 +39,7 @@ func answering(t *testing.T, dialogue ...[2]string) string {
 }
 
 func TestHealthcheck(t *testing.T) {
-	const ping = "*1\r\n$4\r\nPING\r\n"
+	const ping, quit = "*1\r\n$4\r\nPING\r\n", "*1\r\n$4\r\nQUIT\r\n"
 	const auth = "*3\r\n$4\r\nAUTH\r\n$5\r\nalice\r\n$2\r\npw\r\n"
 	tests := []struct {
 		name     string
@@ -47,13 +47,12 @@ func TestHealthcheck(t *testing.T) {
 		dialogue [][2]string
 		fault    string // empty: healthy
 	}{
-		{"pong", "", [][2]string{{ping, "+PONG\r\n"}}, ""},
+		{"without a password", "", [][2]string{{quit, "+OK\r\n"}}, ""},
 		{"pong after login", "pw", [][2]string{{auth, "+OK\r\n"}, {ping, "+PONG\r\n"}}, ""},
-		{"wants a password we do not know", "", [][2]string{{ping, "-NOAUTH Authentication required.\r\n"}}, ""},
 		{"wrong password", "pw", [][2]string{{auth, "-WRONGPASS invalid\r\n"}}, "WRONGPASS invalid"},
-		{"full", "", [][2]string{{ping, "-ERR max number of clients reached\r\n"}}, "ERR max number of clients reached"},
-		{"not a proxy", "", [][2]string{{ping, "HTTP/1.1 400 Bad Request\r\n"}}, "instead of a reply"},
-		{"endless line", "", [][2]string{{ping, strings.Repeat("x", 1<<16)}}, "instead of a reply"},
+		{"full", "", [][2]string{{quit, "-ERR max number of clients reached\r\n"}}, "ERR max number of clients reached"},
+		{"not a proxy", "", [][2]string{{quit, "HTTP/1.1 400 Bad Request\r\n"}}, "instead of a reply"},
+		{"endless line", "", [][2]string{{quit, strings.Repeat("x", 1<<16)}}, "instead of a reply"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

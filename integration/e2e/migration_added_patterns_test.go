@@ -185,6 +185,17 @@ func TestProxyOfAnotherBackendAtTheSameAddressMakesNoPatternPending(t *testing.T
 	expect(t, dial(t, p.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
 }
 
+// Two unnamed applications cannot be told from a rollout, except by a proxy that already serves the patterns.
+func TestRestartBesideAProxyWithTheSamePatternsMakesNonePending(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
+	twin := startWithPatterns(t, m, backend, newPatterns)
+	expect(t, dial(t, twin.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
+	startWithPatterns(t, m, backend, oldPatterns)
+	expect(t, dial(t, startWithPatterns(t, m, backend, newPatterns).Addr), ":1", release("cron:job", "me")...)
+}
+
 func TestRolloutStopsBesideAProxyThatIsPausedForLong(t *testing.T) {
 	tier.Set(t, tier.Variants) // the backend's list counts a proxy as serving for 30 s
 	t.Parallel()
@@ -240,4 +251,18 @@ func TestPatternsThatNeedAMigrationAreNotAdded(t *testing.T) {
 	if out := wantStartRefused(t, m, backend, "--lock-keys", "lock:*,new:*"); !strings.Contains(out, "cannot be scanned") {
 		t.Errorf("the denied scan is not mentioned: %s", out)
 	}
+}
+
+// A scan rarely finds a short lock, but its clients would fail throughout the rollout.
+func TestPatternOfAShortLockInUseIsNotAdded(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startRedis(t)
+	c := dial(t, startWithPatterns(t, m, backend, oldPatterns, "--application", "shop").Addr)
+	awaitAnnounced(t, backend, 1)
+	expect(t, c, "+OK", acquire("job:1", "me", lockTTL)...)
+	expect(t, c, ":1", release("job:1", "me")...)
+	if out := wantStartRefused(t, m, backend, "--lock-keys", "lock:*,job:*"); !strings.Contains(out, `a client has just locked "job:1"`) {
+		t.Errorf("the lock is not named: %s", out)
+	}
+	awaitObstacle(t, startWithPatterns(t, m, backend, newPatterns, "--application", "shop"), patternsDiffer)
 }

@@ -70,7 +70,8 @@ c_decl {
 /* The proxy refuses to start if a listed proxy's patterns are missing from the answers. */
 #define ANSWERED(set) (!LISTED(set) || HEARD(set))
 #define SEEN          (LISTED(RUNNING) || ASK -> HEARD(RUNNING) : 0)
-#define MUST_WAIT     (!LISTED(ACTIVES) && (SEEN & (OLDS | (INHERIT -> ADDING : 0))))
+#define HAS_TWIN      (LISTED(RUNNING) -> LISTED(ACTIVES) : SEEN & ACTIVES)
+#define MUST_WAIT     (!HAS_TWIN && (SEEN & (OLDS | (INHERIT -> ADDING : 0))))
 #define ALL_KNOWN     (UNSEEN || !(unlisted & unheard & ~ACTIVES & ~INHERITED))
 #define TELL(p,q)     awaited[q] = awaited[q] | (HEARD(ADDING & 1<<q) -> 1<<p : 0)
 

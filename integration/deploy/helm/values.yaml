@@ -27,8 +27,8 @@ consensusKeys: []
 # the chart's own. REDLOCK_MASTERS has the same effect as masters.external.
 # For a data backend, write the patterns as one string:
 #   {REDLOCK_DATA: "redis://cache:6379", REDLOCK_LOCK_KEYS: "lock:*,job:*"}
-# Before you set or change REDLOCK_LOCK_KEYS or REDLOCK_DATA_KEYS on a running system, run REDLOCK MOVE DATA,
-# and afterwards REDLOCK MOVE MASTERS. Otherwise the rollout's first pod refuses to start. See docs/migration.md.
+# On a running system, a rollout can add a pattern that no client uses yet to REDLOCK_LOCK_KEYS. Any other change
+# of it or of REDLOCK_DATA_KEYS needs a migration; see docs/migration.md.
 env: {}
 extraEnv: [] # Kubernetes EnvVar entries, for valueFrom
 envFrom: []

@@ -19,6 +19,10 @@ const (
 	mostShapes  = 50
 	mostScripts = 10_000
 	claimSlots  = 4096
+
+	// A key is in use for this long after a client has locked it. Longer names are not remembered.
+	inUseTime      = time.Minute
+	longestExample = 256
 )
 
 var straySeed = maphash.MakeSeed()
@@ -31,7 +35,14 @@ type strays struct {
 	mu      sync.Mutex
 	uses    tally                   // by key shape
 	last    time.Time               // of the latest use
+	latest  map[string]strayUse     // by key shape
 	scripts map[uint64]lockuse.Step // by the hash of the text or digest
+}
+
+// strayUse is the use of a key as a lock.
+type strayUse struct {
+	key string
+	at  time.Time
 }
 
 // ScriptJudge judges the script that a command calls. known is false if its text is unknown.
@@ -96,7 +107,8 @@ func (r *Redis) reportStray(key []byte) {
 	if r.trial != nil && r.trial.Rules.IsLock(key) { // the dry run lists it, and --data-keys would keep it from moving
 		return
 	}
-	if shape := keyshape.Of(string(key)); r.strays.note(shape) {
+	name := string(key)
+	if shape := keyshape.Of(name); r.strays.note(shape, name) {
 		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per key shape)",
 			"key", shape, "what_to_do", strayAdvice)
 	}
@@ -128,11 +140,30 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 }
 
 // note counts a use, and reports whether its shape was added to the list.
-func (s *strays) note(shape string) (added bool) {
+func (s *strays) note(shape, key string) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last = time.Now()
-	return s.uses.add(shape)
+	s.last, added = time.Now(), s.uses.add(shape)
+	if s.latest == nil {
+		s.latest = map[string]strayUse{}
+	}
+	if listed := s.uses.kinds[shape] > 0; listed && len(key) <= longestExample {
+		s.latest[shape] = strayUse{key, s.last}
+	}
+	return added
+}
+
+// UnprotectedInUse returns one non-lock key of each shape that clients have recently used as a lock.
+func (r *Redis) UnprotectedInUse() (keys []string) {
+	s := &r.strays
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, use := range s.latest {
+		if time.Since(use.at) < inUseTime {
+			keys = append(keys, use.key)
+		}
+	}
+	return keys
 }
 
 const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys, together with the other keys of their scripts and transactions"

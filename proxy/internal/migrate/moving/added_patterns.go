@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redlock-proxy/internal/wait"
-	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/roster"
 )
 
@@ -41,7 +40,7 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 		return err
 	}
 	for _, peer := range serving {
-		if !slices.ContainsFunc(siblings, func(r data.Routing) bool { return r.Digest() == peer.Digest }) {
+		if !slices.ContainsFunc(siblings, func(i introduction) bool { return i.Digest() == peer.Digest }) {
 			return errors.New("it does not answer through the masters")
 		}
 	}
@@ -51,6 +50,11 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 	own := m.Routing().Digest()
 	if slices.ContainsFunc(serving, func(p roster.Peer) bool { return p.Digest == own }) {
 		return nil // the rollout is under way, and a key that has appeared since must not stop it
+	}
+	for _, sibling := range siblings { // a scan can miss a short lock
+		if i := slices.IndexFunc(sibling.InUse, func(key string) bool { return m.IsPending([]byte(key)) }); i >= 0 {
+			return fmt.Errorf("a client has just locked %.100q on the data backend, and the added patterns match it", sibling.InUse[i])
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, startScanTime)
 	defer cancel()
@@ -69,38 +73,40 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 func (m *Moves) BeginUnlistedAddition(ctx context.Context) (complete bool) {
 	siblings, complete, _ := m.beginRollout(unlistedWait) // the data backend must not depend on the masters
 	own := m.Routing()
-	elsewhere := func(r data.Routing) bool { return !own.SharesBackend(r) }
-	if slices.ContainsFunc(siblings, func(r data.Routing) bool { return elsewhere(r) && r.Digest() != own.Digest() }) {
+	elsewhere := func(i introduction) bool { return !own.SharesBackend(i.Routing) }
+	if slices.ContainsFunc(siblings, func(i introduction) bool { return elsewhere(i) && i.Digest() != own.Digest() }) {
 		// Either it has not noticed the restart yet, or the address leads to another server on its host.
 		_ = wait.Sleep(ctx, noticeTime) // if it ends early, so does the proxy
 		siblings, complete, _ = m.beginRollout(unlistedWait)
 		siblings = slices.DeleteFunc(siblings, elsewhere)
 	}
-	_ = m.addPatterns(siblings)
+	// As beside a listed proxy, patterns that are already in force need no rollout.
+	if !slices.ContainsFunc(siblings, func(i introduction) bool { return i.InForce().Digest() == own.Digest() }) {
+		_ = m.addPatterns(siblings)
+	}
 	return complete
 }
 
-// beginRollout begins to follow the application's other proxies, and returns their routings.
-func (m *Moves) beginRollout(patience time.Duration) (routings []data.Routing, complete bool, err error) {
+// beginRollout begins to follow the application's other proxies, and returns their answers.
+func (m *Moves) beginRollout(patience time.Duration) (siblings []introduction, complete bool, err error) {
 	p := m.peers.Load()
 	r := &rollout{seen: map[process]bool{p.self: false}}
 	p.rollout.Store(r)
-	siblings, complete, err := p.askSiblings(patience)
+	siblings, complete, err = p.askSiblings(patience)
 	for _, sibling := range siblings {
-		routings = append(routings, sibling.Routing)
 		for _, awaited := range sibling.Awaited { // it may have disappeared before this proxy started
 			r.await(awaited)
 		}
 	}
-	return routings, complete, err
+	return siblings, complete, err
 }
 
 // addPatterns makes the patterns pending that are not in force on all of some proxies.
-func (m *Moves) addPatterns(others []data.Routing) error {
+func (m *Moves) addPatterns(others []introduction) error {
 	own := m.Routing()
 	previous := own
 	for _, other := range others {
-		if !own.Includes(other) { // a pending pattern counts, because a proxy that has stopped may have activated it
+		if !own.Includes(other.Routing) { // a pending pattern counts, because a proxy that has stopped may have activated it
 			return errors.New("this proxy removes a pattern or changes --data-keys")
 		}
 		missing := previous.PatternsBeyond(other.InForce())

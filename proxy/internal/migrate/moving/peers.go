@@ -37,6 +37,7 @@ type introduction struct {
 	Sender   process
 	Leaving  bool      `json:",omitempty"` // it serves no more clients
 	Awaited  []process `json:",omitempty"`
+	InUse    []string  `json:",omitempty"` // see [data.Redis.UnprotectedInUse]
 	Confirms bool      `json:",omitempty"` // see [peers.confirmRollout]
 }
 
@@ -75,7 +76,7 @@ func (p *peers) introduce(id string, question bool) introduction {
 	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
 	return introduction{
 		ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing(),
-		Sender: p.self, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(),
+		Sender: p.self, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(), InUse: p.redis.UnprotectedInUse(),
 	}
 }
 

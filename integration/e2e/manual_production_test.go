@@ -54,7 +54,7 @@ func startShippedProxy(t *testing.T, m masters, dir string) *harness.Proxy {
 	t.Helper()
 	addr, metrics := freeAddr(t), freeAddr(t)
 	file := shippedFile(t, "redlock-proxy.env", "redis-1:6379,redis-2:6379,redis-3:6379", strings.Join(m.addrs(), ","),
-		"0.0.0.0:6380", addr, "0.0.0.0:9479", metrics, "=/etc/redlock-proxy", "="+dir)
+		"0.0.0.0:6380", addr, "0.0.0.0:9479", metrics, "/etc/redlock-proxy/masters-password", filepath.Join(dir, "masters-password"))
 	command := append(settingLine.FindAllString(file, -1), "REDLOCK_REQUIREPASS_FILE="+filepath.Join(dir, "password"), binary)
 	p, err := harness.StartProxyAs(addr, metrics, "env", command...)
 	if err != nil {

@@ -93,12 +93,15 @@ func TestNoIDOfAnUnprotectedLockIsShown(t *testing.T) {
 }
 
 func TestDryRunReportsOnlyTheLocksThatItsPatternsMiss(t *testing.T) {
-	_, addr := serveData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
+	_, s, addr := runData(t, withKeys(t, data.Config{TryLockKeys: []string{"lock:*"}}))
 	status := statusAfter(t, addr, "SET lock:1 t NX EX 600", "EVAL "+hashAcquire+" 1 {lock:2}:mutex u")
 	if strings.Contains(status, "--data-keys") || !strings.Contains(status, "would move to the masters: 2") {
 		t.Errorf("want two commands that would move, and no advice to leave their keys on the backend: %s", status)
 	}
 	if status = statusAfter(t, addr, "SET job:mutex t NX EX 600"); !strings.Contains(status, "(uses: 1): job:mutex;") {
 		t.Errorf("want only job:mutex as an unprotected lock: %s", status)
+	}
+	if uses, _ := s.data.Strays(); uses != 3 {
+		t.Errorf("the metric counts %d uses, want 3, so that a forgotten dry run raises the alert", uses)
 	}
 }

@@ -185,6 +185,19 @@ func TestProxyOfAnotherBackendAtTheSameAddressMakesNoPatternPending(t *testing.T
 	expect(t, dial(t, p.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
 }
 
+func TestProxyOfAnotherBackendDoesNotPutAPatternInForce(t *testing.T) {
+	t.Parallel()
+	m, backend, other := startMasters(t, 3), startBackend(t), startBackend(t)
+	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
+	relays, addrs := relayed(t, masters{other})
+	startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns)
+	awaitAnnounced(t, other, 1)
+	relays[0].Retarget(backend.Addr()) // existing connections stay
+	old := startProxy(t, m, "--data", addrs[0], "--lock-keys", oldPatterns)
+	expect(t, dial(t, old.Addr), "+OK", "SET", "cache", "v")
+	awaitObstacle(t, startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns), patternsDiffer)
+}
+
 // Two unnamed applications cannot be told from a rollout, except by a proxy that already serves the patterns.
 func TestRestartBesideAProxyWithTheSamePatternsMakesNonePending(t *testing.T) {
 	t.Parallel()
@@ -257,12 +270,14 @@ func TestPatternsThatNeedAMigrationAreNotAdded(t *testing.T) {
 func TestPatternOfAShortLockInUseIsNotAdded(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startRedis(t)
-	c := dial(t, startWithPatterns(t, m, backend, oldPatterns, "--application", "shop").Addr)
+	c := dial(t, startWithPatterns(t, m, backend, oldPatterns, "--application", "shop", "--try-lock-keys", "lock:*,tried:*").Addr)
 	awaitAnnounced(t, backend, 1)
-	expect(t, c, "+OK", acquire("job:1", "me", lockTTL)...)
-	expect(t, c, ":1", release("job:1", "me")...)
-	if out := wantStartRefused(t, m, backend, "--lock-keys", "lock:*,job:*"); !strings.Contains(out, `a client has just locked "job:1"`) {
-		t.Errorf("the lock is not named: %s", out)
+	for _, name := range []string{"job", "tried"} {
+		expect(t, c, "+OK", acquire(name+":1", "me", lockTTL)...)
+		expect(t, c, ":1", release(name+":1", "me")...)
+		if out := wantStartRefused(t, m, backend, "--lock-keys", "lock:*,"+name+":*"); !strings.Contains(out, `a client has just locked "`+name+`:1"`) {
+			t.Errorf("the lock is not named: %s", out)
+		}
 	}
 	awaitObstacle(t, startWithPatterns(t, m, backend, newPatterns, "--application", "shop"), patternsDiffer)
 }

@@ -33,8 +33,9 @@ type strays struct {
 	claims [claimSlots]atomic.Uint64
 
 	mu      sync.Mutex
-	uses    tally                   // by key shape
-	last    time.Time               // of the latest use
+	uses    tally                   // by key shape; without the keys of a dry run
+	last    time.Time               // of the latest of those uses
+	total   int                     // of all uses
 	latest  map[string]strayUse     // by key shape
 	scripts map[uint64]lockuse.Step // by the hash of the text or digest
 }
@@ -104,11 +105,13 @@ func (r *Redis) reportStray(key []byte) {
 	if matchesAny(r.cfg.DataKeys, key) {
 		return
 	}
+	name := string(key)
+	shape := keyshape.Of(name)
+	r.strays.count(shape, name)
 	if r.trial != nil && r.trial.Rules.IsLock(key) { // the dry run lists it, and --data-keys would keep it from moving
 		return
 	}
-	name := string(key)
-	if shape := keyshape.Of(name); r.strays.note(shape, name) {
+	if r.strays.note(shape) {
 		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per key shape)",
 			"key", shape, "what_to_do", strayAdvice)
 	}
@@ -139,18 +142,24 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 	return step, true
 }
 
-// note counts a use, and reports whether its shape was added to the list.
-func (s *strays) note(shape, key string) (added bool) {
+// count records a use for the metric and for [Redis.UnprotectedInUse].
+func (s *strays) count(shape, key string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last, added = time.Now(), s.uses.add(shape)
-	if s.latest == nil {
+	if s.total++; s.latest == nil {
 		s.latest = map[string]strayUse{}
 	}
-	if listed := s.uses.kinds[shape] > 0; listed && len(key) <= longestExample {
-		s.latest[shape] = strayUse{key, s.last}
+	if _, known := s.latest[shape]; (known || len(s.latest) < mostShapes) && len(key) <= longestExample {
+		s.latest[shape] = strayUse{key, time.Now()}
 	}
-	return added
+}
+
+// note counts a use, and reports whether its shape was added to the list.
+func (s *strays) note(shape string) (added bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = time.Now()
+	return s.uses.add(shape)
 }
 
 // UnprotectedInUse returns one non-lock key of each shape that clients have recently used as a lock.
@@ -168,14 +177,14 @@ func (r *Redis) UnprotectedInUse() (keys []string) {
 
 const strayAdvice = "run redlock-proxy advise on the data backend for patterns and a safe procedure, or list keys that may stay there in --data-keys, together with the other keys of their scripts and transactions"
 
-// Strays returns how often non-lock keys were used as locks, and a line about them unless that is 0.
+// Strays returns how often non-lock keys were used as locks, and a line about those that no dry run lists.
 func (r *Redis) Strays() (n int, line string) {
 	s := &r.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.uses.total == 0 {
-		return 0, ""
+		return s.total, ""
 	}
-	return s.uses.total, fmt.Sprintf("Possible locks that are not protected (uses: %d): %s; %s.",
+	return s.total, fmt.Sprintf("Possible locks that are not protected (uses: %d): %s; %s.",
 		s.uses.total, strings.Join(slices.Sorted(maps.Keys(s.uses.kinds)), ", "), strayAdvice)
 }

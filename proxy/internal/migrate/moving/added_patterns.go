@@ -80,8 +80,12 @@ func (m *Moves) BeginUnlistedAddition(ctx context.Context) (complete bool) {
 		siblings, complete, _ = m.beginRollout(unlistedWait)
 		siblings = slices.DeleteFunc(siblings, elsewhere)
 	}
-	// As beside a listed proxy, patterns that are already in force need no rollout.
-	if !slices.ContainsFunc(siblings, func(i introduction) bool { return i.InForce().Digest() == own.Digest() }) {
+	// As beside a listed proxy, patterns that are already in force need no rollout. An address
+	// does not prove that the backend is the same.
+	isTwin := func(i introduction) bool {
+		return own.RunID != "" && i.RunID == own.RunID && i.InForce().Digest() == own.Digest()
+	}
+	if !slices.ContainsFunc(siblings, isTwin) {
 		_ = m.addPatterns(siblings)
 	}
 	return complete

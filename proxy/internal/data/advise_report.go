@@ -173,7 +173,7 @@ but hash and sorted-set locks, such as Redisson's, stay exposed.
 2. Keep all locks on the backend. Repeat this until the reply says that the locks are on the backend:
      redis-cli -p 6380 redlock move data
    If the masters already hold keys, append carry, as in step 4.
-   REDLOCK LOCK, FENCE and KEEP are rejected until step 4 is complete.
+   REDLOCK LOCK, FENCE and KEEP are rejected until step 4 is complete, so redlock-proxy run cannot acquire a lock.
 3. Restart the proxies one at a time. Stop each with SIGTERM, and wait for its --drain-time, in which clients can release their locks.
      %[1]s --lock-keys '%[2]s'
    Continue when all have restarted, and every client in the backend's CLIENT LIST has a name that begins with redlock-proxy.
@@ -182,11 +182,11 @@ but hash and sorted-set locks, such as Redisson's, stay exposed.
 4. Move the locks. Repeat this until the reply says that the locks are on the masters:
      redis-cli -p 6380 redlock move masters carry
    CARRY moves held locks and counters instead of waiting for them to expire.
-   Then look for holders that are marked (disconnected), and see "A lock is stuck" in docs/troubleshooting.md:
+   Then look for stuck locks, as "A lock is stuck" in docs/troubleshooting.md describes:
      redis-cli -p 6380 redlock locks
-   The holder "pipe" only means that the lock was carried. A sorted set may show no holder, so check its members.
+   A carried lock's holder is unknown until it next extends the lock. A sorted set may show no holder, so check its members.
 
-See docs/migration.md.
+See docs/production.md for a complete example, and docs/migration.md for other cases.
 `
 
 func (r *report) writeProcedure(w *strings.Builder, findings []lockuse.Finding) {

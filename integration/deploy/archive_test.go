@@ -23,7 +23,7 @@ func checkArchiveReadme(t *testing.T, dir string) {
 	must(t, err)
 	t.Cleanup(shell.Kill)
 	awaitReply(t, addr, "+OK", "SET", "my-lock", "token", "NX", "PX", "30000")
-	checkContains(t, shell.Log(), "redlock-proxy 1.2.3")
+	awaitLog(t, shell, "redlock-proxy 1.2.3")
 	checkContains(t, steps, "redlock-proxy_1.2.3_"+platform+".image.tar.gz", "redis-cli -p 6380 set my-lock", "\n## Documentation\n")
 }
 

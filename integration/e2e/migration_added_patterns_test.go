@@ -147,10 +147,18 @@ func TestAddedPatternWaitsForAnOldProxyThatOnlyTheBackendLists(t *testing.T) {
 	awaitActive(t, p)
 }
 
+// denyClientList denies all of CLIENT if the backend, like Redis 6, cannot deny a subcommand.
+func denyClientList(t *testing.T, backend *harness.Redis) {
+	t.Helper()
+	if do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list") != "+OK" {
+		expect(t, dial(t, backend.Addr()), "+OK", "ACL", "SETUSER", "default", "-client")
+	}
+}
+
 func TestAddedPatternWaitsForAnOldProxyThatTheBackendDoesNotList(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
-	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
+	denyClientList(t, backend)
 	old := startWithPatterns(t, m, backend, oldPatterns)
 	p := startWithPatterns(t, m, backend, newPatterns)
 	awaitObstacle(t, p, patternsDiffer)
@@ -188,7 +196,7 @@ func TestProxyOfAnotherBackendAtTheSameAddressMakesNoPatternPending(t *testing.T
 func TestProxyOfAnotherBackendDoesNotPutAPatternInForce(t *testing.T) {
 	t.Parallel()
 	m, backend, other := startMasters(t, 3), startBackend(t), startBackend(t)
-	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
+	denyClientList(t, backend)
 	relays, addrs := relayed(t, masters{other})
 	startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns)
 	awaitAnnounced(t, other, 1)
@@ -202,7 +210,7 @@ func TestProxyOfAnotherBackendDoesNotPutAPatternInForce(t *testing.T) {
 func TestRestartBesideAProxyWithTheSamePatternsMakesNonePending(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
-	do(t, backend.Addr(), "ACL", "SETUSER", "default", "-client|list")
+	denyClientList(t, backend)
 	twin := startWithPatterns(t, m, backend, newPatterns)
 	expect(t, dial(t, twin.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
 	startWithPatterns(t, m, backend, oldPatterns)

@@ -100,7 +100,8 @@ func (t *trial) start(cfg stage.Config) (err error) {
 		t.ledger = ledger.New()
 	}
 	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.timeout(), Slack: t.slack(),
-		Strict: t.strict, SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss, Copied: t.stage.Copied, SplitDelete: t.stage.SplitDelete}
+		Strict: t.strict, SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss,
+		Copied: t.stage.Copied, SplitDelete: t.stage.SplitDelete, RolledBackFrozen: t.stage.RolledBackFrozen}
 	for _, p := range t.stage.Proxies {
 		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
 	}

@@ -44,6 +44,8 @@ type Crew struct {
 
 	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
 	SplitDelete func(key, token string) bool
+	// RolledBackFrozen reports whether a rollback removed a frozen copy of a token.
+	RolledBackFrozen func(key, token string) bool
 
 	callers, mixedKeys atomic.Int64
 	lockHistories      sync.Map // []linear.Op by key

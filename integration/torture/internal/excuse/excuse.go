@@ -26,6 +26,7 @@ var (
 	DeletedLeftover   = Reason{"delete of a leftover", 5, 3}
 	Reappeared        = Reason{"released lock reappeared", 1, 2}
 	SplitDelete       = Reason{fmt.Sprintf("expected failure %q", expected.SplitDelete), 0.5, 2}
+	RepeatedWrite     = Reason{fmt.Sprintf("expected failure %q", expected.RepeatedWrite), 0.5, 1}
 	LeftBehind        = Reason{"lock left after its history", 1, 2}
 	LateRelease       = Reason{"freed by a release that outlasted its lock", 0.1, 3}
 	StalledGrant      = Reason{"reply delayed by a stall of the machine", 0.1, 3}

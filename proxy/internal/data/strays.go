@@ -107,11 +107,8 @@ func (r *Redis) reportStray(key []byte) {
 	}
 	name := string(key)
 	shape := keyshape.Of(name)
-	r.strays.count(shape, name)
-	if r.trial != nil && r.trial.Rules.IsLock(key) { // the dry run lists it, and --data-keys would keep it from moving
-		return
-	}
-	if r.strays.note(shape) {
+	inDryRun := r.trial != nil && r.trial.Rules.IsLock(key) // the dry run lists it, and --data-keys would keep it from moving
+	if r.strays.note(shape, name, inDryRun) {
 		r.cfg.Logger.Warn("possible lock is not protected: its key does not match --lock-keys (logged once per key shape)",
 			"key", shape, "what_to_do", strayAdvice)
 	}
@@ -142,23 +139,22 @@ func (s *strays) stepOfScript(script []byte, isText bool, judge ScriptJudge) (st
 	return step, true
 }
 
-// count records a use for the metric and for [Redis.UnprotectedInUse].
-func (s *strays) count(shape, key string) {
+// note records a use, and reports whether its shape was added to the list. The key of a dry run
+// counts only for the metric and for [Redis.UnprotectedInUse].
+func (s *strays) note(shape, key string, inDryRun bool) (added bool) {
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.total++; s.latest == nil {
 		s.latest = map[string]strayUse{}
 	}
 	if _, known := s.latest[shape]; (known || len(s.latest) < mostShapes) && len(key) <= longestExample {
-		s.latest[shape] = strayUse{key, time.Now()}
+		s.latest[shape] = strayUse{key, now}
 	}
-}
-
-// note counts a use, and reports whether its shape was added to the list.
-func (s *strays) note(shape string) (added bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.last = time.Now()
+	if inDryRun {
+		return false
+	}
+	s.last = now
 	return s.uses.add(shape)
 }
 

@@ -37,7 +37,7 @@ type introduction struct {
 	Sender   process
 	Leaving  bool      `json:",omitempty"` // it serves no more clients
 	Awaited  []process `json:",omitempty"`
-	InUse    []string  `json:",omitempty"` // see [data.Redis.UnprotectedInUse]
+	InUse    []string  `json:",omitempty"` // only in an answer; see [data.Redis.UnprotectedInUse]
 	Confirms bool      `json:",omitempty"` // see [peers.confirmRollout]
 }
 
@@ -66,7 +66,9 @@ func (m *Moves) Join(bus *pubsub.Bus, name string) {
 	p.channel = inquiry.Open(bus, "redlock-proxy:routing", func(question introduction) introduction {
 		p.note(false, question)
 		p.coordinator.offer(question.Wanted)
-		return p.introduce(question.ID, false)
+		answer := p.introduce(question.ID, false)
+		answer.InUse = p.redis.UnprotectedInUse()
+		return answer
 	})
 	m.peers.Store(p)
 	go func() { _, _, _ = p.ask() }() // Move asks again
@@ -76,7 +78,7 @@ func (p *peers) introduce(id string, question bool) introduction {
 	_ = p.redis.AwaitCommands() // and with them the run ID; the address is compared without it
 	return introduction{
 		ID: id, Question: question, Carry: p.coordinator.readiness(), Usage: p.redis.Usage().Report(), Routing: p.redis.Routing(),
-		Sender: p.self, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(), InUse: p.redis.UnprotectedInUse(),
+		Sender: p.self, Leaving: p.leaving.Load(), Awaited: p.rollout.Load().awaited(),
 	}
 }
 

@@ -53,40 +53,10 @@ func parseWalkThrough(t *testing.T, page string) (steps []*pageStep) {
 }
 
 // variableOutput matches what differs between runs: addresses, hashes of tokens, durations, and two counts.
-var variableOutput = regexp.MustCompile(`\b(\d+\.){3}\d+:\d+|\b[0-9a-f]{8}\b|\b\d[\d.m]*s\b|(move to the masters: |\*" )[1-9]\d*`)
+var variableOutput = regexp.MustCompile(`\b(\d+\.){3}\d+:\d+|\b[0-9a-f]{8}\b|\b\d[\d.m]*s\b|(?P<keep>move to the masters: |\*" )[1-9]\d*`)
 
 // lineNumber is what redis-cli puts before each element of an array.
-var lineNumber = regexp.MustCompile(`^ *\d+\)`)
-
-func normalizeOutput(lines []string) string {
-	var text strings.Builder
-	for _, line := range lines {
-		words := strings.Fields(lineNumber.ReplaceAllString(line, ""))
-		text.WriteString(variableOutput.ReplaceAllString(strings.Join(words, " "), "${2}N") + "\n")
-	}
-	return text.String()
-}
-
-// shows reports whether the page shows this output. "..." stands for any lines, or for the rest of a line.
-func (c pageCommand) shows(output string) bool {
-	pattern := strings.NewReplacer("\n"+`\.\.\.`+"\n", `\n(?:.*\n)*`, `\.\.\.`, ".*").Replace(regexp.QuoteMeta("\n" + normalizeOutput(c.output)))
-	return regexp.MustCompile(`\A` + pattern + `\z`).MatchString("\n" + normalizeOutput(strings.Split(output, "\n")))
-}
-
-func TestWalkThroughComparesOutput(t *testing.T) {
-	command := pageCommand{output: []string{"...", "refused: 0.", "a  5c968b77  28.1s  held  ...", "..."}}
-	for output, want := range map[string]bool{
-		"refused: 0.\na 00000000 1m2s held by me":                    true,
-		"first\nrefused: 0.\na 00000000 3s held by me\nlast":         true,
-		"refused: 1.\na 00000000 3s held by me":                      false,
-		"refused: 0.\na 00000000 3s stored by me":                    false,
-		"refused: 0.\nan unexpected line\na 00000000 3s held by you": false,
-	} {
-		if got := command.shows(output); got != want {
-			t.Errorf("%q: got %t, want %t", output, got, want)
-		}
-	}
-}
+var lineNumber = regexp.MustCompile(`(?m)^ *\d+\)`)
 
 // The walk-through runs only in the long tier, so the gate checks that it still fits the shipped file.
 func TestWalkThroughUncommentsLinesOfTheShippedFile(t *testing.T) {

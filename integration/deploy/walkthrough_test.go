@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/sample"
 	"redlock-proxy/integration/internal/tier"
 )
 
@@ -112,7 +113,7 @@ func (w *walkThrough) runCommand(h *systemdHost, shell string, command pageComma
 		if err != nil {
 			return err
 		}
-		if len(command.output) > 0 && !command.shows(out) {
+		if len(command.output) > 0 && !sample.Matches(lineNumber.ReplaceAllString(out, ""), command.output, variableOutput) {
 			return fmt.Errorf("%s: got\n%s\nwant\n%s", command.text, out, strings.Join(command.output, "\n"))
 		}
 		w.t.Logf("%s$ %s", h.name, command.text)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/sample"
 )
 
 const (
@@ -228,7 +229,7 @@ func (s *runbookSite) play(h *proxyHost, b block) {
 		return
 	}
 	forEachCommand(b.lines, func(command string, want []string) {
-		if got := s.shell(h, command); !matchesSample(got, want) {
+		if got := progressReport.ReplaceAllString(s.shell(h, command), ""); !sample.Matches(got, want, varyingOutput) {
 			s.t.Fatalf("the manual shows:\n%s", strings.Join(want, "\n"))
 		}
 	})
@@ -237,24 +238,5 @@ func (s *runbookSite) play(h *proxyHost, b block) {
 // varyingOutput matches times, client addresses, token hashes, server versions and durations.
 var varyingOutput = regexp.MustCompile(`\S+T\S+Z|\d+(\.\d+){3}:\d+|\b[0-9a-f]{8}\b|(Redis|Valkey) \d\S+|\b(\d+m)?[\d.]+(µs|ms|s)\b`)
 
-// matchesSample reports whether output is like a sample in the manual, in which a line "…" stands for any lines.
-// The progress reports of healthcheck are ignored.
-func matchesSample(output string, sample []string) bool {
-	normalize := func(line string) string {
-		return strings.Join(strings.Fields(varyingOutput.ReplaceAllString(line, "*")), " ") + "\n"
-	}
-	var got, pattern strings.Builder
-	for line := range strings.Lines(output) {
-		if !strings.HasPrefix(line, "redlock-proxy: waiting: ") {
-			got.WriteString(normalize(line))
-		}
-	}
-	for _, line := range sample {
-		if line == "…" {
-			pattern.WriteString(`(.*\n)*`)
-		} else {
-			pattern.WriteString(regexp.QuoteMeta(normalize(line)))
-		}
-	}
-	return regexp.MustCompile(`\A` + pattern.String() + `\z`).MatchString(got.String())
-}
+// progressReport matches the lines that healthcheck prints while it waits.
+var progressReport = regexp.MustCompile(`(?m)^redlock-proxy: waiting: .*\n`)

@@ -15,7 +15,7 @@ RUN mkdir /links && for name in redis-server redis-cli valkey-server valkey-cli;
 
 # No shell, no package manager, nothing to update but the program itself.
 FROM scratch AS minimal
-ARG VERSION=0.11.0
+ARG VERSION=0.12.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="redlock-proxy" \
       org.opencontainers.image.description="Redlock over several Redis masters for unchanged single-instance lock clients" \
@@ -38,7 +38,7 @@ ENTRYPOINT ["/redlock-proxy"]
 # The default target adds a shell for commands and health checks. Its settings
 # repeat those above, because a stage inherits from only one base.
 FROM busybox:1.38
-ARG VERSION=0.11.0
+ARG VERSION=0.12.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="redlock-proxy" \
       org.opencontainers.image.description="Redlock over several Redis masters for unchanged single-instance lock clients" \

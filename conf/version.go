@@ -8,7 +8,7 @@ import (
 )
 
 // release is this source tree's version. The Dockerfile and the chart repeat it.
-const release = "0.11.0"
+const release = "0.12.0"
 
 // BuildVersion is the version of this binary: the one given to the linker, or else the
 // release number.

@@ -36,14 +36,36 @@ type strays struct {
 	uses    tally                   // by key shape; without the keys of a dry run
 	last    time.Time               // of the latest of those uses
 	total   int                     // of all uses
-	latest  map[string]strayUse     // by key shape
+	inUse   recentKeys              // without the keys of a dry run, which could fill it
+	tried   recentKeys              // the keys of a dry run
 	scripts map[uint64]lockuse.Step // by the hash of the text or digest
 }
+
+// recentKeys holds the latest use of up to mostShapes key shapes.
+type recentKeys map[string]strayUse
 
 // strayUse is the use of a key as a lock.
 type strayUse struct {
 	key string
 	at  time.Time
+}
+
+func (r *recentKeys) add(shape string, use strayUse) {
+	if *r == nil {
+		*r = recentKeys{}
+	}
+	_, known := (*r)[shape]
+	if !known {
+		r.prune(use.at)
+	}
+	if (known || len(*r) < mostShapes) && len(use.key) <= longestExample {
+		(*r)[shape] = use
+	}
+}
+
+// prune forgets the keys that are no longer in use.
+func (r *recentKeys) prune(now time.Time) {
+	maps.DeleteFunc(*r, func(_ string, use strayUse) bool { return now.Sub(use.at) >= inUseTime })
 }
 
 // ScriptJudge judges the script that a command calls. known is false if its text is unknown.
@@ -145,15 +167,12 @@ func (s *strays) note(shape, key string, inDryRun bool) (added bool) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.total++; s.latest == nil {
-		s.latest = map[string]strayUse{}
-	}
-	if _, known := s.latest[shape]; (known || len(s.latest) < mostShapes) && len(key) <= longestExample {
-		s.latest[shape] = strayUse{key, now}
-	}
+	s.total++
 	if inDryRun {
+		s.tried.add(shape, strayUse{key, now})
 		return false
 	}
+	s.inUse.add(shape, strayUse{key, now})
 	s.last = now
 	return s.uses.add(shape)
 }
@@ -163,8 +182,9 @@ func (r *Redis) UnprotectedInUse() (keys []string) {
 	s := &r.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, use := range s.latest {
-		if time.Since(use.at) < inUseTime {
+	for _, recent := range []recentKeys{s.inUse, s.tried} {
+		recent.prune(time.Now())
+		for _, use := range recent {
 			keys = append(keys, use.key)
 		}
 	}

@@ -217,7 +217,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them; run redlock-proxy advise to protect them."
+          summary: "{{ $labels.instance }} forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them. Finish a dry run's migration, or run redlock-proxy advise to protect them."
           runbook: "docs/monitoring.md#alerts RedlockUnprotectedLocks"
 
       # A rollout of the flag causes this finding too, until ten minutes after its end.

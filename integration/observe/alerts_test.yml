@@ -705,7 +705,7 @@ tests:
               instance: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them; run redlock-proxy advise to protect them.'
+              summary: 'a forwards locks to the data backend, where a failover can lose them. REDLOCK STATUS names them. Finish a dry run''s migration, or run redlock-proxy advise to protect them.'
               runbook: 'docs/monitoring.md#alerts RedlockUnprotectedLocks'
   - name: 'RedlockCertificateExpiresSoon: 14 days are left'
     interval: 1m

@@ -20,6 +20,7 @@ func buildInitramfs(t *testing.T, kernel string, m machine) string {
 	must(t, os.WriteFile(root+"/init", initScript, 0o755))
 	must(t, os.WriteFile(root+"/command", []byte(m.command), 0o644))
 	must(t, os.CopyFS(root+"/modules", os.DirFS(kernel+"/modules")))
+	copyFile(t, "/etc/ld.so.cache", root+"/etc/ld.so.cache") // for libraries outside the loader's default directories
 	installProgram(t, root, "/bin/busybox", findTool(t, "busybox"))
 	for name, source := range m.programs {
 		installProgram(t, root, "/usr/bin/"+name, source)

@@ -88,6 +88,22 @@ type grantLog struct {
 	crossed  bool          // one of them did so after such a repair
 }
 
+// grantAt identifies a grant. A proxy uses the same ID for different keys.
+type grantAt struct {
+	key string
+	id  redlock.GrantID
+}
+
+// noteGrant changes the log of a grant at each key of a call.
+func (e *simEnd) noteGrant(t *redlock.Swap, id redlock.GrantID, change func(*grantLog)) {
+	for k := range t.Keys() {
+		grant := grantAt{string(t.Part(k).Key), id}
+		log := e.grants[grant]
+		change(&log)
+		e.grants[grant] = log
+	}
+}
+
 // deletesGrant reports whether a call is a delete that names a grant. It ignores the removal of an
 // overtaken grant's frozen copies after the register has adopted it, because that frees nothing.
 func (s *sim) deletesGrant(c *redlock.Call) bool {
@@ -96,7 +112,7 @@ func (s *sim) deletesGrant(c *redlock.Call) bool {
 		return false
 	}
 	_, round := c.Round()
-	return round || s.end.grants[t.ID].overtaken == 0 || !slices.ContainsFunc(s.members(), func(m *simMaster) bool {
+	return round || s.end.grants[grantAt{string(t.Key), t.ID}].overtaken == 0 || !slices.ContainsFunc(s.members(), func(m *simMaster) bool {
 		l, ok := m.groupOf(string(t.Key)).Keys.Lock(t.Key)
 		return ok && l.ID == t.ID
 	})
@@ -105,10 +121,10 @@ func (s *sim) deletesGrant(c *redlock.Call) bool {
 // noteDelete follows a call that a proxy sends.
 func (l *simLink) noteDelete(c *redlock.Call) {
 	if t := c.Table; l.s.deletesGrant(c) {
-		log := l.s.end.grants[t.ID]
-		log.askedAgain |= log.asked & (1 << l.index)
-		log.asked.Set(l.index)
-		l.s.end.grants[t.ID] = log
+		l.s.end.noteGrant(t, t.ID, func(log *grantLog) {
+			log.askedAgain |= log.asked & (1 << l.index)
+			log.asked.Set(l.index)
+		})
 	}
 }
 
@@ -117,32 +133,32 @@ func (s *sim) observeGrant(g *simMessage, v *verdict) {
 	t, master := g.call.Table, g.link.index
 	switch _, round := g.call.Round(); {
 	case s.deletesGrant(g.call):
-		log := s.end.grants[t.ID]
-		if log.passed.Set(master); round {
-			if log.releases = append(log.releases, g); v.applied {
-				log.removals, log.crossed = append(log.removals, g), log.crossed || log.recopied != 0
+		s.end.noteGrant(t, t.ID, func(log *grantLog) {
+			if log.passed.Set(master); round {
+				if log.releases = append(log.releases, g); v.applied {
+					log.removals, log.crossed = append(log.removals, g), log.crossed || log.recopied != 0
+				}
 			}
-		}
-		s.end.grants[t.ID] = log
+		})
 	case t.Absent.Effect == redlock.Set && t.Absent.ID != 0 && v.applied && v.before.Kind == redlock.Absent:
-		log := s.end.grants[t.Absent.ID]
-		late := slices.ContainsFunc(log.releases, func(release *simMessage) bool { return release.link.index == master })
-		if round {
-			log.stored.Set(master)
-		}
-		if late && round {
-			log.overtaken.Set(master)
-		} else if late {
-			log.recopied.Set(master)
-		}
-		s.end.grants[t.Absent.ID] = log
+		s.end.noteGrant(t, t.Absent.ID, func(log *grantLog) {
+			late := slices.ContainsFunc(log.releases, func(release *simMessage) bool { return release.link.index == master })
+			if round {
+				log.stored.Set(master)
+			}
+			if late && round {
+				log.overtaken.Set(master)
+			} else if late {
+				log.recopied.Set(master)
+			}
+		})
 	}
 }
 
 // grantedAfterRelease reports whether a held grant owes its quorum to two kinds of masters: those that
 // were sent its release only once and stored the acquire afterwards, and those that missed the release.
-func (s *sim) grantedAfterRelease(id redlock.GrantID) bool {
-	log := s.end.grants[id]
+func (s *sim) grantedAfterRelease(key string, id redlock.GrantID) bool {
+	log := s.end.grants[grantAt{key, id}]
 	late, missed := log.overtaken&^log.askedAgain, log.stored&^log.passed
 	return s.one == nil && late != 0 && missed != 0 && countOf(late|missed) > len(s.members())/2 &&
 		!missedMasterWasBack(log.releases, log.passed)
@@ -150,8 +166,8 @@ func (s *sim) grantedAfterRelease(id redlock.GrantID) bool {
 
 // copiedAfterRelease reports whether a held grant owes its quorum to the masters that missed its release,
 // and to one that got a copy while the release was still on its way to a third.
-func (s *sim) copiedAfterRelease(id redlock.GrantID) bool {
-	log := s.end.grants[id]
+func (s *sim) copiedAfterRelease(key string, id redlock.GrantID) bool {
+	log := s.end.grants[grantAt{key, id}]
 	missed := log.stored &^ log.passed
 	return log.crossed && missed != 0 && countOf(log.recopied|missed) > len(s.members())/2
 }
@@ -218,14 +234,23 @@ func TestReleaseAsksAgainForALateAcquire(t *testing.T) {
 	}
 }
 
+func TestEvidenceOfAGrantCountsOnlyAtItsKey(t *testing.T) {
+	var key string
+	s := keyspaceScene(func(e *episode) { key = e.key; releaseBeforeLateGrant(e, true) })(1, rules.Off{})
+	id := s.masters[0].tagOf(key).ID
+	if own, other := s.grantedAfterRelease(key, id), s.grantedAfterRelease("other", id); !own || other {
+		t.Errorf("got %v at the lock's key and %v at another, want true and false", own, other)
+	}
+}
+
 // Each case changes one fact of the failing scene, so the held lock must be reported as a violation.
 func TestLateAcquireRejectsNearMisses(t *testing.T) {
 	edit := func(change func(*grantLog)) func(*episode) {
 		return func(e *episode) {
-			for id, log := range e.end.grants {
+			for grant, log := range e.end.grants {
 				if log.overtaken != 0 {
 					change(&log)
-					e.end.grants[id] = log
+					e.end.grants[grant] = log
 				}
 			}
 		}

@@ -66,13 +66,13 @@ func TestSimulatedForgottenCounter(t *testing.T) {
 func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 	copies, members := map[redlock.GrantID]int{}, on.s.members()
 	for _, m := range members {
-		if l := m.held(key).Frozen; l != nil && e.revoked[l.Tag.ID] {
+		if l := m.held(key).Frozen; l != nil && e.revoked[grantAt{key, l.Tag.ID}] {
 			copies[l.Tag.ID]++
 		}
 	}
 	for id, n := range copies {
 		if n <= len(members)/2 && on.lacksData {
-			e.leftovers[id] = true
+			e.leftovers[grantAt{key, id}] = true
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (e *simEnd) noteFrozenLeftovers(on *simMaster, key string) {
 func (s *sim) adoptedLeftover(key string) bool {
 	return slices.ContainsFunc(s.members(), func(m *simMaster) bool {
 		l, ok := m.groupOf(key).Keys.Lock([]byte(key))
-		return ok && s.end.leftovers[l.ID]
+		return ok && s.end.leftovers[grantAt{key, l.ID}]
 	})
 }
 

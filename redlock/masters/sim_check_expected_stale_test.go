@@ -18,35 +18,32 @@ type repairRead struct {
 
 // observeStaleRepair follows a call on a master, after observeGrant.
 func (s *sim) observeStaleRepair(g *simMessage, v *verdict) {
-	t, master := g.call.Table, g.link.index
+	t, key, master := g.call.Table, string(g.call.Table.Key), g.link.index
 	_, round := g.call.Round()
 	changesNothing := t.Absent.Effect == redlock.Keep && t.Mine.Effect == redlock.Keep && t.Other.Effect == redlock.Keep
 	clientReads, expiryChanges := round && changesNothing, v.applied && t.Mine.Effect == redlock.Expire
 	switch {
-	case (clientReads || expiryChanges) && s.end.grants[v.before.ID].stale.Has(master):
-		log := s.end.grants[v.before.ID]
-		log.stalePinned.Set(master)
-		s.end.grants[v.before.ID] = log
+	case (clientReads || expiryChanges) && s.end.grants[grantAt{key, v.before.ID}].stale.Has(master):
+		s.end.noteGrant(t, v.before.ID, func(log *grantLog) { log.stalePinned.Set(master) })
 	case round:
-	case v.applied && t.Absent.Effect == redlock.Set && s.end.grants[t.Absent.ID].recopied.Has(master):
-		log := s.end.grants[t.Absent.ID]
+	case v.applied && t.Absent.Effect == redlock.Set && s.end.grants[grantAt{key, t.Absent.ID}].recopied.Has(master):
+		log := s.end.grants[grantAt{key, t.Absent.ID}]
 		witnessHasReleased := slices.ContainsFunc(log.removals, func(removal *simMessage) bool {
 			witness := removal.link.index
-			return witness != master && s.end.repairReads[repairRead{g.link.proxy.links[witness], string(t.Key)}] == t.Absent.ID
+			return witness != master && s.end.repairReads[repairRead{g.link.proxy.links[witness], key}] == t.Absent.ID
 		})
 		if witnessHasReleased {
-			log.stale.Set(master)
-			s.end.grants[t.Absent.ID] = log
+			s.end.noteGrant(t, t.Absent.ID, func(log *grantLog) { log.stale.Set(master) })
 		}
 	case !v.applied:
-		s.end.repairReads[repairRead{g.link, string(t.Key)}] = v.before.ID
+		s.end.repairReads[repairRead{g.link, key}] = v.before.ID
 	}
 }
 
 // repairedFromStaleRead reports whether a held grant owes its quorum to the masters that missed its
 // release, and to a stale copy that was pinned before its proxy could take it back.
-func (s *sim) repairedFromStaleRead(id redlock.GrantID) bool {
-	log := s.end.grants[id]
+func (s *sim) repairedFromStaleRead(key string, id redlock.GrantID) bool {
+	log := s.end.grants[grantAt{key, id}]
 	missed := log.stored &^ log.passed
 	return log.stalePinned != 0 && missed != 0 && countOf(log.stalePinned|missed) > len(s.members())/2
 }

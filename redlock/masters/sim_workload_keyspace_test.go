@@ -85,7 +85,7 @@ func (e *episode) checkFree(key string) {
 	e.swap("GET", redlock.Swap{Key: []byte(key), Shows: true}, func(out redlock.Outcome, ok bool) {
 		switch value := string(out.State.Value); {
 		case !ok || value == "" || e.refused > 0 || e.leftByError(value):
-		case e.acquiredAfterRelease(value) || e.grantedAfterRelease(out.State.ID):
+		case e.acquiredAfterRelease(value) || e.grantedAfterRelease(key, out.State.ID):
 			e.expectFailure(expected.LateAcquire, key)
 		case e.adoptedLeftover(key):
 			e.expectFailure(expected.AdoptedLeftover, key)

@@ -78,6 +78,8 @@ type grantLog struct {
 	overtaken membership.Bitset // executed the release before the acquire
 	recopied  membership.Bitset // executed the release before a copy from repair
 
+	resynced membership.Bitset // had lost data, and got a copy from a resync
+
 	stale       membership.Bitset // of recopied: a witness of that copy had executed the release since it was read
 	stalePinned membership.Bitset // of stale: a client has read the copy since, or its expiry has changed
 

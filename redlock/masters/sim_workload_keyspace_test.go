@@ -169,6 +169,7 @@ func counterWorkload(e *episode) {
 // exchangeWorkload stores unique values with SETNX and GETSET, and takes them with GETSET and GETDEL.
 func exchangeWorkload(e *episode) {
 	stored, taken, values := map[string]bool{}, map[string]int{}, 0
+	revived := map[string]int{} // of taken
 	var life keyLife
 	e.clients(3, 3, func(next func()) {
 		values++
@@ -188,6 +189,9 @@ func exchangeWorkload(e *episode) {
 			if ok {
 				if stored[value] = out.Applied && what != "GETDEL"; swap.Shows {
 					taken[string(out.State.Value)]++
+					if e.isRevivedAttempt(e.key, out.State.ID) {
+						revived[string(out.State.Value)]++
+					}
 				} else if !out.Applied {
 					e.end.kill(value)
 				}
@@ -204,6 +208,8 @@ func exchangeWorkload(e *episode) {
 				switch was, known := stored[value]; {
 				case taken[value] == 1 && known && !was && e.revivedAfterLoss(value):
 					e.excuse(excuseRevived, e.key)
+				case taken[value] == 2 && was && revived[value] == 1:
+					e.expectFailure(expected.RevivedAttempt, e.key)
 				case taken[value] > 1, taken[value] > 0 && known && !was:
 					e.fault("%s: %s was handed out %d times (stored: %v)", e.key, value, taken[value], was)
 				case taken[value] == 0 && was:

@@ -69,6 +69,10 @@ const (
 	// data. The register could not rule out a quorum of the two, and adopted the attempt.
 	AdoptedLeftover Failure = "adopted leftover" // avoided by consensus: reasoned
 
+	// RevivedAttempt: a resync copied an acquire's first attempt, which only a minority had stored, to a master
+	// that had lost data. A client read it, and the proxy's next attempt then stored the value a second time.
+	RevivedAttempt Failure = "revived attempt" // avoided by consensus: reasoned
+
 	// StackedPlaceholders: a master lost its data before the register had decided a key on which
 	// another had a placeholder. Placeholders on a majority may stand for a held lock.
 	StackedPlaceholders Failure = "stacked placeholders" // avoided by consensus: reasoned

@@ -3,6 +3,8 @@
 package caller
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -48,14 +50,6 @@ func TestLateWriteWithoutATTLStillRunsTwice(t *testing.T) {
 	tier.Set(t, tier.Timing) // the other commands must fit between the slow proxy's rounds
 	servers := startStage(t, stage.Config{Proxies: 3, Monitor: true})
 	slow, fast, freezer := servers.Proxies[0], servers.Proxies[1], servers.Proxies[2]
-	await := func(what string, done func() bool) {
-		t.Helper()
-		for deadline := time.Now().Add(hangTimeout); !done(); time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s never happened; if %q is fixed, delete it", what, expected.RepeatedWrite)
-			}
-		}
-	}
 	do := func(p *stage.Proxy, args ...string) string {
 		reply, err := harness.Do(p.Addr, args...)
 		if err != nil {
@@ -71,14 +65,28 @@ func TestLateWriteWithoutATTLStillRunsTwice(t *testing.T) {
 	}
 	late := make(chan string, 1)
 	go func() { late <- do(slow, "GETSET", "k", "a") }()
-	await("the first run", func() bool { return do(fast, "GET", "k") == `"a"` })
+	if err := harness.Eventually(hangTimeout, func() error {
+		if value := do(fast, "GET", "k"); value != `"a"` {
+			return fmt.Errorf("GET got %s", value)
+		}
+		return nil
+	}); err != nil {
+		t.Fatalf("the first run is not visible: %v", err)
+	}
 
 	// Without its replies, this proxy freezes the key, but cannot adopt the value.
 	for _, network := range freezer.Networks {
 		network.LoseReplies(true)
 	}
 	go do(freezer, "HSET", "k", "field", "value")
-	await("the rollback", func() bool { return servers.RolledBackFrozen("k", "a") })
+	if err := harness.Eventually(hangTimeout, func() error {
+		if !servers.RolledBackFrozen("k", "a") {
+			return errors.New("no rollback")
+		}
+		return nil
+	}); err != nil {
+		t.Fatalf("%v; if %q is fixed, delete it", err, expected.RepeatedWrite)
+	}
 	freezer.Process().Kill()
 
 	written := do(fast, "SET", "k", "b", "PX", "600000")

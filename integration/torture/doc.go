@@ -69,14 +69,14 @@
 //
 // With -slow-only the faults are slow disks, jitter, short stalls and a throttled proxy, one at
 // a time. Any error is then a violation, except in the workloads with TTLs below 10 seconds.
+// A timeout behind a full window of batches is an expected failure, with evidence and a ceiling.
 //
 // With -application, clients of two proxies increment values on a data backend under locks, with
 // and without a client-side cache (package application). Each proxy's link to the backend has a
 // changing delay. An error or a lost increment fails the run.
 //
 // In the other modes, every excused outcome needs evidence and has a ceiling (package excuse).
-// Their only expected failure is a split delete, which needs the masters' record of who deleted each copy,
-// and has a ceiling too.
+// So does each of their expected failures, whose evidence is the masters' record of their commands.
 // A history whose check times out is undecided, and at most 1% of a workload's histories may be.
 //
 // README.md lists the workloads, and describes -planted and -outages.

@@ -86,7 +86,7 @@ func (l *line) shout(proxy int, key string, args ...string) {
 func (l *line) note(proxy int, key string, args []string, r reply, what string) reply {
 	l.crew.count(args[0], what)
 	if l.crew.SlowOnly {
-		l.crew.requireAnswer(key, args, r, what)
+		l.crew.requireAnswer(proxy, key, args, r, what)
 	}
 	if l.failed != nil && !r.known() {
 		l.failed(key, args, r)

@@ -46,6 +46,8 @@ type Crew struct {
 	SplitDelete func(key, token string) bool
 	// RolledBackFrozen reports whether a rollback removed a frozen copy of a token.
 	RolledBackFrozen func(key, token string) bool
+	// FullWindow reports whether a proxy held a command behind a full window of batches, on slow disks.
+	FullWindow func(proxy int, key string, sent time.Time) bool
 
 	callers, mixedKeys atomic.Int64
 	lockHistories      sync.Map // []linear.Op by key

@@ -8,7 +8,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"redlock-proxy/integration/torture/internal/excuse"
 )
+
+const mustNotFail = "commands that must not fail"
 
 const (
 	owned       = "owned" // the workload
@@ -20,13 +24,19 @@ redis.call('pexpire', KEYS[1], ARGV[2])
 return count`
 )
 
-// requireAnswer reports a failed command as a violation, unless its workload has TTLs below 10 s.
-func (c *Crew) requireAnswer(key string, args []string, r reply, what string) {
+// requireAnswer reports a failed command as a violation, unless its workload has TTLs below 10 s
+// or the masters show the cause of an expected failure.
+func (c *Crew) requireAnswer(proxy int, key string, args []string, r reply, what string) {
 	if workload, _, _ := strings.Cut(key, ":"); !slices.Contains([]string{Locks, Mixed, Transactions, owned, Large}, workload) {
 		return
 	}
-	c.tally("commands that must not fail")
-	if !r.known() {
+	c.tally(mustNotFail)
+	c.Ledger.Excuses.Count(mustNotFail)
+	switch {
+	case r.known():
+	case strings.Contains(r.text, "no answer in") && c.FullWindow(proxy, key, c.Ledger.Start().Add(r.sent)):
+		c.Ledger.Excuses.Excuse(mustNotFail, excuse.FullWindow)
+	default:
 		c.Ledger.Violate(key, fmt.Sprintf("slowness failed %s after %v: %s", brief(args), (r.arrived-r.sent).Round(time.Millisecond), what))
 	}
 }

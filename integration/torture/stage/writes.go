@@ -45,9 +45,14 @@ func (m *Master) Writes(key string, start time.Time) (writes []ledger.Write) {
 
 // parseWrite parses a line such as +1700000000.000001 [0 lua] "DEL" "k".
 func parseWrite(line string, start time.Time) ledger.Write {
+	return ledger.Write{At: stampOf(line) - time.Duration(start.UnixNano()), Args: parseArgs(line)}
+}
+
+// stampOf returns when the master executed a line of MONITOR, by its own clock.
+func stampOf(line string) (sinceEpoch time.Duration) {
 	stamp, _, _ := strings.Cut(line, " ")
-	sinceEpoch, _ := time.ParseDuration(stamp + "s")
-	return ledger.Write{At: sinceEpoch - time.Duration(start.UnixNano()), Args: parseArgs(line)}
+	sinceEpoch, _ = time.ParseDuration(stamp + "s")
+	return sinceEpoch
 }
 
 // parseArgs returns the command in a line of MONITOR.

@@ -127,6 +127,10 @@ const (
 	// Queueing them on the masters would halve a hot lock's rate.
 	DuelingProxies Failure = "dueling proxies"
 
+	// FullWindow: fsyncs suddenly took over 250 ms, while the round trip was 0.9 ms or more. A proxy's window of
+	// batches filled up, so a call waited for two fsyncs in the proxy and two on the masters, and its round timed out.
+	FullWindow Failure = "full window"
+
 	// MissedInheritance: proxies near different masters contended for a group, so that masters often lacked
 	// the value that a write replaced. They could not count its time in transit, and TTLs ran over 3 % slow.
 	MissedInheritance Failure = "missed inheritance"

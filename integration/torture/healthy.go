@@ -33,6 +33,9 @@ func (t *trial) useHealthyMasters() error {
 	if !t.runs(caller.Transactions) {
 		return nil
 	}
+	if err := t.killAfterCommit(); err != nil || len(t.ledger.Violations()) > 0 {
+		return err
+	}
 	return t.interrupt()
 }
 

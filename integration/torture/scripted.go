@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"redlock-proxy/integration/internal/harness"
@@ -120,6 +121,37 @@ func (t *trial) stepUnderBareMajority() error {
 	})
 	t.check("votes", votesWithin, func() error { return stepped.Readmitted(since) })
 	return err
+}
+
+// killAfterCommit leaves a committed transaction for another proxy to complete. The proxy's next
+// writes need a round trip to reach the masters, so its links can be cut before they arrive.
+func (t *trial) killAfterCommit() error {
+	t.event("proxy 1 is killed between a transaction's commit and its writes")
+	proxy := t.stage.Proxies[0]
+	setDelay(proxy.Networks, t.timeout()/5)
+	return t.crew.InterruptOne(func(primary string, others []string) error {
+		if err := harness.Eventually(votesWithin, func() error {
+			if !t.stage.StoresCommit(primary) {
+				return fmt.Errorf("%s has no commit record", primary)
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+		disconnect(proxy.Networks)
+		for _, network := range proxy.Networks {
+			network.Cut()
+		}
+		var missed error
+		err := proxy.Restart(func() {
+			if !slices.ContainsFunc(others, t.stage.StoresIntent) {
+				missed = errors.New("the transaction was complete before its proxy was killed")
+			}
+			setDelay(proxy.Networks, 0)
+			reconnect(proxy.Networks)
+		})
+		return errors.Join(missed, err, proxy.Process().WaitReady(votesWithin))
+	})
 }
 
 // flushAll uses a TTL that outlasts the wait for old rounds, so only the watermark protects the lock.

@@ -17,6 +17,7 @@ const interrupted = 32
 
 // counters are three keys in different groups, which only change together.
 type counters struct {
+	name               string // also the first of their groups, which is a transaction's primary
 	keys               []string
 	sent, acknowledged atomic.Int64 // transactions
 }
@@ -25,7 +26,7 @@ func (c *Crew) newCounters(workload string) *counters {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	name := fmt.Sprintf("%s:%d", workload, len(c.counters))
-	set := &counters{keys: []string{name + ":a", name + ":b", name + ":{" + name + "}"}}
+	set := &counters{name: name, keys: []string{name + ":a", name + ":b", name + ":{" + name + "}"}}
 	c.counters = append(c.counters, set)
 	return set
 }
@@ -103,6 +104,24 @@ func (c *Crew) Interrupt(delay time.Duration, kill func() error) (err error) {
 	})
 	killer.Wait()
 	return err
+}
+
+// InterruptOne starts one transaction on the first proxy, and calls kill with its primary and its other
+// groups. kill must restart that proxy. The counters are then checked through the last proxy.
+func (c *Crew) InterruptOne(kill func(primary string, others []string) error) error {
+	set, client := c.newCounters(Transactions), c.newCallers(Transactions, 1)[0]
+	defer client.close()
+	var running sync.WaitGroup
+	running.Go(func() { client.increment(0, set) })
+	err := kill(set.name, set.keys[:2])
+	if running.Wait(); err != nil {
+		return err
+	}
+	if !client.audit(len(c.Proxies)-1, set) {
+		c.Ledger.Violate(set.keys[0], "on healthy masters, the counters of an interrupted transaction cannot be read")
+	}
+	c.tally("scripted faults")
+	return nil
 }
 
 // Audit checks all counters. It returns an error if some cannot be read. It reads one set at a

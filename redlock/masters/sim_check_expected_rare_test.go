@@ -212,7 +212,7 @@ func TestSimulatedUnpinnedGrant(t *testing.T) {
 	wantOnlyFailure(t, s, expected.UnpinnedGrant)
 }
 
-// observeAttempt follows the last attempt of each client, to recognize [expected.UnpinnedGrant].
+// observeAttempt follows the last attempt of each client, to recognize [expected.UnpinnedGrant] and [expected.RevokedGrant].
 func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 	table := g.call.Table
 	_, round := g.call.Round()
@@ -225,6 +225,9 @@ func (s *sim) observeAttempt(g *simMessage, v *verdict) {
 			a.offered(g, v.before.Kind, v)
 		case !round && string(table.Token) == a.token && (table.ID == a.id || a.id == 0) && table.Mine.Effect == redlock.Delete:
 			if a.removed(g); a.seen && c.holds() && (c.readsUnpinnedGrant(a.id) || v.applied && c.readSummedAttempts()) {
+				c.until = s.now
+			}
+			if v.applied && c.holds() && c.expectRevokedGrant(g) {
 				c.until = s.now
 			}
 		}

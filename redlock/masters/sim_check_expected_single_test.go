@@ -43,6 +43,8 @@ type attemptLog struct {
 	pinned      bool          // a pin has reached one of its copies
 	pinnedFirst bool          // it did so before the rollback reached any
 	messages    []*simMessage // that created its copies
+
+	readUnpinned bool // its client has read it through its own proxy, which sends no pin
 }
 
 // observe follows a call on a master. f may be nil.

@@ -98,6 +98,11 @@ const (
 	// another repair then pinned that copy, so the released lock stayed held until it expired.
 	StaleRepair Failure = "stale repair" // avoided by consensus: reasoned
 
+	// RevokedGrant: a quorum granted an acquire whose client got no OK, and then read its token through the
+	// same proxy, which does not pin its own grants. A granting master lost its vote before a slow master's
+	// refusal arrived. The proxy then ruled out a quorum, and rolled the held lock back.
+	RevokedGrant Failure = "revoked grant" // avoided by consensus: reasoned
+
 	// ForgottenExpiry: all masters lost their data, and a surviving proxy had missed the
 	// announcement of an unusually long lock, so it granted the lock again.
 	ForgottenExpiry Failure = "forgotten expiry"

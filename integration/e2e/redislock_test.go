@@ -62,6 +62,7 @@ func redislockCalls(t *testing.T, client *redislock.Client) (tr transcript) {
 	a := obtain("a obtains", tokenA, "on host 1")
 	obtain("b obtains", tokenB, "")
 	ttl, err := a.TTL(ctx)
+	t.Logf("the lock's TTL is %v", ttl)
 	tr.add("a has time", ttl > 20*time.Second && ttl <= 30*time.Second, err)
 	does("a refreshes", a.Refresh(ctx, 40*time.Second, nil))
 	a = obtain("a obtains with its token", tokenA, "on host 2")

@@ -251,6 +251,21 @@ func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {
 	expect(t, dial(t, p.Addr), ":3", "INCR", "cron:fence")
 }
 
+// The new proxy hears of one that stops before it has learned of the new patterns.
+func TestProxyThatStopsJustAfterItsStartIsNotAwaited(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	old := startWithPatterns(t, m, backend, oldPatterns)
+	awaitAnnounced(t, backend, 1)
+	p := startWithPatterns(t, m, backend, newPatterns)
+	p.Signal(syscall.SIGSTOP)
+	stopGracefully(t, startWithPatterns(t, m, backend, oldPatterns))
+	p.Signal(syscall.SIGCONT)
+	awaitObstacle(t, p, patternsDiffer)
+	stopGracefully(t, old)
+	awaitActive(t, p)
+}
+
 func TestPatternsThatNeedAMigrationAreNotAdded(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startRedis(t)

@@ -51,6 +51,7 @@ type peers struct {
 	channel     *inquiry.Channel[introduction]
 	rollout     atomic.Pointer[rollout] // nil once no pattern is pending
 	leaving     atomic.Bool
+	heardAll    atomic.Bool // all proxies have answered at least once
 
 	mu    sync.Mutex
 	heard map[string]data.Routing // since all proxies last answered; they stand in for a silent one
@@ -110,6 +111,7 @@ func (p *peers) note(complete bool, from ...introduction) {
 	defer p.mu.Unlock()
 	if complete {
 		clear(p.heard)
+		p.heardAll.Store(true)
 	}
 	for _, i := range from {
 		p.follow(&i)

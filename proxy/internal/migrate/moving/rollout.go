@@ -114,7 +114,9 @@ func (m *Moves) Leave() {
 	}
 	p, own := m.peers.Load(), m.Routing()
 	p.leaving.Store(true)
-	if slices.ContainsFunc(p.known(), func(r data.Routing) bool { return own.IsSibling(r) && r.Digest() != own.Digest() }) {
+	hasOtherPatterns := func(r data.Routing) bool { return own.IsSibling(r) && r.Digest() != own.Digest() }
+	// A proxy that has not answered yet may still have heard of this one.
+	if !p.heardAll.Load() || slices.ContainsFunc(p.known(), hasOtherPatterns) {
 		_, _, _ = p.send(p.question(), farewellWait) // otherwise their status asks for a confirmation
 	}
 }

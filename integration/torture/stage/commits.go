@@ -30,7 +30,7 @@ func (m *monitor) lastAccept(group string) string {
 	defer m.mu.Unlock()
 	write := quoted("HSET", group)
 	for _, e := range slices.Backward(m.lines) {
-		if _, command, _ := strings.Cut(e.line, "] "); strings.HasPrefix(command, write) && strings.Contains(command, ` "value" `) {
+		if _, command := splitLine(e.line); strings.HasPrefix(command, write) && strings.Contains(command, ` "value" `) {
 			return e.line
 		}
 	}

@@ -84,8 +84,7 @@ func (m *monitor) scriptWrites(key string) (calls []scriptCall) {
 	defer m.mu.Unlock()
 	argument, caller := " "+strconv.Quote(key), ""
 	for _, e := range m.lines {
-		origin, command, _ := strings.Cut(e.line, "] ")
-		if client := origin[strings.LastIndexByte(origin, ' ')+1:]; client != "lua" {
+		if client, command := splitLine(e.line); client != "lua" {
 			caller = client
 		} else if isWrite(command) && strings.Contains(command, argument) {
 			calls = append(calls, scriptCall{caller, parseArgs(e.line)})

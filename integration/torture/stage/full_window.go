@@ -52,10 +52,9 @@ func (m *monitor) callsUntil(key string, after time.Time, fromProxy func(addr st
 		if !e.at.After(after) {
 			continue
 		}
-		head, command, _ := strings.Cut(e.line, "] ")
-		switch origin := head[strings.LastIndex(head, " ")+1:]; {
-		case origin != "lua":
-			if running = strings.HasPrefix(command, `"EVALSHA" `) && fromProxy(origin); running {
+		switch client, command := splitLine(e.line); {
+		case client != "lua":
+			if running = strings.HasPrefix(command, `"EVALSHA" `) && fromProxy(client); running {
 				calls = append(calls, call{time.Unix(0, 0).Add(stampOf(e.line)), e.at})
 			}
 		case running && strings.Contains(command, strconv.Quote(key)):

@@ -67,11 +67,11 @@ func (m *monitor) note(line string) {
 	defer m.mu.Unlock()
 	e := executed{time.Now(), line}
 	m.lines = remember(m.lines, e)
-	client, command, _ := strings.Cut(line, "] ")
+	client, command := splitLine(line)
 	if m.keepWrites && isWrite(command) {
 		m.writes = append(m.writes, line)
 	}
-	if !strings.HasSuffix(client, " lua") {
+	if client != "lua" {
 		m.resyncing = strings.HasPrefix(command, `"EVAL" `) && strings.Contains(command, `"`+recordKey+`"`)
 	}
 	// The register writes the same field when it freezes a copy, which adds none.

@@ -21,8 +21,8 @@ func (m *monitor) rolledBackFrozen(key, token string) bool {
 	grant := ""
 	script, read := "", "" // the lines of the running script, and of its MGET
 	for _, e := range m.lines {
-		switch origin, command, _ := strings.Cut(e.line, "] "); {
-		case !strings.HasSuffix(origin, " lua"):
+		switch client, command := splitLine(e.line); {
+		case client != "lua":
 			script, read = e.line, ""
 		case strings.HasPrefix(command, `"MGET" `):
 			read = e.line

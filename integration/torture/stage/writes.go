@@ -55,9 +55,15 @@ func stampOf(line string) (sinceEpoch time.Duration) {
 	return sinceEpoch
 }
 
+// splitLine returns the quoted command in a line of MONITOR, and its client: an address, or "lua" inside a script.
+func splitLine(line string) (client, command string) {
+	head, command, _ := strings.Cut(line, "] ")
+	return head[strings.LastIndexByte(head, ' ')+1:], command
+}
+
 // parseArgs returns the command in a line of MONITOR.
 func parseArgs(line string) (args []string) {
-	_, rest, _ := strings.Cut(line, "] ")
+	_, rest := splitLine(line)
 	for quoted, err := strconv.QuotedPrefix(rest); err == nil; quoted, err = strconv.QuotedPrefix(rest) {
 		arg, _ := strconv.Unquote(quoted)
 		args = append(args, arg)

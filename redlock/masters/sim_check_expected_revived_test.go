@@ -11,14 +11,6 @@ import (
 
 // This file recognizes [expected.RevivedAttempt].
 
-// noteResyncedGrant follows a resync's copy of a grant.
-func (e *simEnd) noteResyncedGrant(to *simMaster, grant grantAt) {
-	if log := e.grants[grant]; to.lacksData && grant.id != 0 {
-		log.resynced.Set(to.index)
-		e.grants[grant] = log
-	}
-}
-
 // isRevivedAttempt reports whether only a resync after a data loss has given an attempt its quorum.
 func (s *sim) isRevivedAttempt(key string, id redlock.GrantID) bool {
 	log, half := s.end.grants[grantAt{key, id}], len(s.members())/2

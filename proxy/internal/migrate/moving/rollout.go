@@ -74,15 +74,21 @@ func (r *rollout) awaited() (all []process) {
 
 // follow passes another proxy's introduction to the rollout.
 func (p *peers) follow(from *introduction) {
-	r, own := p.rollout.Load(), p.redis.Routing()
+	r := p.rollout.Load()
 	switch {
 	case from.Confirms:
 		r.forget()
 	case from.Leaving:
 		r.dismiss(from.Sender)
-	case own.IsSibling(from.Routing) && from.Digest() != own.Digest():
+	case p.hasOtherPatterns(from.Routing):
 		r.await(from.Sender)
 	}
+}
+
+// hasOtherPatterns reports whether another proxy must have this one's patterns, but does not.
+func (p *peers) hasOtherPatterns(other data.Routing) bool {
+	own := p.redis.Routing()
+	return own.IsSibling(other) && other.Digest() != own.Digest()
 }
 
 // askSiblings returns the answers of the application's other proxies, and whether every proxy has answered.
@@ -112,11 +118,10 @@ func (m *Moves) Leave() {
 	if m == nil || m.peers.Load() == nil {
 		return
 	}
-	p, own := m.peers.Load(), m.Routing()
+	p := m.peers.Load()
 	p.leaving.Store(true)
-	hasOtherPatterns := func(r data.Routing) bool { return own.IsSibling(r) && r.Digest() != own.Digest() }
 	// A proxy that has not answered yet may still have heard of this one.
-	if !p.heardAll.Load() || slices.ContainsFunc(p.known(), hasOtherPatterns) {
+	if !p.heardAll.Load() || slices.ContainsFunc(p.known(), p.hasOtherPatterns) {
 		_, _, _ = p.send(p.question(), farewellWait) // otherwise their status asks for a confirmation
 	}
 }

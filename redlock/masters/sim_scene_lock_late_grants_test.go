@@ -242,6 +242,22 @@ func TestSimulatedRenewalRules(t *testing.T) {
 	}
 }
 
+// The renewal of a late grant is fast, so its allowance stays unused, and readers count it as TTL.
+func TestSimulatedTTLAboveTheRequestedOne(t *testing.T) {
+	const requested = 30_000
+	checkSeeds(t, 8, keyspaceScene(func(e *episode) {
+		e.acquireLate(requested, 100)
+		var shown int64
+		e.ask(millis(120), 1, readSwapOf(e.key, "a"), func(out *redlock.Outcome) { shown = out.State.TTL })
+		e.verify = func() {
+			if shown <= requested || shown > requested+e.timeout().Milliseconds() {
+				e.fault("got a TTL of %d ms, want more than %d by less than the timeout; "+
+					"if that is fixed, delete the scene and its rows in redlock/README.md and docs/limits.md", shown, requested)
+			}
+		}
+	}))
+}
+
 // lastResort says why a client's acquire may lose a tenth of its TTL: see case 3 in redlock/late.go.
 type lastResort struct {
 	op       *redlock.Op

@@ -146,6 +146,18 @@ func (f *oneFault) noteSeen(key, token string) {
 	}
 }
 
+// noteDenial records the lock that an acquire has met. If the masters have withheld its token, the
+// outcome has a stand-in, and only the grant ID identifies the lock.
+func (f *oneFault) noteDenial(key string, met redlock.State) {
+	if len(met.Value) <= redlock.LargeValue {
+		f.noteSeen(key, string(met.Value))
+		return
+	}
+	for _, a := range f.attempts[key] {
+		a.seen = a.seen || met.ID != 0 && a.id == met.ID
+	}
+}
+
 // gaveWayUnheard reports whether an attempt was rolled back although it had a quorum.
 func (a *attemptLog) gaveWayUnheard() bool {
 	return countOf(a.granted) >= a.need && a.rolledBack && a.unheard && a.rivals != 0

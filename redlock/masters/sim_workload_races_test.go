@@ -196,7 +196,7 @@ func (r *race) tryAndRead(token string) {
 			done(out, out.Err)
 			return
 		}
-		r.one.noteSeen(r.key, string(out.State.Value))
+		r.one.noteDenial(r.key, out.State)
 		p.run(get, func(out redlock.Outcome) { seen = out; done(out, out.Err) })
 	}
 	p.run(r.acquireSwap(token), read).Follow()

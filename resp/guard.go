@@ -10,7 +10,7 @@ import (
 
 // Guard is a connection of a client whose Read returns only whole and valid
 // commands, each an array of at least one bulk string within [Limits]. It
-// stands before redcon's parser, which (version 1.6.4) can be made to panic,
+// stands before redcon's parser, which (version 1.6.5) can be made
 // to overflow its stack, to compute for seconds or to allocate without bound
 // by a few bytes of anybody who can connect.
 //

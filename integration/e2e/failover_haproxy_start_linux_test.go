@@ -72,6 +72,28 @@ func TestHAProxyDropsItsPrivileges(t *testing.T) {
 	expect(t, before, ":1", release("held", "mine")...)
 }
 
+// Before version 3.4, HAProxy lets a client of any level change maps and ACLs.
+func TestHAProxysSocketIsPrivate(t *testing.T) {
+	account, addr, dir := haproxyAccount(t), freeAddr(t), haproxyDir(t)
+	config := haproxyConfig(t, addr, startTwoProxies(t), "version_atleast(3.4)", "version_atleast(99)")
+	master, err := harness.StartHAProxy(installHAProxyConfig(t, dir, config))
+	noError(t, err)
+	awaitHAProxy(t, master, addr)
+	expectProgram(t, 0, "600 "+account.Username, "stat", "--format", "%a %U", filepath.Join(dir, "redlock-"+addr+".sock"))
+}
+
+// HAProxy would also bind its statistics socket to the address after the comma.
+func TestHAProxyRefusesAListOfClientAddresses(t *testing.T) {
+	first, second, proxies := freeAddr(t), freeAddr(t), startTwoProxies(t)
+	list := installHAProxyConfig(t, haproxyDir(t), haproxyConfig(t, first+","+second, proxies))
+	expectProgram(t, 1, "CLIENT_ADDRESS takes one address", tool(t, "haproxy"), "-c", "-f", list)
+
+	const bind = `bind "${CLIENT_ADDRESS}"`
+	_, addr := startHAProxy(t, proxies, bind, bind+"\n    bind "+second)
+	expect(t, dial(t, addr), "+OK", acquire("held", "mine", lockTTL)...)
+	expect(t, dial(t, second), `"mine"`, "GET", "held")
+}
+
 // The official image starts HAProxy as the user haproxy, who owns /var/lib/haproxy there.
 func TestHAProxyStartsAsItsOwnUser(t *testing.T) {
 	account, addr, dir := haproxyAccount(t), freeAddr(t), haproxyDir(t)

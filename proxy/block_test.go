@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv"
+	"redlock-proxy/redlock/pubsub"
 )
 
 // blockedOn returns a new client that has sent a blocking command.
@@ -56,6 +57,24 @@ func TestBlockedClientsAreServedInOrder(t *testing.T) {
 		}
 		if took := time.Since(began); took > lookAgain/2 {
 			t.Errorf("served after %v: a wake-up was lost", took)
+		}
+	})
+}
+
+// The element arrives so late that the timeout ends while it is still left to a dead proxy's client.
+func TestPopTimesOutOnlyOnAnEmptyList(t *testing.T) {
+	blockStory(t, func(t *testing.T, s *Server) {
+		announcements := pubsub.Topic{Name: "redlock-proxy:blocked", Shard: true}
+		s.cfg.Locks.Bus().Publish(announcements, fmt.Sprintf("dead %d list 0 q", time.Minute), nil)
+		began := time.Now()
+		first, second, third := blockedOn(t, s, "BLPOP q 1"), blockedOn(t, s, "BLPOP other q 0.97"), blockedOn(t, s, "BLPOP q 1")
+		time.Sleep(time.Until(began.Add(900 * time.Millisecond)))
+		newKeeper(t, s).say("RPUSH q a b", ":2")
+		first.expect("*2 $1 q $1 a")
+		second.expect("*2 $1 q $1 b")
+		third.expect("*-1")
+		if took := time.Since(began); took > 1200*time.Millisecond {
+			t.Errorf("the last pop timed out after %v, want about a second", took)
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 // blockedSite is two proxies on one master, which delivers messages in the order of their publication.
 type blockedSite struct {
 	t             *testing.T
+	masters       masters
 	master        *harness.Conn
 	proxies       [2]*harness.Proxy
 	subscribers   [2]*harness.Conn
@@ -20,14 +21,18 @@ type blockedSite struct {
 
 func startBlockedSite(t *testing.T) *blockedSite {
 	m := startMasters(t, 1)
-	s := &blockedSite{t: t, master: dial(t, m[0].Addr()), announcements: dial(t, m[0].Addr())}
+	s := &blockedSite{t: t, masters: m, master: dial(t, m[0].Addr()), announcements: dial(t, m[0].Addr())}
 	on(t, s.announcements, "SSUBSCRIBE", "redlock-proxy:blocked")
 	for i := range s.proxies {
-		s.proxies[i] = startProxy(t, m)
-		s.subscribers[i] = dial(t, s.proxies[i].Addr)
-		on(t, s.subscribers[i], "SUBSCRIBE", "barrier")
+		s.start(i)
 	}
 	return s
+}
+
+func (s *blockedSite) start(proxy int) {
+	s.proxies[proxy] = startProxy(s.t, s.masters)
+	s.subscribers[proxy] = dial(s.t, s.proxies[proxy].Addr)
+	on(s.t, s.subscribers[proxy], "SUBSCRIBE", "barrier")
 }
 
 func nextReply(t *testing.T, c *harness.Conn) string {
@@ -39,6 +44,16 @@ func nextReply(t *testing.T, c *harness.Conn) string {
 	return reply
 }
 
+// newProxysQuestion ends the message in which a proxy asks for all announcements.
+const newProxysQuestion = `"?"]`
+
+// awaitAnnouncement reads the channel of blocked clients up to its next announcement.
+func awaitAnnouncement(t *testing.T, announcements *harness.Conn) {
+	t.Helper()
+	for strings.HasSuffix(nextReply(t, announcements), newProxysQuestion) {
+	}
+}
+
 // block returns a proxy's first blocked client, once both proxies know of it.
 func (s *blockedSite) block(proxy int) *harness.Conn {
 	c := dial(s.t, s.proxies[proxy].Addr)
@@ -46,7 +61,7 @@ func (s *blockedSite) block(proxy int) *harness.Conn {
 	if err := c.Flush(); err != nil {
 		s.t.Fatal(err)
 	}
-	nextReply(s.t, s.announcements)
+	awaitAnnouncement(s.t, s.announcements)
 	on(s.t, s.master, "PUBLISH", "barrier", fmt.Sprint(proxy))
 	for _, subscriber := range s.subscribers {
 		nextReply(s.t, subscriber)
@@ -64,6 +79,21 @@ func TestBlockedClientsAreServedInOrderAcrossProxies(t *testing.T) {
 	expect(t, pusher, ":3", "RPUSH", "a list", "1", "2", "3")
 	last := on(t, pusher, "BLPOP", "a list", "0")
 	got, want := nextReply(t, older)+nextReply(t, younger)+last, `["a list" "1"]["a list" "2"]["a list" "3"]`
+	if took := time.Since(began); got != want && took < blockedPatience { // a stalled proxy may be overtaken
+		t.Errorf("got %s after %v, want %s", got, took, want)
+	}
+}
+
+func TestNewProxyRespectsOlderBlockedClients(t *testing.T) {
+	s := startBlockedSite(t)
+	older := s.block(0)
+	s.proxies[1].Kill()
+	s.start(1)
+	expectPart(t, nextReply(t, s.announcements), newProxysQuestion)
+	awaitAnnouncement(t, s.announcements)
+	younger, began := s.block(1), time.Now()
+	expect(t, dial(t, s.proxies[1].Addr), ":2", "RPUSH", "a list", "1", "2")
+	got, want := nextReply(t, older)+nextReply(t, younger), `["a list" "1"]["a list" "2"]`
 	if took := time.Since(began); got != want && took < blockedPatience { // a stalled proxy may be overtaken
 		t.Errorf("got %s after %v, want %s", got, took, want)
 	}

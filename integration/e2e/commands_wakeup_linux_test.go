@@ -49,7 +49,7 @@ func startWakeupSite(t *testing.T) *wakeupSite {
 // block returns a proxy's first blocked client once the holder's proxy knows of it.
 func (s *wakeupSite) block(args ...string) *harness.Conn {
 	c := s.send(args...)
-	nextReply(s.t, s.announcements)
+	awaitAnnouncement(s.t, s.announcements)
 	do(s.t, s.masters[0].Addr(), "PUBLISH", "barrier", "")
 	nextReply(s.t, s.barrier)
 	return c

@@ -61,6 +61,35 @@ func TestYieldingToOtherProxies(t *testing.T) {
 	}
 }
 
+func TestNewProxysQuestionRepeatsEveryAnnouncement(t *testing.T) {
+	runRemoteScene(t, func(t *testing.T, s remoteScene) {
+		many := &popper{blocking: &blocking{take: "lpop"}}
+		for i := range maxAnswerBurst + 5 {
+			many.keys = append(many.keys, fmt.Append(nil, i))
+		}
+		s.add(many)
+		s.markBlocked(many)
+		repeated := func() (n int) {
+			for _, a := range s.announced {
+				if a.at.Equal(time.Now()) {
+					n++
+				}
+			}
+			return n
+		}
+		time.Sleep(time.Millisecond)
+		s.hear(&pubsub.Message{Payload: whoWaits})
+		if got := repeated(); got != maxAnswerBurst {
+			t.Errorf("got %d announcements at once, want %d", got, maxAnswerBurst)
+		}
+		time.Sleep(pollInterval)
+		s.markBlocked(many)
+		if got := repeated(); got != 5 {
+			t.Errorf("got %d announcements at the next poll, want the remaining 5", got)
+		}
+	})
+}
+
 func TestAnnouncementsAreRepeatedAndForgotten(t *testing.T) {
 	runRemoteScene(t, func(t *testing.T, s remoteScene) {
 		s.says("dead", time.Minute)

@@ -308,6 +308,13 @@ func TestBroadcastIsRefusedWhereItWouldMislead(t *testing.T) {
 	for prefix, want := range map[string]string{"": "-ERR", " PREFIX lo": "-ERR", " PREFIX lock:a": "-ERR", " PREFIX user": "OK", " PREFIX lock:cache:": "OK"} {
 		expectReplies(t, c, redirect+prefix, "OK "+want)
 	}
+	// Without REDIRECT, only a prefix that could never be notified is refused.
+	for prefix, want := range map[string]string{
+		"": "OK", " PREFIX lo": "OK", " PREFIX lock:": "OK", " PREFIX lock:cache:a": "OK", " PREFIX user": "OK",
+		" PREFIX lock:a": "-ERR", " PREFIX user PREFIX lock:a": "-ERR",
+	} {
+		expectReplies(t, c, "CLIENT TRACKING OFF; CLIENT TRACKING ON BCAST"+prefix, "OK "+want)
+	}
 	expectReplies(t, c, "CLIENT TRACKING OFF; AUTH some x; CLIENT TRACKING ON BCAST; AUTH reader x; CLIENT TRACKING ON BCAST", "OK OK -NOPERM OK OK")
 }
 

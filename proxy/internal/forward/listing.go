@@ -45,9 +45,14 @@ func literalPrefix(pattern string) string { return pattern[:strings.IndexAny(pat
 
 // overlapsLocks reports whether a key with this prefix can match --lock-keys by its name.
 func (c *Conn) overlapsLocks(prefix string) bool {
-	return c.onlyLocks(prefix) || slices.ContainsFunc(c.cfg.Redis.LockKeys(), func(pattern string) bool {
-		locks := literalPrefix(pattern)
-		return strings.HasPrefix(prefix, locks) || strings.HasPrefix(locks, prefix)
+	return c.onlyLocks(prefix) || mayMatchPrefix(c.cfg.Redis.LockKeys(), prefix)
+}
+
+// mayMatchPrefix reports whether one of the patterns can match a key with this prefix.
+func mayMatchPrefix(patterns []string, prefix string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		literal := literalPrefix(pattern)
+		return strings.HasPrefix(prefix, literal) || strings.HasPrefix(literal, prefix)
 	})
 }
 

@@ -55,7 +55,7 @@ func TestManyRandomMembersAllocateOnlyTheirReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newExtremeProxy(t, nil, running)
 		p.resetKeys()
-		if p.try(false, []string{"SRANDMEMBER", "{g}set", "-500000"}); p.served != 1 {
+		if p.try(false, []string{"SRANDMEMBER", "{g}set", "-100000"}); p.served != 1 {
 			t.Error("the command was refused")
 		}
 	})

@@ -19,6 +19,7 @@ func TestEdgeCasesAreLikeRealRedis(t *testing.T) {
 		"rotation keeps the TTL":    "rpush g a; expire g 100000; rpoplpush g g; ttl g; lmove g g left left; ttl g",
 		"NX is checked before INCR": "zadd g inf a; zadd g nx incr -inf a; zadd g incr -inf a",
 		"SRANDMEMBER count":         "sadd g a; srandmember g x; srandmember g 99999999999",
+		"the longest float":         "incrbyfloat g -1.5e308; incrbyfloat g 1.5e308; hincrbyfloat {g}h f 1e300; hincrbyfloat {g}h f -1e300",
 		"repeated ZRANGE options":   "zadd g 1 a; zrange g 0 1 rev rev; zrange g 0 1 byscore byscore",
 		"MSET without a last value": "mset g 1 other",
 		"notation of scores":        "zadd g 1e-7 a 0.000012 b 0.0001234567 c 1767560030.123 d 1767560030.1234567 e 1e17 f 1e22 g; zrange g 0 -1 withscores; zscan g 0",
@@ -48,6 +49,9 @@ func TestStoresAndScansAreBounded(t *testing.T) {
 		{"zinterstore g 2 g g", ":600"}, // replacing a key needs no room
 		{"zinterstore g 2 g g", ":600"},
 		{"zunionstore g 1000" + strings.Repeat(" g", 1000), "-ERR redlock-proxy: the input keys"},
+		{"sadd {g}set m", ":1"},
+		{"srandmember {g}set -100000", "*100000\r\n"},
+		{"srandmember {g}set -100001", "-ERR redlock-proxy: SRANDMEMBER repeats at most 100000 members"},
 		{"zscan g 0 match *" + strings.Repeat("a", 500) + "b", "-ERR redlock-proxy: the MATCH pattern"},
 	} {
 		reply := keys.Do(words(strings.Fields(test.line)), time.Now())

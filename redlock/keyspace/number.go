@@ -37,7 +37,7 @@ func ParseInt(b []byte) (n int64, ok bool) {
 
 // parseFloat parses what C's strtod does, but for spaces and NaN.
 func parseFloat(b []byte) (f float64, ok bool) {
-	const longest = 256
+	const longest = 512 // INCRBYFLOAT writes up to 309 digits, and must read them again
 	s := strings.ToLower(string(b[:min(len(b), longest+1)]))
 	if len(s) > longest || strings.Contains(s, "_") {
 		return 0, false

@@ -75,6 +75,9 @@ func popCount(args [][]byte, tooMany string) (count int64, errText string) {
 	return count, ""
 }
 
+// maxRepeats bounds a reply that repeats members. Each takes 80 bytes before the reply can be measured.
+const maxRepeats = 100_000
+
 // srandmember is SRANDMEMBER key [count]; less than 0 may name a member several times.
 func srandmember(k *Keys, args [][]byte) Reply {
 	if len(args) > 3 {
@@ -86,8 +89,8 @@ func srandmember(k *Keys, args [][]byte) Reply {
 		if count, ok = ParseInt(args[2]); !ok {
 			return fault(NotInteger)
 		}
-		if count < -maxSize {
-			return fault("ERR value is out of range")
+		if count < -maxRepeats {
+			return overLimit("ERR redlock-proxy: SRANDMEMBER repeats at most 100000 members of a lock key; use a smaller count")
 		}
 	}
 	e, ok := k.find(args[1], kindSet)

@@ -14,8 +14,8 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// chartMemoryLimit is the proxy's memory limit in the Helm chart.
-const chartMemoryLimit = 512 << 20
+// smallestMemoryLimit is the smallest memory limit that the manual allows for a proxy.
+const smallestMemoryLimit = 512 << 20
 
 // burstMemoryLimit is what the manual asks for under cgroup v2, if thousands of clients send large commands at once.
 const burstMemoryLimit = 1 << 30
@@ -150,10 +150,10 @@ type limitedProxy struct {
 
 func startLimitedProxy(t testing.TB) limitedProxy {
 	t.Helper()
-	return startProxyUnder(t, chartMemoryLimit)
+	return startProxyUnder(t, smallestMemoryLimit)
 }
 
-// startProxyForBursts applies the chart's limit, unless socket buffers count toward it.
+// startProxyForBursts applies the smallest limit, unless socket buffers count toward it.
 func startProxyForBursts(t testing.TB) limitedProxy {
 	t.Helper()
 	if _, isV1 := ownCgroup(memoryV1Mount, "memory"); isV1 {
@@ -187,8 +187,8 @@ func startProxyWithExemptSockets(t testing.TB) limitedProxy {
 	p := startLimitedProxy(t)
 	writeFile(t, p.cgroup.dir, memoryV2.limit, "max")
 	t.Cleanup(func() {
-		if _, peak, err := p.Memory(); err != nil || peak > chartMemoryLimit {
-			t.Errorf("got a peak of %d MiB of resident memory (%v), want at most %d", peak/mib, err, chartMemoryLimit/mib)
+		if _, peak, err := p.Memory(); err != nil || peak > smallestMemoryLimit {
+			t.Errorf("got a peak of %d MiB of resident memory (%v), want at most %d", peak/mib, err, smallestMemoryLimit/mib)
 		}
 	})
 	return p

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -86,7 +87,7 @@ const withoutPreamble = `# Each start rewrites the AOF. An older Redis can repla
 aof-use-rdb-preamble no
 `
 
-// An upgrade changes only the default tag, the proxies' disruption budget, the probes, placement,
+// An upgrade changes only the default tag, the proxies' disruption budget and memory limit, the probes, placement,
 // session affinity, the ports of the masters' network policy, the AOF's format and one comment:
 // names, selectors and volume claims stay the same.
 func TestChartUpgradeKeepsObjects(t *testing.T) {
@@ -94,7 +95,7 @@ func TestChartUpgradeKeepsObjects(t *testing.T) {
 	for _, release := range []string{
 		harness.Format3Release, harness.Format4Release, harness.UnstampedRelease, harness.UnsealedRelease,
 		harness.UnpinnedRelease, harness.NoConsensusRelease, harness.NoHandoverRelease, harness.UnanchoredRelease,
-		harness.RDBPreambleRelease, harness.LastRelease,
+		harness.RDBPreambleRelease, harness.DualFormatRelease, harness.LastRelease,
 	} {
 		t.Run(release, func(t *testing.T) { checkChartUpgrade(t, release) })
 	}
@@ -136,8 +137,9 @@ func checkChartUpgrade(t *testing.T, release string) {
 			budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
 			budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
 		}
-		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)
 		checkSameObjects(t, render(t, reused, values, "--is-upgrade"), want)
+		proxy.Resources.Limits[corev1.ResourceMemory] = resource.MustParse("1Gi")
+		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestLongRepliesStreamBesideOtherClients(t *testing.T) {
 	tier.Set(t, tier.Stress)
 	for _, test := range []struct{ readers, size, maxPeak int }{
 		{1, 200 * mib, 150 * mib},
-		{4, 100 * mib, chartMemoryLimit / 2}, // they compete for processors, so they do not always keep up
+		{4, 100 * mib, smallestMemoryLimit / 2}, // they compete for processors, so they do not always keep up
 	} {
 		t.Run(fmt.Sprint("readers=", test.readers), func(t *testing.T) {
 			p := startLimitedProxy(t)

@@ -51,7 +51,7 @@ func TestMemoryDefaultsFollowTheCgroupLimit(t *testing.T) {
 	}
 }
 
-// BenchmarkMemoryUnderLimit reports peak memory as a share of the chart's limit, which the
+// BenchmarkMemoryUnderLimit reports peak memory as a share of the smallest limit, which the
 // kernel enforces. In one iteration, every client writes a 1 MiB value through --data.
 func BenchmarkMemoryUnderLimit(b *testing.B) {
 	for _, clients := range []int{100, 1000} {
@@ -72,7 +72,7 @@ func BenchmarkMemoryUnderLimit(b *testing.B) {
 			if p.cgroup.kills(b) > 0 {
 				b.Fatal("the kernel has killed the proxy")
 			}
-			b.ReportMetric(float64(p.cgroup.peak(b))/chartMemoryLimit, "peak/limit")
+			b.ReportMetric(float64(p.cgroup.peak(b))/smallestMemoryLimit, "peak/limit")
 			b.ReportMetric(p.evictions(b), "evicted-clients")
 			b.ReportMetric(float64(failed.Load()), "failed-clients")
 		})

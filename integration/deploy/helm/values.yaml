@@ -91,7 +91,7 @@ networkPolicy:
 # limit: a throttled proxy misses its deadlines.
 resources:
   requests: {cpu: 250m, memory: 128Mi}
-  limits: {memory: 512Mi}
+  limits: {memory: 1Gi}
 
 # Must exceed REDLOCK_DRAIN_TIME (15s) plus REDLOCK_SHUTDOWN_TIMEOUT (5s).
 terminationGracePeriodSeconds: 30

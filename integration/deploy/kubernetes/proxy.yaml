@@ -97,7 +97,7 @@ spec:
           resources:
             requests: {cpu: 250m, memory: 128Mi}
             # No limit of CPU: a proxy that is held up misses its deadlines.
-            limits: {memory: 512Mi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

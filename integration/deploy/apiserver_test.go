@@ -37,7 +37,8 @@ func TestAPIServer(t *testing.T) {
 		"from-0-8-0":   func(n namespace) { n.upgradesFrom(harness.NoHandoverRelease) },
 		"from-0-9-0":   func(n namespace) { n.upgradesFrom(harness.UnanchoredRelease) },
 		"from-0-10-0":  func(n namespace) { n.upgradesFrom(harness.RDBPreambleRelease) },
-		"from-0-11-0":  func(n namespace) { n.upgradesFrom(harness.LastRelease) },
+		"from-0-11-0":  func(n namespace) { n.upgradesFrom(harness.DualFormatRelease) },
+		"from-0-12-0":  func(n namespace) { n.upgradesFrom(harness.LastRelease) },
 	} {
 		t.Run(name, func(t *testing.T) { run(namespace{c, t, name, c.createNamespace(t, name)}) })
 	}

@@ -42,6 +42,7 @@ func deploymentsByRelease() map[string]deployment {
 		harness.NoHandoverRelease:  consensus,
 		harness.UnanchoredRelease:  watched,
 		harness.RDBPreambleRelease: watched,
+		harness.DualFormatRelease:  watched,
 		harness.LastRelease:        watched,
 	}
 }
@@ -65,7 +66,7 @@ func TestFormat3OfLaterReleasesOpens(t *testing.T) {
 	tier.Set(t, tier.Variants)
 	t.Parallel()
 	for commit, d := range deploymentsByRelease() {
-		if format3StateByRelease()[commit] != nil {
+		if format3StateByRelease()[commit] != nil || commit == harness.LastRelease {
 			continue
 		}
 		d.kinds = slices.DeleteFunc(slices.Clone(d.kinds), needsFormat4)

@@ -10,17 +10,17 @@ import (
 	"redlock-proxy/integration/internal/harness"
 )
 
-// TestFormatUpgradeUnderTraffic lets a proxy join two of the last release on a quorum in format 3.
-// Clients of all three get no error. The last release then serves alone.
+// TestFormatUpgradeUnderTraffic lets a proxy join two of the last release, which have begun to upgrade
+// a quorum in format 3. Clients of all three get no error. The last release then serves alone.
 func TestFormatUpgradeUnderTraffic(t *testing.T) {
 	t.Parallel()
 	m, stored := startMasters(t, 3), inventory{kinds: format3State()}
-	bootstrapFormat3(t, harness.LastRelease, m).Kill()
+	writer := bootstrapFormat3(t, harness.DualFormatRelease, m)
+	stored.store(t, writer)
+	writer.Kill()
 	f := startFleetOn(t, m, releasedBinary(t, harness.LastRelease))
-	stored.store(t, f.proxies[0])
 	traffic := new(registerTraffic)
 	stopOld := traffic.start(t, f.proxies[:]...)
-	traffic.awaitProgress(t)
 
 	p := startReady(t, binary, m)
 	stopNew := traffic.start(t, p)

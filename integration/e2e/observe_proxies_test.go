@@ -110,14 +110,13 @@ func TestProxiesOfTheLastReleaseAreListed(t *testing.T) {
 	t.Parallel()
 	m, program := startMasters(t, 3), releasedBinary(t, harness.LastRelease)
 	old := startReady(t, program, m)
-	startReady(t, program, m)
 	p := startProxy(t, m)
-	eventually(t, soon, func() error { // a complete list has not waited for its timeout
-		status := statusText(t, p)()
-		return errorUnless(strings.Count(status, "0.11.0 or older") == 2 && !strings.Contains(status, "INCOMPLETE"), status)
-	})
-	awaitStopProxy(t, p, 1, "older release")
-	awaitStopProxy(t, old, 1, "upgrade the proxy")
+	wantText(t, statusText(t, p), proxyName(t, old)+" ready "+harness.LastVersion)
+	wantText(t, statusText(t, old), proxyName(t, p)+" ready")
+	for _, each := range []*harness.Proxy{p, old} {
+		awaitReplyParts(t, each, "REDLOCK STATUS", "This proxy may be stopped")
+		awaitStopProxy(t, each, 0, "can take over")
+	}
 }
 
 func TestStopProxyNeedsTheRightToReadStatus(t *testing.T) {

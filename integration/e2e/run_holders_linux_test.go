@@ -262,7 +262,7 @@ func TestUpgradeAndRollbackKeepSlots(t *testing.T) {
 	t.Parallel()
 	forUpgradeAndRollback(t, harness.LastRelease, keepSlots)
 	stateTests{"slots": keepSlots}.upgradeFrom(t, harness.NoConsensusRelease, harness.NoHandoverRelease,
-		harness.UnanchoredRelease, harness.RDBPreambleRelease)
+		harness.UnanchoredRelease, harness.RDBPreambleRelease, harness.DualFormatRelease)
 }
 
 // keepSlots lets one version's runner wait for a slot that another's holds. If they named the

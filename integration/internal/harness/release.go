@@ -23,11 +23,12 @@ const (
 	NoHandoverRelease  = "f2613775" // 0.8.0, the last without script handover, marks of WATCH and the check for a replaced proxy
 	UnanchoredRelease  = "319f5fa7" // 0.9.0, the last without anchor slots on the Cluster port
 	RDBPreambleRelease = "947b7899" // 0.10.0, the last whose chart writes the masters' AOF with an RDB preamble
-	LastRelease        = "630c3338"
+	DualFormatRelease  = "630c3338" // 0.11.0, the last that can bootstrap and serve record format 3
+	LastRelease        = "5d1047f3"
 )
 
 // LastVersion is the number of [LastRelease].
-const LastVersion = "0.11.0"
+const LastVersion = "0.12.0"
 
 // Profile is the file at the repository's root that releases use for profile-guided optimization.
 // Under the name default.pgo, Go would apply it to every build, and tests would compile

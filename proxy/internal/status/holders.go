@@ -23,7 +23,7 @@ type holding struct {
 	Client string
 	More   int    // further holders of a shared lock
 	Proxy  string // that the client uses; empty for this one
-	Owner  string // the mask of its token; release 0.11.0 omits it
+	Owner  string // the mask of its token
 
 	Age     time.Duration // since the grant, at the time of an answer
 	AtLeast bool          // the proxy has not seen the grant, so Age counts from its first extension

@@ -12,7 +12,7 @@ import (
 )
 
 // profile is what a proxy tells the others about itself. Different releases exchange it, so
-// fields may only be added. Release 0.11.0 answers without one.
+// fields may only be added.
 type profile struct {
 	Started             int64 // in Unix nanoseconds; with Name, it identifies the process
 	Name, Version       string
@@ -83,7 +83,7 @@ func newFleet(self profile, answers []note, complete bool) *fleet {
 	order := func(a, b profile) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Started, b.Started)) }
 	slices.SortFunc(f.others, order)
 	// The masters can deliver an answer twice.
-	f.others = slices.CompactFunc(f.others, func(a, b profile) bool { return a.State != stateUnknown && order(a, b) == 0 })
+	f.others = slices.CompactFunc(f.others, func(a, b profile) bool { return order(a, b) == 0 })
 	return f
 }
 
@@ -127,9 +127,6 @@ func (f *fleet) view() *proxiesView {
 }
 
 func (p *profile) row(note string) proxyRow {
-	if p.State == stateUnknown {
-		return proxyRow{Name: "unknown", State: "unknown", Version: "0.11.0 or older", Clients: "-", Note: "it answers, but does not report its state"}
-	}
 	return proxyRow{printable(p.Name), printable(string(p.State)), printable(p.Version), strconv.Itoa(p.Clients), note, p.State == stateReady}
 }
 

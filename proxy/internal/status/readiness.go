@@ -9,7 +9,6 @@ import (
 type proxyState string
 
 const (
-	stateUnknown  proxyState = "" // release 0.11.0 does not report it
 	stateStarting proxyState = "starting"
 	stateReady    proxyState = "ready"
 	stateUnready  proxyState = "unready"

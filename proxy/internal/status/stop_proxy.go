@@ -38,8 +38,6 @@ func (f *fleet) mayStop() (ok bool, sentence string) {
 	case len(successors) > 0:
 		obstacle = "the other proxies' --maxclients leaves no room for its clients"
 	case obstacle != "":
-	case slices.ContainsFunc(f.others, func(p profile) bool { return p.State == stateUnknown }):
-		obstacle = "a proxy of an older release does not say whether it is ready"
 	case !f.complete:
 		obstacle = "no other proxy" + scope + " has answered that it is ready"
 	case f.self.State == stateReady:

@@ -57,7 +57,7 @@ func (s *Store) fill(x *transaction) {
 		if len(t.wanted) > MaxGroups {
 			t.Done(Result{}, tooManyGroups(MaxGroups))
 		} else {
-			t.Done(Result{}, errContended)
+			t.Done(Result{}, t.overdueError())
 		}
 	}
 }

@@ -222,6 +222,10 @@ func (c *Command) RunOn(keys *keyspace.Keys, proto int) (r Ran) {
 			m.queuedErrors = append(m.queuedErrors, m.queuedError(args, dst[start+1:len(dst)-len("\r\n")]))
 		}
 	}
+	if err := m.addingRefusal(c.args == nil); err != nil {
+		keys.Forget()
+		return Ran{Reply: resp.AppendError(nil, err.Text), Cause: err.Cause}
+	}
 	if err := c.livesTooLong(keys); err != nil {
 		return Ran{Reply: resp.AppendError(nil, err.Text), Cause: err.Cause}
 	}
@@ -277,6 +281,9 @@ func (m *machine) begin(keys *keyspace.Keys, c *Command) {
 // runCommand appends the reply to one command. With a refusal nothing may be stored.
 func (m *machine) runCommand(dst []byte, proto int, args [][]byte) (reply []byte, refusal *fault.Error) {
 	if ok, _ := keyspace.Serves(args[0]); ok {
+		if m.noteWrite(args) != nil {
+			return nil, fault.New(m.Cause, refusedTransaction(m.Refusal))
+		}
 		r := m.keys.Do(args, m.wall())
 		size := r.Size()
 		if !m.env.fits(len(dst) + size) {
@@ -298,7 +305,9 @@ func (m *machine) runCommand(dst []byte, proto int, args [][]byte) (reply []byte
 	}
 	db := m.model.db
 	m.raising, m.resp3, m.readOnly = false, false, q.readOnly || q.script.readOnly
+	m.listingUse.mayPush = m.listed != nil && q.mayPush()
 	v, err := m.Machine.Run(q.script.main, q.keys, q.argv)
+	m.listingUse.mayPush = false
 	m.readOnly, m.model.db = false, db
 	if m.unfetched {
 		return nil, fault.New(fault.Migration, refusedText(fault.Unfetched))

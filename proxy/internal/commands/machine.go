@@ -42,7 +42,9 @@ type machine struct {
 	published []Publication          // by this run
 	said      []Publication          // by the run that was answered last
 	heard     map[pubsub.Topic]int64 // receivers of the channels that were published to
-	listed    []string               // see modelKeys
+
+	listed     *listing // nil until a run of the command has called KEYS
+	listingUse listingUse
 
 	size replySize // what is left of it while a reply is measured
 
@@ -75,6 +77,7 @@ func (m *machine) run(s *script, keys, args [][]byte, assume premise) (lua.Value
 	m.model.start(assume)
 	m.failed, m.queuedErrors, m.unfetched = commandError{}, nil, false
 	m.raising, m.resp3, m.published, m.typed = false, false, nil, nil
+	m.listingUse = listingUse{}
 	if s.tx != nil {
 		return s.tx.run(m)
 	}
@@ -95,5 +98,6 @@ func (m *machine) release(pool *sync.Pool) {
 	m.env, m.published, m.said, m.heard, m.listed = nil, nil, nil, nil, nil
 	m.keys, m.typed, m.failed = nil, nil, commandError{}
 	m.queuedErrors, m.repliedErrors = nil, nil
+	m.listingUse = listingUse{}
 	pool.Put(m)
 }

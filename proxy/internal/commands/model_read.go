@@ -2,7 +2,6 @@ package commands
 
 import (
 	"bytes"
-	"slices"
 	"strconv"
 
 	"redlock-proxy/internal/catalog"
@@ -197,41 +196,6 @@ func modelSelect(m *machine, args [][]byte) (lua.Value, error) {
 	}
 	m.model.db = int(n)
 	return m.status(okText)
-}
-
-// modelKeys lists the keys of a pattern, as a script does that releases all locks of an
-// application. All runs of one EVAL see the same. Who takes a lock meanwhile keeps it.
-func modelKeys(m *machine, args [][]byte) (lua.Value, error) {
-	if m.env.Keys == nil {
-		return lua.Value{}, m.unknown()
-	}
-	if m.listed == nil {
-		if m.keys != nil { // a listing may read the group, and would wait for this very run
-			return lua.Value{}, m.Refuse("calls KEYS after it has used a key; call KEYS first")
-		}
-		var err error
-		if m.listed, err = m.env.list(m.model.db, args[1]); err != nil {
-			return m.failWith(fault.NoQuorum, []byte(fault.Undecided(err).Text))
-		}
-	}
-	if m.listed[0] != string(args[1]) {
-		return lua.Value{}, m.Refuse("calls KEYS with more than one pattern")
-	}
-	visible := slices.DeleteFunc(slices.Clone(m.listed[1:]), func(key string) bool { // as KEYS shows a client only what it may see
-		return m.env.Forbids != nil && m.env.Forbids([][]byte{[]byte("exists"), []byte(key)}) != ""
-	})
-	return m.array(len(visible), 0, func(i int) (lua.Value, error) {
-		return lua.Str([]byte(visible[i])), m.Charge(len(visible[i]))
-	})
-}
-
-// list returns a pattern, followed by the keys that match it.
-func (e *Env) list(db int, pattern []byte) ([]string, error) {
-	keys, err := e.Keys(db, pattern)
-	if err != nil {
-		return nil, err
-	}
-	return append([]string{string(pattern)}, keys...), nil
 }
 
 // modelTime is the time at which the script began, as in Redis.

@@ -66,7 +66,7 @@ type plan struct {
 	typed     [][]byte               // see [machine.typed]
 	published []Publication          // by the run that was answered last
 	heard     map[pubsub.Topic]int64 // see [machine.receivers]
-	listed    []string               // see modelKeys
+	listed    *listing               // see [machine.listed]
 
 	ranLarge bool // see [Command.RanLarge]
 }
@@ -181,7 +181,10 @@ func (p *plan) run(m *machine, assume premise) (lua.Value, error) {
 			return v, bad
 		}
 	}
-	return v, cmp.Or(m.noLastingList(), err)
+	if bad := m.noLastingList(); bad != nil {
+		return v, bad
+	}
+	return v, cmp.Or(m.needsRegisterToStore(), err)
 }
 
 // assumed is what a run assumes in a case of the first table. TTLs are not known.

@@ -62,7 +62,7 @@ const (
 
 // derivedKeysOf analyzes a script. It returns nil unless the script uses a key outside KEYS.
 func derivedKeysOf(text []byte) *scriptkeys.Script {
-	s := scriptkeys.Analyze(text, func(args [][]byte) ([][]byte, bool) {
+	s := scriptkeys.AnalyzeRunnable(text, func(args [][]byte) ([][]byte, bool) {
 		if served, _ := keyspace.Serves(args[0]); !served {
 			return nil, true
 		}

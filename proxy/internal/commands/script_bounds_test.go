@@ -50,7 +50,7 @@ func TestRefusalsNameTheReason(t *testing.T) {
 		{nested, "is nested more than 64 deep"},
 		{"return " + strings.Repeat("not ", 100) + "1", "is nested more than 64 deep"},
 		{strings.Repeat("do ", 100) + strings.Repeat("end ", 100), "is nested more than 64 deep"},
-		{"return 1 --" + strings.Repeat(" ", 16<<10), "is longer than 16 KiB"},
+		{"return 1 --" + strings.Repeat(" ", 64<<10), "is longer than 64 KiB"},
 		{`local f = function() return 1 end local f = function() return f() end return f()`, "has a local function 'f'"},
 		{"local a" + strings.Repeat(", a", 250), "has more than 200 local variables"},
 	} {

@@ -36,6 +36,8 @@ type Scripts struct {
 	machines sync.Pool    // of *machine
 
 	largeRuns chan struct{} // has an element for each, see large_run.go
+
+	parsingLong sync.Mutex // held while a long text is parsed, which can take tens of megabytes
 }
 
 // script is a parsed script. It is immutable but for its atomic fields.
@@ -77,6 +79,12 @@ func (s *Scripts) Load(text []byte) (sha string, err error) {
 	return script.sha, nil
 }
 
+// Refuses reports whether the masters refuse every call of a script, for example because it is too long.
+func (s *Scripts) Refuses(text []byte) bool {
+	script, err := s.compile(text)
+	return err == nil && script.refused != nil
+}
+
 // Compile is Load for who is going to run the script.
 func (s *Scripts) compile(text []byte) (*script, error) {
 	s.mu.RLock()
@@ -99,16 +107,21 @@ func (s *Scripts) parse(text []byte) (*script, error) {
 	if known := s.get([]byte(sha)); known != nil { // too long to be known by text
 		return known, nil
 	}
+	if len(text) > scriptkeys.MaxText {
+		s.parsingLong.Lock()
+		defer s.parsingLong.Unlock()
+	}
 	script, err := parseScript(text)
 	if err != nil {
 		return nil, err
 	}
-	// A parsed script takes up to 45 bytes for each of its text.
+	// Most scripts take less than perByte for each byte of their text. A long one counts only with what it
+	// really takes, so that a few dozen scripts for the data backend do not evict those of the locks.
 	const perScript, perByte = 1 << 10, 48
 	script.sha, script.machines, script.bytes = sha, &s.machines, perScript
 	if script.refused == nil {
 		script.text = string(text)
-		script.bytes += perByte * len(text)
+		script.bytes += max(perByte*min(len(text), scriptkeys.MaxText), 2*len(text)+script.main.Size())
 	}
 	if script.derived != nil {
 		script.bytes += script.derived.Size()

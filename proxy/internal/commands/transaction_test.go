@@ -206,7 +206,7 @@ func TestTransactionsThatCannotBeRunSayWhy(t *testing.T) {
 		{"many commands", strings.Split(strings.Repeat("PING,", 20_000)+"PING", ","), "needs more than 1024 KiB of memory"},
 		{"an endless script", []string{"PING", "EVAL while(1)do--[[]]end 0"}, "takes more than 200000 steps"},
 		{"a script outside the model", []string{"EVAL redis.call('INCR','k') 0"}, "calls 'INCR'"},
-		{"a long script", []string{"EVAL --" + long + " 0"}, "this script is longer than 16 KiB"},
+		{"a long script", []string{"EVAL --" + long + " 0"}, "this script is longer than 64 KiB"},
 		{"the proxy's own keys", []string{"SET own:x v PX 1"}, "own:"},
 		{"a long TTL", []string{"SET k v PX 60001"}, "--max-ttl"},
 		{"a script in another database", []string{"GET k", "EVAL redis.call('SELECT',1);redis.call('GET','k') 0"}, "more than one database"},

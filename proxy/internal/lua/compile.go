@@ -23,6 +23,7 @@ type proto struct {
 	boxes    int // locals that functions inside capture
 	captures []capture
 	line     int
+	nodes    int // statements and expressions of a whole script; 0 for a function inside
 }
 
 // variable is a local variable. One that a function inside captures lives in a
@@ -40,8 +41,7 @@ type capture struct {
 }
 
 // maxDepth bounds how deep the parts of a script are nested in each other, so
-// that running it needs little stack. The parser itself does not recurse; 16
-// KiB of open brackets take it a few milliseconds.
+// that running it needs little stack. The parser itself does not recurse.
 const maxDepth = 64
 
 // maxLocals is Lua's own limit for one function.
@@ -70,6 +70,7 @@ type compiler struct {
 type compilation struct {
 	globals *Table
 	depth   int
+	nodes   int
 	err     error
 }
 
@@ -78,6 +79,7 @@ func (c *compilation) fail(err error) { c.err = cmp.Or(c.err, err) }
 // deeper is called for each part inside a part; undo with shallower.
 // It reports whether the compilation continues.
 func (c *compiler) deeper() bool {
+	c.nodes++
 	if c.depth++; c.depth > maxDepth {
 		c.fail(fault.New(fault.Limit, fmt.Sprintf("is nested more than %d deep", maxDepth)))
 	}
@@ -101,6 +103,7 @@ func (c *compiler) open(stmts []ast.Stmt) []stmt {
 	if !c.deeper() {
 		return nil
 	}
+	c.nodes += len(stmts)
 	block := make([]stmt, len(stmts))
 	for i, s := range stmts {
 		block[i] = c.stmt(s)

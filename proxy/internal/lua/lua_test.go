@@ -85,7 +85,7 @@ func TestScripts(t *testing.T) {
 		{`while true do end`, `refused: takes more than 200000 steps`},
 		{`pcall(function() while true do end end)`, `refused: takes more than 200000 steps`},
 		{`return ('x'):rep(2^21)`, `refused: needs more than 1024 KiB of memory`},
-		{strings.Repeat(" ", maxScript+1), `is longer than 16 KiB`},
+		{strings.Repeat(" ", MaxScript+1), `is longer than 64 KiB`},
 	} {
 		if got, _ := run(test.text); got != test.want {
 			t.Errorf("%.80s: got %s, want %s", test.text, got, test.want)

@@ -10,16 +10,16 @@ import (
 	"redlock-proxy/internal/fault"
 )
 
-// maxScript is the longest text that is parsed. The parser has no bounds of its
-// own; with this one its worst input costs some milliseconds.
-const maxScript = 16 << 10
+// MaxScript is the longest text that is parsed, in bytes. The parser has no bounds of its
+// own; with this one its worst input costs some tens of milliseconds.
+const MaxScript = 64 << 10
 
 // Compile makes a function of a text, whose names are its own, KEYS, ARGV
 // and globals. An error is a [*SyntaxError], or says why a text that is Lua cannot be
 // run here, completing "this script …".
 func Compile(text []byte, globals *Table) (*Func, error) {
-	if len(text) > maxScript {
-		return nil, fault.New(fault.Limit, fmt.Sprintf("is longer than %d KiB", maxScript>>10))
+	if len(text) > MaxScript {
+		return nil, fault.New(fault.Limit, fmt.Sprintf("is longer than %d KiB", MaxScript>>10))
 	}
 	chunk, err := parse.Parse(bytes.NewReader(text), "user_script")
 	if err != nil {
@@ -30,7 +30,14 @@ func Compile(text []byte, globals *Table) (*Func, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
+	c.proto.nodes = c.nodes
 	return &Func{proto: c.proto}, nil
+}
+
+// Size estimates the bytes that a result of [Compile] occupies, without the text of its strings.
+func (f *Func) Size() int {
+	const perNode = 112
+	return perNode * f.proto.nodes
 }
 
 // syntaxErrorOf translates an error of the parser, as far as it says what Lua

@@ -31,6 +31,7 @@ func (a *analyzer) call(callee value, args []value) value {
 	if f, ok := callee.(*function); ok {
 		return a.inline(f, args)
 	}
+	a.countBytes(args...)
 	switch name, _ := callee.(global); name {
 	case "redis.call", "server.call":
 		a.command(args, a.inPcall)
@@ -114,7 +115,7 @@ func (a *analyzer) command(args []value, caught bool) {
 	if a.dryRun || len(args) == 0 {
 		return
 	}
-	a.recordName(single(first(args[0])), caught)
+	a.recordName(args, caught)
 	if name := single(args[0]); name.source == fromArgv && len(a.named) < maxParts {
 		a.named = append(a.named, name)
 		return
@@ -137,21 +138,36 @@ func (a *analyzer) command(args []value, caught bool) {
 	}
 }
 
-func (a *analyzer) recordName(name part, caught bool) {
+// keepsOperands reports whether [Script.EachCommand] shows the arguments of a command. Keeping them for
+// every command would fill the list of commands much sooner.
+func keepsOperands(name part) bool {
+	d := descriptor.Named([]byte(name.text))
+	return name.source == fromArgv || d.Does(descriptor.Lists) || d.In("list") && d.Does(descriptor.Writes)
+}
+
+func (a *analyzer) recordName(args []value, caught bool) {
+	name := single(first(args[0]))
 	if name.source != literal && name.source != fromArgv {
 		return
 	}
-	name.text = strings.ToLower(name.text)
+	name.text = strings.ToLower(name.text[:min(len(name.text), maxWord)])
 	guards, when := a.guards, a.when
+	var operands [2]template
+	if keepsOperands(name) {
+		operands = [2]template{templateOf(at(args, 1)), templateOf(at(args, 2))}
+	}
 	if len(a.commands) >= maxUses { // from here on, each name takes at most two more entries
-		guards, when = nil, nil
+		guards, when, operands = nil, nil, [2]template{}
 	}
 	covers := func(c command) bool {
+		if c.name != name || c.caught != caught {
+			return false
+		}
 		reached := (len(c.guards) == 0 || slices.Equal(c.guards, guards)) && (c.when == nil || c.when == when)
-		return c.name == name && c.caught == caught && reached
+		return reached && slices.Equal(c.operands[0], operands[0]) && slices.Equal(c.operands[1], operands[1])
 	}
 	if !slices.ContainsFunc(a.commands, covers) {
-		a.commands = append(a.commands, command{name, guards, when, caught})
+		a.commands = append(a.commands, command{name, guards, when, caught, operands})
 	}
 }
 

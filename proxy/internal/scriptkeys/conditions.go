@@ -17,7 +17,7 @@ type condition struct {
 }
 
 // formula computes an expression for one call. The result is a string, a float64, a bool, luaNil,
-// a truth, or nil if it is unknown.
+// a truth, a longString, or nil if it is unknown.
 type formula func(*call) any
 
 type luaNil struct{}
@@ -25,13 +25,27 @@ type luaNil struct{}
 // truth is a value of which only its truth is known.
 type truth bool
 
+// longString is a string of more than bytesAStep bytes, of which only the length is known. A formula can
+// use an argument thousands of times, so it must not copy, compare or parse a long one.
+type longString int
+
+func stringValue[S string | []byte](s S) any {
+	if len(s) > bytesAStep {
+		return longString(len(s))
+	}
+	return string(s)
+}
+
+// stepsANumber is the cost of tonumber. Some short numbers take microseconds to parse.
+const stepsANumber = 32
+
 func truthOf(v any) (isTrue, known bool) {
 	return v != false && v != luaNil{} && v != truth(false), v != nil
 }
 
 // excludes reports whether the call cannot meet a condition or an outer one.
 func (c *call) excludes(when *condition) bool {
-	for ; when != nil; when = when.outer {
+	for ; when != nil && c.steps <= maxSteps; when = when.outer {
 		if isTrue, known := truthOf(c.compute(when.test)); known && isTrue != when.holds {
 			return true
 		}
@@ -63,9 +77,9 @@ func (a *analyzer) formulaOf(expr ast.Expr) formula {
 	case *ast.TrueExpr:
 		return constant(true)
 	case *ast.StringExpr:
-		return constant(e.Value)
+		return constant(stringValue(e.Value))
 	case *ast.NumberExpr:
-		return constant(toNumber(e.Value))
+		return constant(toNumber(stringValue(e.Value)))
 	case *ast.IdentExpr:
 		if local := a.lookupQuietly(e.Value); local != nil && local.formula != nil {
 			cell := local.formula
@@ -99,7 +113,7 @@ func argumentFormula(p part) formula {
 	}
 	return func(c *call) any {
 		if arg, ok := c.argument(p); ok {
-			return string(arg)
+			return stringValue(arg)
 		}
 		return luaNil{}
 	}
@@ -136,7 +150,12 @@ func (a *analyzer) operation(operator string, lhs, rhs ast.Expr) formula {
 	if left == nil && right == nil {
 		return nil
 	}
-	return func(c *call) any { return apply(operator, c.compute(left), c.compute(right)) }
+	return func(c *call) any {
+		if operator == "tonumber" {
+			c.steps += stepsANumber
+		}
+		return apply(operator, c.compute(left), c.compute(right))
+	}
 }
 
 func apply(operator string, left, right any) any {
@@ -150,6 +169,9 @@ func apply(operator string, left, right any) any {
 			return !isTrue
 		}
 	case "==", "~=":
+		if _, long := left.(longString); long && left == right {
+			return nil // only their lengths are equal
+		}
 		if isExact(left) && isExact(right) {
 			return (left == right) == (operator == "==")
 		}

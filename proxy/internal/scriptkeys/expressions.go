@@ -139,6 +139,7 @@ func compare(operator string, left, right part) value {
 }
 
 func (a *analyzer) index(table, key value) value {
+	a.countBytes(key)
 	name, isGlobal := table.(global)
 	index, constant := key.(int)
 	switch field := single(key); {

@@ -13,12 +13,15 @@ import (
 	"slices"
 
 	"github.com/yuin/gopher-lua/parse"
+
+	"redlock-proxy/proxy/internal/lua"
 )
 
 // Unknown stands for a part of a key that the analysis cannot compute.
 const Unknown = "\x00?\x00"
 
-// MaxText is the longest script that is analyzed, as in package lua: the parser has no limits.
+// MaxText is the longest script that [Analyze] accepts. It decides on which side a script runs, so it
+// must be the same in all releases that serve together.
 const MaxText = 16 << 10
 
 const (
@@ -27,6 +30,8 @@ const (
 	maxParts    = 16       // of one template
 	maxGuards   = 8        // of one use
 	maxExpanded = 32 << 20 // bytes of the keys of one call
+	maxWord     = 256      // bytes of a command's name or operand
+	bytesAStep  = 64       // of a string that one step may copy, compare or parse
 )
 
 // KeysOf returns the keys of a command. fixed is false if they may be incomplete.
@@ -57,6 +62,8 @@ type command struct {
 	guards []guard
 	when   *condition
 	caught bool // its error does not end the script
+
+	operands [2]template // its first arguments, or nil; see [keepsOperands]
 }
 
 // guard compares an argument, on the left, with a literal.
@@ -89,6 +96,16 @@ func Analyze(text []byte, keysOf KeysOf) Script {
 	if len(text) > MaxText {
 		return Script{}
 	}
+	return AnalyzeRunnable(text, keysOf)
+}
+
+// AnalyzeRunnable is [Analyze] for every script that the masters can run. Its result must not decide
+// on which side a script runs.
+func AnalyzeRunnable(text []byte, keysOf KeysOf) Script {
+	if len(text) > lua.MaxScript {
+		return Script{}
+	}
+	long := len(text) > MaxText
 	if bytes.HasPrefix(text, []byte("#!")) {
 		_, text, _ = bytes.Cut(text, []byte("\n"))
 	}
@@ -96,7 +113,7 @@ func Analyze(text []byte, keysOf KeysOf) Script {
 	if err != nil {
 		return Script{}
 	}
-	a := analyzer{Script: Script{complete: true}, keysOf: keysOf, modified: map[global]bool{}}
+	a := analyzer{Script: Script{complete: true}, keysOf: keysOf, modified: map[global]bool{}, countsBytes: long}
 	a.block(chunk)
 	slices.Sort(a.Literals)
 	a.Literals = slices.Clone(slices.Compact(a.Literals))
@@ -110,7 +127,7 @@ func (s *Script) Size() (size int) {
 		size += partSize * (1 + len(u.key) + 2*len(u.guards))
 	}
 	for _, c := range s.commands {
-		size += partSize * (2 + 2*len(c.guards))
+		size += partSize * (3 + 2*len(c.guards) + len(c.operands[0]) + len(c.operands[1]))
 	}
 	return size + partSize*s.formulas
 }
@@ -125,14 +142,23 @@ func (s *Script) MayRun(matches func(name string) bool) bool {
 func (s *Script) FindCommand(keys, argv [][]byte, matches func(name []byte, caught bool) bool) []byte {
 	c := call{keys: keys, argv: argv}
 	for _, command := range s.commands {
-		if slices.ContainsFunc(command.guards, c.violates) {
-			continue
-		}
-		if name, ok := c.expand(nil, template{command.name}); ok && matches(name, command.caught) && !c.excludes(command.when) {
+		if name, ok := c.nameOf(&command); ok && matches(name, command.caught) && !c.excludes(command.when) {
 			return name
 		}
 	}
 	return nil
+}
+
+// EachCommand visits the commands that one call may run, as far as [Script.FindCommand] sees them. Each
+// has its name and two arguments, which may be cut short or contain [Unknown]. The arguments are known
+// only for KEYS and for commands on lists.
+func (s *Script) EachCommand(keys, argv [][]byte, visit func(args [][]byte)) {
+	c := call{keys: keys, argv: argv}
+	for _, command := range s.commands {
+		if name, ok := c.nameOf(&command); ok && !c.excludes(command.when) {
+			visit([][]byte{name, c.word(command.operands[0]), c.word(command.operands[1])})
+		}
+	}
 }
 
 // Derives reports whether the script is known to use a key that is not an element of KEYS.
@@ -233,6 +259,36 @@ func (c *call) expand(dst []byte, t template) ([]byte, bool) {
 		}
 	}
 	return dst, true
+}
+
+// nameOf returns the name of a command. It reports false if a guard rules the command out, or if the
+// argument with its name is missing.
+func (c *call) nameOf(command *command) ([]byte, bool) {
+	_, given := c.argument(command.name)
+	if command.name.source != literal && !given || slices.ContainsFunc(command.guards, c.violates) {
+		return nil, false
+	}
+	return c.word(template{command.name}), true
+}
+
+// word expands at most maxWord bytes of a template, so that a long argument costs no time.
+func (c *call) word(t template) []byte {
+	if t == nil {
+		return []byte(Unknown)
+	}
+	word := []byte{}
+	for _, p := range t {
+		room := max(maxWord-len(word), 0)
+		switch arg, given := c.argument(p); {
+		case p.source == literal:
+			word = append(word, p.text[:min(len(p.text), room)]...)
+		case given:
+			word = append(word, arg[:min(len(arg), room)]...)
+		default:
+			word = append(word, Unknown...)
+		}
+	}
+	return word
 }
 
 func (c *call) argument(p part) ([]byte, bool) {

@@ -18,6 +18,10 @@ type analyzer struct {
 	dryRun   bool            // record no uses
 	inPcall  bool            // an error does not end the script
 	steps    int
+
+	// countsBytes makes long literals cost steps. It is off up to MaxText, where a change to the
+	// count could change a script's side.
+	countsBytes bool
 }
 
 // variable is a local variable, linked to those declared before it.
@@ -48,6 +52,19 @@ func (a *analyzer) exhausted() bool {
 	a.steps++
 	a.complete = a.complete && a.steps <= maxSteps
 	return a.steps > maxSteps
+}
+
+// countBytes charges for the literals of a value that is about to be copied or searched.
+func (a *analyzer) countBytes(values ...value) {
+	if !a.countsBytes {
+		return
+	}
+	for _, v := range values {
+		t, _ := first(v).(template)
+		for _, p := range t {
+			a.steps += len(p.text) / bytesAStep
+		}
+	}
 }
 
 func (a *analyzer) block(stmts []ast.Stmt) {

@@ -139,22 +139,15 @@ func (a *attemptLog) removed(g *simMessage) {
 // undoTimeout is the time from the decision to roll a copy back to the deadline of that call.
 const undoTimeout = 30 * time.Second
 
-// noteSeen records that a client has read a token.
-func (f *oneFault) noteSeen(key, token string) {
-	for _, a := range f.attempts[key] {
-		a.seen = a.seen || a.token == token
-	}
-}
-
-// noteDenial records the lock that an acquire has met. If the masters have withheld its token, the
-// outcome has a stand-in, and only the grant ID identifies the lock.
-func (f *oneFault) noteDenial(key string, met redlock.State) {
-	if len(met.Value) <= redlock.LargeValue {
-		f.noteSeen(key, string(met.Value))
-		return
+// noteSeen records the lock that a read or a denial has shown. If the masters have withheld its token,
+// the value is a stand-in that equals no token, and only the grant ID identifies the lock.
+func (f *oneFault) noteSeen(key string, shown redlock.State) {
+	if len(shown.Value) == 0 {
+		return // the key is absent, or a split vote has hidden its value
 	}
 	for _, a := range f.attempts[key] {
-		a.seen = a.seen || met.ID != 0 && a.id == met.ID
+		sameGrant := shown.ID != 0 && a.id == shown.ID
+		a.seen = a.seen || sameGrant || a.token == string(shown.Value)
 	}
 }
 

@@ -28,7 +28,9 @@ func unheardWinner(e *episode) {
 	e.masters[1].set(e.key, []byte("rival"), 5000)
 	e.on(0).swap("acquire a", lockSwap(e.key, "a"), func(redlock.Outcome, bool) {}).HangUp()
 	e.block(0, 2, 3000)
-	e.at(10, func() { e.on(1).get(e.key, func(token string) { e.one.noteSeen(e.key, token) }) })
+	e.at(10, func() {
+		e.on(1).get(e.key, func(token string) { e.one.noteSeen(e.key, redlock.State{Value: []byte(token)}) })
+	})
 	e.at(6000, func() {
 		e.swap("acquire", lockSwap(e.key, "b"), func(out redlock.Outcome, _ bool) {
 			if out.Applied {

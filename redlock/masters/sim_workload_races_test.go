@@ -196,7 +196,7 @@ func (r *race) tryAndRead(token string) {
 			done(out, out.Err)
 			return
 		}
-		r.one.noteDenial(r.key, out.State)
+		r.one.noteSeen(r.key, out.State)
 		p.run(get, func(out redlock.Outcome) { seen = out; done(out, out.Err) })
 	}
 	p.run(r.acquireSwap(token), read).Follow()
@@ -209,7 +209,7 @@ func (r *race) tryImpatiently(token string) {
 	look := func() {
 		r.trying++
 		r.swap("GET "+token, redlock.Swap{Key: []byte(r.key), Shows: true}, func(out redlock.Outcome, _ bool) {
-			r.one.noteSeen(r.key, string(out.State.Value))
+			r.one.noteSeen(r.key, out.State)
 			r.tried(token, string(out.State.Value) == token)
 		})
 	}

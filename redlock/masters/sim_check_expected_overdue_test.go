@@ -66,8 +66,36 @@ func (c *simClient) expectUnextendedCopy(quorumEnds time.Duration) {
 	}
 }
 
+// readsUnextendedCopy has m0 miss an extension, and a release reach only m2 before its proxy dies.
+// The client then reads its token through the other proxy, and counts on the extended TTL.
+func readsUnextendedCopy(s *sim, grantedAgain *bool) {
+	client, acquire, extend := newSimClient(s, 0), s.acquire("a"), s.extend("a")
+	client.token, s.clients = []byte("a"), []*simClient{client}
+	acquire.Absent.TTL = 1000
+	s.lasts(3000)
+	s.succeeds(10, 0, "the acquire", acquire)
+	s.at(100, func() { s.cut(0, 0, never) })
+	s.try(110, 0, extend, func() { client.visible = visibleUntil(s.now, extend.Mine.TTL) })
+	s.at(120, func() { s.cut(0, 1, never) })
+	s.try(130, 0, s.release("a"))
+	s.at(140, s.proxies[0].die)
+	s.at(200, func() {
+		quorumEnds := client.unextendedEnd()
+		s.ask(0, 1, readSwap(client.token), func(out *redlock.Outcome) {
+			if out.Case == redlock.CaseMine {
+				client.expectUnextendedCopy(quorumEnds)
+			}
+		})
+	})
+	s.try(1500, 1, s.acquire("rival"), func() { *grantedAgain = true })
+}
+
 func TestSimulatedUnextendedCopy(t *testing.T) {
-	wantOnlyFailure(t, runSeed(123784584, withRegisters), expected.UnextendedCopy)
+	grantedAgain := false
+	s := runSeed(1, func(c *simConfig) { c.stage(func(s *sim) { readsUnextendedCopy(s, &grantedAgain) }) })
+	if wantOnlyFailure(t, s, expected.UnextendedCopy); !grantedAgain {
+		t.Errorf("the lock has lasted for its extended TTL; if %q is fixed, delete it", expected.UnextendedCopy)
+	}
 }
 
 // The copy on m0 ends early, and the one on m1 does not. A clock step can cause that too.

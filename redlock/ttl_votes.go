@@ -86,12 +86,18 @@ func (r *round) sortedTTLs(ttls []int64, i, k int) []int64 {
 }
 
 // rereadTTL repeats a round, and reports whether it does. It does not if lagging masters have
-// already had their time, or if a later command of the connection has been sent.
+// already had their time. Nor does it if a later command of the connection has been sent: the read
+// then reports itself as interrupted, so that the pipeline repeats both in their order.
 func (o *operation) rereadTTL(r *round, do *actions) bool {
 	now, lag := o.q.clock.Now(), o.q.times.OptionalVotes()
 	delay := max(r.started+lag+o.q.latency.Get()-now, 0)
 	o.repeats.Store(true) // first, so that no command follows between the check and the new round
-	if o.paused >= lag || o.followed.Load() || !r.mayPause(now, delay) {
+	if o.paused >= lag || !r.mayPause(now, delay) {
+		return false
+	}
+	if o.followed.Load() {
+		// The votes still count, so a pipeline that cannot repeat the read has a TTL and no error.
+		o.interrupted = r.class == classRead && !o.q.off.Rewound
 		return false
 	}
 	o.paused += lag

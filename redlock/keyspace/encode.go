@@ -133,6 +133,9 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 			d.fail() // every release sorts the keys
 		}
 		e := d.entry(false)
+		if 0 < e.left && e.left <= age.Milliseconds() {
+			k.expired = append(k.expired, name)
+		}
 		if last = name; !d.bad && k.survives(&e, age) {
 			k.cold = append(k.cold, coldKey{start: start, end: len(value) - len(d.rest), ttl: e.ttl, left: e.left})
 			k.usage.add(&e, name)
@@ -142,6 +145,13 @@ func Decode(group, value []byte, age time.Duration, grace func(ttl int64) int64)
 		return nil, errEncoding
 	}
 	return k, nil
+}
+
+// HasExpired reports whether the TTL of a key has ended between Encode and Decode. Only the age that
+// Decode was given shows that, until the keys are encoded again.
+func (k *Keys) HasExpired(name []byte) bool {
+	_, found := slices.BinarySearchFunc(k.expired, name, bytes.Compare)
+	return found
 }
 
 // survives ages a key, and reports whether its TTL or its grace is still running.

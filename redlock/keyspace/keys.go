@@ -23,6 +23,7 @@ type Keys struct {
 
 	encoded []byte    // what Decode read
 	cold    []coldKey // its keys, sorted by name
+	expired [][]byte  // sorted names; see HasExpired
 
 	// See Next.
 	written [][]byte // keys that this operation's write commands named

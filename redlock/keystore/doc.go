@@ -11,7 +11,8 @@
 //     discarded and it runs again (run.go).
 //   - A task that panics fails alone, and writes nothing (run.go).
 //   - A key is absent once its TTL ends. A task that writes after finding that waits for the
-//     end of its grace (expiry.go).
+//     end of its grace (expiry.go). One that only reads stores the expiry, so that the key
+//     stays expired (expired.go).
 //   - Tasks on one group share the register's rounds (group.go). Tasks that must keep their
 //     order share one operation (chain.go).
 //   - A task on several groups first runs on a read of each (spread.go). If it writes more

@@ -119,8 +119,14 @@ func (s *Store) setTTLsAgain(late *Result, w written, done func(register.Result,
 }
 
 // restart is a step that gives each key at least its TTL and an allowance from now. It skips a key
-// that a later command has deleted, made persistent or given a shorter TTL.
+// that a later command has deleted, made persistent or given a shorter TTL. It fails if a client may
+// have seen another key expire.
 func (g *group) restart(keys [][]byte, ttls []int64, allowance int64) register.Result {
+	for i, key := range keys {
+		if ttl, _ := g.Keys.Lifetime(key); ttl >= ttls[i] && g.mayHaveShownExpired(key) {
+			return unchanged(ErrTooLate)
+		}
+	}
 	r := register.Result{TTL: redlock.Forever, Allowance: allowance, Reply: padded{}}
 	for i, key := range keys {
 		ttl, left := g.Keys.Lifetime(key)

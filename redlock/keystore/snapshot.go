@@ -21,6 +21,7 @@ type snapshot struct {
 	version  acceptor.Ballot
 	size     int
 	taken    time.Duration
+	revived  bool // see [spread.reread]
 
 	peerWrite peerWrite
 	setback   time.Duration // see [register.View.Setback]

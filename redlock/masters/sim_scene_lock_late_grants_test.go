@@ -24,6 +24,19 @@ type lateAcquire struct {
 }
 
 func (e *episode) acquireLate(ttl int64, pause int) *lateAcquire {
+	return e.acquireHeldUp(ttl, func() { e.at(0, func() { e.proxies[0].pause(millis(pause - 10)) }) })
+}
+
+// At undecidedAt milliseconds, the renewal of an undecided acquire has been sent. Its votes come 10 ms later.
+const undecidedAt = 995
+
+// acquireUndecided has the votes miss the round's deadline, so the proxy renews the attempt to learn its outcome.
+func (e *episode) acquireUndecided(ttl int64) *lateAcquire {
+	return e.acquireHeldUp(ttl, func() { e.delayAnswers(0, undecidedAt, 0, 1, 2) })
+}
+
+// acquireHeldUp starts the acquire after 10 ms, and then calls holdUp.
+func (e *episode) acquireHeldUp(ttl int64, holdUp func()) *lateAcquire {
 	p := e.proxies[0]
 	a := &lateAcquire{Op: redlock.Op{Swap: lockSwap(e.key, "a"), Unified: p.unified()}}
 	reply := func(out redlock.Outcome) {
@@ -42,7 +55,7 @@ func (e *episode) acquireLate(ttl int64, pause int) *lateAcquire {
 	}
 	e.at(10, func() {
 		p.quorum.Start(&a.Op, 0)
-		e.at(0, func() { p.pause(millis(pause - 10)) })
+		holdUp()
 	})
 	e.on(1)
 	return a
@@ -138,10 +151,12 @@ func (e *episode) pauseUntilFailure(at time.Duration) {
 	e.AfterFunc(at, func() { p.pause(pause) })
 }
 
-// failedAfterRenewal has a renewed lock without a TTL rolled back.
+// failedAfterRenewal has an undecided attempt renewed, and then revoked and rolled back.
 func failedAfterRenewal(e *episode) {
-	e.wantOutcome(e.acquireLate(redlock.Forever, 300), false, "")
-	e.pauseUntilFailure(millis(300) + 1)
+	a := e.acquireUndecided(30_000)
+	e.wantOutcome(a, false, "")
+	e.at(undecidedAt, a.Revoke)
+	e.pauseUntilFailure(millis(undecidedAt))
 }
 
 // failedButExtended has a grant rolled back after its TTL, which the client has extended.
@@ -151,14 +166,15 @@ func failedButExtended(e *episode) {
 	e.pauseUntilFailure(millis(300) + 1)
 }
 
-// handoffDuringRenewal has m2 miss an acquire without a TTL, and m0 lose its answer to the renewal.
+// handoffDuringRenewal has m2 miss an undecided acquire without a TTL, and m0 miss its renewal.
 // The rollback cannot reach m0's copy, so a handoff to m2 would leave a quorum.
 func handoffDuringRenewal(e *episode) {
-	e.wantOutcome(e.acquireLate(redlock.Forever, 300), false, "")
+	e.wantOutcome(e.acquireUndecided(redlock.Forever), false, "")
 	e.masters[2].set(e.key, []byte("orphan"), 100)
-	e.AfterFunc(millis(300)+1, func() { e.block(0, 0, 50) })
-	e.at(320, func() { e.cut(0, 0, never) })
-	e.pauseUntilFailure(millis(340))
+	e.at(undecidedAt-20, func() { e.block(0, 0, never) })
+	afterHandoff := millis(undecidedAt+30) + e.cfg.times().Stalled() // which waits that long for m0
+	e.AfterFunc(afterHandoff, func() { e.cut(0, 0, never) })
+	e.pauseUntilFailure(afterHandoff + millis(10))
 }
 
 // adoptedBeforeRenewal is the last resort: the grant can be neither renewed nor repeated. Without a

@@ -44,8 +44,6 @@ type Crew struct {
 
 	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
 	SplitDelete func(key, token string) bool
-	// RolledBackFrozen reports whether a rollback removed a frozen copy of a token.
-	RolledBackFrozen func(key, token string) bool
 	// FullWindow reports whether a proxy held a command behind a full window of batches, on slow disks.
 	FullWindow func(proxy int, key string, sent time.Time) bool
 

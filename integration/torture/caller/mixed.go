@@ -73,32 +73,25 @@ func (c *Crew) runMixed(ctx context.Context, prefix string) {
 	}
 }
 
-// judgeMixed checks a history. If its only error is a split delete without a winner, or a GETSET
-// that ran twice, it counts as that expected failure.
+// judgeMixed checks a history. If its only error is a split delete without a winner, it counts as
+// that expected failure.
 func (c *Crew) judgeMixed(key string, history []linear.Command) {
 	result, limit := linear.CheckMixed(history, c.copiesOf(key), checkTimeout)
-	if result == linear.Impossible {
-		if reason, found := c.expectedFailure(key, history); found {
-			c.Ledger.Excuses.Count(histories(Mixed))
-			c.Ledger.Excuses.Excuse(histories(Mixed), reason)
-			return
-		}
+	if result == linear.Impossible && c.hasSplitDelete(key, history) {
+		c.Ledger.Excuses.Count(histories(Mixed))
+		c.Ledger.Excuses.Excuse(histories(Mixed), excuse.SplitDelete)
+		return
 	}
 	c.judge(Mixed, key, result, limit)
 }
 
-// expectedFailure finds the failure that the masters show, and without which the history would pass.
-func (c *Crew) expectedFailure(key string, history []linear.Command) (reason excuse.Reason, found bool) {
-	passes := func(corrected []linear.Command) bool {
+// hasSplitDelete reports whether the masters show a split delete, without which the history would pass.
+func (c *Crew) hasSplitDelete(key string, history []linear.Command) bool {
+	split := func(value int64) bool { return c.SplitDelete(key, strconv.FormatInt(value, 10)) }
+	return slices.ContainsFunc(linear.WithWinners(history, split), func(corrected []linear.Command) bool {
 		result, _ := linear.CheckMixed(corrected, c.copiesOf(key), checkTimeout)
 		return result == linear.Fine
-	}
-	split := func(value int64) bool { return c.SplitDelete(key, strconv.FormatInt(value, 10)) }
-	if slices.ContainsFunc(linear.WithWinners(history, split), passes) {
-		return excuse.SplitDelete, true
-	}
-	rolledBack := func(value int64) bool { return c.RolledBackFrozen(key, strconv.FormatInt(value, 10)) }
-	return excuse.RepeatedWrite, slices.ContainsFunc(linear.WithFirstRuns(history, rolledBack), passes)
+	})
 }
 
 // mix sends one client's commands. It draws the first n from other verbs.

@@ -4,6 +4,7 @@ package stage
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -35,4 +36,12 @@ func (m *monitor) lastAccept(group string) string {
 		}
 	}
 	return ""
+}
+
+// quoted returns the start of a command as MONITOR shows it.
+func quoted(args ...string) (text string) {
+	for _, arg := range args {
+		text += strconv.Quote(arg) + " "
+	}
+	return text
 }

@@ -229,11 +229,6 @@ const (
 	// denied another acquire. It then gave way, and the denied client read the lock as free.
 	TiedContender Failure = "tied contender" // avoided by consensus: reasoned
 
-	// RepeatedWrite: a write without a TTL created its key on a quorum, and its reply was late. The key was
-	// frozen before the renewal, so the proxy rolled the write back and ran it again in the register.
-	// A client had read the value meanwhile, and the second run overwrote that client's own write.
-	RepeatedWrite Failure = "repeated write" // avoided by consensus: reasoned
-
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
 	// among them assumed that another had removed a majority, so it wrongly answered 0.
 	SplitDelete Failure = "split delete" // avoided by consensus: reasoned

@@ -46,6 +46,7 @@ func TestEntryOfAReadEndsWithItsKey(t *testing.T) {
 		time.Sleep(19 * time.Second)
 		c.costs("EXISTS k", ":1", 1, 1)
 		time.Sleep(2 * time.Second)
+		c.costs("EXISTS k", ":0", 1, 3) // the first read stores the expiry
 		c.costs("EXISTS k", ":0", 1, 1)
 	})
 }

@@ -48,6 +48,12 @@ func (c *Offset) Advance(to time.Duration, ppm int64) {
 	}
 }
 
+// Since returns the bounds of the change from an earlier offset. ok is false unless both are known.
+func (c *Offset) Since(earlier Offset) (change Offset, ok bool) {
+	ok = c.Known && earlier.Known
+	return Offset{Known: ok, At: c.At, Lo: c.Lo - earlier.Hi, Hi: c.Hi - earlier.Lo}, ok
+}
+
 // Earliest is the earliest that the master's wall clock can have shown at a
 // moment of ours not long ago.
 func (c *Offset) Earliest(at time.Duration, ppm int64) time.Duration {

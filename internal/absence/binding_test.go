@@ -11,11 +11,12 @@ import (
 type holder struct {
 	busyReader
 	granted, ttl time.Duration
+	byOther      bool // another connection has acquired it instead
 }
 
 func (h *holder) Holding(int, []byte, []byte) (absence.Holding, bool) {
 	age := h.site.now - h.granted
-	return absence.Holding{Age: age, Left: h.ttl - age, TTL: h.ttl}, true
+	return absence.Holding{Age: age, Left: h.ttl - age, TTL: h.ttl, ByOther: h.byOther}, true
 }
 
 const bindingPause, bindingInquiry = 4 * time.Second, 100 * ms
@@ -97,6 +98,12 @@ func TestAPoolIsBoundOnlyByADatedRelease(t *testing.T) {
 		handOver(h)
 		h.ttl = ttl
 	}
+	byOther := func(h *holder) { h.byOther = true }
+	othersLock := func(h *holder) {
+		h.byOther = true
+		handOver(h)
+		h.byOther = false
+	}
 	pipelined := func(r *busyReader) { r.read(2, false, bindingInquiry) }
 	for name, tt := range map[string]struct {
 		before func(*holder)
@@ -106,9 +113,48 @@ func TestAPoolIsBoundOnlyByADatedRelease(t *testing.T) {
 		"alone":                       {handOver, alone, true},
 		"pipelined":                   {handOver, pipelined, false},
 		"pipelined, after an overrun": {overrun, pipelined, true},
+
+		"alone, on another connection":               {byOther, alone, true},
+		"pipelined, on another connection":           {byOther, pipelined, false},
+		"pipelined, after another connection's lock": {othersLock, pipelined, true},
 	} {
 		if _, bound, _ := bindAfterPause(t, time.Minute, tt.scene, tt.before); bound != tt.want {
 			t.Errorf("%s: got %v, want %v", name, bound, tt.want)
 		}
+	}
+}
+
+func TestWhichQueuedReleasesAreBound(t *testing.T) {
+	for name, tt := range map[string]struct {
+		waits                    time.Duration
+		byOther, handsOver, want bool
+	}{
+		"on the acquiring connection": {waits: 2 * time.Second, want: true},
+		"after a short wait":          {waits: 1800 * ms},
+		"on another connection":       {waits: 2 * time.Second, byOther: true},
+		"after a handover":            {waits: 2 * time.Second, handsOver: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, proxies := newSite(1)
+			h := &holder{busyReader: busyReader{site: s}, granted: s.now, ttl: time.Minute, byOther: tt.byOther}
+			h.client = proxies[0].Accept(h)
+			if tt.handsOver {
+				absence.NoteHandOver(h.client.In(0), []byte("job"))
+			}
+			s.run(time.Second)
+			arrived := s.now
+			s.run(tt.waits)
+			var b absence.Binding
+			late, bound := absence.AsQueued(h.client.In(0), arrived)
+			if bound {
+				b, bound = late.Binding([]byte("job"), nil, true)
+			}
+			if bound != tt.want {
+				t.Fatalf("got bound %v, want %v", bound, tt.want)
+			}
+			if bound && (!b.Excludes(s.now) || b.Excludes(arrived)) {
+				t.Errorf("got %+v, want it to exclude a grant at %v, but none at %v", b, s.now, arrived)
+			}
+		})
 	}
 }

@@ -20,7 +20,7 @@ func TestWhichGrantsAClientHolds(t *testing.T) {
 		"extended":           {func(g *grants.Grant) { g.SetTTL(time.Minute, 30_000) }, token, 30 * time.Second},
 		"expired":            {func(g *grants.Grant) { g.SetTTL(-time.Minute, 1000) }, token, time.Second},
 		"another token":      {func(*grants.Grant) {}, []byte("you"), 0},
-		"granted to another": {func(g *grants.Grant) { g.Client++ }, token, 0},
+		"granted to another": {func(g *grants.Grant) { g.Client++ }, token, time.Hour},
 		"released":           {func(g *grants.Grant) { g.Server = 0 }, token, 0},
 		"deleted":            {func(g *grants.Grant) { g.Deleted = true }, token, 0},
 	} {
@@ -31,8 +31,12 @@ func TestWhichGrantsAClientHolds(t *testing.T) {
 				g.SetTTL(g.Granted, time.Hour.Milliseconds())
 				tt.change(g)
 			})
-			if own, held := j.HeldBy(somebody{}, 0, key, tt.token); held != (tt.wantTTL != 0) || held && own.TTL != tt.wantTTL {
+			own, held := j.HeldBy(somebody{}, 0, key, tt.token)
+			if held != (tt.wantTTL != 0) || held && own.TTL != tt.wantTTL {
 				t.Errorf("got %+v, %v; want the TTL %v", own, held, tt.wantTTL)
+			}
+			if want := name == "granted to another"; held && own.ByOther != want {
+				t.Errorf("got ByOther %v, want %v", own.ByOther, want)
 			}
 		})
 	}

@@ -267,8 +267,7 @@ func TestSimulatedTTLAboveTheRequestedOne(t *testing.T) {
 		e.ask(millis(120), 1, readSwapOf(e.key, "a"), func(out *redlock.Outcome) { shown = out.State.TTL })
 		e.verify = func() {
 			if shown <= requested || shown > requested+e.timeout().Milliseconds() {
-				e.fault("got a TTL of %d ms, want more than %d by less than the timeout; "+
-					"if that is fixed, delete the scene and its rows in redlock/README.md and docs/limits.md", shown, requested)
+				e.fault("got a TTL of %d ms, want more than %d by less than the timeout", shown, requested)
 			}
 		}
 	}))

@@ -78,6 +78,17 @@ func TestScriptThatCallsKeysMayCleanUp(t *testing.T) {
 	}
 }
 
+// A listed lock can be released before the script runs. A write with XX then adds nothing.
+func TestWriteThatLeavesAKeyAbsentAddsNothing(t *testing.T) {
+	withHeldKeys(t, func(c unifiedClient) {
+		const renewAll = "for _, name in ipairs(names) do redis.call('set', name, 'long', 'xx', 'px', 60000) end "
+		c.sayEach(afterListing("redis.call('del', 'held:h') "+renewAll+"return #names"), ":2", "STRLEN held:a", ":4", "EXISTS held:h", ":0")
+		if got, want := c.exec("KEYS held:new", "RPUSHX held:new t", "SREM set a"), "*3 *0 :0 :1"; got != want {
+			c.t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
 func TestScriptMayAddInABranchWithoutKeys(t *testing.T) {
 	const script = "if redis.call('set', KEYS[1], 't', 'nx', 'px', 60000) then return {ok='taken'} end return #redis.call('keys', 'held:*')"
 	withHeldKeys(t, func(c unifiedClient) {

@@ -281,10 +281,10 @@ func (m *machine) begin(keys *keyspace.Keys, c *Command) {
 // runCommand appends the reply to one command. With a refusal nothing may be stored.
 func (m *machine) runCommand(dst []byte, proto int, args [][]byte) (reply []byte, refusal *fault.Error) {
 	if ok, _ := keyspace.Serves(args[0]); ok {
-		if m.noteWrite(args) != nil {
+		r, err := m.doInRegister(args)
+		if err != nil {
 			return nil, fault.New(m.Cause, refusedTransaction(m.Refusal))
 		}
-		r := m.keys.Do(args, m.wall())
 		size := r.Size()
 		if !m.env.fits(len(dst) + size) {
 			return nil, errReplyTooLarge

@@ -93,10 +93,10 @@ func runOnKeys(m *machine, args [][]byte) (lua.Value, error) {
 	if err := m.Step(m.keys.Cost(args)); err != nil {
 		return lua.Value{}, err
 	}
-	if err := m.noteWrite(args); err != nil {
+	r, err := m.doInRegister(args)
+	if err != nil {
 		return lua.Value{}, err
 	}
-	r := m.keys.Do(args, m.wall())
 	return m.valueOf(&r)
 }
 

@@ -155,13 +155,28 @@ func (m *machine) matchesPattern(key []byte) (bool, error) {
 	return glob.Match(m.listed.pattern, key), nil
 }
 
-// noteWrite precedes each command in the register. It refuses no write yet, for two reasons: the run
-// may never call KEYS, and a key that is not loaded looks absent. A run that goes on reveals all such
-// keys at once.
-func (m *machine) noteWrite(args [][]byte) error {
+// doInRegister runs a command in the register, and notes what it has added. It refuses no write yet, for
+// two reasons: the run may never call KEYS, and a key that is not loaded looks absent. A run that goes
+// on reveals all such keys at once.
+func (m *machine) doInRegister(args [][]byte) (keyspace.Reply, error) {
 	if m.listed == nil || !descriptor.Named(args[0]).Does(descriptor.Writes) {
-		return nil
+		return m.keys.Do(args, m.wall()), nil
 	}
+	m.noteWritten(args)
+	forbidden, err := m.forbiddenTargets(args)
+	if err != nil {
+		return keyspace.Reply{}, err
+	}
+	reply := m.keys.Do(args, m.wall())
+	// A write such as SET with XX adds nothing to a lock that was released after the listing.
+	if i := slices.IndexFunc(forbidden, m.existsInRegister); i >= 0 && m.listingUse.added == nil {
+		m.listingUse.added = append([]byte{}, forbidden[i]...)
+	}
+	return reply, nil
+}
+
+// noteWritten records the listed keys that a write command names.
+func (m *machine) noteWritten(args [][]byte) {
 	use := &m.listingUse
 	for _, key := range keyspace.KeysOf(args) {
 		if m.listed.has(m.keysDB, key) {
@@ -171,17 +186,21 @@ func (m *machine) noteWrite(args [][]byte) error {
 			use.written[string(key)] = true
 		}
 	}
+}
+
+// forbiddenTargets returns the keys to which a command can add something, although a run that calls KEYS may not.
+func (m *machine) forbiddenTargets(args [][]byte) (forbidden [][]byte, err error) {
 	targets, pushes := targetsOf(args)
 	for _, key := range targets {
 		adds, err := m.addsTo(key, pushes)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if adds && use.added == nil {
-			use.added = append([]byte{}, key...)
+		if adds {
+			forbidden = append(forbidden, key)
 		}
 	}
-	return nil
+	return forbidden, nil
 }
 
 // addsTo reports whether a run that calls KEYS may not store a value in a key, or push to it.

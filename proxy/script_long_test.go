@@ -58,6 +58,16 @@ func TestLongScriptKeepsNonLockKeysOffTheMasters(t *testing.T) {
 	s.refused(call, "different servers")
 }
 
+// Parsing it would take tens of milliseconds, and the place of many lock scripts in their cache.
+func TestLongScriptForTheBackendIsNotCompiled(t *testing.T) {
+	_, s, addr := runData(t)
+	script := padded("return redis.call('incr', KEYS[1])", 2*scriptkeys.MaxText)
+	dial(t, addr).sendText(script, ":1", "EVAL", "TEXT", "1", "counter")
+	if s.env.Scripts.Exists([]byte(digestOf(script))) {
+		t.Error("the script is in the cache of the lock scripts")
+	}
+}
+
 func TestLongScriptDoesNotStopTheMove(t *testing.T) {
 	wantMovable(t, "EVAL "+padded("redis.call('hset', KEYS[1], 'f', 1) return 1", 2*scriptkeys.MaxText)+" 1 lock:1")
 }

@@ -115,8 +115,8 @@ func (s *Scripts) parse(text []byte) (*script, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Most scripts take less than perByte for each byte of their text. A long one counts only with what it
-	// really takes, so that a few dozen scripts for the data backend do not evict those of the locks.
+	// Most scripts take less than perByte for each byte of their text. Beyond MaxText, a script counts only
+	// with what it really takes, so that a few dozen scripts for the data backend do not evict those of the locks.
 	const perScript, perByte = 1 << 10, 48
 	script.sha, script.machines, script.bytes = sha, &s.machines, perScript
 	if script.refused == nil {

@@ -10,34 +10,41 @@ import (
 // Proxies of different releases must choose the same side, or each would grant the lock on its own.
 // The analysis of such a script therefore serves only to refuse it, and to find its locks.
 
-// analyzeLong analyzes a script that is too long for routing, unless the masters cannot run it either.
-func (c *scriptCache) analyzeLong(s *script) {
-	if len(s.source) > lua.MaxScript {
-		return
+// isLong reports whether a script is too long for routing, but not for the masters.
+func (s *script) isLong() bool {
+	return len(s.source) > scriptkeys.MaxText && len(s.source) <= lua.MaxScript
+}
+
+// analysisOf returns all that is known about a script. It must not decide the script's side.
+// A long script is analyzed only now, because that takes tens of milliseconds, and calls that go
+// to the data backend do not need it.
+func (c *scriptCache) analysisOf(s *script) *scriptkeys.Script {
+	if !s.isLong() {
+		return &s.Script
+	}
+	if known := c.long.get([]byte(s.sha)); known != nil {
+		return &known.Script
 	}
 	c.analyzingLong.Lock()
 	defer c.analyzingLong.Unlock()
-	s.long = new(scriptkeys.AnalyzeRunnable(s.source, data.KeysOf))
-	s.long.Literals = nil
-	s.size += s.long.Size()
-}
-
-// analysis returns all that is known about a script. It must not decide the script's side.
-func (s *script) analysis() *scriptkeys.Script {
-	if s.long != nil {
-		return s.long
+	if known := c.long.get([]byte(s.sha)); known != nil { // another connection was first
+		return &known.Script
 	}
-	return &s.Script
+	analyzed := &script{Script: scriptkeys.AnalyzeRunnable(s.source, data.KeysOf)}
+	analyzed.Literals = nil
+	analyzed.size = scriptOverhead + len(s.source) + analyzed.Size()
+	c.long.put(s.sha, analyzed)
+	return &analyzed.Script
 }
 
 // checkLongScript refuses a long script that is routed to the masters and uses a non-lock key. It would
 // write that key where no other command reads it.
 func (c *Conn) checkLongScript(args [][]byte, n int) {
-	if c.script.long == nil || c.side != data.Locks || c.err != nil {
+	if !c.script.isLong() || c.side != data.Locks || c.err != nil {
 		return
 	}
 	var used keySet
-	c.script.long.EachKey(nil, args[3:3+n], args[3+n:], func(key []byte) { used.add(c.cfg.Redis, key) })
+	c.cfg.scripts.analysisOf(c.script).EachKey(nil, args[3:3+n], args[3+n:], func(key []byte) { used.add(c.cfg.Redis, key) })
 	if used.other != nil {
 		c.side, c.err = data.Data, mixedKeys([]byte(c.firstLock(args)), used.other)
 		return

@@ -15,6 +15,9 @@ func (c *Conn) noteUnprotected(args [][]byte) {
 
 // stepOfScript asks the evaluator, which knows string locks, and then reads the script's text.
 func (c *Conn) stepOfScript(args [][]byte) (step lockuse.Step, known bool) {
+	if c.script != nil && c.script.isLong() { // parsing it would delay a command for the data backend
+		return lockuse.NoStep, true
+	}
 	var cmd commands.Command
 	errText := c.client.Account.Rights().Env.Parse(&cmd, args, c.client.DB)
 	if errText == "" {

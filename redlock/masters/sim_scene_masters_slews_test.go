@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -23,6 +24,17 @@ func (s *sim) slew(from, to int, adjust func()) {
 // slewBack makes a master's clock run slow between two times.
 func (s *sim) slewBack(master, from, to int) {
 	s.slew(from, to, func() { s.masters[master].offset -= slewStep })
+}
+
+// countProxies stands for the count of a channel's receivers. A proxy stays subscribed until it dies.
+func (p *simProxy) countProxies(done func(int64, error)) {
+	var n int64
+	for _, other := range p.s.proxies {
+		if other != nil && !other.dead {
+			n++
+		}
+	}
+	p.AfterFunc(2*time.Millisecond, func() { done(n, nil) })
 }
 
 // sharedSlew makes the clocks of the only proxy and of m0 run fast, as on one host. A rival asks for a
@@ -54,6 +66,9 @@ func TestSimulatedSlewOfAProxyAndAMaster(t *testing.T) {
 		"a hash lock": func(c *simConfig) { sharedSlew(takeHash)(c); c.skip.recovery.Slew = true },
 	})
 	t.Run("a string lock", func(t *testing.T) { play(t, 3, sharedSlew(takeString)) })
+	t.Run("a hash lock beside a proxy on another host", func(t *testing.T) {
+		play(t, 3, func(c *simConfig) { sharedSlew(takeHash)(c); c.proxies = 2 })
+	})
 }
 
 // backwardSlews has masters slew backward, which ends no lock early. A held lock must stay held, locks
@@ -83,6 +98,22 @@ func (p *simProxy) blamedClocks() (n int) {
 		}
 	}
 	return n
+}
+
+func TestSimulatedBackwardSlewsCostNoVoteBesideOtherProxies(t *testing.T) {
+	catches(t, map[string]func(*simConfig){
+		"two of three": func(c *simConfig) {
+			backwardSlews(3, func(s *sim) {
+				s.slewBack(0, 500, 4000)
+				s.slewBack(1, 500, 4000)
+				blames := func(p *simProxy) bool { return p.blamedClocks() > 0 }
+				s.poll(time.Millisecond, func() bool { return slices.ContainsFunc(s.proxies, blames) }, func() {
+					s.fault("the healthy master has lost its vote")
+				})
+			})(c)
+			c.proxies, c.skip.recovery.LoneSlew = 3, true
+		},
+	})
 }
 
 func TestSimulatedBackwardSlewsKeepTheQuorum(t *testing.T) {

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"sync/atomic"
 	"time"
 
 	"redlock-proxy/redlock"
@@ -12,7 +13,9 @@ import (
 // and one that has gained on a majority loses its vote, as after a forward step.
 //
 // A majority that slews backward looks the same, and is harmless. The rule can thus blame a healthy
-// master, and must never cost the quorum.
+// master, and must never cost the quorum. Several proxies would blame it in turn, and restart each
+// other's resyncs, so only a lone proxy applies the rule. A proxy on another host sees the fast master
+// step forward, and ends its vote for that.
 //
 // The comparison uses only the masters' latest readings. Their known offsets would not do, because
 // those assume that the proxy's own clock runs at the right rate.
@@ -22,6 +25,8 @@ const (
 	fastestSlewPPM = 100_000
 	// slewPause is the longest time between two movements of one slew. Separate steps must not add up.
 	slewPause = 2 * time.Second
+	// recountAfter is how often the proxies are counted during a slew.
+	recountAfter = 500 * time.Millisecond
 )
 
 // slewWatch follows a series of backward movements. The reconciler's mutex guards it.
@@ -30,15 +35,38 @@ type slewWatch struct {
 	readings    []skew.Offset // by master, when the series began
 }
 
+// proxyCount tells whether another proxy watches the clocks of this database's masters.
+type proxyCount struct {
+	askedAt time.Duration // Clock time; the reconciler's mutex guards it
+	isLone  atomic.Bool   // false until the present series of movements has a count
+}
+
+// recountProxies updates the count in the background, because the caller has locked the upstreams.
+func (s *reconciler) recountProxies(now time.Duration) {
+	s.proxies.askedAt = now
+	s.clock.AfterFunc(0, func() {
+		// Without a count, an unnecessary resync is better than a lock that ends early.
+		s.countProxies(func(n int64, err error) { s.proxies.isLone.Store(n <= 1 || err != nil) })
+	})
+}
+
 // watchSlew ends the vote of a master whose clock has gained on a majority. It is called when a
 // clock has gone back. All upstreams are locked.
 func (s *reconciler) watchSlew(now time.Duration, need int) {
 	series, present := s.slew, slewWatch{began: now, last: now, readings: s.readingsAt(now)}
 	if len(series.readings) != len(present.readings) || now > series.last+slewPause {
 		s.slew = present
+		s.proxies.isLone.Store(false)
+		s.recountProxies(now)
 		return
 	}
 	s.slew.last = now
+	if now >= s.proxies.askedAt+recountAfter {
+		s.recountProxies(now)
+	}
+	if !s.proxies.isLone.Load() && !s.off.LoneSlew {
+		return
+	}
 	// Two healthy masters can drift in opposite directions.
 	allowed := 2*skew.ClockTolerance + time.Duration(skew.DriftOver(now-series.began, 2*s.driftPPM.Load()))
 	for i, u := range s.ups {

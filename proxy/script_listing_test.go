@@ -153,6 +153,62 @@ func TestConcurrentCleanupsQueueAJobOnce(t *testing.T) {
 	}
 }
 
+// The slower cleanup finds the first job gone, and takes the next one.
+func TestConcurrentCleanupsTakeDifferentJobs(t *testing.T) {
+	const requeueFirst = "local name = redis.call('keys', ARGV[1])[1] redis.call('del', name) redis.call('rpush', KEYS[1], name) return 1"
+	for name, prefix := range map[string]string{"several groups": "", "one group": "{app}"} {
+		t.Run(name, func(t *testing.T) {
+			countRounds(t, func(c roundCounter) {
+				first, second, queue := prefix+"job:1", prefix+"job:2", prefix+"queue"
+				c.a.sayEach("SET "+first+" worker NX PX 60000", "+OK", "SET "+second+" worker NX PX 60000", "+OK")
+				call := evalOf(requeueFirst, "1 "+queue+" "+prefix+"job:*")
+				c.clock.until.Store(int64(c.clock.Now() + time.Millisecond)) // both list the jobs before either runs
+				c.a.send(call)
+				c.b.send(call)
+				synctest.Wait()
+				c.a.answered(":1", 0)
+				c.b.answered(":1", 0)
+				c.a.sayEach("LLEN "+queue, ":2", "LPOS "+queue+" "+second, ":1", "EXISTS "+first+" "+second, ":0")
+			})
+		})
+	}
+}
+
+// The keys that the slower cleanup skips and those that it uses exceed the limit together.
+func TestSkippedKeysDoNotCountTowardTheLimit(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		for i := range 999 {
+			c.a.say(fmt.Sprintf("SET held:%d t NX PX 60000", i), "+OK")
+		}
+		call := afterListing("for i = 1, math.min(500, #names) do redis.call('del', names[i]) redis.call('srem', 'index', names[i]) " +
+			"redis.call('rpush', 'queue', names[i]) end return 1")
+		c.clock.until.Store(int64(c.clock.Now() + time.Millisecond)) // both list the jobs before either runs
+		c.a.send(call)
+		c.b.send(call)
+		synctest.Wait()
+		c.a.answered(":1", 0)
+		c.b.answered(":1", 0)
+		c.a.sayEach("LLEN queue", ":999", afterListing("return #names"), ":0")
+	})
+}
+
+func TestScriptThatPushesReadsOnlyTheListedKeysThatItUses(t *testing.T) {
+	countRounds(t, func(c roundCounter) {
+		const keys = 999
+		for i := range keys {
+			c.a.say(fmt.Sprintf("SET held:%d t NX PX 60000", i), "+OK")
+		}
+		before := c.r.Stats.Rounds.Load()
+		c.a.say(afterListing("redis.call('rpush', 'counts', #names) return #names"), ":999")
+		if rounds := c.r.Stats.Rounds.Load() - before; rounds >= keys {
+			t.Errorf("counting %d keys took %d rounds", keys, rounds)
+		}
+		c.a.say(afterListing("redis.call('del', names[1]) redis.call('srem', 'index', names[1]) redis.call('lpush', 'queue', names[1]) return #names"), ":999")
+		c.a.say(afterListing("for i = 1, 60 do redis.call('lpush', 'queue:' .. i, names[i]) end return #names"), ":998")
+		c.a.sayEach("EXISTS held:0", ":0", "LLEN queue", ":1", "LLEN queue:60", ":1")
+	})
+}
+
 // A key that is not loaded looks absent, so refusing the first write to one would reveal one key per run.
 func TestScriptWritesManyListedKeysInFewRuns(t *testing.T) {
 	countRounds(t, func(c roundCounter) {

@@ -10,6 +10,9 @@ type Scope struct {
 	Locks bool              // the commands store plain locks, which have a larger size limit
 	Now   time.Time         // what scripts see as the time; zero for the wall clock
 
+	// Loaded, if set, reports whether the keys show the state of a key. It does not use that key.
+	Loaded func(name []byte) bool
+
 	// Padding returns the milliseconds of a stored TTL that commands do not show.
 	Padding func(ttl int64) int64
 
@@ -31,6 +34,18 @@ func (k *Keys) use(name []byte) {
 	if k.scope != nil {
 		k.scope.Use(name)
 	}
+}
+
+// Has reports whether a key is there, even if only its grace is left. It does not use the key.
+func (k *Keys) Has(name []byte) bool { return k.get(name) != nil }
+
+// KnownAbsent reports whether a key is loaded and absent. It does not use the key, so another
+// client may create it before the commands take effect.
+func (k *Keys) KnownAbsent(name []byte) bool {
+	if k.scope == nil || k.scope.Loaded == nil {
+		return false
+	}
+	return k.scope.Loaded(name) && !k.Has(name)
 }
 
 // Dump encodes one key with its expiry, or returns nil if it is absent.

@@ -41,6 +41,16 @@ func commandTask(line string, abort bool) any {
 	})
 }
 
+func TestKnownAbsentUsesNoKey(t *testing.T) {
+	task := &Task{Run: func(keys *keyspace.Keys) any {
+		return [3]bool{keys.KnownAbsent([]byte("g")), keys.KnownAbsent([]byte("other")), keys.KnownAbsent([]byte("redisson_unlock_latch:{other}:1"))}
+	}}
+	r := runTasks([]any{step(func(g *group) register.Result { return g.runTask(task) })}, nil)[0].Reply.(*run)
+	if want := [3]bool{true, false, false}; r.Reply != want || len(r.Accessed) != 0 {
+		t.Errorf("got %v after using %d keys, want %v after using none", r.Reply, len(r.Accessed), want)
+	}
+}
+
 // runInBatches runs tasks as the register does, at most size at a time.
 func runInBatches(tasks []any, size int, value []byte) (outcomes []string, final []byte) {
 	for len(outcomes) < len(tasks) {

@@ -17,7 +17,7 @@ import (
 //   - It may store a value only in a listed key that still exists. Otherwise it is refused.
 //   - It may delete any key, remove its elements or set its TTL, and push to a list outside the pattern.
 //   - Its KEYS omits the keys that it has deleted.
-//   - If it can push, its KEYS shows only the keys that its own transaction finds.
+//   - If it can push, its KEYS omits the keys that it would use and find absent.
 
 // listing is the result of KEYS. All runs of one command share it, and do not change it.
 type listing struct {
@@ -106,13 +106,16 @@ func (m *machine) isGone(key []byte) bool {
 	if m.keysDB != m.listed.db {
 		return false
 	}
-	// Two cleanups must not both queue the same job. Reading every key is slow, so only a script that
-	// can push does it, and only if the keys fit into one transaction.
-	readsAll := m.listingUse.mayPush && len(m.listed.names) < maxScriptKeys
-	if !readsAll && !m.listingUse.written[string(key)] {
-		return false
+	if m.listingUse.written[string(key)] {
+		return !m.existsInRegister(key)
 	}
-	return !m.existsInRegister(key)
+	// Two cleanups must not both queue the same job. Reading the listed keys would be slow, and would
+	// count toward the limit on keys. The keystore repeats a run that uses a key which is not loaded,
+	// so it is enough to omit the loaded keys that are absent.
+	//
+	// A script that takes a batch of a longer listing could load too many keys by skipping some.
+	fitsTransaction := len(m.listed.names) < maxScriptKeys
+	return m.listingUse.mayPush && fitsTransaction && m.keys.KnownAbsent(key)
 }
 
 func (m *machine) existsInRegister(key []byte) bool {

@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"sync"
-	"time"
 
 	"redlock-proxy/redlock/membership"
 )
@@ -16,8 +15,6 @@ import (
 // quorums share a master: that has given both, so the later holder's is larger. A
 // master that gets its locks back exceeds whatever its peers have given, and numbers are the time in microseconds, so they grow where
 // a majority has forgotten the last ones, too.
-//
-// A quorum makes a token safe, but only all masters make it last: see fence_all.go.
 
 // Numbering asks a master for the number of a lock.
 type Numbering struct {
@@ -54,16 +51,12 @@ type fencing struct {
 	answers []Numbered // by place
 	silent  int        // of them
 	over    bool
-
-	needsAll     bool // see fence_all.go
-	repeats      int  // see mayRepeat
-	shortenedTry int  // the latest one that waits only briefly for silent masters
 }
 
 // Fence finds the number of a lock that the token holds: the same again as long as it
 // does, a larger one for every later holder. done gets it once, or 0 if
-// the token does not hold the lock or the register must decide, or an error if nothing is known.
-// taken says that the lock has just been taken: then it has no number, even if it looks like one before.
+// the token does not hold the lock, or an error if nothing is known. taken says that the
+// lock has just been taken: then it has no number, even if it looks like one before.
 func (q *Quorum) Fence(key, token []byte, taken bool, done func(number int64, err error)) {
 	q.number(Numbering{Key: key, Token: token, Anew: taken}, done)
 }
@@ -75,7 +68,7 @@ func (q *Quorum) Draw(key []byte, done func(int64, error)) {
 }
 
 func (q *Quorum) number(ask Numbering, done func(int64, error)) {
-	f := &fencing{Poll: *q.NewPoll(), done: done, ask: ask, needsAll: !ask.Draw && q.fencesOnAll()}
+	f := &fencing{Poll: *q.NewPoll(), done: done, ask: ask}
 	q.gate.Enter(f.began)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -108,20 +101,7 @@ func (f *fencing) send(number int64) {
 	f.ask.Number, f.voters, f.try = number, f.q.voters.Load(), f.try+1
 	f.answers, f.silent = make([]Numbered, len(f.voters.Masters)), len(f.voters.Masters)
 	try, q := f.try, f.q
-	f.decideAfter(min(q.times.Timeout(), f.began+q.times.Command()-q.clock.Now()))
-	for place, k := range f.voters.Masters {
-		if k == membership.Nobody {
-			f.answers[place].Reason, f.silent = membership.ReasonUnknownMember, f.silent-1
-			continue
-		}
-		f.q.masters[k].(Numberer).Fence(f.ask, func(a Numbered) { f.answered(try, place, a) })
-	}
-}
-
-// decideAfter ends the wait for the silent masters of the present try.
-func (f *fencing) decideAfter(d time.Duration) {
-	try := f.try
-	f.q.clock.AfterFunc(d, func() {
+	q.clock.AfterFunc(min(q.times.Timeout(), f.began+q.times.Command()-q.clock.Now()), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if try == f.try && !f.over {
@@ -129,6 +109,13 @@ func (f *fencing) decideAfter(d time.Duration) {
 			f.decide()
 		}
 	})
+	for place, k := range f.voters.Masters {
+		if k == membership.Nobody {
+			f.answers[place].Reason, f.silent = membership.ReasonUnknownMember, f.silent-1
+			continue
+		}
+		f.q.masters[k].(Numberer).Fence(f.ask, func(a Numbered) { f.answered(try, place, a) })
+	}
 }
 
 func (f *fencing) answered(try, place int, a Numbered) {
@@ -157,7 +144,7 @@ func (f *fencing) decide() {
 		}
 		copies, numbered := f.agree(i)
 		mine, largest = max(mine, copies), max(largest, a.Number)
-		if a.Given && numbered >= f.required() {
+		if a.Given && numbered >= f.voters.Need() {
 			f.finish(a.Number, nil)
 			return
 		}
@@ -167,8 +154,6 @@ func (f *fencing) decide() {
 	switch {
 	case mine+unknown < f.voters.Need():
 		f.finish(0, nil)
-	case f.needsAll && mine >= f.voters.Need():
-		f.awaitAll(mine, unknown)
 	case f.silent > 0 && (!f.ask.Draw || mine < f.voters.Need()): // another draw is quicker than a stalled master
 	case mine >= f.voters.Need(): // some have given another number, or a larger one to somebody else
 		f.ask.Anew = true
@@ -176,14 +161,6 @@ func (f *fencing) decide() {
 	case len(f.answers)-unknown < f.voters.Need() && !mayBeChanging || !f.awaitCopy():
 		f.finish(0, f.noQuorum())
 	}
-}
-
-// required returns how many masters must have stored a token before it is returned.
-func (f *fencing) required() int {
-	if f.needsAll {
-		return len(f.answers)
-	}
-	return f.voters.Need()
 }
 
 // awaitCopy asks again after a pause, and reports false if there is no time for that. Requests do
@@ -199,11 +176,7 @@ func (f *fencing) awaitCopy() bool {
 	f.q.clock.AfterFunc(pause, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		switch {
-		case f.over:
-		case f.needsAll:
-			f.repeat()
-		default:
+		if !f.over {
 			f.send(max(f.ask.Number+1, f.q.wall()))
 		}
 	})

@@ -116,8 +116,7 @@ func (s *Store) fence(key, token []byte, drawn keyspace.Lock, done func(keyspace
 }
 
 // FenceString gets the fencing token of a lock that Redlock has granted or read. It continues
-// in the register if the key has been frozen since, or not every master has stored the token.
-// The token is 0 if the lock is not held.
+// in the register if the key has been frozen since. The token is 0 if the lock is not held.
 func (s *Store) FenceString(key, token []byte, granted bool, done func(int64, error)) {
 	s.q.Fence(key, token, granted, func(n int64, err error) {
 		if n == 0 && err == nil {

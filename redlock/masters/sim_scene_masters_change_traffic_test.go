@@ -61,11 +61,11 @@ func TestSimulatedFencingOutlastsAChange(t *testing.T) {
 // keepFencing asks for the token of a held lock again as soon as it has the answer.
 func keepFencing(e *episode) {
 	for slot, p := range e.proxies {
-		key, last := fmt.Sprint("lock", slot), int64(0)
+		key, last := fmt.Sprint("lock", slot), int64(1)
 		var ask func()
 		ask = func() {
 			p.fence([]byte(key), []byte("a"), func(number int64, err error) {
-				if err != nil || number == 0 || last != 0 && number != last {
+				if err != nil || number < last {
 					e.fault("the fencing token of %s is %d after %d, with the error %v", key, number, last, err)
 				} else if last = number; e.now < e.cfg.length {
 					e.AfterFunc(0, ask)

@@ -32,6 +32,15 @@ func TestUnlockMarkerRepliesAsRedis(t *testing.T) {
 	})
 }
 
+func TestScriptUsesUndeclaredMarkerOfAnotherGroup(t *testing.T) {
+	withUnified(t, 0, func(t *testing.T, a, b unifiedClient) {
+		const claim = `EVAL "redis.call('hset',KEYS[1],'f',1) return redis.call('setnx',ARGV[1],'script')" 1 other ` + unlockMarker
+		a.say(claim, ":1")
+		b.sayEach("STRLEN "+unlockMarker, ":6", "DEL "+unlockMarker, ":1", "SET "+unlockMarker+" b", "+OK")
+		a.sayEach(claim, ":0", "STRLEN "+unlockMarker, ":1")
+	})
+}
+
 func TestRedissonReleaseTakesOneRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		locks, err := masters.Open(masters.Config{Embedded: 3, Logger: slog.New(slog.DiscardHandler)})

@@ -51,6 +51,22 @@ func TestKnownAbsentUsesNoKey(t *testing.T) {
 	}
 }
 
+func TestGroupShowsOnlyItsOwnUnlockMarkers(t *testing.T) {
+	for key, wantMissing := range map[string]bool{
+		"redisson_unlock_latch:{g}:1":     false,
+		"redisson_unlock_latch:{other}:1": true,
+		"redisson_unlock_latch:untagged":  true,
+	} {
+		task := &Task{Run: func(keys *keyspace.Keys) any {
+			return keys.Do([][]byte{[]byte("SET"), []byte(key), []byte("1")}, time.Unix(1, 0))
+		}}
+		result := runTasks([]any{step(func(g *group) register.Result { return g.runTask(task) })}, nil)[0]
+		if missing := len(result.Reply.(*run).missing) > 0; missing != wantMissing || result.Write == wantMissing {
+			t.Errorf("%s: got missing %v and write %v, want %v and %v", key, missing, result.Write, wantMissing, !wantMissing)
+		}
+	}
+}
+
 // runInBatches runs tasks as the register does, at most size at a time.
 func runInBatches(tasks []any, size int, value []byte) (outcomes []string, final []byte) {
 	for len(outcomes) < len(tasks) {

@@ -44,7 +44,7 @@ func TestGroupDropsItsOldestMarkAtTheLimit(t *testing.T) {
 	for size, limit := range map[int]int{30: 1024, 16 << 10: 64} {
 		// A view names resident keys without a Prepare.
 		name := func(i int) []byte {
-			return fmt.Appendf(nil, "redisson_unlock_latch:%04d%s", i, strings.Repeat("x", size-26))
+			return fmt.Appendf(nil, "redisson_unlock_latch:{g}%04d%s", i, strings.Repeat("x", size-29))
 		}
 		g := groupAfter(t, nil, 0)
 		g.mark(name(limit))

@@ -132,13 +132,15 @@ func checkChartUpgrade(t *testing.T, release string) {
 		adoptPlacement(t, want, values)
 		proxy := &proxyPod(t, want).Containers[0]
 		proxy.Image = strings.Replace(proxy.Image, ":"+appVersion(t, released), ":"+chartVersion(t), 1)
+		raiseMemoryLimit := func() { proxy.Resources.Limits[corev1.ResourceMemory] = resource.MustParse("1Gi") }
 		if release == harness.Format3Release {
+			raiseMemoryLimit() // its values have no resources that could be reused
 			proxy.ReadinessProbe.HTTPGet.Path += "?any"
 			budget := &of[*policyv1.PodDisruptionBudget](t, want, "redlock-proxy").Spec
 			budget.MinAvailable, budget.MaxUnavailable = nil, budget.MinAvailable
 		}
 		checkSameObjects(t, render(t, reused, values, "--is-upgrade"), want)
-		proxy.Resources.Limits[corev1.ResourceMemory] = resource.MustParse("1Gi")
+		raiseMemoryLimit()
 		checkSameObjects(t, render(t, "helm", values, "--is-upgrade"), want)
 	}
 }

@@ -113,14 +113,10 @@ func (a *adviser) findEventSubscribers(_ context.Context, c *dial.Conn) error {
 // sampleKeys finds idle locks, and the idle data that a pattern must not match.
 // Each database gets an equal share of the limits.
 func (a *adviser) sampleKeys(ctx context.Context, c *dial.Conn) error {
-	replies, err := c.Do([]string{"INFO", "keyspace"})
+	databases, err := ListDatabases(c.Do)
 	if err != nil {
 		return err
 	}
-	if replies[0].IsError() {
-		return fmt.Errorf("INFO: %s", replies[0])
-	}
-	databases := Databases(replies[0].Text)
 	for _, db := range databases {
 		if err := a.sampleDatabase(ctx, c, db, len(databases)); err != nil {
 			return err

@@ -13,7 +13,7 @@ func TestDatabasesIgnoresOtherLines(t *testing.T) {
 		"# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ndb12:keys=3,expires=0,avg_ttl=0\r\n": {0, 12},
 		kvrocks: {0},
 	} {
-		if got := Databases(info); !slices.Equal(got, want) {
+		if got := parseKeyspace(info); !slices.Equal(got, want) {
 			t.Errorf("%q: got %v, want %v", info, got, want)
 		}
 	}

@@ -95,7 +95,7 @@ func (j *Journal) noteFailure(why fault.Cause, f *failure) {
 }
 
 // LostShardMessage notes that the data backend did not take the SPUBLISH of a lock script or
-// transaction. Its client has had no error.
+// transaction. Its client has had no error, and the backend's direct subscribers may have missed the message.
 func (j *Journal) LostShardMessage(channel string, err error) {
 	why := err.Error()
 	if refused, ok := errors.AsType[*pubsub.Error](err); ok {

@@ -56,10 +56,7 @@ func nothingElse(string) bool { return false }
 
 func orReleased(reply string) bool { return reply == ":0" || orNoQuorum(reply) }
 
-// orNoQuorum also accepts the reply of releases up to 0.11.0, which lacks the code UNAVAILABLE.
-func orNoQuorum(reply string) bool {
-	return strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM ") || strings.HasPrefix(reply, "-NOQUORUM ")
-}
+func orNoQuorum(reply string) bool { return strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM ") }
 
 // startLoad lets n callers work until finish is called.
 func startLoad(t *testing.T, addr string, n int, also accept) *load {

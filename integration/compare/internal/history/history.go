@@ -138,10 +138,7 @@ func (k *Key) mayHaveRunTwice(call Call) bool {
 	})
 }
 
-// lacksQuorum also recognizes the reply of releases up to 0.11.0, which lacks the code UNAVAILABLE.
-func lacksQuorum(reply string) bool {
-	return strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") || strings.HasPrefix(reply, "-NOQUORUM")
-}
+func lacksQuorum(reply string) bool { return strings.HasPrefix(reply, "-UNAVAILABLE NOQUORUM") }
 
 func (k *Key) commandsDuring(call Call) (commands []wire.Command) {
 	for _, c := range k.Commands {

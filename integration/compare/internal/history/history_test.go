@@ -62,7 +62,6 @@ func TestHarmInAHistory(t *testing.T) {
 		{"a release finds no lock", [][]Call{grant, notHeld}, []wire.Command{del(51, ":0")}, harm{lost: true, errors: 1}},
 		{"a repeated release finds no lock", [][]Call{grant, notHeld}, []wire.Command{del(51, ""), del(80, ":0")}, harm{errors: 1}},
 		{"its first attempt has no quorum", [][]Call{grant, notHeld}, []wire.Command{del(51, "-UNAVAILABLE NOQUORUM too slow"), del(80, ":0")}, harm{errors: 1}},
-		{"the same with the code NOQUORUM", [][]Call{grant, notHeld}, []wire.Command{del(51, "-NOQUORUM too slow"), del(80, ":0")}, harm{errors: 1}},
 		{"its first attempt is refused", [][]Call{grant, notHeld}, []wire.Command{del(51, "-ERR refused"), del(80, ":0")}, harm{lost: true, errors: 1}},
 		{"its first reply arrives after the call", [][]Call{grant, notHeld}, []wire.Command{answeredLate, del(80, ":0")}, harm{errors: 1}},
 	} {

@@ -27,7 +27,9 @@ func (j *Journal) deleted(c *Command, key, token []byte) bool {
 			g.Disown()
 		}
 	})
-	j.grants.MarkDeleted(lock.Key)
+	if !c.Carry { // a carried lock is still held, so a drain must wait for its release
+		j.grants.MarkDeleted(lock.Key)
+	}
 	j.noteHold(c, key, &holder)
 	if old := j.grants.TakeLapsed(lock.Key); j.isFormerHolder(c.Client, &old, &holder) {
 		j.noteOverrun(c, key, &old, overrunTaken, "it deleted another client's lock")

@@ -28,7 +28,7 @@ func (s *session) forbidden(slot *pipeline.Slot, args [][]byte) bool {
 		s.deny(slot, acl.DeniedCommand, shortName(args[0]), args)
 		return true
 	case s.data.ToData() && !strings.EqualFold(string(args[0]), "publish"):
-		return s.DeniedOnData(slot, args)
+		return s.deniedOnData(slot, args)
 	case r.All(), s.isInner: // whose commands were looked at
 		return false
 	}
@@ -61,9 +61,9 @@ func (s *session) rejectCommand(slot *pipeline.Slot, name string, err *fault.Err
 	slot.Reject(err)
 }
 
-// DeniedOnData is forbidden for a command that is for the data Redis, which knows all of
+// deniedOnData is forbidden for a command that is for the data Redis, which knows all of
 // us as one user. What it does not know only those may send who may do everything.
-func (s *session) DeniedOnData(slot *pipeline.Slot, args [][]byte) bool {
+func (s *session) deniedOnData(slot *pipeline.Slot, args [][]byte) bool {
 	r := s.Account.Rights()
 	if r.Unlimited() {
 		return false

@@ -29,7 +29,7 @@ func (s *session) discoverKeys(slot *pipeline.Slot, cmd redcon.Command, followin
 		slot = s.pipeline.Append(pipeline.SizeOf(cmd.Args), s.Proto)
 		slot.Args = cmd.Args
 		s.applyRoute(slot)
-		if s.data.ToData() && s.DeniedOnData(slot, cmd.Args) || s.data.Serve(slot, cmd) {
+		if s.data.ToData() && s.deniedOnData(slot, cmd.Args) || s.data.Serve(slot, cmd) {
 			return true
 		}
 	}

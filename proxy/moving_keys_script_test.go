@@ -19,7 +19,7 @@ func TestScriptThatCallsKeysAndAddsStopsTheMove(t *testing.T) {
 			statusAfter(t, dryRun, call)
 			wantInStatus(t, dryRun, "would be refused: 1.", "can call KEYS and add")
 			s.exchange(call, ":1")
-			s.refused(carryInChecked, "can call KEYS and add", "CARRY FORCE")
+			s.refused(carryInChecked, "can call KEYS and add", "MASTERS FORCE")
 			s.exchange(carryIn, arrived)
 		})
 	}

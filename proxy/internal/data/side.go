@@ -198,7 +198,7 @@ func (r *Redis) isLockItself(key []byte) bool {
 	return r.IsLock(key)
 }
 
-// mutexTokens is a counter that must not restart, so a migration locates it like a lock.
+// mutexTokens is a counter that must not restart, so a migration carries it like a lock.
 const mutexTokens = "@simple-redis-mutex:fencing-tokens"
 
 // companions are what libraries keep beside their locks: how it begins, and how the name of

@@ -8,7 +8,7 @@ import (
 
 // noteUnprotected shows a forwarded command to the detection of unprotected locks.
 func (c *Conn) noteUnprotected(args [][]byte) {
-	if c.term == nil { // otherwise it is a lock that has not migrated
+	if c.term == nil { // otherwise it is a lock that lives on the backend
 		c.cfg.Redis.NoteForwarded(args, c.watched, func() (lockuse.Step, bool) { return c.stepOfScript(args) })
 	}
 }

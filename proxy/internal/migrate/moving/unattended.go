@@ -2,6 +2,7 @@ package moving
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -10,28 +11,57 @@ import (
 	"redlock-proxy/redlock/membership"
 )
 
-// completeMoves ends the move in which a new quorum starts, and turns an inherited one into a
-// carrying one. While that is refused, status shows why.
+// A proxy completes two moves without an operator: the one in which a new quorum starts on a backend
+// with locks, and an inherited one; see [Term.isInherited].
+
+// A failed attempt is repeated after retryPause plus retryPace times its duration, because it scans the backend.
+const (
+	retryPause = time.Second
+	retryPace  = 4
+)
+
+// completeMoves runs the unattended moves until ctx ends.
 func (m *Moves) completeMoves(ctx context.Context, log *slog.Logger) {
-	for seen := (*Term)(nil); ctx.Err() == nil; dial.Pause(ctx, glance) {
-		t, begun := m.Present(), time.Now()
-		first := t != nil && t != seen && m.KeepsLocks() && t.Phase == carry.Toward(membership.OnData, 0)
-		if first {
+	for ; ctx.Err() == nil; dial.Pause(ctx, glance) {
+		switch t := m.recent(); {
+		case m.isFirstMove(t):
 			log.Warn("locks start on the data backend, because it has keys that match --lock-keys",
 				"what_to_do", "Point all clients at the proxies, then run REDLOCK MOVE MASTERS.")
-		} else if !t.isInherited() || m.locks.Now() < t.from {
+			m.complete(ctx, log, t)
+		case t.isInherited():
+			log.Info("completing a move that an earlier release has begun without CARRY")
+			m.complete(ctx, log, t)
+		}
+	}
+}
+
+// isFirstMove reports whether this proxy has made a new quorum start in a term.
+func (m *Moves) isFirstMove(t *Term) bool {
+	return t != nil && m.KeepsLocks() && t.Phase == FirstMove()
+}
+
+// FirstMove returns the phase in which a new quorum starts if the backend has locks. Unlike
+// [membership.OnData], a move is safe even if another proxy starts the quorum on the masters.
+func FirstMove() membership.Phase { return carry.Toward(membership.OnData, 0) }
+
+// complete tries to complete the move of a term, with the usual checks, until that term ends.
+func (m *Moves) complete(ctx context.Context, log *slog.Logger, t *Term) {
+	var due time.Time
+	for warned := false; ctx.Err() == nil && m.Present() == t; dial.Pause(ctx, glance) {
+		begun := time.Now()
+		if begun.Before(due) {
 			continue
 		}
-		j := m.jobFor((t.Phase + 1).Place(), false)
-		if <-j.done; j.err != nil && ctx.Err() == nil {
-			if t != seen {
-				log.Warn("cannot complete the move", "error", j.err, "what_to_do", "Repeat REDLOCK MOVE.")
-			}
-			for until := time.Now().Add(max(rescanSoon, scanPace*time.Since(begun))); m.Present() == t && time.Now().Before(until) && ctx.Err() == nil; {
-				dial.Pause(ctx, glance)
-			}
-			m.coordinator.forget(j)
+		j := m.coordinator.startIfIdle(t.destination(), m.run)
+		if j == nil {
+			continue
 		}
-		seen = t
+		<-j.done
+		due = time.Now().Add(retryPause + retryPace*time.Since(begun))
+		refused := j.err != nil && !errors.Is(j.err, errReplaced) && ctx.Err() == nil
+		if refused && !warned { // the error can name a key, so only status shows it
+			log.Warn("cannot complete the move; retrying", "what_to_do", "REDLOCK STATUS shows the reason and its remedy.")
+			warned = true
+		}
 	}
 }

@@ -71,7 +71,7 @@ func TestAdvise(t *testing.T) {
 		use("lock:invoice")
 		expect(t, c, "+OK", "SET", "cache:1", "secret")
 	})
-	order := `(?s): redsync\n.*Locks:.*"lock:\*".*Unverified.*"app:\*:mutex".*USER:PASSWORD.* --try-lock-keys 'lock:\*'\n.*move data\n.* --lock-keys 'lock:\*'\n.*move masters carry\n`
+	order := `(?s): redsync\n.*Locks:.*"lock:\*".*Unverified.*"app:\*:mutex".*USER:PASSWORD.* --try-lock-keys 'lock:\*'\n.*move data\n.* --lock-keys 'lock:\*'\n.*move masters\n`
 	if !regexp.MustCompile(order).MatchString(out) {
 		t.Errorf("want %s in %s", order, out)
 	}

@@ -55,12 +55,13 @@ func TestWaitConfirmsOnlyReplicatedWrites(t *testing.T) {
 func TestWaitCoversLocksOnTheBackend(t *testing.T) {
 	t.Parallel()
 	primary, replica := startReplicated(t)
-	p := startProxy(t, startMasters(t, 3), dataBackendFlags(primary)...)
+	m := startMasters(t, 3)
+	p := startWithPatterns(t, m, primary, "lock:*")
 	awaitReplyWith(t, dial(t, p.Addr), "Locks are on", "REDLOCK", "MOVE", "DATA")
 	replica.Freeze()
 	expectReplies(t, dial(t, p.Addr), "SET lock:old t NX PX 60000 | WAIT 1 1", "OK :0")
-	awaitReplyWith(t, dial(t, p.Addr), "New locks", "REDLOCK", "MOVE", "MASTERS")
-	expectReplies(t, dial(t, p.Addr), "SET lock:new t NX PX 60000 | WAIT 1 1; DEL lock:old | WAIT 1 1", "OK :1 :1 :0")
+	leaveUnfinished(t, m, primary, "MASTERS") // a command now runs on the masters, wherever its lock was
+	expectReplies(t, dial(t, p.Addr), "SET lock:new t NX PX 60000 | WAIT 1 1; DEL lock:old | WAIT 1 1", "OK :1 :1 :1")
 }
 
 func TestWaitDoesNotConfirmAWriteToAReplacedBackend(t *testing.T) {

@@ -133,7 +133,7 @@ func keepCarryMarkers(t *testing.T, writer, reader string) {
 		network := &breaker{trigger: fmt.Sprintf("%s\r\n$%d\r\n%s", marker, len(tt.lastStep), tt.lastStep), delivers: tt.to == "DATA"}
 		p := start(writer, network.listen(t, backend.Addr()))
 		mover := dial(t, p.Addr)
-		mover.Queue("REDLOCK", "MOVE", tt.to, carryOption(t, p))
+		mover.Queue("REDLOCK", "MOVE", tt.to, "CARRY")
 		noError(t, mover.Flush())
 		network.wait(t)
 		waitReply(t, masters{backend}, ":1", "HEXISTS", marker, tt.onBackend)
@@ -147,12 +147,7 @@ func keepCarryMarkers(t *testing.T, writer, reader string) {
 		site.a = start(reader, backend.Addr())
 		c := dial(t, site.a.Addr)
 		expect(t, c, tt.want, "GET", key)
-		site.carry(tt.to)
+		site.carry(tt.to) // release 0.12.0 also continues to carry
 		expect(t, c, `["`+key+`"]`, "KEYS", "*")
 	}
-}
-
-// carryOption returns a proxy's name of the option CARRY. Releases up to 0.7.0 have another one.
-func carryOption(t *testing.T, p *harness.Proxy) string {
-	return submatch(`REDLOCK MOVE DATA\|MASTERS \[(\w+)`, do(t, p.Addr, "REDLOCK", "HELP"))
 }

@@ -41,8 +41,8 @@ func TestAdviceProtectsLeadersAndFencedLocks(t *testing.T) {
 	flags := []string{"--data", backend.Addr(), "--lock-keys", patterns}
 	a, b := startProxy(t, m, flags...), startProxy(t, m, flags...)
 	before.Kill()
-	moveUntil(t, a, "MASTERS", "CARRY")
-	moveUntil(t, b, "MASTERS", "CARRY")
+	moveUntil(t, a, "MASTERS")
+	moveUntil(t, b, "MASTERS")
 	work(dial(t, a.Addr), "3", ":3")
 	work(dial(t, b.Addr), "4", ":4")
 	direct = dial(t, backend.Addr())

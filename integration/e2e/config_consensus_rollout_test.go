@@ -74,7 +74,7 @@ func TestConsensusKeysAreCarried(t *testing.T) {
 	c := dial(t, b.Addr)
 	expect(t, c, "+OK", acquire("lock:held", "mine", "600000")...)
 	for _, step := range []struct{ to, onBackend string }{{"MASTERS", ":0"}, {"DATA", ":1"}} {
-		awaitReplyParts(t, a, "REDLOCK MOVE "+step.to+" CARRY", "Locks are on ")
+		awaitReplyParts(t, a, "REDLOCK MOVE "+step.to, "Locks are on ")
 		if got := do(t, backend.Addr(), "EXISTS", "lock:held"); got != step.onBackend {
 			t.Errorf("EXISTS on the backend after MOVE %s: got %s, want %s", step.to, got, step.onBackend)
 		}

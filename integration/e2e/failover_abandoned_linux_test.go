@@ -261,8 +261,8 @@ func TestPooledDataClientOutlivesAReplacement(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m, flags := startMasters(t, 3), []string{"--data", startBackend(t).Addr(), "--lock-keys", "lock:*"}
-			paused, other := startProxy(t, m, flags...), startProxy(t, m, flags...)
+			m, backend := startMasters(t, 3), startBackend(t)
+			paused, other := startWithPatterns(t, m, backend, "lock:*"), startWithPatterns(t, m, backend, "lock:*")
 			moveTo := func(side string) {
 				if side != never {
 					eventually(t, soon, func() error { return moved(t, other.Addr, side) })
@@ -272,9 +272,7 @@ func TestPooledDataClientOutlivesAReplacement(t *testing.T) {
 			lock, elsewhere := reusedLocks["token"], dial(t, other.Addr)
 			expect(t, dial(t, paused.Addr), "+OK", lock.acquire("lock:old", "me")...)
 			if tt.migrating != never {
-				if reply := do(t, other.Addr, "REDLOCK", "MOVE", tt.migrating); !strings.Contains(reply, "Not yet migrated") {
-					t.Fatal(reply)
-				}
+				leaveUnfinished(t, m, backend, tt.migrating)
 			}
 			abandoning, busy, idle := dial(t, paused.Addr), dial(t, paused.Addr), dial(t, paused.Addr)
 			for _, c := range []*harness.Conn{abandoning, busy, idle} {

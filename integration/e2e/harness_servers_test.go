@@ -35,5 +35,6 @@ func startReplicated(t *testing.T, flags ...string) (primary, replica *harness.R
 	c := dial(t, primary.Addr())
 	awaitReplyWith(t, c, "state=online", "INFO", "replication")
 	expectReplies(t, c, "SET probe 1; DEL probe; WAIT 1 0", "OK :1 :1")
+	noError(t, c.Close()) // a move would take it for a direct client
 	return primary, replica
 }

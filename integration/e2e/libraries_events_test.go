@@ -44,9 +44,9 @@ func TestWorkloadsSurviveAMigration(t *testing.T) {
 		c.expectCleanDryRun()
 		c.moveLocks("DATA")
 		c.underTraffic(c.restartProxies)
-		c.moveLocks("MASTERS", "CARRY")
+		c.moveLocks("MASTERS")
 
-		c.moveLocks("DATA", "CARRY")
+		c.moveLocks("DATA")
 		c.pointAtRedis()
 		c.reconnect()
 	})
@@ -138,16 +138,16 @@ func (c *eventComparison) expectCleanDryRun() {
 	}
 }
 
-func (c *eventComparison) moveLocks(side string, options ...string) {
+func (c *eventComparison) moveLocks(side string) {
 	c.underTraffic(func() {
 		// A pool can get NOSCRIPT from a new proxy, and send the text to the one that is draining.
 		// The move then names rueidis's script, and the manual's remedy is to load it.
-		reply := do(c.t, c.proxies[0].Addr, append([]string{"REDLOCK", "MOVE", side}, options...)...)
+		reply := do(c.t, c.proxies[0].Addr, "REDLOCK", "MOVE", side)
 		if strings.Contains(reply, fmt.Sprintf("%x", sha1.Sum([]byte(releaseScript)))) {
 			c.t.Log(reply)
 			c.loadScript(releaseScript)
 		}
-		moveUntil(c.t, c.proxies[0], side, options...)
+		moveUntil(c.t, c.proxies[0], side)
 	})
 	if onBackend := do(c.t, c.proxied.redis.Addr(), "EXISTS", heldLock) == ":1"; onBackend != (side == "DATA") {
 		c.t.Fatalf("after REDLOCK MOVE %s, %s is on the backend: %t", side, heldLock, onBackend)

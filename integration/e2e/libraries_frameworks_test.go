@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,18 +79,13 @@ func followAdvice(t *testing.T, run application, backend *harness.Redis, advice 
 	p = start("--lock-keys")
 	old.Kill()
 	_ = direct.Close()
-	moveUntil(t, p, "MASTERS", "CARRY")
+	moveUntil(t, p, "MASTERS")
 	return p
 }
 
-func moveUntil(t *testing.T, p *harness.Proxy, side string, options ...string) {
+func moveUntil(t *testing.T, p *harness.Proxy, side string) {
 	t.Helper()
-	eventually(t, 2*time.Minute, func() error {
-		if reply := do(t, p.Addr, append([]string{"REDLOCK", "MOVE", side}, options...)...); !strings.Contains(reply, "Locks are on") {
-			return fmt.Errorf("REDLOCK MOVE %s: %s", side, reply)
-		}
-		return nil
-	})
+	eventually(t, 2*time.Minute, func() error { return moved(t, p.Addr, side) })
 }
 
 func startApp(t *testing.T, env []string, program string, args ...string) *harness.Process {

@@ -108,3 +108,19 @@ func TestKvrocksServesOthersWhileAReaderBlocks(t *testing.T) {
 	// Kvrocks does not state the keys of ZUNION, which would read a lock key as absent.
 	expectPart(t, do(t, proxies[0].Addr, "ZUNION", "2", "lock:z", "z"), "they are on different servers")
 }
+
+// Kvrocks reports an old version of Redis.
+func TestKvrocksCarriesLocksBothWays(t *testing.T) {
+	tier.Set(t, tier.Kvrocks)
+	backend := startKvrocks(t)
+	do(t, backend.Addr(), acquire("lock:held", "mine", lockTTL)...)
+	p := startWithPatterns(t, startMasters(t, 3), backend, "lock:*")
+	awaitPhase(t, p, "data")
+	c := dial(t, p.Addr)
+	expect(t, c, ":1", "HSET", "lock:hash", "mine", "1")
+	for _, to := range []string{"MASTERS", "DATA"} {
+		noError(t, moved(t, p.Addr, to))
+		expectHeld(t, p)
+		expect(t, c, `"1"`, "HGET", "lock:hash", "mine")
+	}
+}

@@ -244,9 +244,9 @@ func TestAddingAPatternCanBeRevertedOrMigrated(t *testing.T) {
 	stopGracefully(t, old)
 	awaitObstacle(t, p, backendHasAdded)
 
-	awaitReplyParts(t, p, "REDLOCK MOVE DATA CARRY", "Locks are on the backend")
+	awaitReplyParts(t, p, "REDLOCK MOVE DATA", "Locks are on the backend")
 	expect(t, dial(t, p.Addr), ":2", "INCR", "cron:fence")
-	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS CARRY", "Locks are on the masters")
+	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS", "Locks are on the masters")
 	awaitActive(t, p)
 	expect(t, dial(t, p.Addr), ":3", "INCR", "cron:fence")
 }

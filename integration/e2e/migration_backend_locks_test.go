@@ -48,11 +48,14 @@ func TestNewQuorumLeavesHeldLocksOnTheBackend(t *testing.T) {
 	}
 	expect(t, a, "+OK", acquire("lock:new", "proxied", lockTTL)...)
 	expect(t, direct, "$-1", acquire("lock:new", "direct", lockTTL)...)
-	says(t, first, "locks start on the data backend", "REDLOCK MOVE MASTERS CARRY")
+	says(t, first, "locks start on the data backend", "REDLOCK MOVE MASTERS")
 	awaitReplyParts(t, second, "REDLOCK STATUS", "Every lock is on the data backend", "Run REDLOCK MOVE MASTERS")
+	if log := first.Log() + second.Log(); strings.Contains(log, "Repeat REDLOCK MOVE") || strings.Contains(log, "cannot complete") {
+		t.Errorf("the first start asks for a command that it does not need: %s", log)
+	}
 
 	noError(t, direct.Close())
-	awaitReplyParts(t, second, "REDLOCK MOVE MASTERS CARRY", "Locks are on the masters")
+	awaitReplyParts(t, second, "REDLOCK MOVE MASTERS", "Locks are on the masters")
 	expect(t, b, "$-1", acquire("lock:held", "rival", lockTTL)...)
 	expect(t, b, ":1", release("lock:held", "direct")...)
 	expect(t, b, "+OK", acquire("lock:held", "rival", lockTTL)...)

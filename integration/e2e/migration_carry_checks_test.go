@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"redlock-proxy/integration/internal/tier"
 )
 
 // refuses expects that a move to the masters fails its check.
@@ -33,7 +35,43 @@ func TestCarryNeedsMemoryOnEveryMaster(t *testing.T) {
 	}
 	s.checkIdleKeys()
 	do(t, m[0].Addr(), "CONFIG", "SET", "maxmemory", fmt.Sprint(usedMemory(t, m[0])+3<<20))
-	awaitTextInReply(t, s.a.Addr, "Locks are on", "REDLOCK", "MOVE", "MASTERS", "CARRY", "FORCE")
+	expectPart(t, s.move("MASTERS", "FORCE"), "FORCE has overridden this refusal: the keys need up to")
+}
+
+func TestSilentProxyStopsOnlyAMoveToTheMastersDespiteForce(t *testing.T) {
+	tier.Set(t, tier.Carry)
+	s := startCarrySite(t, startMasters(t, 3).addrs(), 1)
+	s.carry("MASTERS")
+	if !s.b.FreezeIdle() {
+		t.Fatal("the proxy is never idle")
+	}
+	s.refusesTo("DATA", "a proxy does not answer", "FORCE")
+	expectPart(t, s.move("DATA", "FORCE"), "FORCE has overridden this refusal: a proxy does not answer")
+	expectPart(t, s.move("MASTERS", "FORCE"), "nothing has moved: a proxy does not answer. Wait for it, or stop it")
+	s.checkIdleKeys()
+}
+
+func TestForceDoesNotOverrideACutOffProxyWithOtherPatterns(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	p := startWithPatterns(t, m, backend, "lock:*,job:*")
+	noError(t, moved(t, p.Addr, "DATA"))
+	relays, addrs := relayed(t, m)
+	cutOff := startUnreadyProxy(t, addrs, "--data", backend.Addr(), "--lock-keys", "lock:*")
+	noError(t, cutOff.WaitReady(soon))
+	eventually(t, soon, func() error {
+		clients := do(t, backend.Addr(), "CLIENT", "LIST")
+		return errorUnless(strings.Count(clients, "name=redlock-proxy:") == 2, clients)
+	})
+	for _, relay := range relays {
+		relay.Close()
+	}
+	for range 2 { // the first attempt may still remember that proxy's answers
+		expectPart(t, do(t, p.Addr, "REDLOCK", "MOVE", "MASTERS", "FORCE"), "-ERR")
+	}
+	wantMoveRefused(t, p, "MASTERS", "different --lock-keys")
+	cutOff.Kill()
+	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
 }
 
 func TestCarryKnowsThePrefixesOfOtherProxies(t *testing.T) {

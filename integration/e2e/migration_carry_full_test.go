@@ -70,11 +70,7 @@ func checkForcedMoveBack(t *testing.T, keys ...fullKey) {
 	}
 
 	s.refusesTo("DATA", "too large to return", "FORCE")
-	reply := "is not complete yet"
-	for strings.Contains(reply, "is not complete yet") {
-		reply = do(t, s.a.Addr, "REDLOCK", "MOVE", "DATA", "CARRY", "FORCE")
-	}
-	if !strings.Contains(reply, "Locks are on the backend") {
+	if reply := s.move("DATA", "FORCE"); !strings.Contains(reply, "Locks are on the backend") {
 		t.Fatalf("the forced move answered %s", reply)
 	}
 

@@ -55,18 +55,16 @@ func TestMoveRefusesWhileProxiesHaveDifferentBackends(t *testing.T) {
 	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
 }
 
-func TestMoveWaitsForTheLocksOfEveryApplication(t *testing.T) {
+func TestMoveCarriesTheLocksOfEveryApplication(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
 	a, b := startWithPatterns(t, m, backend, "a:*", "--application", "shop: ü"), startWithPatterns(t, m, backend, "b:*", "--application", "shop")
 	eventually(t, soon, func() error { return moved(t, b.Addr, "DATA") })
 	expect(t, dial(t, b.Addr), "+OK", acquire("b:1", "first", lockTTL)...)
-	if err := moved(t, a.Addr, "MASTERS"); err == nil || !strings.Contains(err.Error(), "b:1") {
-		t.Fatalf("got %v, want the other application's lock to be left", err)
-	}
+	noError(t, moved(t, a.Addr, "MASTERS"))
+	expectPart(t, do(t, backend.Addr(), "EXISTS", "b:1"), ":0")
 	expect(t, dial(t, b.Addr), "$-1", acquire("b:1", "second", lockTTL)...)
 	expect(t, dial(t, b.Addr), ":1", release("b:1", "first")...)
-	eventually(t, soon, func() error { return moved(t, a.Addr, "MASTERS") })
 	if log := a.Log() + b.Log(); strings.Contains(log, "two holders") {
 		t.Errorf("applications that differ on purpose are reported: %s", log)
 	}
@@ -104,6 +102,7 @@ func TestLocksOnTheBackendAreReported(t *testing.T) {
 	eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })
 	awaitHazard(t, p, metric, problem, false)
 	expect(t, direct, ":1", release("lock:held", "first")...)
+	noError(t, direct.Close())
 	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
 	awaitHazard(t, p, metric, problem, false)
 }
@@ -138,14 +137,11 @@ func TestPatternsChangeUnderLoad(t *testing.T) {
 	second.Kill()
 	second = startWithPatterns(t, m, backend, "job:*,lock:*")
 	underLoad(first, second, func() {
-		eventually(t, soon, func() error {
-			return errorUnless(strings.Contains(fmt.Sprint(moved(t, first.Addr, "MASTERS")), "acquired on the masters"), "the migration has not begun")
-		})
+		eventually(t, soon, func() error { return moved(t, first.Addr, "MASTERS") })
 		checkHeld(second)
 		for key, token := range held {
 			expect(t, dial(t, second.Addr), ":1", release(key, token)...)
 		}
-		eventually(t, soon, func() error { return moved(t, second.Addr, "MASTERS") })
 	})
-	expect(t, dial(t, backend.Addr()), ":0", "DBSIZE")
+	expect(t, dial(t, backend.Addr()), "[]", "KEYS", "[jl]o*")
 }

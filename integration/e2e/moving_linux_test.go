@@ -19,16 +19,17 @@ func TestALockIsNotGivenBehindAMove(t *testing.T) {
 	p := startProxy(t, m, "--data", "redis://"+old.Addr(), "--lock-keys", "lock:*")
 	late := startProxy(t, m, "--data", "redis://"+link.Addr(), "--lock-keys", "lock:*")
 	for _, hinder := range []struct {
-		begin, end func()
+		prepare, begin, end func()
 	}{
-		{func() {
+		// Only the reversal of a move goes to the masters without a proxy's answer.
+		{func() { leaveUnfinished(t, m, old, "DATA") }, func() {
 			if !late.FreezeIdle() {
 				t.Fatal("the proxy is never idle")
 			}
 		}, late.Thaw},
-		{func() { link.Delay(4 * time.Second) }, func() {}},
+		{func() { eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") }) }, func() { link.Delay(4 * time.Second) }, func() {}},
 	} {
-		eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })
+		hinder.prepare()
 		c := dial(t, late.Addr)
 		expect(t, c, "+OK", acquire("lock:a", "before", lockTTL)...)
 		expect(t, c, ":1", release("lock:a", "before")...)

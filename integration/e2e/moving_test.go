@@ -36,12 +36,21 @@ func contend(n int, addrs ...string) *contenders {
 	for i := range n {
 		c.callers.Go(func() {
 			conns := make([]*harness.Conn, len(addrs))
+			defer closeConns(conns) // a move refuses while the backend has a direct client
 			for turn := 0; !c.stop.Load(); turn++ {
 				c.work(conns, addrs, turn, (i+turn)%len(c.until), fmt.Sprintf("%d:%d", i, turn))
 			}
 		})
 	}
 	return c
+}
+
+func closeConns(conns []*harness.Conn) {
+	for _, conn := range conns {
+		if conn != nil {
+			_ = conn.Close()
+		}
+	}
 }
 
 func (c *contenders) work(conns []*harness.Conn, addrs []string, turn, lock int, token string) {
@@ -162,38 +171,41 @@ func moveLocksUnderLoad(t *testing.T, flags ...string) {
 	}
 	answers("-UNAVAILABLE redlock-proxy: the locks of this quorum are on another Redis")
 	load := contend(8, p.Addr, other.Addr, old.Addr())
-	expect(t, dial(t, old.Addr()), "+OK", acquire("lock:held", "mine", lockTTL)...)
+	expectPart(t, do(t, old.Addr(), acquire("lock:held", "mine", lockTTL)...), "+OK")
 	held()
-	time.Sleep(time.Second)
+	move(p.Addr, "MASTERS", "uses the data backend directly")
 	load.finish(t)
 
 	load = contend(8, p.Addr, other.Addr)
-	move(p.Addr, "MASTERS", "Not yet migrated")
+	move(p.Addr, "MASTERS", "Locks are on the masters.")
 	held()
-	move(other.Addr, "MASTERS", "-ERR new locks are acquired on the masters, but some have not migrated")
-	expect(t, dial(t, other.Addr), ":1", release("lock:held", "mine")...)
-	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
-	expect(t, dial(t, p.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
-	held()
-	expect(t, dial(t, old.Addr()), ":0", "EXISTS", "lock:held")
+	expectPart(t, do(t, old.Addr(), "EXISTS", "lock:held"), ":0")
+	move(other.Addr, "MASTERS", "Locks are on the masters already.")
 
-	move(other.Addr, "DATA", "Not yet migrated")
+	move(other.Addr, "DATA", "Locks are on the backend")
 	held()
-	expect(t, dial(t, p.Addr), ":1", release("lock:held", "mine")...)
-	eventually(t, soon, func() error { return moved(t, p.Addr, "DATA") })
-	expect(t, dial(t, p.Addr), "+OK", acquire("lock:held", "mine", lockTTL)...)
-	held()
-	expect(t, dial(t, old.Addr()), ":1", "EXISTS", "lock:held")
+	expectPart(t, do(t, old.Addr(), "EXISTS", "lock:held"), ":1")
 	expect(t, dial(t, p.Addr), ":1", release("lock:held", "mine")...)
 	load.finish(t)
 	eventually(t, soon, func() error { return moved(t, p.Addr, "MASTERS") })
 	answers("+OK")
 }
 
-// moved says REDLOCK MOVE until it is done.
+// moved runs REDLOCK MOVE, and returns an error unless the move is complete.
 func moved(t *testing.T, addr, to string) error {
 	if reply := do(t, addr, "REDLOCK", "MOVE", to); !strings.Contains(reply, "Locks are on") {
 		return fmt.Errorf("REDLOCK MOVE %s: %s", to, reply)
 	}
 	return nil
+}
+
+// leaveUnfinished leaves a move of "lock:*" in its carrying phase. It runs the move on a further proxy,
+// and kills that when it looks for the keys to carry.
+func leaveUnfinished(t *testing.T, m masters, backend *harness.Redis, to string) {
+	t.Helper()
+	network := &breaker{trigger: "redlock-proxy:carried:*"}
+	p := startProxy(t, m, "--data", network.listen(t, backend.Addr()), "--lock-keys", "lock:*")
+	sendNow(t, p.Addr, "REDLOCK", "MOVE", to)
+	network.wait(t)
+	p.Kill()
 }

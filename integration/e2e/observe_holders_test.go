@@ -155,7 +155,7 @@ func TestCarriedLockNamesItsHolderOnceItIsExtended(t *testing.T) {
 	do(t, backend.Addr(), "EVAL", reentrantLock, "1", "lock:hash", "me", lockTTL)
 	p := startWithPatterns(t, m, backend, "lock:*")
 	awaitReplyParts(t, p, "REDLOCK STATUS", "Every lock is on the data backend")
-	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS CARRY", "Locks are on the masters")
+	awaitReplyParts(t, p, "REDLOCK MOVE MASTERS", "Locks are on the masters")
 	if row := awaitLockRow(t, p, "lock:leader", anyRow); row.holder != "unknown" || row.age != "unknown" {
 		t.Errorf("before an extension: %+v", row)
 	}

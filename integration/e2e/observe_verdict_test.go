@@ -35,23 +35,23 @@ func TestVerdictFollowsTheMigration(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		phase, problem, action string
-		moves                  []string // a lock is acquired before the last one if held is set
-		held                   bool
+		completed, unfinished  string // moves
 	}{
-		{"to_data", "migrating to the data backend", "Repeat REDLOCK MOVE DATA", []string{"DATA"}, true},
-		{"data", "Every lock is on the data backend", "Run REDLOCK MOVE MASTERS", []string{"DATA"}, false},
-		{"to_masters", "migrating to the masters", "Repeat REDLOCK MOVE MASTERS", []string{"DATA", "MASTERS"}, true},
+		{"to_data", "migrating to the data backend", "has stopped, run REDLOCK MOVE DATA", "", "DATA"},
+		{"data", "Every lock is on the data backend", "Run REDLOCK MOVE MASTERS", "DATA", ""},
+		{"to_masters", "migrating to the masters", "has stopped, run REDLOCK MOVE MASTERS", "DATA", "MASTERS"},
 	} {
 		t.Run(tt.phase, func(t *testing.T) {
 			t.Parallel()
 			m, backend := startMasters(t, 3), startRedis(t)
 			withoutData := startProxy(t, m)
 			p := startWithPatterns(t, m, backend, "lock:*")
-			for i, to := range tt.moves {
-				if tt.held && i == len(tt.moves)-1 {
-					expect(t, dial(t, p.Addr), "+OK", acquire("lock:old", "mine", lockTTL)...)
-				}
-				t.Log(do(t, p.Addr, "REDLOCK", "MOVE", to))
+			expect(t, dial(t, p.Addr), "+OK", acquire("lock:old", "mine", lockTTL)...)
+			if tt.completed != "" {
+				noError(t, moved(t, p.Addr, tt.completed))
+			}
+			if tt.unfinished != "" {
+				leaveUnfinished(t, m, backend, tt.unfinished)
 			}
 			awaitFinding(t, p, wantedFinding{"migration", "warning", tt.problem, tt.action})
 			awaitFinding(t, withoutData, wantedFinding{"migration", "outage", "has no --data", "with the same --data"})
@@ -63,7 +63,7 @@ func TestVerdictFollowsTheMigration(t *testing.T) {
 
 			backend.Kill()
 			awaitFinding(t, p, wantedFinding{"migration", "outage", "until their migration is complete", "Restore the data backend."})
-			for _, command := range [][]string{acquire("lock:other", "mine", lockTTL), extend("lock:old", "mine", lockTTL), extend("lock:new", "mine", lockTTL)} {
+			for _, command := range [][]string{acquire("lock:other", "mine", lockTTL), extend("lock:old", "mine", lockTTL)} {
 				if got := do(t, p.Addr, command...); got[0] != '-' {
 					t.Errorf("%q gets %s, although an outage is reported", command, got)
 				}

@@ -45,7 +45,7 @@ func TestForcedMoveListsWhatItHasOverridden(t *testing.T) {
 	s.exchange("MSET lock:a 1 other 1", "+OK")
 	s.backend.exchange("GET other", "$1 1")
 	reply := s.reply(carryIn)
-	for _, want := range []string{"*3\r\n" + arrived, "overridden this refusal: commands that mix", "uses the data backend directly"} {
+	for _, want := range []string{"*3\r\n" + arrived, "Overridden by FORCE: commands that mix", "uses the data backend directly"} {
 		if !strings.Contains(reply, want) {
 			t.Errorf("got %q, want %q", reply, want)
 		}

@@ -64,20 +64,17 @@ func TestAdoptedKeysSurviveReplacingAllMasters(t *testing.T) {
 	stored.removeLast(t, last)
 }
 
-func TestAdoptedKeysDelayAMigrationUntilTheyAreDeleted(t *testing.T) {
+func TestAdoptedKeysAreCarried(t *testing.T) {
 	t.Parallel()
 	backend, stored := startRedis(t), inventory{kinds: adoptedState()}
 	p := startReady(t, binary, startMasters(t, 3), dataBackendFlags(backend)...)
 	stored.store(t, p)
-	if moved(t, p.Addr, "DATA") == nil {
-		t.Fatal("the migration finished although locks are held on the masters")
+	for _, to := range []string{"DATA", "MASTERS"} {
+		noError(t, moved(t, p.Addr, to))
+		stored.verify(t, p)
 	}
-	stored.verify(t, p)
-	expect(t, dial(t, backend.Addr()), "[]", "KEYS", "*")
+	expectPart(t, do(t, backend.Addr(), "KEYS", "lock:*"), "[]")
 	stored.removeLast(t, p)
-	if err := moved(t, p.Addr, "DATA"); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestAdoptedLockIsListedWithItsHolder(t *testing.T) {

@@ -200,22 +200,21 @@ func TestUpgradeAndRollbackDuringMigration(t *testing.T) {
 	old, backend := releasedBinary(t, harness.LastRelease), startRedis(t)
 	f := startFleet(t, old, dataBackendFlags(backend)...)
 	before, after := interruptMigration(t, f.proxies[0])
-	direct := dial(t, backend.Addr())
 	f.underLoad(t, func() {
 		for _, program := range []string{binary, old, binary} {
 			f.roll(t, program, func(p *harness.Proxy) {
+				awaitPhase(t, p, "masters") // the first new proxy completes the move
 				before.run(t, p, 0, before.verify...)
 				after.run(t, p, 0, after.verify...)
-				expect(t, direct, `["lock:before:0"]`, "KEYS", "*")
+				expectPart(t, do(t, backend.Addr(), "KEYS", "lock:*"), "[]")
 			})
 		}
 	})
 	before.run(t, f.proxies[0], 0, before.remove...)
-	eventually(t, soon, func() error { return moved(t, f.proxies[0].Addr, "MASTERS") })
 	after.run(t, f.proxies[0], 0, after.remove...)
 }
 
-// interruptMigration leaves a migration to the masters unfinished. One lock is held on the data
+// interruptMigration leaves an earlier release's move without CARRY unfinished. One lock is held on the data
 // backend since before it began, and one on the masters.
 func interruptMigration(t *testing.T, p *harness.Proxy) (before, after storedState) {
 	t.Helper()

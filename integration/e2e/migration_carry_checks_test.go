@@ -35,7 +35,7 @@ func TestCarryNeedsMemoryOnEveryMaster(t *testing.T) {
 	}
 	s.checkIdleKeys()
 	do(t, m[0].Addr(), "CONFIG", "SET", "maxmemory", fmt.Sprint(usedMemory(t, m[0])+3<<20))
-	expectPart(t, s.move("MASTERS", "FORCE"), "FORCE has overridden this refusal: the keys need up to")
+	expectPart(t, s.move("MASTERS", "FORCE"), "Overridden by FORCE: the keys need up to")
 }
 
 func TestSilentProxyStopsOnlyAMoveToTheMastersDespiteForce(t *testing.T) {
@@ -46,7 +46,7 @@ func TestSilentProxyStopsOnlyAMoveToTheMastersDespiteForce(t *testing.T) {
 		t.Fatal("the proxy is never idle")
 	}
 	s.refusesTo("DATA", "a proxy does not answer", "FORCE")
-	expectPart(t, s.move("DATA", "FORCE"), "FORCE has overridden this refusal: a proxy does not answer")
+	expectPart(t, s.move("DATA", "FORCE"), "Overridden by FORCE: a proxy does not answer")
 	expectPart(t, s.move("MASTERS", "FORCE"), "nothing has moved: a proxy does not answer. Wait for it, or stop it")
 	s.checkIdleKeys()
 }

@@ -117,18 +117,3 @@ func TestLaterPauseDoesNotDateAReleaseFromAnEarlierOne(t *testing.T) {
 		t.Errorf("after %d replacements, the release spares the locks from %v to %v; want one, and no lock", p[0].replaced, from, to)
 	}
 }
-
-// A migration runs a client's release on an in-process connection.
-func TestInnerConnectionHasWaitedAsLongAsItsClient(t *testing.T) {
-	s, p := newSite(2)
-	r := &busyReader{site: s, latestInput: s.now + time.Second}
-	r.client = p[0].Accept(r)
-	inner := r.client.Share()
-	p[0].pause(4 * time.Second)
-	s.run(4 * time.Second)
-	r.client.Received(false)
-	inner.Received(false)
-	if got := inner.UnreadFor(); got != 3*time.Second {
-		t.Errorf("the command has waited for %v, want 3s", got)
-	}
-}

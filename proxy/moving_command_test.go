@@ -58,7 +58,7 @@ func TestBackendMemoryMattersOnlyIfKeysArrive(t *testing.T) {
 		risk  string
 	}{
 		"a full cache":   {[]string{"CONFIG SET maxmemory-policy volatile-lru", "CONFIG SET maxmemory 4mb"}, "maxmemory"},
-		"INFO is denied": {[]string{"ACL SETUSER default -info +info|keyspace"}, "memory is unknown"},
+		"INFO is denied": {[]string{"ACL SETUSER default -info"}, "memory is unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newLoneSite(t, tt.setup...)

@@ -39,7 +39,11 @@ func (s *reconciler) resyncWithLease(ctx context.Context, r *restoration, to pee
 	}
 	attempt, end := context.WithCancelCause(ctx)
 	s.tasks.Start(func() { l.keep(attempt, end) })
-	if err = resync.Run(attempt, s.newJob(r, to, sources, l.meter)); err == nil {
+	err = s.copyPatterns(attempt, l.marker, to, sources) // first, because the resync ends by vouching for the sources
+	if err == nil {
+		err = resync.Run(attempt, s.newJob(r, to, sources, l.meter))
+	}
+	if err == nil {
 		err = l.renew(attempt)
 	}
 	if err != nil {

@@ -18,6 +18,7 @@ func (r *Redis) WaitState() (usable bool, window context.Context) {
 
 // noteProbe records the state of a server that has answered the monitor.
 func (m *monitor) noteProbe() {
+	m.noteContact()
 	if m.last.replica || m.last.loading {
 		m.outages.Down()
 	} else {

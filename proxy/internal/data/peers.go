@@ -50,6 +50,9 @@ func (r *Redis) ListPeers(ctx context.Context) (serving, silent []roster.Peer, e
 // HasMatch is [roster.Proxy.HasMatch] for this proxy.
 func (r *Redis) HasMatch(peers []roster.Peer) bool { return r.self().HasMatch(peers) }
 
+// FindConflict is [roster.Proxy.FindConflict] for this proxy.
+func (r *Redis) FindConflict(peers []roster.Peer) string { return r.self().FindConflict(peers) }
+
 // WatchPeers shows this proxy's routing to the others on the backend, by the name of a
 // connection. Until that or ctx ends, it regularly passes the addresses of the application's
 // proxies with another routing to differing. That works without the masters.

@@ -9,6 +9,7 @@ import (
 
 	"redlock-proxy/internal/wait"
 	"redlock-proxy/proxy/internal/migrate/roster"
+	"redlock-proxy/redlock/membership"
 )
 
 // A rolling restart may add patterns to --lock-keys while the locks are on the masters. The new keys are
@@ -19,6 +20,7 @@ import (
 //  2. Each proxy that had other patterns has said that it stops, because it can also lose both; see [rollout].
 //  3. That stays so, because a proxy without the patterns starts only beside another that lacks them.
 //  4. A scan of the backend then finds no pending key.
+//  5. The masters store the patterns; see stored_patterns.go.
 //
 // redlock/model/patterns.pml has a violation without each of these rules.
 
@@ -28,8 +30,6 @@ const (
 	startScanTime = 5 * time.Second
 	// unlistedWait is how long a starting proxy waits for proxies that the backend does not list.
 	unlistedWait = time.Second
-	// noticeTime is how long a proxy may need to learn the run ID of a backend that has restarted.
-	noticeTime = 2 * time.Second
 )
 
 // BeginAddition makes the patterns pending that the serving proxies do not have in force. Its error
@@ -67,35 +67,37 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 	return nil
 }
 
-// BeginUnlistedAddition is [Moves.BeginAddition] for a proxy to which the backend lists no other, as
-// just after its restart. If its patterns are no addition, it starts with them. It reports whether every
-// proxy has answered.
-func (m *Moves) BeginUnlistedAddition(ctx context.Context) (complete bool) {
+// BeginUnlistedAddition is [Moves.BeginAddition] for a proxy to which the backend lists no other, as just
+// after its restart. It compares only with proxies of release 0.12.0, because the stored patterns stand for
+// the others. It reports whether every proxy has answered.
+func (m *Moves) BeginUnlistedAddition() (complete bool, err error) {
 	siblings, complete, _ := m.beginRollout(unlistedWait) // the data backend must not depend on the masters
-	own := m.Routing()
-	elsewhere := func(i introduction) bool { return !own.SharesBackend(i.Routing) }
-	if slices.ContainsFunc(siblings, func(i introduction) bool { return elsewhere(i) && i.Digest() != own.Digest() }) {
-		// Either it has not noticed the restart yet, or the address leads to another server on its host.
-		_ = wait.Sleep(ctx, noticeTime) // if it ends early, so does the proxy
-		siblings, complete, _ = m.beginRollout(unlistedWait)
-		siblings = slices.DeleteFunc(siblings, elsewhere)
+	siblings = slices.DeleteFunc(siblings, func(i introduction) bool { return i.StoresPatterns })
+	if hasOlderTwin(m.Routing(), siblings) { // as beside a listed proxy, patterns that are in force need no rollout
+		return complete, nil
 	}
-	// As beside a listed proxy, patterns that are already in force need no rollout. An address
-	// does not prove that the backend is the same.
-	isTwin := func(i introduction) bool {
-		return own.RunID != "" && i.RunID == own.RunID && i.InForce().Digest() == own.Digest()
+	return complete, m.addPatterns(siblings)
+}
+
+// AwaitPhase returns the phase, whether or not this proxy may serve by it.
+func (m *Moves) AwaitPhase(ctx context.Context) (membership.Phase, error) {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	for {
+		if phase, _, known := m.locks.Phase(); known {
+			return phase, nil
+		}
+		if wait.Sleep(ctx, glance/4) != nil {
+			return 0, ErrNoPhase
+		}
 	}
-	if !slices.ContainsFunc(siblings, isTwin) {
-		_ = m.addPatterns(siblings)
-	}
-	return complete
 }
 
 // beginRollout begins to follow the application's other proxies, and returns their answers.
 func (m *Moves) beginRollout(patience time.Duration) (siblings []introduction, complete bool, err error) {
 	p := m.peers.Load()
-	r := &rollout{seen: map[process]bool{p.self: false}}
-	p.rollout.Store(r)
+	p.rollout.CompareAndSwap(nil, &rollout{seen: map[process]bool{p.self: false}})
+	r := p.rollout.Load()
 	siblings, complete, err = p.askSiblings(patience)
 	for _, sibling := range siblings {
 		for _, awaited := range sibling.Awaited { // it may have disappeared before this proxy started
@@ -108,7 +110,7 @@ func (m *Moves) beginRollout(patience time.Duration) (siblings []introduction, c
 // addPatterns makes the patterns pending that are not in force on all of some proxies.
 func (m *Moves) addPatterns(others []introduction) error {
 	own := m.Routing()
-	previous := own
+	previous := own.InForce()
 	for _, other := range others {
 		if !own.Includes(other.Routing) { // a pending pattern counts, because a proxy that has stopped may have activated it
 			return errors.New("this proxy removes a pattern or changes --data-keys")

@@ -89,6 +89,19 @@ func (p Proxy) HasMatch(peers []Peer) bool {
 	return slices.ContainsFunc(peers, func(peer Peer) bool { return peer.Digest == p.Digest && !peer.adding })
 }
 
+// FindConflict returns the address of one of some peers that can grant a lock on another side than this proxy, or "".
+func (p Proxy) FindConflict(peers []Peer) string {
+	if i := slices.IndexFunc(peers, p.differsFrom); i >= 0 {
+		return peers[i].Address
+	}
+	return ""
+}
+
+// differsFrom is false for a peer with pending patterns, which knows those that are in force and compares them itself.
+func (p Proxy) differsFrom(peer Peer) bool {
+	return !peer.adding && peer.Digest != p.Digest && peer.Digest != p.Previous
+}
+
 // Peers is the result of [Proxy.Compare]. Its strings are the addresses of connections.
 type Peers struct {
 	// Differing lists the application's proxies that can grant a lock on another side than this one.
@@ -104,8 +117,7 @@ func (p Proxy) Compare(clients string) (peers Peers) {
 	own := url.QueryEscape(p.Application)
 	for _, peer := range p.peers(clients) {
 		switch {
-		case peer.adding: // it knows which of its patterns are in force, and compares them itself
-		case peer.Digest == p.Digest, peer.Digest == p.Previous:
+		case !p.differsFrom(peer):
 		case peer.application == own:
 			peers.Differing = append(peers.Differing, peer.Address)
 		case (peer.application == "" || own == "") && peer.serves:

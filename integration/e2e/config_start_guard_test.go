@@ -74,11 +74,12 @@ func TestStartingProxyIsNotAnnounced(t *testing.T) {
 	}
 }
 
-func TestProxyStartsIfTheBackendCannotTellOrAMatchServes(t *testing.T) {
+func TestOnlyMatchingProxyStartsIfTheBackendCannotTell(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startRedis(t)
-	startUnchecked := func() {
-		p := startWithPatterns(t, m, backend, "job:*", "--application", "shop")
+	startUnlisted := func() {
+		wantStartRefused(t, m, backend, "--lock-keys", "job:*")
+		p := startWithPatterns(t, m, backend, "lock:*", "--application", "shop")
 		if !strings.Contains(p.Log(), "starting without comparing") {
 			t.Errorf("no warning: %s", p.Log())
 		}
@@ -90,9 +91,9 @@ func TestProxyStartsIfTheBackendCannotTellOrAMatchServes(t *testing.T) {
 	expect(t, other, "+OK", "CLIENT", "SETNAME", "redlock-proxy:redlock:shop:other")
 	startWithPatterns(t, m, backend, "lock:*", "--application", "shop")
 	expect(t, other, "+OK", "ACL", "SETUSER", "default", "-client")
-	startUnchecked()
+	startUnlisted()
 	backend.Kill()
-	startUnchecked()
+	startUnlisted()
 }
 
 func TestUnnamedProxyWithOtherPatternsCausesAWarning(t *testing.T) {

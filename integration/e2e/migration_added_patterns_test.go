@@ -182,38 +182,23 @@ func TestSecondAdditionDuringTheFirstNeedsNoConfirmation(t *testing.T) {
 	awaitActive(t, second)
 }
 
-func TestProxyOfAnotherBackendAtTheSameAddressMakesNoPatternPending(t *testing.T) {
+// The masters store one entry per name, so two applications need names even if their backends differ.
+func TestProxyOfAnotherBackendMakesAPatternPendingUnlessItHasAnotherName(t *testing.T) {
 	t.Parallel()
 	m, backend, other := startMasters(t, 3), startBackend(t), startBackend(t)
-	relays, addrs := relayed(t, masters{other})
-	startProxy(t, m, "--data", addrs[0], "--lock-keys", oldPatterns)
-	awaitAnnounced(t, other, 1)
-	relays[0].Retarget(backend.Addr()) // existing connections stay
-	p := startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns)
-	expect(t, dial(t, p.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
+	startWithPatterns(t, m, other, oldPatterns)
+	awaitObstacle(t, startWithPatterns(t, m, backend, newPatterns), patternsDiffer)
+	named := startWithPatterns(t, m, startBackend(t), newPatterns, "--application", "shop")
+	expect(t, dial(t, named.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
 }
 
-func TestProxyOfAnotherBackendDoesNotPutAPatternInForce(t *testing.T) {
-	t.Parallel()
-	m, backend, other := startMasters(t, 3), startBackend(t), startBackend(t)
-	denyClientList(t, backend)
-	relays, addrs := relayed(t, masters{other})
-	startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns)
-	awaitAnnounced(t, other, 1)
-	relays[0].Retarget(backend.Addr()) // existing connections stay
-	old := startProxy(t, m, "--data", addrs[0], "--lock-keys", oldPatterns)
-	expect(t, dial(t, old.Addr), "+OK", "SET", "cache", "v")
-	awaitObstacle(t, startProxy(t, m, "--data", addrs[0], "--lock-keys", newPatterns), patternsDiffer)
-}
-
-// Two unnamed applications cannot be told from a rollout, except by a proxy that already serves the patterns.
 func TestRestartBesideAProxyWithTheSamePatternsMakesNonePending(t *testing.T) {
 	t.Parallel()
 	m, backend := startMasters(t, 3), startBackend(t)
 	denyClientList(t, backend)
 	twin := startWithPatterns(t, m, backend, newPatterns)
 	expect(t, dial(t, twin.Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
-	startWithPatterns(t, m, backend, oldPatterns)
+	wantUnnamedRefused(t, m, backend, "Another proxy has different patterns", "--lock-keys", oldPatterns)
 	expect(t, dial(t, startWithPatterns(t, m, backend, newPatterns).Addr), ":1", release("cron:job", "me")...)
 }
 

@@ -74,13 +74,14 @@ func TestPatternsThatDifferAreReported(t *testing.T) {
 	t.Parallel()
 	const metric, problem = "lock_keys_differ", "has other --lock-keys"
 	m, backend := startMasters(t, 3), startBackend(t)
-	backend.Kill() // a proxy that can compare the patterns does not start
-	old, changed := startWithPatterns(t, m, backend, "lock:*,a:*"), startWithPatterns(t, m, backend, "lock:*,job:*")
+	changed := startWithPatterns(t, m, backend, "lock:*,job:*")
+	backend.Kill() // only release 0.12.0 starts with other patterns, and only if the backend cannot list the proxies
+	old := startReady(t, releasedBinary(t, harness.LastRelease), m, "--data", backend.Addr(), "--lock-keys", "lock:*,a:*")
 	noError(t, backend.Start())
 	awaitHazard(t, old, metric, problem, true)
-	awaitFinding(t, old, wantedFinding{"lock_keys_differ", "unsafe", problem, "Run REDLOCK MOVE DATA"})
 	awaitHazard(t, changed, metric, problem, true)
-	eventually(t, soon, func() error { return moved(t, old.Addr, "DATA") })
+	awaitFinding(t, changed, wantedFinding{"lock_keys_differ", "unsafe", problem, "Run REDLOCK MOVE DATA"})
+	eventually(t, soon, func() error { return moved(t, changed.Addr, "DATA") })
 	awaitHazard(t, changed, metric, problem, false)
 	wantMoveRefused(t, changed, "MASTERS", "different --lock-keys")
 	old.Kill()

@@ -19,10 +19,10 @@ import (
 //     that, because a proxy can lose its connections to either and go on serving.
 //  2. Each proxy that had other patterns has said that it stops, because it can also lose both; see [rollout].
 //  3. That stays so, because a proxy without the patterns starts only beside another that lacks them.
-//  4. A scan of the backend then finds no pending key.
+//  4. A scan of the backend then finds no pending key, so a rollout that meets one can still be reverted.
 //  5. The masters store the patterns; see stored_patterns.go.
 //
-// redlock/model/patterns.pml has a violation without each of these rules.
+// redlock/model/patterns.pml models these rules.
 
 const (
 	// startScanTime is how long a starting proxy looks for keys that its new patterns match. A later scan

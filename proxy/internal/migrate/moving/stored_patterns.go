@@ -29,7 +29,7 @@ import (
 //  3. An acquire asks the backend until a scan has covered its pattern; see unscanned.go.
 //  4. A proxy that has lost both sides reads the entry before its clients use the backend again.
 //
-// redlock/model/patterns.pml has a violation without each of these rules.
+// Together, redlock/model/patterns.pml and entry.pml have a violation without each of these rules.
 
 const (
 	// rereadInterval is how often the entry is read although the counter is unchanged. That repairs the
@@ -268,7 +268,7 @@ func (r *Registry) gate(ctx context.Context, regained time.Time) error {
 		if time.Since(regained) > gateTime || ctx.Err() != nil {
 			return nil
 		}
-		if t := m.Present(); t == nil || !m.IsOver(t) {
+		if t := m.Present(); t != nil && !m.IsOver(t) {
 			return nil
 		}
 	}

@@ -91,6 +91,7 @@ func startTogether(t *testing.T, m masters, backend *harness.Redis, patterns ...
 func TestOnlyOneOfTwoConflictingProxiesStarts(t *testing.T) {
 	t.Parallel()
 	m, backend := startUsedMasters(t), startBackend(t)
+	denyClientList(t, backend)
 	if running := startTogether(t, m, backend, "lock:*,cron:*", "lock:*,job:*"); len(running) != 1 {
 		t.Errorf("%d proxies run, want 1", len(running))
 	}

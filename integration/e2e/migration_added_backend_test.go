@@ -35,6 +35,7 @@ func TestAcquiresAskABackendThatIsNotScannedYet(t *testing.T) {
 	for _, args := range [][]string{
 		acquire("lock:held", "rival", lockTTL), {"REDLOCK", "LOCK", "lock:held", "rival", lockTTL}, {"RENAMENX", "lock:mine", "lock:held"},
 		{"EVAL", reentrantLock, "1", "lock:held", "rival", lockTTL},
+		{"EVAL", "return redis.call('exists', KEYS[1]) == 1 and redis.call('set', KEYS[2], 'rival', 'NX', 'PX', 60000)", "2", "lock:mine", "lock:held"},
 		{"EVAL", "return redis.call('set', 'lock:' .. ARGV[1], 'rival', 'NX', 'PX', 60000)", "0", "held"},
 	} {
 		expectPart(t, on(t, c, args...), heldOnBackend)

@@ -26,7 +26,8 @@ func TestScanFindsLocksWithoutInfoOnRedis(t *testing.T) {
 			if !r.HoldsLocks(t.Context()) {
 				t.Error("a new quorum would start on the masters")
 			}
-			found, err := r.Locks(t.Context())
+			left, _, err := r.Locks(t.Context())
+			found := left.String()
 			if !strings.HasPrefix(found, `1, including "lock:a"`) || !r.KnowsLock(3, "lock:a") {
 				t.Errorf("got %q, %v; want the lock once, in database 3", found, err)
 			}

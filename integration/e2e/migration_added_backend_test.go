@@ -14,7 +14,7 @@ const backendUnasked = "the data backend may hold this lock, and does not answer
 // startUnscannedSite adds a distant backend with the lock lock:held to a quorum that has served. Its scan takes minutes.
 func startUnscannedSite(t *testing.T) (p *harness.Proxy, backend *harness.Redis, link *harness.Relay) {
 	t.Helper()
-	m, backend := startUsedMasters(t), startBackend(t)
+	m, backend := startUsedMasters(t), startBackend(t, "--databases", "2")
 	do(t, backend.Addr(), "EVAL", "for i = 1, 200000 do redis.call('set', 'cache:' .. i, i) end", "0")
 	direct := dial(t, backend.Addr())
 	expect(t, direct, "+OK", "SELECT", "1") // the scan comes here last
@@ -40,6 +40,10 @@ func TestAcquiresAskABackendThatIsNotScannedYet(t *testing.T) {
 	} {
 		expectPart(t, on(t, c, args...), heldOnBackend)
 	}
+
+	beyond := dial(t, p.Addr)
+	expect(t, beyond, "+OK", "SELECT", "2") // the backend lacks it
+	expect(t, beyond, "+OK", acquire("lock:held", "me", lockTTL)...)
 
 	// A pipeline asks once: all its questions reach the backend before the first acquire is answered.
 	const pipelined = 50

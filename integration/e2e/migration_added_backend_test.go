@@ -11,10 +11,11 @@ import (
 
 const backendUnasked = "the data backend may hold this lock, and does not answer"
 
-// startUnscannedSite adds a distant backend with the lock lock:held to a quorum that has served. Its scan takes minutes.
+// startUnscannedSite replaces a cleared backend by a distant one with the lock lock:held. Its scan takes minutes.
 func startUnscannedSite(t *testing.T) (p *harness.Proxy, backend *harness.Redis, link *harness.Relay) {
 	t.Helper()
-	m, backend := startUsedMasters(t), startBackend(t, "--databases", "2")
+	m, backend := startMasters(t, 3), startBackend(t, "--databases", "2")
+	startWithPatterns(t, m, startBackend(t), oldPatterns).Kill()
 	do(t, backend.Addr(), "EVAL", "for i = 1, 200000 do redis.call('set', 'cache:' .. i, i) end", "0")
 	direct := dial(t, backend.Addr())
 	expect(t, direct, "+OK", "SELECT", "1") // the scan comes here last
@@ -68,6 +69,7 @@ func TestAcquiresAskABackendThatIsNotScannedYet(t *testing.T) {
 	expect(t, c, ":1", "EVAL", reentrantLock, "1", "lock:hash", "me", lockTTL)
 	expect(t, c, ":1", extend("lock:mine", "me", lockTTL)...)
 	expect(t, c, ":1", release("lock:mine", "me")...)
+	expect(t, c, ":1", "EVAL", "return redis.call('del', KEYS[1]) + redis.call('del', KEYS[2])", "2", "lock:0", "lock:expired")
 }
 
 func TestAddedBackendThatIsDownStopsAcquiresUntilItsScan(t *testing.T) {

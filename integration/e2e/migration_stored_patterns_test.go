@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"redlock-proxy/integration/internal/harness"
+	"redlock-proxy/integration/internal/tier"
 )
 
 const storedPatternsKey, unnamedEntry = bookkeepingPrefix + "patterns", "application:"
@@ -156,9 +158,24 @@ func TestChangedEntryEndsTheLease(t *testing.T) {
 	if code, err := p.Wait(soon); code != 1 || !strings.Contains(p.Log(), "stopping: ") {
 		t.Fatalf("got the exit code %d (%v), want 1: %s", code, err, p.Log())
 	}
-	// A proxy that died while it removed a pattern leaves such an entry.
-	expect(t, dial(t, startWithPatterns(t, m, backend, oldPatterns).Addr), "+OK", acquire("lock:a", "me", lockTTL)...)
-	awaitEntry(t, m, `"serial":3`)
+}
+
+func TestInterruptedRemovalIsRevertedWithoutTheBackend(t *testing.T) {
+	tier.Set(t, tier.Timing) // the signal must arrive while the removal settles
+	m, backend := startMasters(t, 3), startBackend(t)
+	startWithPatterns(t, m, backend, newPatterns).Kill()
+	remover, err := harness.Start(binary, []string{"--listen", "127.0.0.1:0", "--masters", strings.Join(m.addrs(), ","), "--data", backend.Addr(), "--lock-keys", oldPatterns})
+	noError(t, err)
+	t.Cleanup(remover.Kill)
+	waitRecords(t, m, `"revision":`) // it now waits for over a second
+	remover.Signal(syscall.SIGTERM)
+	if code, err := remover.Wait(soon); code != 0 {
+		t.Errorf("got the exit code %d (%v) after a stop: %s", code, err, remover.Log())
+	}
+	awaitEntry(t, m, `"closed":true`)
+
+	backend.Kill()
+	expect(t, dial(t, startWithPatterns(t, m, backend, newPatterns).Addr), "+OK", acquire("cron:job", "me", lockTTL)...)
 }
 
 func TestResyncCopiesTheEntriesOfStoppedApplications(t *testing.T) {
@@ -220,6 +237,16 @@ func TestRunningLastReleaseOverrulesTheEntry(t *testing.T) {
 			awaitEntry(t, m, `"lock":"cron:%2A,lock:%2A"`)
 		})
 	}
+}
+
+// Pending patterns would let the rollout go on, and fail the locks that are held.
+func TestUpgradeStopsAtTheSecondOfTwoUnnamedApplications(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	startWithPatterns(t, m, startBackend(t), oldPatterns)
+	startReady(t, releasedBinary(t, harness.LastRelease), m, "--data", backend.Addr(), "--lock-keys", newPatterns)
+	awaitAnnounced(t, backend, 1)
+	wantUnnamedRefused(t, m, backend, "another proxy serves by them", "--lock-keys", newPatterns)
 }
 
 func TestProxyWithoutABackendNamesTheMoveThatEndsItsWait(t *testing.T) {

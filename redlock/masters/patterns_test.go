@@ -9,7 +9,7 @@ import (
 )
 
 func entryOf(serial uint64, patterns ...string) membership.Patterns {
-	return membership.Patterns{Serial: serial, Lock: membership.NewPatternSet(patterns)}
+	return membership.Patterns{Serial: serial, Lock: membership.NewStringSet(patterns)}
 }
 
 func wantEntry(t *testing.T, c *Cluster, want membership.Patterns) {

@@ -3,8 +3,9 @@ package membership
 import "testing"
 
 func TestPatternsAreStoredInTheirFormat(t *testing.T) {
-	const text = `{"serial":3,"phase":8,"lock":"a%2Cb:%2A,%FF%22","data":"cache","cleared":"%FF%22","closed":true}`
-	entry := Patterns{Serial: 3, Phase: 8, Lock: PatternSet{"a,b:*", "\xff\""}, Data: PatternSet{"cache"}, Cleared: PatternSet{"\xff\""}, Closed: true}
+	const text = `{"serial":3,"phase":8,"lock":"a%2Cb:%2A,%FF%22","data":"cache","cleared":"%FF%22","backends":"cache:6379","closed":true}`
+	entry := Patterns{Serial: 3, Phase: 8, Lock: StringSet{"a,b:*", "\xff\""}, Data: StringSet{"cache"}, Closed: true}.
+		Clear(StringSet{"\xff\""}, "cache:6379")
 	if got := entry.String(); got != text {
 		t.Errorf("got %s, want %s", got, text)
 	}
@@ -19,10 +20,10 @@ func TestPatternsAreStoredInTheirFormat(t *testing.T) {
 }
 
 func TestPatternsMergeInAnyOrder(t *testing.T) {
-	a, b, both := PatternSet{"a"}, PatternSet{"b"}, PatternSet{"a", "b"}
+	a, b, both := StringSet{"a"}, StringSet{"b"}, StringSet{"a", "b"}
 	entries := []Patterns{
-		{}, {Serial: 1, Lock: both, Cleared: both}, {Serial: 2, Lock: a}, {Serial: 2, Lock: a, Cleared: a},
-		{Serial: 2, Lock: both, Data: b, Cleared: b}, {Serial: 2, Phase: 4, Lock: a, Closed: true}, {Serial: 2, Lock: b, Data: both},
+		{}, {Serial: 1, Lock: both, Cleared: both}, {Serial: 2, Lock: a}, {Serial: 2, Lock: a, Cleared: a, Backends: b},
+		{Serial: 2, Lock: both, Data: b, Cleared: b}, {Serial: 2, Phase: 4, Lock: a, Cleared: a, Closed: true}, {Serial: 2, Lock: b, Data: both},
 	}
 	for _, x := range entries {
 		for _, y := range entries {

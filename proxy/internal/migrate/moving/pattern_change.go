@@ -30,7 +30,7 @@ func successor(entry membership.Patterns, next data.Routing, phase membership.Ph
 	p := next.Stored()
 	p.Serial, p.Phase = entry.Serial+1, max(entry.Phase, membership.EntryPhase(phase))
 	if entry.AppliesIn(phase) && p.Data.Includes(entry.Data) {
-		p.Cleared = entry.Cleared.Intersect(p.Lock)
+		p.Cleared, p.Backends = entry.Cleared.Intersect(p.Lock), entry.Backends
 	}
 	return p
 }
@@ -46,7 +46,7 @@ func (r *Registry) firstEntry(ended membership.Patterns, own data.Routing, phase
 	swept := toMasters && r.approved.Load() != nil
 	founded := r.moves.Founded() && r.approved.Load() == nil
 	if swept || founded {
-		p.Cleared = p.Lock
+		return p.Clear(p.Lock, r.moves.Label())
 	}
 	return p
 }
@@ -57,10 +57,11 @@ func (r *Registry) adapt(ctx context.Context, entry membership.Patterns, phase m
 	m := r.moves
 	own, stored := m.Routing(), data.RoutingOf(entry)
 	siblings, _, _ := m.beginRollout(answersAwaited) // findOtherPatterns reports an error
-	if isOverruled(own, siblings) {
-		p := successor(entry, own.InForce(), phase)
-		p.Cleared = p.Lock
-		return r.change(ctx, p)
+	if hasOlderTwin(own, siblings) {
+		return r.overrule(ctx, successor(entry, own.InForce(), phase), siblings)
+	}
+	if entry.Closed && own.InForce().Digest() == stored.Digest() { // a removal was interrupted, and has been reverted
+		return r.change(ctx, successor(entry, stored, phase))
 	}
 	if phase.Place() != membership.OnMasters {
 		return errors.New("a migration is under way")
@@ -71,23 +72,27 @@ func (r *Registry) adapt(ctx context.Context, entry membership.Patterns, phase m
 	case mayWait && (obstacle != nil || m.HasPendingPatterns()):
 		return m.addPatterns([]introduction{{Routing: stored}})
 	case obstacle != nil:
-		return fmt.Errorf("they cannot change now. %s", strings.TrimSuffix(obstacle.Problem, "."))
+		return fmt.Errorf("they cannot change until this has ended: %s", strings.TrimSuffix(obstacle.Problem, "."))
 	case adds:
 		return r.change(ctx, successor(entry, own, phase))
 	}
 	return r.remove(ctx, entry, phase)
 }
 
-// isOverruled reports whether a proxy of release 0.12.0 serves by this one's patterns, and no later one by others.
-func isOverruled(own data.Routing, siblings []introduction) bool {
-	differs := func(i introduction) bool { return i.StoresPatterns && i.InForce().Digest() != own.InForce().Digest() }
-	return hasOlderTwin(own, siblings) && !slices.ContainsFunc(siblings, differs)
-}
-
+// hasOlderTwin reports whether a proxy of release 0.12.0 has the same patterns in force.
 func hasOlderTwin(own data.Routing, siblings []introduction) bool {
 	return slices.ContainsFunc(siblings, func(i introduction) bool {
 		return !i.StoresPatterns && i.InForce().Digest() == own.InForce().Digest()
 	})
+}
+
+// overrule stores the patterns of an older twin, unless that would stop a running proxy. They must not become
+// pending instead, because the twin's clients already use them.
+func (r *Registry) overrule(ctx context.Context, proposal membership.Patterns, siblings []introduction) error {
+	if slices.ContainsFunc(siblings, func(i introduction) bool { return i.StoresPatterns && !i.IsAdmittedBy(proposal) }) {
+		return errors.New("another proxy serves by them")
+	}
+	return r.change(ctx, proposal.Clear(proposal.Lock, r.moves.Label()))
 }
 
 // change proposes an entry, and settles it. The caller must read again whether it has been stored.
@@ -105,7 +110,7 @@ func (r *Registry) change(ctx context.Context, proposal membership.Patterns) err
 
 func (r *Registry) logEntry(entry membership.Patterns) {
 	if !entry.Closed {
-		r.log.Info("the masters now store other patterns for this application", "patterns", data.RoutingOf(entry).Flags())
+		r.log.Info("the masters now store this application's patterns", "patterns", data.RoutingOf(entry).Flags())
 	}
 }
 
@@ -118,7 +123,7 @@ func (r *Registry) remove(ctx context.Context, entry membership.Patterns, phase 
 	}
 	closed := entry
 	if !entry.Closed { // proxies that start together share one closing
-		closed.Serial, closed.Closed, closed.Cleared = entry.Serial+1, true, nil
+		closed.Serial, closed.Closed = entry.Serial+1, true
 	}
 	if err := r.change(ctx, closed); err != nil {
 		return err

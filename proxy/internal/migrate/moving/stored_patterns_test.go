@@ -48,7 +48,7 @@ func TestLeaseIsExtendedOnlyForAnApprovedCounter(t *testing.T) {
 }
 
 func TestRunningProxyGoesOnOnlyByAnEntryThatAdmitsIt(t *testing.T) {
-	old, added := membership.PatternSet{"a"}, membership.PatternSet{"a", "b"}
+	old, added := membership.StringSet{"a"}, membership.StringSet{"a", "b"}
 	active, pending := data.Routing{LockKeys: added}, data.Routing{LockKeys: added, Previous: old}
 	for name, c := range map[string]struct {
 		own   data.Routing

@@ -16,7 +16,7 @@ import (
 // After a scan the proxy refuses only the keys that it has found, so a stale key makes no other lock wait.
 //
 // A pattern is cleared by a scan that finds no key or is denied, by the founder of a quorum, by a move to the
-// masters, and by a running proxy of release 0.12.0 that has it. The entry keeps that across restarts.
+// masters, and by a running proxy of release 0.12.0 that has it. The entry keeps that for the backend's address.
 
 // coverage says for which patterns an acquire need not ask the backend.
 type coverage struct {
@@ -25,13 +25,13 @@ type coverage struct {
 	mu       sync.Mutex
 	own      *data.Routing    // nil without a registry
 	phase    membership.Phase // to which the three sets apply
-	cleared  membership.PatternSet
-	scanned  membership.PatternSet // this proxy remembers all their keys on the backend
-	unshared membership.PatternSet // this proxy has cleared them, and the entry does not say so yet
+	cleared  membership.StringSet
+	scanned  membership.StringSet // this proxy remembers all their keys on the backend
+	unshared membership.StringSet // this proxy has cleared them, and the entry does not say so yet
 }
 
 // noteCleared takes the cleared patterns from the entry. It must precede the phase's first term.
-func (c *coverage) noteCleared(phase membership.Phase, cleared membership.PatternSet, own data.Routing) {
+func (c *coverage) noteCleared(phase membership.Phase, cleared membership.StringSet, own data.Routing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if phase != c.phase {
@@ -42,7 +42,7 @@ func (c *coverage) noteCleared(phase membership.Phase, cleared membership.Patter
 }
 
 // noteScan records a complete scan for some patterns. A clean one has found no key.
-func (c *coverage) noteScan(phase membership.Phase, patterns membership.PatternSet, clean bool) {
+func (c *coverage) noteScan(phase membership.Phase, patterns membership.StringSet, clean bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.own == nil || phase != c.phase {
@@ -68,7 +68,7 @@ func (c *coverage) update() {
 }
 
 // toShare returns the patterns that this proxy has cleared in a phase, unless the entry has them.
-func (c *coverage) toShare(phase membership.Phase) membership.PatternSet {
+func (c *coverage) toShare(phase membership.Phase) membership.StringSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if phase != c.phase {
@@ -78,7 +78,7 @@ func (c *coverage) toShare(phase membership.Phase) membership.PatternSet {
 }
 
 // lacks returns those of some patterns whose acquires ask the backend in a phase.
-func (c *coverage) lacks(phase membership.Phase, patterns membership.PatternSet) membership.PatternSet {
+func (c *coverage) lacks(phase membership.Phase, patterns membership.StringSet) membership.StringSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.own == nil || phase != c.phase || phase.Place() != membership.OnMasters {
@@ -97,7 +97,7 @@ func (m *Moves) Unscanned() func(key []byte) bool {
 }
 
 // patternsInForce returns this proxy's lock patterns without the pending ones.
-func (m *Moves) patternsInForce() membership.PatternSet { return m.Routing().InForce().Stored().Lock }
+func (m *Moves) patternsInForce() membership.StringSet { return m.Routing().InForce().Stored().Lock }
 
 // unscannedFinding is the zero finding unless acquires fail because they must ask a backend that is down.
 func (m *Moves) unscannedFinding(t *Term) health.Finding {
@@ -123,10 +123,10 @@ func (r *Registry) shareCleanScan(ctx context.Context, entry membership.Patterns
 	if len(cleared) == 0 {
 		return nil
 	}
-	entry.Cleared = entry.Cleared.Union(cleared)
-	entry, err := r.note(r.store.SyncPatterns(ctx, r.moves.Routing().Application, entry))
+	own, backend := r.moves.Routing(), r.moves.Label()
+	entry, err := r.note(r.store.SyncPatterns(ctx, own.Application, entry.Clear(cleared, backend)))
 	if err == nil && !entry.Closed {
-		r.moves.coverage.noteCleared(phase, entry.Cleared, r.moves.Routing())
+		r.moves.coverage.noteCleared(phase, entry.ClearedOn(backend), own)
 	}
 	return err
 }

@@ -88,24 +88,36 @@ func TestAddedBackendThatIsDownStopsAcquiresUntilItsScan(t *testing.T) {
 	expect(t, dial(t, startWithPatterns(t, m, backend, oldPatterns).Addr), "+OK", acquire("lock:b", "me", lockTTL)...)
 }
 
-func TestStaleKeyOfAnAddedPatternMakesNoOtherLockNeedTheBackend(t *testing.T) {
+func TestStaleKeyMakesNoOtherPatternNeedTheBackend(t *testing.T) {
 	t.Parallel()
-	m, backend := startMasters(t, 3), startBackend(t)
-	startWithPatterns(t, m, backend, oldPatterns).Kill()
+	m, backend := startUsedMasters(t), startBackend(t)
 	do(t, backend.Addr(), "SET", "cron:stale", "1")
 	p := startWithPatterns(t, m, backend, newPatterns)
 	awaitScanned(t, p)
+	awaitEntry(t, m, `"cleared":"lock:%2A"`)
 	backend.Kill()
 	c := dial(t, p.Addr)
 	expect(t, c, "+OK", acquire("cron:a", "me", lockTTL)...)
 	expectPart(t, on(t, c, acquire("cron:stale", "me", lockTTL)...), heldOnBackend)
 
-	// A new proxy has not scanned the backend, but only the added pattern needs that.
+	// A new proxy has not scanned the backend, but only the stale key's pattern needs that.
 	restarted := startWithPatterns(t, m, backend, newPatterns)
 	c = dial(t, restarted.Addr)
 	expect(t, c, "+OK", acquire("lock:a", "me", lockTTL)...)
 	expectPart(t, on(t, c, acquire("cron:stale", "me", lockTTL)...), backendUnasked)
-	awaitReplyParts(t, restarted, "REDLOCK STATUS", "Acquires of the added --lock-keys fail")
+	awaitReplyParts(t, restarted, "REDLOCK STATUS", "Acquires of some --lock-keys fail")
+}
+
+func TestPatternThatIsAddedDuringAnOutageStopsNoOtherLock(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	startWithPatterns(t, m, backend, oldPatterns).Kill()
+	backend.Kill()
+	p := startWithPatterns(t, m, backend, newPatterns)
+	expect(t, dial(t, p.Addr), "+OK", acquire("lock:a", "me", lockTTL)...)
+	wantPending(t, p, acquire("cron:job", "me", lockTTL)...)
+	noError(t, backend.Start())
+	awaitReplyAt(t, "+OK", p.Addr, acquire("cron:job", "me", lockTTL)...)
 }
 
 func TestLocksBeyondTheProxysMemoryAreNotGranted(t *testing.T) {

@@ -44,9 +44,11 @@ func (c *Cluster) Placement() (p membership.Placement, at time.Duration, known b
 // SyncPatterns returns an application's entry once a majority stores it. It merges the entry that the
 // caller already knows into each master's, which repairs missing and older copies.
 func (c *Cluster) SyncPatterns(ctx context.Context, application string, known membership.Patterns) (membership.Patterns, error) {
+	// Resyncs by release 0.12.0 can leave the only copy on a minority, and a new first entry would conflict with it.
+	isPresent := func(entry membership.Patterns) bool { return entry.Serial > 0 }
 	for range patternsRounds {
 		merge := known.Merge
-		copies, err := askMajority(ctx, c.databases[0].reconciler, func(ctx context.Context, p peer) (membership.Patterns, error) {
+		copies, err := askMajority(ctx, c.databases[0].reconciler, isPresent, func(ctx context.Context, p peer) (membership.Patterns, error) {
 			return p.updatePatterns(ctx, membership.RecordKey(c.cfg.Name), patternsField(application), merge)
 		})
 		if err != nil {
@@ -89,7 +91,8 @@ func (c *Cluster) RaiseRevision(ctx context.Context) error {
 	s := c.databases[0].reconciler
 	// The answers bring the records up to date. With an older counter, a proxy that has read its entry
 	// before the change could already have seen the raised value.
-	if _, err := askMajority(ctx, s, func(context.Context, peer) (none struct{}, _ error) { return }); err != nil {
+	answered := func(context.Context, peer) (bool, error) { return true, nil }
+	if _, err := askMajority(ctx, s, func(ok bool) bool { return ok }, answered); err != nil {
 		return err
 	}
 	s.reconcile(nil)
@@ -105,8 +108,9 @@ func (c *Cluster) RaiseRevision(ctx context.Context) error {
 }
 
 // askMajority calls ask for every voting master, and returns the first answers of a majority that still
-// votes afterwards. The other calls go on in the background, so that a hung master delays nobody.
-func askMajority[T any](ctx context.Context, s *reconciler, ask func(context.Context, peer) (T, error)) ([]T, error) {
+// votes afterwards. The other calls go on in the background, so that a hung master delays nobody. It waits for
+// them only while no answer is conclusive.
+func askMajority[T any](ctx context.Context, s *reconciler, conclusive func(T) bool, ask func(context.Context, peer) (T, error)) ([]T, error) {
 	type result struct {
 		answer T
 		err    error
@@ -135,11 +139,14 @@ func askMajority[T any](ctx context.Context, s *reconciler, ask func(context.Con
 			failure = r.err
 			continue
 		}
-		if answers = append(answers, r.answer); len(answers) >= need {
-			return answers, nil
+		if answers = append(answers, r.answer); len(answers) >= need && slices.ContainsFunc(answers, conclusive) {
+			break
 		}
 	}
-	return nil, failure
+	if len(answers) < need {
+		return nil, failure
+	}
+	return answers, nil
 }
 
 // updatePatterns replaces the master's copy of an entry by the result of change, which it returns. The

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 
@@ -57,6 +58,20 @@ func TestEntryNeedsAMajorityButNoFreeMemory(t *testing.T) {
 	crash(t, c, servers[1])
 	if got, err := c.SyncPatterns(t.Context(), "shop", membership.Patterns{}); err == nil {
 		t.Errorf("got %v from one of three masters", got)
+	}
+}
+
+func TestEntryOnAMinorityIsFound(t *testing.T) {
+	t.Parallel()
+	servers := startServers(t, 3)
+	c := openCluster(t, servers...)
+	awaitVoters(t, c, "123", "")
+	for i := range 30 { // the master that has it must sometimes answer last
+		application, want := fmt.Sprint(i), entryOf(3, "a")
+		do(t, clientOf(t, servers[i%3]), "HSET", patternsKey(c.cfg.Name), patternsField(application), want.String())
+		if got, err := c.SyncPatterns(t.Context(), application, membership.Patterns{}); err != nil || !got.Equal(want) {
+			t.Fatalf("got %v (%v), want %v", got, err, want)
+		}
 	}
 }
 

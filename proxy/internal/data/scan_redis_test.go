@@ -26,7 +26,7 @@ func TestScanFindsLocksWithoutInfoOnRedis(t *testing.T) {
 			if !r.HoldsLocks(t.Context()) {
 				t.Error("a new quorum would start on the masters")
 			}
-			left, _, err := r.Locks(t.Context())
+			left, err := r.Locks(t.Context(), r.LockKeys())
 			found := left.String()
 			if !strings.HasPrefix(found, `1, including "lock:a"`) || !r.KnowsLock(3, "lock:a") {
 				t.Errorf("got %q, %v; want the lock once, in database 3", found, err)

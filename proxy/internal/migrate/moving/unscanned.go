@@ -15,7 +15,7 @@ import (
 // keys ask it, and fail without an answer, until the pattern is cleared or this proxy has scanned the backend.
 // After a scan the proxy refuses only the keys that it has found, so a stale key makes no other lock wait.
 //
-// A pattern is cleared by a scan that finds no key or is denied, by the founder of a quorum, by a move to the
+// A pattern is cleared by a scan that finds none of its keys or is denied, by the founder of a quorum, by a move to the
 // masters, and by a running proxy of release 0.12.0 that has it. The entry keeps that for the backend's address.
 
 // coverage says for which patterns an acquire need not ask the backend.
@@ -41,17 +41,14 @@ func (c *coverage) noteCleared(phase membership.Phase, cleared membership.String
 	c.update()
 }
 
-// noteScan records a complete scan for some patterns. A clean one has found no key.
-func (c *coverage) noteScan(phase membership.Phase, patterns membership.StringSet, clean bool) {
+// noteScan records a complete scan for some patterns, of which the clean ones have matched no key.
+func (c *coverage) noteScan(phase membership.Phase, patterns, clean membership.StringSet) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.own == nil || phase != c.phase {
 		return
 	}
-	c.scanned = c.scanned.Union(patterns)
-	if clean {
-		c.unshared = patterns.Without(c.cleared)
-	}
+	c.scanned, c.unshared = c.scanned.Union(patterns), c.unshared.Union(clean).Without(c.cleared)
 	c.update()
 }
 
@@ -112,7 +109,7 @@ func (m *Moves) unscannedFinding(t *Term) health.Finding {
 	case len(all):
 		f.Severity, f.Problem = health.Outage, "Acquires fail until the proxy has scanned the data backend, which may hold locks."
 	default:
-		f.Severity, f.Problem = health.Warning, "Acquires of the added --lock-keys fail until the proxy has scanned the data backend, which may hold such locks."
+		f.Severity, f.Problem = health.Warning, "Acquires of some --lock-keys fail until the proxy has scanned the data backend, which may hold such locks."
 	}
 	return f
 }
@@ -145,6 +142,6 @@ func (r *Registry) clearAtStart(ctx context.Context) {
 			return
 		}
 	}
-	m.coverage.noteScan(phase, patterns, true)
+	m.coverage.noteScan(phase, patterns, patterns)
 	_, _ = r.step(ctx) // Follow repeats it
 }

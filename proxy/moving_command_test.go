@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -43,7 +44,7 @@ func TestEveryFormOfMoveCarries(t *testing.T) {
 func TestForcedMoveListsWhatItHasOverridden(t *testing.T) {
 	s := newCarrySite(t)
 	s.exchange("MSET lock:a 1 other 1", "+OK")
-	s.backend.exchange("GET other", "$1 1")
+	dial(t, s.server.data.Address()).exchange("GET other", "$1 1")
 	reply := s.reply(carryIn)
 	for _, want := range []string{"*3\r\n" + arrived, "Overridden by FORCE: commands that mix", "uses the data backend directly"} {
 		if !strings.Contains(reply, want) {
@@ -79,7 +80,7 @@ func TestForceDoesNotOverrideAFullBackendThatNeverEvicts(t *testing.T) {
 func TestLocksCanOnlyLeaveABackendThatDeniesScripts(t *testing.T) {
 	s := newLoneSite(t, "ACL SETUSER default -@scripting")
 	s.refused(carryInChecked, "nothing has moved", "refuses the script", "FORCE")
-	s.refused(carryIn, "carrying stopped", "lock:a")
+	s.refused(carryIn, "carrying stopped", "lock:a", "until it expires")
 	s.refused("SET lock:a rival NX EX 600", "could not be carried")
 	s.exchange("SET lock:b t NX EX 600", "+OK")
 	s.refused(carryOut+" FORCE", "nothing has moved", "refuses the script")
@@ -87,6 +88,23 @@ func TestLocksCanOnlyLeaveABackendThatDeniesScripts(t *testing.T) {
 	s.exchange(carryInChecked, arrived)
 	s.refused(carryOut+" FORCE", "nothing has moved", "refuses the script")
 	s.exchange("GET lock:b", "$1 t")
+}
+
+func TestMoveIsNeverForcedFromABackendThatDeniesItsReceipts(t *testing.T) {
+	s := newLoneSite(t, "ACL SETUSER default resetkeys ~lock:*")
+	s.refused(carryIn, "nothing has moved", "redlock-proxy:carried:")
+	s.exchange("SET lock:b t NX EX 600", "+OK")
+}
+
+func TestMoveInTheFirstPhaseOfANewQuorumIsNoReversal(t *testing.T) {
+	s := newCarrySite(t)
+	dial(t, s.server.data.Address()).exchange("SET lock:a direct EX 600", "+OK")
+	s.begin(carry.FirstMove)
+	s.refused(carryInChecked, "nothing has moved", "uses the data backend directly")
+	// Its client may have left.
+	if status := sayAll(t, s.addr, "REDLOCK STATUS"); !strings.Contains(status, "MOVE has failed") {
+		t.Errorf("status lacks the failure: %s", status)
+	}
 }
 
 func TestMoveDoesNotBeginTowardABackendThatDeniesScan(t *testing.T) {

@@ -80,7 +80,7 @@ func TestAddedBackendThatIsDownStopsAcquiresUntilItsScan(t *testing.T) {
 	awaitReplyWith(t, dial(t, p.Addr), backendUnasked, acquire("lock:a", "me", lockTTL)...)
 	awaitFinding(t, p, wantedFinding{"migration", "outage", "Acquires fail until the proxy has scanned the data backend", "Restore the data backend."})
 	noError(t, backend.Start())
-	awaitEntry(t, m, `"cleared":"lock:%2A"`)
+	awaitEntry(t, m, `"`+backend.Addr()+`":"lock:%2A"`)
 
 	backend.Kill()
 	expect(t, dial(t, p.Addr), "+OK", acquire("lock:a", "me", lockTTL)...)
@@ -94,7 +94,7 @@ func TestStaleKeyMakesNoOtherPatternNeedTheBackend(t *testing.T) {
 	do(t, backend.Addr(), "SET", "cron:stale", "1")
 	p := startWithPatterns(t, m, backend, newPatterns)
 	awaitScanned(t, p)
-	awaitEntry(t, m, `"cleared":"lock:%2A"`)
+	awaitEntry(t, m, `"`+backend.Addr()+`":"lock:%2A"`)
 	backend.Kill()
 	c := dial(t, p.Addr)
 	expect(t, c, "+OK", acquire("cron:a", "me", lockTTL)...)
@@ -118,6 +118,21 @@ func TestPatternThatIsAddedDuringAnOutageStopsNoOtherLock(t *testing.T) {
 	wantPending(t, p, acquire("cron:job", "me", lockTTL)...)
 	noError(t, backend.Start())
 	awaitReplyAt(t, "+OK", p.Addr, acquire("cron:job", "me", lockTTL)...)
+}
+
+// Neither the clean pattern nor the proxy of the last release says anything about the new backend's other keys.
+func TestNewBackendIsClearedOnlyForItsOwnCleanPatterns(t *testing.T) {
+	t.Parallel()
+	m, previous, backend := startMasters(t, 3), startBackend(t), startBackend(t)
+	startWithPatterns(t, m, previous, newPatterns).Kill()
+	startReady(t, releasedBinary(t, harness.LastRelease), m, "--data", previous.Addr(), "--lock-keys", newPatterns)
+	do(t, backend.Addr(), acquire("cron:job", "direct", lockTTL)...)
+	startWithPatterns(t, m, backend, newPatterns)
+	awaitEntry(t, m, `"`+backend.Addr()+`":"lock:%2A"`)
+	backend.Kill()
+	c := dial(t, startWithPatterns(t, m, backend, newPatterns).Addr)
+	expect(t, c, "+OK", acquire("lock:a", "me", lockTTL)...)
+	expectPart(t, on(t, c, acquire("cron:job", "rival", lockTTL)...), backendUnasked)
 }
 
 func TestLocksBeyondTheProxysMemoryAreNotGranted(t *testing.T) {

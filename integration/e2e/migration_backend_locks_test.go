@@ -61,6 +61,16 @@ func TestNewQuorumLeavesHeldLocksOnTheBackend(t *testing.T) {
 	expect(t, b, "+OK", acquire("lock:held", "rival", lockTTL)...)
 }
 
+func TestAnyProxyCompletesTheFirstMoveOfANewQuorum(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	do(t, backend.Addr(), acquire("lock:held", "direct", lockTTL)...)
+	founder := startUnreadyProxy(t, m.addrs(), "--data", backend.Addr(), "--lock-keys", "lock:*")
+	waitRecords(t, m, `"phase":`)
+	founder.Kill()
+	awaitReplyParts(t, startWithPatterns(t, m, backend, "lock:*"), "REDLOCK STATUS", "Every lock is on the data backend")
+}
+
 func TestNewQuorumStartsOnTheMastersUnlessItFindsALock(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*testing.T, *harness.Redis){

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"redlock-proxy/integration/internal/harness"
 )
@@ -68,6 +69,22 @@ func TestMoveCarriesTheLocksOfEveryApplication(t *testing.T) {
 	if log := a.Log() + b.Log(); strings.Contains(log, "two holders") {
 		t.Errorf("applications that differ on purpose are reported: %s", log)
 	}
+}
+
+func TestMoveCarriesTheLocksOfAnApplicationThatStartsDuringItsChecks(t *testing.T) {
+	t.Parallel()
+	m, backend := startMasters(t, 3), startBackend(t)
+	relays, addrs := relayed(t, masters{backend})
+	shop := startProxy(t, m, "--data", addrs[0], "--lock-keys", "lock:*", "--application", "shop")
+	eventually(t, soon, func() error { return moved(t, shop.Addr, "DATA") })
+	relays[0].Delay(100 * time.Millisecond) // the checks take dozens of round trips
+	reply := sendNow(t, shop.Addr, "REDLOCK", "MOVE", "MASTERS")
+	awaitReplyParts(t, shop, "REDLOCK STATUS", "REDLOCK MOVE is running")
+	blog := dial(t, startWithPatterns(t, m, backend, "job:*", "--application", "blog").Addr)
+	expect(t, blog, "+OK", acquire("job:a", "holder", lockTTL)...)
+	relays[0].Delay(0)
+	expectPart(t, reply(), "Locks are on the masters")
+	expect(t, blog, ":1", release("job:a", "holder")...)
 }
 
 func TestPatternsThatDifferAreReported(t *testing.T) {

@@ -1,9 +1,12 @@
 package membership
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestPatternsAreStoredInTheirFormat(t *testing.T) {
-	const text = `{"serial":3,"phase":8,"lock":"a%2Cb:%2A,%FF%22","data":"cache","cleared":"%FF%22","backends":"cache:6379","closed":true}`
+	const text = `{"serial":3,"phase":8,"lock":"a%2Cb:%2A,%FF%22","data":"cache","cleared":{"cache:6379":"%FF%22"},"closed":true}`
 	entry := Patterns{Serial: 3, Phase: 8, Lock: StringSet{"a,b:*", "\xff\""}, Data: StringSet{"cache"}, Closed: true}.
 		Clear(StringSet{"\xff\""}, "cache:6379")
 	if got := entry.String(); got != text {
@@ -22,8 +25,9 @@ func TestPatternsAreStoredInTheirFormat(t *testing.T) {
 func TestPatternsMergeInAnyOrder(t *testing.T) {
 	a, b, both := StringSet{"a"}, StringSet{"b"}, StringSet{"a", "b"}
 	entries := []Patterns{
-		{}, {Serial: 1, Lock: both, Cleared: both}, {Serial: 2, Lock: a}, {Serial: 2, Lock: a, Cleared: a, Backends: b},
-		{Serial: 2, Lock: both, Data: b, Cleared: b}, {Serial: 2, Phase: 4, Lock: a, Cleared: a, Closed: true}, {Serial: 2, Lock: b, Data: both},
+		{}, Patterns{Serial: 1, Lock: both}.Clear(both, "x"), {Serial: 2, Lock: a}, Patterns{Serial: 2, Lock: a}.Clear(a, "x"),
+		Patterns{Serial: 2, Lock: both, Data: b}.Clear(b, "x"), Patterns{Serial: 2, Phase: 4, Lock: a, Closed: true}.Clear(a, "x"),
+		{Serial: 2, Lock: b, Data: both}, Patterns{Serial: 1, Lock: both}.Clear(b, "y"),
 	}
 	for _, x := range entries {
 		for _, y := range entries {
@@ -33,6 +37,9 @@ func TestPatternsMergeInAnyOrder(t *testing.T) {
 				}
 			}
 		}
+	}
+	if got := entries[1].Merge(entries[7]).Cleared; !got["x"].Includes(both) || !slices.Equal(got["y"], b) {
+		t.Errorf("got %v, want each backend to keep its own cleared patterns", got)
 	}
 	if got, want := entries[3].Merge(entries[6]), (Patterns{Serial: 2, Lock: both, Closed: true}); !got.Equal(want) {
 		t.Errorf("concurrent changes merge to %v, want %v", got, want)

@@ -18,7 +18,7 @@ type coordinator struct {
 	ctx context.Context
 
 	mu  sync.Mutex
-	job *job // the latest, until a client has received its result
+	job *job // the latest; its client may have left, so status keeps showing a failure
 }
 
 // job is one attempt at a move.
@@ -88,15 +88,6 @@ func (c *coordinator) start(to membership.Phase, force bool, run func(context.Co
 	return j
 }
 
-// forget removes a job's result from the status.
-func (c *coordinator) forget(j *job) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.job == j {
-		c.job = nil
-	}
-}
-
 // progress is a sentence about the latest job, or empty.
 func (c *coordinator) progress(t *Term) string {
 	if c == nil {
@@ -109,7 +100,7 @@ func (c *coordinator) progress(t *Term) string {
 	case j.running():
 		return " REDLOCK MOVE is running: " + *j.progress.Load() + "."
 	case j.err != nil && j.endedIn == t:
-		return " REDLOCK MOVE has failed: " + j.err.Error() + "."
+		return " The last REDLOCK MOVE has failed: " + j.err.Error() + "."
 	}
 	return ""
 }

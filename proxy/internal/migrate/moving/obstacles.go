@@ -17,7 +17,9 @@ import (
 
 // checkMove says why a job must not proceed from a term. It notes the risks that the job overrides.
 func (m *Moves) checkMove(ctx context.Context, t *Term, j *job, order carry.Order) error {
-	if carry.In(t.Phase) { // an unfinished move can be completed or reversed despite any risk
+	// In a new quorum's first phase, the locks have never left the backend, and direct clients may hold them.
+	leavesBackend := t.Phase == carry.FirstMove && j.to == membership.OnMasters
+	if carry.In(t.Phase) && !leavesBackend { // an unfinished move can be completed or reversed despite any risk
 		if t.destination() != j.to && j.to == membership.OnData {
 			return m.coordinator.CheckReversal(ctx, t.Phase, order)
 		}

@@ -30,7 +30,7 @@ func successor(entry membership.Patterns, next data.Routing, phase membership.Ph
 	p := next.Stored()
 	p.Serial, p.Phase = entry.Serial+1, max(entry.Phase, membership.EntryPhase(phase))
 	if entry.AppliesIn(phase) && p.Data.Includes(entry.Data) {
-		p.Cleared, p.Backends = entry.Cleared.Intersect(p.Lock), entry.Backends
+		return p.KeepCleared(entry)
 	}
 	return p
 }
@@ -86,13 +86,23 @@ func hasOlderTwin(own data.Routing, siblings []introduction) bool {
 	})
 }
 
+// hasOlderTwinOnBackend is hasOlderTwin for the proxies of the same backend. The address counts too, because
+// two proxies have different run IDs for a moment when the backend restarts.
+func hasOlderTwinOnBackend(own data.Routing, siblings []introduction) bool {
+	elsewhere := func(i introduction) bool { return i.Address != own.Address && !own.SharesBackend(i.Routing) }
+	return hasOlderTwin(own, slices.DeleteFunc(slices.Clone(siblings), elsewhere))
+}
+
 // overrule stores the patterns of an older twin, unless that would stop a running proxy. They must not become
 // pending instead, because the twin's clients already use them.
 func (r *Registry) overrule(ctx context.Context, proposal membership.Patterns, siblings []introduction) error {
 	if slices.ContainsFunc(siblings, func(i introduction) bool { return i.StoresPatterns && !i.IsAdmittedBy(proposal) }) {
 		return errors.New("another proxy serves by them")
 	}
-	return r.change(ctx, proposal.Clear(proposal.Lock, r.moves.Label()))
+	if hasOlderTwinOnBackend(r.moves.Routing(), siblings) {
+		proposal = proposal.Clear(proposal.Lock, r.moves.Label())
+	}
+	return r.change(ctx, proposal)
 }
 
 // change proposes an entry, and settles it. The caller must read again whether it has been stored.
@@ -168,7 +178,7 @@ func (r *Registry) checkLeftBehind(ctx context.Context, stored data.Routing) err
 // isFreshlyChanged reports whether a proxy may still serve by the entry's predecessor, and send some of this
 // one's lock keys to the backend. Whoever has cleared a pattern has waited for that before.
 func isFreshlyChanged(entry membership.Patterns, own data.Routing) bool {
-	return entry.Serial > 1 && !entry.Cleared.Includes(own.InForce().Stored().Lock)
+	return entry.Serial > 1 && !entry.ClearedAnywhere().Includes(own.InForce().Stored().Lock)
 }
 
 // settle returns when no proxy has a lease for an entry before the one that was last read. Each proxy raises

@@ -172,7 +172,7 @@ func (r *Registry) step(ctx context.Context) (again bool, err error) {
 		return again, err
 	}
 	r.serial = entry.Serial
-	r.moves.coverage.noteCleared(phase, entry.ClearedOn(r.moves.Label()), own)
+	r.moves.coverage.noteCleared(phase, entry.Cleared[r.moves.Label()], own)
 	r.approve(placement)
 	return false, r.shareCleanScan(ctx, entry, phase)
 }

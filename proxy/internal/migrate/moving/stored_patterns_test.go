@@ -59,11 +59,11 @@ func TestRunningProxyGoesOnOnlyByAnEntryThatAdmitsIt(t *testing.T) {
 		"still pending":                    {pending, membership.Patterns{Serial: 2, Lock: old}, false},
 		"added by another proxy":           {pending, membership.Patterns{Serial: 3, Lock: added}, false},
 		"a pattern that it lacks":          {data.Routing{LockKeys: old}, membership.Patterns{Serial: 3, Lock: added}, true},
-		"a removed pattern":                {active, membership.Patterns{Serial: 4, Lock: old, Cleared: old}, true},
-		"other data keys":                  {active, membership.Patterns{Serial: 4, Lock: added, Data: old, Cleared: added}, true},
+		"a removed pattern":                {active, membership.Patterns{Serial: 4, Lock: old}.Clear(old, "cache"), true},
+		"other data keys":                  {active, membership.Patterns{Serial: 4, Lock: added, Data: old}.Clear(added, "cache"), true},
 		"closed":                           {active, membership.Patterns{Serial: 2, Lock: added, Closed: true}, true},
-		"removed and added again":          {active, membership.Patterns{Serial: 5, Lock: added, Cleared: old}, true},
-		"removed, added again and cleared": {active, membership.Patterns{Serial: 5, Lock: added, Cleared: added}, false},
+		"removed and added again":          {active, membership.Patterns{Serial: 5, Lock: added}.Clear(old, "cache"), true},
+		"removed, added again and cleared": {active, membership.Patterns{Serial: 5, Lock: added}.Clear(added, "cache"), false},
 	} {
 		if err := (&Registry{serial: 2}).checkRunning(c.entry, c.own, true); isConflict(err) != c.stops {
 			t.Errorf("%s: got %v, want a conflict: %v", name, err, c.stops)

@@ -8,7 +8,6 @@ import (
 
 	"redlock-proxy/internal/dial"
 	"redlock-proxy/proxy/internal/migrate/carry"
-	"redlock-proxy/redlock/membership"
 )
 
 // A proxy completes two moves without an operator: the one in which a new quorum starts on a backend
@@ -24,7 +23,7 @@ const (
 func (m *Moves) completeMoves(ctx context.Context, log *slog.Logger) {
 	for ; ctx.Err() == nil; dial.Pause(ctx, glance) {
 		switch t := m.recent(); {
-		case m.isFirstMove(t):
+		case t != nil && t.Phase == carry.FirstMove:
 			log.Warn("locks start on the data backend, because it has keys that match --lock-keys",
 				"what_to_do", "Point all clients at the proxies, then run REDLOCK MOVE MASTERS.")
 			m.complete(ctx, log, t)
@@ -34,15 +33,6 @@ func (m *Moves) completeMoves(ctx context.Context, log *slog.Logger) {
 		}
 	}
 }
-
-// isFirstMove reports whether this proxy has made a new quorum start in a term.
-func (m *Moves) isFirstMove(t *Term) bool {
-	return t != nil && m.KeepsLocks() && t.Phase == FirstMove()
-}
-
-// FirstMove returns the phase in which a new quorum starts if the backend has locks. Unlike
-// [membership.OnData], a move is safe even if another proxy starts the quorum on the masters.
-func FirstMove() membership.Phase { return carry.Toward(membership.OnData, 0) }
 
 // complete tries to complete the move of a term, with the usual checks, until that term ends.
 func (m *Moves) complete(ctx context.Context, log *slog.Logger, t *Term) {

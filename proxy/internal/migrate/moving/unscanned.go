@@ -16,7 +16,8 @@ import (
 // After a scan the proxy refuses only the keys that it has found, so a stale key makes no other lock wait.
 //
 // A pattern is cleared by a scan that finds none of its keys or is denied, by the founder of a quorum, by a move to the
-// masters, and by a running proxy of release 0.12.0 that has it. The entry keeps that for the backend's address.
+// masters, and by a running proxy of release 0.12.0 that has it on this backend.
+// The entry keeps that for the backend's address.
 
 // coverage says for which patterns an acquire need not ask the backend.
 type coverage struct {
@@ -123,7 +124,7 @@ func (r *Registry) shareCleanScan(ctx context.Context, entry membership.Patterns
 	own, backend := r.moves.Routing(), r.moves.Label()
 	entry, err := r.note(r.store.SyncPatterns(ctx, own.Application, entry.Clear(cleared, backend)))
 	if err == nil && !entry.Closed {
-		r.moves.coverage.noteCleared(phase, entry.ClearedOn(backend), own)
+		r.moves.coverage.noteCleared(phase, entry.Cleared[backend], own)
 	}
 	return err
 }
@@ -138,7 +139,7 @@ func (r *Registry) clearAtStart(ctx context.Context) {
 	}
 	if !m.Founded() {
 		siblings, _, _ := m.peers.Load().askSiblings(lease / 2) // without an answer, a scan clears them
-		if !hasOlderTwin(m.Routing(), siblings) {
+		if !hasOlderTwinOnBackend(m.Routing(), siblings) {
 			return
 		}
 	}

@@ -21,8 +21,8 @@ func TestWaitCountsTheQuorumOnlyForLocksOnTheMasters(t *testing.T) {
 	s := newCarrySite(t)
 	s.exchange("SET lock:old t NX EX 600", "+OK", "WAIT 1 1", ":0")
 	s.begin(membership.ToMasters)
-	dial(t, s.addr).exchange("SET lock:new t NX EX 600", "+OK", "WAIT 1 1", ":1", "GET lock:old", "$1 t", "WAIT 1 1", ":0")
-	dial(t, s.addr).exchange(extending+" lock:old t 600000", ":1", "GET lock:new", "$1 t", "WAIT 1 1", ":0")
+	dial(t, s.addr).exchange("SET lock:new t NX EX 600", "+OK", "WAIT 1 1", ":1", "GET data", "$-1", "WAIT 1 1", ":1")
+	dial(t, s.addr).exchange(extending+" lock:old t 600000", ":1", "WAIT 1 1", ":1") // the key has been carried
 	s.exchange("DEL lock:old", ":1")
 	s.begin(4 + membership.OnMasters)
 	for _, exchange := range [][]string{

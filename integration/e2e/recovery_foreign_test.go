@@ -147,9 +147,9 @@ func TestBackendIsRecognizedAsAProxyByARestrictedUser(t *testing.T) {
 	if err := os.WriteFile(users, []byte("user default on nopass ~* &* +@all -@admin\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m := startMasters(t, 1)
-	other := startProxy(t, m, "--aclfile", users)
-	wantRejectedBackend(t, startProxy(t, m, "--data", other.Addr, "--lock-keys", "lock:*"), "another redlock-proxy")
+	other := startProxy(t, startMasters(t, 1), "--aclfile", users)
+	// An existing quorum would not be ready before a scan of its new backend.
+	wantRejectedBackend(t, startProxy(t, startMasters(t, 1), "--data", other.Addr, "--lock-keys", "lock:*"), "another redlock-proxy")
 }
 
 // The monitor's connection still leads to the old server.

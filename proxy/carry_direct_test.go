@@ -38,7 +38,7 @@ func TestMoveRefusesDirectClients(t *testing.T) {
 
 func TestMoveNeedsForceWithoutClientList(t *testing.T) {
 	s := newCarrySite(t)
-	s.backend.exchange("ACL SETUSER default -client|list", "+OK")
+	s.backend.exchange("ACL SETUSER default -client", "+OK")
 	s.refused(moveToMasters, "cannot check", "Allow CLIENT LIST", "FORCE")
 	s.exchange(moveToMasters+" FORCE", arrived)
 }

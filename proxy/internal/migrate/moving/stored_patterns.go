@@ -11,7 +11,6 @@ import (
 
 	"redlock-proxy/internal/dial"
 	"redlock-proxy/internal/finding"
-	"redlock-proxy/internal/wait"
 	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/health"
@@ -79,8 +78,9 @@ type Registry struct {
 
 	// The goroutine of Start and Follow owns these.
 	readAt  time.Time
-	serial  uint64 // of the entry that was last approved
-	settled uint64 // the serial for which this proxy has waited at its start
+	serial  uint64           // of the entry that was last approved, …
+	phase   membership.Phase // … and the phase of that approval
+	settled uint64           // the serial for which this proxy has waited at its start
 }
 
 // UseStoredPatterns makes all terms depend on the returned registry. Call it before the first term, and
@@ -158,20 +158,24 @@ func (r *Registry) step(ctx context.Context) (again bool, err error) {
 	}
 	entry, err := r.read(ctx)
 	if err == nil && !entry.AppliesIn(phase) {
+		// The move has compared the running proxies, and writes to slow disks must not lengthen its pause.
+		if phase.Place() == membership.ToMasters && r.approved.Load() != nil {
+			r.approve(placement)
+		}
 		entry, err = r.propose(ctx, r.firstEntry(entry, own, phase))
 	}
 	if err != nil {
 		return false, err
 	}
-	if last := r.approved.Load(); last == nil {
+	if r.approved.Load() == nil {
 		again, err = r.prepareStart(ctx, entry, own, phase)
 	} else {
-		err = r.checkRunning(entry, own, last.Phase == phase)
+		err = r.checkRunning(entry, own, phase)
 	}
 	if again || err != nil {
 		return again, err
 	}
-	r.serial = entry.Serial
+	r.serial, r.phase = entry.Serial, phase
 	r.moves.coverage.noteCleared(phase, entry.Cleared[r.moves.Label()], own)
 	r.approve(placement)
 	return false, r.shareCleanScan(ctx, entry, phase)
@@ -199,12 +203,12 @@ func (r *Registry) prepareStart(ctx context.Context, entry membership.Patterns, 
 }
 
 // checkRunning returns an error if a proxy that has served cannot go on by an entry.
-func (r *Registry) checkRunning(entry membership.Patterns, own data.Routing, samePhase bool) error {
+func (r *Registry) checkRunning(entry membership.Patterns, own data.Routing, phase membership.Phase) error {
 	if !own.IsAdmittedBy(entry) {
 		return &conflictError{entry, errors.New("this proxy has served by other patterns")}
 	}
 	// Its scan of the backend no longer counts if a pattern was removed and added again.
-	missedChange := samePhase && entry.Serial > r.serial+1
+	missedChange := phase == r.phase && entry.Serial > r.serial+1
 	if missedChange && isFreshlyChanged(entry, own) {
 		return &conflictError{entry, errors.New("they were different while this proxy was cut off, so it needs a restart")}
 	}
@@ -215,7 +219,8 @@ func (r *Registry) checkRunning(entry membership.Patterns, own data.Routing, sam
 func (r *Registry) isDue(p membership.Placement) bool {
 	c := &r.moves.coverage
 	asks := len(c.lacks(p.Phase, r.moves.patternsInForce())) > 0
-	return !r.hasApproved(p) || time.Since(r.readAt) >= rereadInterval || asks || len(c.toShare(p.Phase)) > 0
+	isCurrent := r.hasApproved(p) && r.failure.Load() == nil && time.Since(r.readAt) < rereadInterval
+	return !isCurrent || asks || len(c.toShare(p.Phase)) > 0
 }
 
 func (r *Registry) hasApproved(p membership.Placement) bool {
@@ -227,16 +232,6 @@ func (r *Registry) approve(p membership.Placement) {
 	r.readAt = time.Now()
 	r.approved.Store(&p)
 	r.moves.again.Store(0)
-}
-
-// phase is [Locks.Phase], but knows only a phase that has been approved together with the present counter.
-func (r *Registry) phase() (phase membership.Phase, at time.Duration, known bool) {
-	p, at, known := r.store.Placement()
-	if known && !r.hasApproved(p) {
-		wait.Notify(r.wake)
-		known = false
-	}
-	return p.Phase, at, known
 }
 
 // read returns the entry, and restores it on masters that have lost it.

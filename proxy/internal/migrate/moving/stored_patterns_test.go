@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redlock-proxy/proxy/internal/data"
+	"redlock-proxy/proxy/internal/migrate/carry"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -47,6 +48,24 @@ func TestLeaseIsExtendedOnlyForAnApprovedCounter(t *testing.T) {
 	})
 }
 
+func TestWaitForTheApprovalIsPartOfAMovesPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		way := carry.Toward(membership.OnMasters, 0)
+		store := &counting{masters: &saying{begun: time.Now().Add(-time.Hour), phase: way}}
+		m := New(store.masters, nil)
+		r := &Registry{moves: m, store: store, wake: make(chan struct{}, 1)}
+		m.registry.Store(r)
+		m.Present()
+		time.Sleep(settles - time.Millisecond)
+		if r.approve(membership.Placement{Phase: way}); m.Serves(m.Present()) {
+			t.Error("locks are served before the other proxies' leases have ended")
+		}
+		if time.Sleep(time.Millisecond); !m.Serves(m.Present()) {
+			t.Error("the pause begins anew with the approval")
+		}
+	})
+}
+
 func TestRunningProxyGoesOnOnlyByAnEntryThatAdmitsIt(t *testing.T) {
 	old, added := membership.StringSet{"a"}, membership.StringSet{"a", "b"}
 	active, pending := data.Routing{LockKeys: added}, data.Routing{LockKeys: added, Previous: old}
@@ -65,7 +84,7 @@ func TestRunningProxyGoesOnOnlyByAnEntryThatAdmitsIt(t *testing.T) {
 		"removed and added again":          {active, membership.Patterns{Serial: 5, Lock: added}.Clear(old, "cache"), true},
 		"removed, added again and cleared": {active, membership.Patterns{Serial: 5, Lock: added}.Clear(added, "cache"), false},
 	} {
-		if err := (&Registry{serial: 2}).checkRunning(c.entry, c.own, true); isConflict(err) != c.stops {
+		if err := (&Registry{serial: 2}).checkRunning(c.entry, c.own, membership.OnMasters); isConflict(err) != c.stops {
 			t.Errorf("%s: got %v, want a conflict: %v", name, err, c.stops)
 		}
 	}

@@ -36,7 +36,9 @@ func TestFollowingTheAdvice(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			run, backend := tt.install(t), startRedis(t)
-			advice := adviseDuring(t, dial(t, backend.Addr()), backend.Addr(), func() { run(t, "REDIS_URL=redis://"+backend.Addr()) })
+			direct := dial(t, backend.Addr())
+			advice := adviseDuring(t, direct, backend.Addr(), func() { run(t, "REDIS_URL=redis://"+backend.Addr()) })
+			noError(t, direct.Close()) // or it would stop the move
 			t.Log(advice)
 			_, left, _ := strings.Cut(advice, "Leave on the backend")
 			if advisedKeys(advice) != tt.patterns || !strings.Contains(left, tt.left) {

@@ -43,6 +43,7 @@ func totalsOf(s *redlock.Stats) []total {
 		{"undone", "undo_total", labels{"result": "undone"}, s.Undone.Load(), undo},
 		{"left_to_ttl", "undo_total", labels{"result": "left_to_ttl"}, s.NotOwed.Load(), undo},
 		{"owed_dropped", "owed_dropped_total", nil, s.NotOwed.Load(), "Keys dropped because the repair backlog was full."},
+		{"omitted_traces", "omitted_traces_total", nil, s.OmittedTraces.Load(), "Deletes that missed a master and left no lasting trace, because the limit was reached."},
 		{"repairs", "repairs_total", nil, s.Repairs.Load(), "Copies of locks restored to masters that had missed them."},
 	}
 }

@@ -52,7 +52,8 @@ func (r *round) confirmTraces(do *actions) {
 // returns a lifetime at most once per round, and charges it to the budget.
 func (r *round) lifetimeFor(missed func(i int) bool) time.Duration {
 	q := r.o.q
-	mayKeepCopy := func(i int) bool { return missed(i) && !q.grantedInOutage(r.voters.Masters[i], r.table.ID) }
+	_, id := r.table.target()
+	mayKeepCopy := func(i int) bool { return missed(i) && !q.grantedInOutage(r.voters.Masters[i], id) }
 	if r.tracing.settled || q.off.Lasting || r.countVotes(mayKeepCopy) == 0 {
 		return 0
 	}
@@ -86,14 +87,15 @@ func (r *round) targetExpiresWithin(d time.Duration) bool {
 	if o.targetTTL != 0 {
 		return o.targetTTL < d.Milliseconds()
 	}
-	expiry := table.Get(grants.LockOf(table.Index, r.table.Key, r.table.Token)).Expiry
-	return r.table.ID == o.hint && expiry != 0 && expiry-table.Now() < d
+	p := r.table.Part(r.table.TracedKey())
+	expiry := table.Get(grants.LockOf(table.Index, p.Key, p.Token)).Expiry
+	return p.ID == o.hint && expiry != 0 && expiry-table.Now() < d
 }
 
-// noteTargetTTL remembers the longest TTL that the votes show for the grant which the next round deletes.
-func (r *round) noteTargetTTL(id GrantID) {
+// noteTargetTTL remembers the longest TTL that the votes show for the grant at key k, which the next round deletes.
+func (r *round) noteTargetTTL(k int, id GrantID) {
 	for i := range r.votes {
-		switch seen := r.saw(i, 0); {
+		switch seen := r.saw(i, k); {
 		case !r.counts(i) || seen.Kind != Text || seen.ID != id:
 		case seen.TTL == NoTTL:
 			r.o.targetTTL = Forever

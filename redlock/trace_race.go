@@ -89,7 +89,7 @@ func (r *round) standing() standing {
 	switch {
 	case r.tracing.led: // a repetition no longer shows the rival
 		return leads
-	case c.beaten:
+	case c.beaten, r.o.conceded:
 		return loses
 	case r.needsUnaskedTraces(&c):
 		return mustAsk
@@ -119,8 +119,10 @@ func (r *round) needsUnaskedTraces(c *traceTally) bool {
 
 // isUnasked reports whether master i had no copy, and has not been asked for its trace.
 func (r *round) isUnasked(i int) bool {
-	hadNoCopy := r.isVoter(i) && !r.votes[i].Applied && r.voteCase(i) != CaseMine
-	return hadNoCopy && r.calls[i].TraceOp == LeaveTrace
+	if !r.isVoter(i) || r.votes[i].Applied || r.calls[i].TraceOp != LeaveTrace {
+		return false
+	}
+	return !r.sawTarget(i, r.table.TracedKey())
 }
 
 // mayHaveTracedCopy reports whether master i may have lost a copy to a delete that leaves traces.
@@ -150,7 +152,9 @@ func (r *round) decidesByTraces(t *tally, result ruling, over bool, do *actions)
 		}
 		return true
 	case s == loses:
-		return r.lose(result, do)
+		return r.lose(t, result, do)
+	case s == leads && t.several && r.finishSeveral(t, over, do):
+		return true
 	}
 	return r.win(s, t, result, do)
 }
@@ -169,10 +173,13 @@ func (r *round) win(s standing, t *tally, result ruling, do *actions) bool {
 }
 
 // lose reports whether it has ended the operation. A denial by hint says what the key holds now.
-func (r *round) lose(result ruling, do *actions) bool {
+func (r *round) lose(t *tally, result ruling, do *actions) bool {
 	r.giveWay(do)
 	if result == denied && r.followsAcquire() {
 		return false
+	}
+	if t.several {
+		return r.concede(t, result, do)
 	}
 	r.close(do)
 	r.o.finish(Outcome{}, do)

@@ -47,9 +47,8 @@ func (m traceModel) apply(now int64, c *redlock.Call, applyTable func(*redlock.C
 func (m traceModel) delete(now int64, name uint64, c *redlock.Call, v *verdict) redlock.Trace {
 	removed := redlock.TraceOf(redlock.TraceRemoved, c.Tracer.Deleter)
 	passed := redlock.TraceOf(redlock.TracePassed, c.Tracer.Deleter)
-	hasCopy := v.before.Kind == redlock.Text && bytes.Equal(v.before.Value, c.Table.Token) && c.Table.ID.Matches(v.before.ID)
 	switch first := m.taken(now, name); {
-	case !v.applied && hasCopy: // a condition has kept the copy
+	case !v.applied && v.sawTarget(c.Table): // a condition has kept the copy
 	case v.applied && !m.isMarked(now, name):
 		m.leave(now, name, removed, c.Tracer)
 	case !v.applied && c.TraceOp == redlock.LeaveTrace:
@@ -62,6 +61,20 @@ func (m traceModel) delete(now int64, name uint64, c *redlock.Call, v *verdict) 
 		return first
 	}
 	return 0
+}
+
+// sawTarget reports whether a master had the copy whose trace a delete uses. Only a table of several
+// keys shows the ID of a frozen copy.
+func (v *verdict) sawTarget(table *redlock.Swap) bool {
+	k := table.TracedKey()
+	p, seen := table.Part(k), v.before
+	if k > 0 {
+		seen = v.and[k-1]
+	}
+	if seen.Kind == redlock.WrongType {
+		return seen.ID == p.ID
+	}
+	return seen.Kind == redlock.Text && bytes.Equal(seen.Value, p.Token) && p.ID.Matches(seen.ID)
 }
 
 func (m traceModel) give(now int64, name uint64, by *redlock.Tracer) {

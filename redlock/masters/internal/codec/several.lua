@@ -18,7 +18,7 @@
 -- as expected, 3 otherwise) times two, plus one if anything was changed; then
 -- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token; plus 4 if it has
 -- read or extended a copy on probation), the remaining TTL, the grant ID, and the string unless it is the token, or its size if it is
--- withheld. A frozen key shows the ID of its copy, if that has the token.
+-- withheld. A frozen key shows the ID of its copy, if that has the token. At last comes Answer.Trace, if there is one.
 --
 -- All keys are read before the first is changed, so what a server refuses in
 -- general (READONLY, OOM, …) it refuses before anything was changed.
@@ -44,7 +44,9 @@ if #KEYS > 1 then
     local frozen = kind == 2 and token and try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
     if frozen and frozen[1] and frozen[2] == token and (tonumber(frozen[4] or 0) or 0) >= now() then
       s.id = string.match(frozen[3] or '0', '^%d*')
+      s.isTarget = matches(id, s.id)
     end
+    s.isTarget = s.isTarget or token and holds(s, token, id)
     answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''
   end
 
@@ -58,6 +60,13 @@ if #KEYS > 1 then
     if shown and isRepaired(key, states[i]) then answer[4 * i - 2] = answer[4 * i - 2] + 4 end
   end
   answer[1] = case * 2 + applied
+  if tracing then
+    local traces, op, name, deleter, _, key = openTracing()
+    if applied == 1 or not states[key].isTarget then
+      answer[#answer + 1] = traces.delete(name, deleter, applied == 1, op == 'ask')
+    end
+    traces.close()
+  end
   return answer
 end
 

@@ -95,8 +95,11 @@ func (r *round) targetExpiresWithin(d time.Duration) bool {
 // noteTargetTTL remembers the longest TTL that the votes show for the grant at key k, which the next round deletes.
 func (r *round) noteTargetTTL(k int, id GrantID) {
 	for i := range r.votes {
+		if !r.counts(i) {
+			continue
+		}
 		switch seen := r.saw(i, k); {
-		case !r.counts(i) || seen.Kind != Text || seen.ID != id:
+		case seen.Kind != Text || seen.ID != id:
 		case seen.TTL == NoTTL:
 			r.o.targetTTL = Forever
 		default:

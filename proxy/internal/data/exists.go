@@ -5,8 +5,6 @@ import (
 	"errors"
 	"strings"
 	"time"
-
-	"redlock-proxy/internal/dial"
 )
 
 // Exists asks in one round trip which of some keys the server has. As in a scan, a key or a database that the
@@ -39,7 +37,7 @@ func (r *Redis) askExists(ctx context.Context, client int64, db int, keys []stri
 	}
 	conn, err := r.Shared(ctx, client, db, 2)
 	if err != nil {
-		if isDenial(dial.Reply{Text: err.Error()}) { // of SELECT
+		if isDenial(err.Error()) { // of SELECT
 			return exists, nil
 		}
 		return nil, err
@@ -47,7 +45,7 @@ func (r *Redis) askExists(ctx context.Context, client int64, db int, keys []stri
 	replies, _ := conn.Ask(commands...) // its error is among the replies
 	for i, reply := range replies {
 		text, failed := strings.CutPrefix(reply, "-")
-		if failed && !isDenial(dial.Reply{Text: text}) {
+		if failed && !isDenial(text) {
 			return nil, errors.New(text)
 		}
 		exists[keys[i]] = !failed && reply != ":-2\r\n"

@@ -128,14 +128,16 @@ func TestManySmallValuesAreFetchedWithinTheBudget(t *testing.T) {
 	}
 }
 
+// Each round runs EXISTS once per key. The proxies' background scans read every key's value and expiry
+// at any time, but run that command only on a few keys of their own.
 func TestManyShortValuesTakeOneRound(t *testing.T) {
 	r, m := newLargeRig(t), newManyKeys(128, admission.HugeValue/128)
 	m.store(r, false)
 	for _, script := range [][][]string{{m.mget()}, m.transaction()} {
-		before := r.calls("pexpiretime")
+		before := r.calls("exists")
 		r.expect(r.other, script...)
-		if got := r.calls("pexpiretime") - before; got != 2*len(m.keys) {
-			t.Errorf("%s: the master has read %d expiries, want those of %d keys and their companions", script[0][0], got, len(m.keys))
+		if rounds := (r.calls("exists") - before) / len(m.keys); rounds != 1 {
+			t.Errorf("%s: the master has read the keys in %d rounds, want 1", script[0][0], rounds)
 		}
 	}
 }

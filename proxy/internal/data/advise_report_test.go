@@ -62,6 +62,13 @@ func TestAdviseWarnsOfThePauseBeforeTheSteps(t *testing.T) {
 	}
 }
 
+func TestAdviseAsksToCloseOtherConnectionsToTheBackend(t *testing.T) {
+	advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}})
+	if want := "Your own connections and monitoring would stop the move"; !strings.Contains(advice, want) {
+		t.Errorf("got %q, want %q", advice, want)
+	}
+}
+
 func TestAdviseNamesTheRedissonUpgrade(t *testing.T) {
 	for _, leaves := range []bool{false, true} {
 		advice := adviceText(lockuse.Advice{Locks: []lockuse.Finding{{Pattern: "lock:*"}}, LeavesMarkers: leaves})

@@ -58,7 +58,7 @@ func (m *Moves) BeginAddition(ctx context.Context, serving []roster.Peer) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, startScanTime)
 	defer cancel()
-	switch keys, err := m.PendingKeys(ctx); {
+	switch keys, err := m.DescribeKeys(ctx, m.IsPending); {
 	case keys != "":
 		return fmt.Errorf("the added patterns match keys on the data backend (%s)", keys)
 	case err != nil && ctx.Err() == nil:

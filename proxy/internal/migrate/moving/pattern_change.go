@@ -56,7 +56,7 @@ func (r *Registry) firstEntry(ended membership.Patterns, own data.Routing, phase
 func (r *Registry) adapt(ctx context.Context, entry membership.Patterns, phase membership.Phase) error {
 	m := r.moves
 	own, stored := m.Routing(), data.RoutingOf(entry)
-	siblings, _, _ := m.beginRollout(answersAwaited) // findOtherPatterns reports an error
+	siblings, complete, _ := m.beginRollout(answersAwaited) // an error leaves the answers incomplete
 	if hasOlderTwin(own, siblings) {
 		return r.overrule(ctx, successor(entry, own.InForce(), phase), siblings)
 	}
@@ -66,7 +66,7 @@ func (r *Registry) adapt(ctx context.Context, entry membership.Patterns, phase m
 	if phase.Place() != membership.OnMasters {
 		return errors.New("a migration is under way")
 	}
-	obstacle, adds := m.findOtherPatterns(ctx), own.Includes(stored)
+	obstacle, adds := m.findOtherPatternsAmong(ctx, siblings, complete), own.Includes(stored)
 	mayWait := adds && !entry.Closed
 	switch {
 	case mayWait && (obstacle != nil || m.HasPendingPatterns()):

@@ -131,9 +131,10 @@ func (m *Moves) checkProxies(ctx context.Context, to membership.Phase) (proxyRep
 }
 
 // checkListedPatterns finds a proxy with other patterns that has lost the masters, but still serves from the backend.
+// It returns errPatternsDiffer for that, and nil if the backend denies the list.
 func (m *Moves) checkListedPatterns(ctx context.Context) error {
 	listed, _, err := m.ListPeers(ctx)
-	if _, denied := errors.AsType[*data.DeniedError](err); denied { // the check for direct clients reports that
+	if _, denied := errors.AsType[*data.DeniedError](err); denied { // a move's check for direct clients reports that
 		return nil
 	}
 	own := m.Routing().Digest()

@@ -2,7 +2,6 @@ package masters
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"net/url"
@@ -10,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/rueidis"
-
+	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -19,18 +17,10 @@ import (
 // membership record, so that has only a counter, which tells the proxies to read their entry again.
 // Embedded masters store no entries.
 
-// patternsIndex is the field that lists the fields of the entries, separated by spaces.
-const patternsIndex = "index"
-
 // patternsRounds bounds the attempts to write an entry that other proxies keep changing.
 const patternsRounds = 8
 
 var errPatternsContended = errors.New("other proxies keep changing the stored patterns")
-
-//go:embed patterns.lua
-var patternsScript string
-
-func patternsKey(quorum string) string { return membership.OwnKey(quorum, "patterns") }
 
 func patternsField(application string) string { return "application:" + url.PathEscape(application) }
 
@@ -154,7 +144,7 @@ func askMajority[T any](ctx context.Context, s *reconciler, conclusive func(T) b
 func (p peer) updatePatterns(ctx context.Context, guard, field string, change func(membership.Patterns) membership.Patterns) (membership.Patterns, error) {
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	text, err := p.control().readPatterns(ctx, field)
+	text, err := p.control().ReadPatterns(ctx, field)
 	for round := 0; err == nil; round++ {
 		stored := membership.ParsePatterns(text)
 		wanted := change(stored)
@@ -164,7 +154,7 @@ func (p peer) updatePatterns(ctx context.Context, guard, field string, change fu
 		case round == patternsRounds:
 			err = errPatternsContended
 		default:
-			text, err = p.control().swapPatterns(ctx, guard, field, text, wanted.String())
+			text, err = p.control().SwapPatterns(ctx, guard, field, text, wanted.String())
 		}
 	}
 	return membership.Patterns{}, fmt.Errorf("%w (at %s)", err, p.Name())
@@ -177,12 +167,12 @@ func (s *reconciler) copyPatterns(ctx context.Context, marker string, to peer, s
 		return nil
 	}
 	for _, source := range sources {
-		index, err := source.control().readPatterns(ctx, patternsIndex)
+		index, err := source.control().ReadPatterns(ctx, replica.PatternsIndex)
 		if err != nil {
 			return err
 		}
 		for field := range strings.FieldsSeq(index) {
-			text, err := source.control().readPatterns(ctx, field)
+			text, err := source.control().ReadPatterns(ctx, field)
 			if err != nil {
 				return err
 			}
@@ -192,17 +182,4 @@ func (s *reconciler) copyPatterns(ctx context.Context, marker string, to peer, s
 		}
 	}
 	return nil
-}
-
-func (s serverIO) readPatterns(ctx context.Context, field string) (string, error) {
-	text, err := s.Client.Do(ctx, s.Client.B().Hget().Key(patternsKey(s.Quorum)).Field(field).Build()).ToString()
-	if rueidis.IsRedisNil(err) {
-		return "", nil
-	}
-	return text, err
-}
-
-func (s serverIO) swapPatterns(ctx context.Context, guard, field, old, text string) (string, error) {
-	command := s.Client.B().Arbitrary("EVAL", patternsScript, "2", patternsKey(s.Quorum), guard, field, old, text, patternsIndex)
-	return s.Client.Do(ctx, command.Build()).ToString()
 }

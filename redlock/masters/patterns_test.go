@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redlock-proxy/internal/testenv/realredis"
+	"redlock-proxy/redlock/masters/internal/replica"
 	"redlock-proxy/redlock/membership"
 )
 
@@ -68,7 +69,7 @@ func TestEntryOnAMinorityIsFound(t *testing.T) {
 	awaitVoters(t, c, "123", "")
 	for i := range 30 { // the master that has it must sometimes answer last
 		application, want := fmt.Sprint(i), entryOf(3, "a")
-		do(t, clientOf(t, servers[i%3]), "HSET", patternsKey(c.cfg.Name), patternsField(application), want.String())
+		do(t, clientOf(t, servers[i%3]), "HSET", replica.PatternsKey(c.cfg.Name), patternsField(application), want.String())
 		if got, err := c.SyncPatterns(t.Context(), application, membership.Patterns{}); err != nil || !got.Equal(want) {
 			t.Fatalf("got %v (%v), want %v", got, err, want)
 		}
@@ -82,7 +83,7 @@ func TestDelayedRestartCopiesTheEntries(t *testing.T) {
 	awaitVoters(t, c, "123", "")
 	proposeEntry(t, c, entryOf(1, "a"))
 	stores := func(s *realredis.Server) bool {
-		return s.Must("HEXISTS "+patternsKey(c.cfg.Name)+" "+patternsField("shop")) == ":1"
+		return s.Must("HEXISTS "+replica.PatternsKey(c.cfg.Name)+" "+patternsField("shop")) == ":1"
 	}
 	realredis.Await(t, "the last master has the entry", func() bool { return stores(servers[2]) })
 	restart(t, c, servers[:2]...)

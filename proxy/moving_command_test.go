@@ -51,6 +51,11 @@ func TestForcedMoveListsWhatItHasOverridden(t *testing.T) {
 			t.Errorf("got %q, want %q", reply, want)
 		}
 	}
+	for _, advice := range []string{"Restart the proxies", "repeat this command", "append FORCE"} {
+		if strings.Contains(reply, advice) {
+			t.Errorf("got %q, want it without %q", reply, advice)
+		}
+	}
 }
 
 func TestBackendMemoryMattersOnlyIfKeysArrive(t *testing.T) {

@@ -3,6 +3,8 @@ package carry
 import (
 	"fmt"
 	"time"
+
+	"redlock-proxy/proxy/internal/migrate/movable"
 )
 
 const (
@@ -25,41 +27,44 @@ type heldLock struct {
 	ttl time.Duration // at the time of the call
 }
 
-// LongWait describes a script whose lock could expire while it waits for its keys, or returns "".
+// LongWait describes a script whose lock could expire while it waits for its keys, if there is one.
 // The ages of the calls must be current.
-func (k *Check) LongWait(w Waits) (string, error) {
+func (k *Check) LongWait(w Waits) (movable.Risk, error) {
 	shortest, err := k.shortestLocks(w.Calls)
 	if err != nil {
-		return "", err
+		return movable.Risk{}, err
 	}
 	for db, keys := range k.keys {
 		lock, held := shortest[db]
 		var scan time.Duration
 		if held {
 			if scan, err = k.timeScan(db); err != nil {
-				return "", err
+				return movable.Risk{}, err
 			}
 		}
 		if ttlPerWait*scan > lock.ttl {
-			return fmt.Sprintf("the script %.40s computes its key names, so its calls would wait about %v for a scan of database %d, "+
-				"which is over a third of its lock's TTL (%v). %s", lock.Script, scan.Round(time.Millisecond), db, lock.ttl.Round(100*time.Millisecond), waitRemedy), nil
+			problem := fmt.Sprintf("the script %.40s computes its key names, so its calls would wait about %v for a scan of database %d, "+
+				"which is over a third of its lock's TTL (%v)", lock.Script, scan.Round(time.Millisecond), db, lock.ttl.Round(100*time.Millisecond))
+			return movable.Risk{Problem: problem, Advice: waitRemedy}, nil
 		}
-		if risk := manyKeys(keys, w.Prefixes, lock.ttl/ttlPerWait-scan); risk != "" {
+		if risk := manyKeys(keys, w.Prefixes, lock.ttl/ttlPerWait-scan); !risk.IsZero() {
 			return risk, nil
 		}
 	}
-	return "", nil
+	return movable.Risk{}, nil
 }
 
-// manyKeys describes a script whose keys may not move within the spare time, or returns "".
-func manyKeys(keys []string, prefixes []Prefix, spare time.Duration) string {
+// manyKeys describes a script whose keys may not move within the spare time, if there is one.
+func manyKeys(keys []string, prefixes []Prefix, spare time.Duration) movable.Risk {
 	for _, p := range prefixes {
 		if n := len(startingWith(keys, string(p.Text))); n > max(maxAwaited, int(spare/timePerKey)) {
-			return fmt.Sprintf("the script %.40s computes its key names, so its calls could wait until the %d keys that match %q have moved. "+
-				"Append FORCE after pausing its clients, or if its locks can wait that long for a renewal", p.Script, n, string(p.Text)+"*")
+			return movable.Risk{
+				Problem: fmt.Sprintf("the script %.40s computes its key names, so its calls could wait until the %d keys that match %q have moved", p.Script, n, string(p.Text)+"*"),
+				Advice:  "Append FORCE after pausing its clients, or if its locks can wait that long for a renewal",
+			}
 		}
 	}
-	return ""
+	return movable.Risk{}
 }
 
 // timeScan does the work that a script would wait for.

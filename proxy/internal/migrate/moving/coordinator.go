@@ -32,7 +32,7 @@ type job struct {
 	// These are set before done is closed.
 	err        error
 	already    bool     // the locks were at the destination
-	overridden []string // the risks that force has accepted
+	overridden []string // the problems of the risks that force has accepted
 	endedIn    *Term
 }
 

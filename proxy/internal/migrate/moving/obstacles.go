@@ -8,6 +8,7 @@ import (
 
 	"redlock-proxy/proxy/internal/data"
 	"redlock-proxy/proxy/internal/migrate/carry"
+	"redlock-proxy/proxy/internal/migrate/movable"
 	"redlock-proxy/proxy/internal/migrate/roster"
 	"redlock-proxy/redlock/membership"
 )
@@ -35,12 +36,15 @@ func (m *Moves) checkMove(ctx context.Context, t *Term, j *job, order carry.Orde
 	if len(risks) > 0 && !j.force {
 		return errors.New(joinRisks(risks))
 	}
-	j.overridden = risks
+	j.overridden = nil // of an earlier attempt
+	for _, risk := range risks {
+		j.overridden = append(j.overridden, risk.Problem)
+	}
 	return nil
 }
 
 // findRisks returns the risks of a move, or its first obstacle as an error.
-func (m *Moves) findRisks(ctx context.Context, t *Term, to membership.Phase, order carry.Order) ([]string, error) {
+func (m *Moves) findRisks(ctx context.Context, t *Term, to membership.Phase, order carry.Order) ([]movable.Risk, error) {
 	check, err := m.coordinator.Check(ctx, t.Phase, to, order)
 	if err != nil {
 		return nil, err
@@ -62,18 +66,18 @@ func (m *Moves) findRisks(ctx context.Context, t *Term, to membership.Phase, ord
 		return nil, err
 	}
 	if proxies.silent {
-		risks = append(risks, "a proxy does not answer. Wait for it, or append FORCE if none of its clients is in REDLOCK KEEP")
+		risks = append(risks, movable.Risk{Problem: "a proxy does not answer", Advice: "Wait for it, or append FORCE if none of its clients is in REDLOCK KEEP"})
 	}
 	risks = append(risks, check.Risks(proxies.restricted)...)
-	return slices.DeleteFunc(risks, func(risk string) bool { return risk == "" }), nil
+	return slices.DeleteFunc(risks, movable.Risk.IsZero), nil
 }
 
-// uncheckedRisk describes the failure of a check for a risk, or returns "" for a nil error.
-func uncheckedRisk(err error) string {
+// uncheckedRisk describes the failure of a check for a risk, or returns no risk for a nil error.
+func uncheckedRisk(err error) movable.Risk {
 	if err == nil {
-		return ""
+		return movable.Risk{}
 	}
-	return "a check has failed (" + err.Error() + "). Repeat this command, or append FORCE"
+	return movable.Risk{Problem: "a check has failed (" + err.Error() + ")", Advice: "Repeat this command, or append FORCE"}
 }
 
 // readiness is what a proxy tells the others before keys are carried.

@@ -206,7 +206,10 @@ func (r *round) asksAgain(t *tally, over bool, do *actions) bool {
 		return false
 	case r.resending, pendingVotesMaySuffice:
 		return true
-	case !r.hasTimeFor(pause):
+	case r.hasTimeFor(pause):
+	case r.countVotes(r.isUnasked) > 0:
+		pause = 0 // it would fail without their traces
+	default:
 		return t.pending > 0
 	}
 	r.tracing.asked, r.resending = true, true

@@ -83,7 +83,7 @@ type grantLog struct {
 	stale       membership.Bitset // of recopied: a witness of that copy had executed the release since it was read
 	stalePinned membership.Bitset // of stale: a client has read the copy since, or its expiry has changed
 
-	asked, askedAgain membership.Bitset // were sent a delete, and more than one
+	asked, askedAgain membership.Bitset // were sent a delete, and another after a pause
 
 	releases []*simMessage // the executed calls of a client's release
 	removals []*simMessage // those that deleted a copy
@@ -124,10 +124,18 @@ func (s *sim) deletesGrant(c *redlock.Call) bool {
 func (l *simLink) noteDelete(c *redlock.Call) {
 	if t := c.Table; l.s.deletesGrant(c) {
 		l.s.end.noteGrant(t, t.ID, func(log *grantLog) {
-			log.askedAgain |= log.asked & (1 << l.index)
+			if !log.asksWithoutPause(c, l.s.now) {
+				log.askedAgain |= log.asked & (1 << l.index)
+			}
 			log.asked.Set(l.index)
 		})
 	}
+}
+
+// asksWithoutPause reports whether a call is the request for a trace that a proxy sends as soon as it
+// has its answers, because it has no time to wait for a late acquire.
+func (log *grantLog) asksWithoutPause(c *redlock.Call, now time.Duration) bool {
+	return c.TraceOp == redlock.AskTrace && slices.ContainsFunc(log.releases, func(g *simMessage) bool { return g.heardAt == now })
 }
 
 // observeGrant follows a call on a master.

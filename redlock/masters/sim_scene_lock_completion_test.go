@@ -222,3 +222,30 @@ func TestSimulatedVouchingRules(t *testing.T) {
 func TestSimulatedVouchingWaitsForASlowWitness(t *testing.T) {
 	checkSeeds(t, 4, keyspaceScene(frozenGrantReleased(0, 45)))
 }
+
+// releaseAfterSlowWrite releases a bare majority through some proxy, after m0 has gone away. A slow
+// write has just made that proxy expect no time for a second call.
+func releaseAfterSlowWrite(proxy int, away func(*episode)) func(*episode) {
+	return func(e *episode) {
+		e.healthyFrom = millis(never)
+		e.masters[2].set(e.key, []byte("rival"), 5000)
+		e.succeeds(0, 0, "the acquire", lockSwap(e.key, "a"))
+		e.at(10, func() { e.delayAnswers(proxy, 600, 0, 1, 2) })
+		e.succeeds(11, proxy, "the slow write", lockSwap("other", "a"))
+		e.at(620, func() { away(e) })
+		e.succeeds(621, proxy, "the release", unlockSwap(e.key, "a"))
+	}
+}
+
+func TestSimulatedReleaseAsksForTracesAfterASlowWrite(t *testing.T) {
+	for name, away := range map[string]func(*episode){
+		"hangs": func(e *episode) { e.stallMasters(millis(never), 0) },
+		"stops": func(e *episode) { e.masters[0].vanish() },
+	} {
+		for proxy := range 2 {
+			t.Run(fmt.Sprintf("master %s, proxy %d", name, proxy), func(t *testing.T) {
+				checkSeeds(t, 2, keyspaceScene(releaseAfterSlowWrite(proxy, away)))
+			})
+		}
+	}
+}

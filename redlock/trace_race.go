@@ -75,7 +75,8 @@ func (c *traceTally) addRival(trace Trace) {
 func (r *round) provesWin(trace Trace) bool {
 	reachedFirst := r.countVotes(func(i int) bool {
 		other := r.traceAt(i)
-		return r.isVoter(i) && other.By() == trace.By() && other.Kind().isOriginal()
+		isOriginal := other.Kind().isOriginal() || r.o.q.off.Original
+		return r.isVoter(i) && other.By() == trace.By() && isOriginal
 	})
 	return trace.Kind() == TraceWon || reachedFirst >= r.voters.Need()
 }
@@ -85,23 +86,25 @@ func (r *round) standing() standing {
 	if !r.isTraced() {
 		return alone
 	}
-	c, need := r.countTraces(), r.voters.Need()
+	c, need, off := r.countTraces(), r.voters.Need(), &r.o.q.off
+	hasQuorum := c.mine >= need || off.Majority
+	mayHaveQuorum := c.possible >= need && !off.Stays
 	switch {
 	case r.tracing.led: // a repetition no longer shows the rival
 		return leads
-	case c.beaten, r.o.conceded:
+	case c.beaten && !off.Beaten, r.o.conceded:
 		return loses
-	case r.needsUnaskedTraces(&c):
+	case r.needsUnaskedTraces(&c) && !off.Asked:
 		return mustAsk
-	case !c.rivalled:
+	case !c.rivalled && !off.Fallback:
 		return alone
-	case c.mine >= need && r.countVotes(r.mayHaveTracedCopy) < need:
+	case hasQuorum && r.countVotes(r.mayHaveTracedCopy) < need && !off.Fallback:
 		return alone // a proxy of release 0.12.0 has removed copies without a trace
-	case c.mine >= need && c.removed > 0:
+	case hasQuorum && c.removed > 0:
 		return leads
 	case c.removed+c.unheard == 0:
 		return loses // it has removed no copy
-	case c.possible < need && c.heir > r.tracing.Deleter:
+	case !mayHaveQuorum && c.heir > r.tracing.Deleter:
 		return loses
 	}
 	return mustAsk
@@ -178,7 +181,7 @@ func (r *round) lose(t *tally, result ruling, do *actions) bool {
 	if result == denied && r.followsAcquire() {
 		return false
 	}
-	if t.several {
+	if t.several && !r.o.q.off.Conceded {
 		return r.concede(t, result, do)
 	}
 	r.close(do)
@@ -220,7 +223,7 @@ func (r *round) asksAgain(t *tally, over bool, do *actions) bool {
 
 // giveWay hands the round's traces to the highest rival. The operation must not count them afterwards.
 func (r *round) giveWay(do *actions) {
-	if !r.isTraced() {
+	if !r.isTraced() || r.o.q.off.GiveWay {
 		return
 	}
 	c, tracer := r.countTraces(), r.tracing.Tracer

@@ -51,7 +51,7 @@ func (r *round) meetsConditions(i int) bool {
 // false if it has.
 func (r *round) finishSeveral(t *tally, over bool, do *actions) bool {
 	done := func(i int) bool { return r.meetsConditions(i) && (r.votes[i].Applied || !r.holdsToken(i)) }
-	if r.countVotes(done) >= t.need {
+	if r.countVotes(done) >= t.need || r.o.q.off.Remaining {
 		return false
 	}
 	mayFinish := r.countVotes(r.meetsConditions) >= t.need && !r.cleared && !r.table.timed()

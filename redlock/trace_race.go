@@ -42,6 +42,8 @@ func (r *round) countTraces() (c traceTally) {
 		case r.isUnheard(i) || earlierTryMayHaveRun:
 			c.unheard++
 			c.possible++
+		case a.Status != Answered && r.tracing.taken.Has(i):
+			c.possible++ // a rival may count that trace towards this deleter's quorum
 		case trace.By() == 0:
 		case trace.By() == r.tracing.Deleter:
 			c.addOwn(trace.Kind(), a.Votes)
@@ -126,6 +128,14 @@ func (r *round) isUnasked(i int) bool {
 		return false
 	}
 	return !r.sawTarget(i, r.table.TracedKey())
+}
+
+// askForTrace prepares the call to master i for being sent again, which discards its answer.
+func (r *round) askForTrace(i int) {
+	if r.traceAt(i).By() == r.tracing.Deleter {
+		r.tracing.taken.Set(i)
+	}
+	r.calls[i].TraceOp = AskTrace
 }
 
 // mayHaveTracedCopy reports whether master i may have lost a copy to a delete that leaves traces.

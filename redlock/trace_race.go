@@ -98,6 +98,8 @@ func (r *round) standing() standing {
 		return loses
 	case r.needsUnaskedTraces(&c) && !off.Asked:
 		return mustAsk
+	case c.mine >= need && c.removed > 0 && r.isSkippedByCopies():
+		return leads
 	case !c.rivalled && !off.Fallback:
 		return alone
 	case hasQuorum && r.countVotes(r.mayHaveTracedCopy) < need && !off.Fallback:

@@ -47,6 +47,17 @@ func (r *round) meetsConditions(i int) bool {
 	return r.counts(i) && (r.votes[i].Applied || !r.table.anyKey(differs))
 }
 
+// isSkippedByCopies reports whether a quorum had each key of a release as expected, but no quorum had
+// all of them. The release has then taken effect on too few masters, although it found its grants.
+func (r *round) isSkippedByCopies() bool {
+	need := r.voters.Need()
+	lacksQuorum := func(k int) bool {
+		p := r.table.Part(k)
+		return r.countVotes(func(i int) bool { return r.counts(i) && (r.votes[i].Applied || p.expects(r.saw(i, k))) }) < need
+	}
+	return len(r.table.And) > 0 && r.deletedCopies() < need && !r.table.anyKey(lacksQuorum)
+}
+
 // finishSeveral handles a release that leads a race, but has not taken effect on a quorum. It reports
 // false if it has.
 func (r *round) finishSeveral(t *tally, over bool, do *actions) bool {
@@ -58,7 +69,7 @@ func (r *round) finishSeveral(t *tally, over bool, do *actions) bool {
 	switch {
 	case !over && (r.resending || t.pending > 0 && !mayFinish):
 	case !over && mayFinish:
-		r.tracing.asked = true
+		r.tracing.asked, r.tracing.led = true, true
 		r.deleteSkipped(do)
 	default:
 		r.close(do)

@@ -195,7 +195,8 @@ func hostFailsInDiscard(e *episode) {
 	e.on(0).mustApply(0, both(lockSwap(e.key, "a")))
 	e.at(22, func() { e.proxies[0].keys.Do(scriptTask("STRLEN " + e.key)) })
 	e.at(20, func() {
-		e.delayAnswers(1, 10, 0, 1, 2) // the key is frozen between the release's two rounds
+		e.delayAnswers(1, 10, 0, 1, 2)                  // the key is frozen between the release's two rounds
+		e.at(9, func() { e.delayAnswers(1, never, 2) }) // so the release may have taken effect there
 		e.on(1).swap("release", both(unlockSwap(e.key, "a")), func(redlock.Outcome, bool) {})
 		e.once(func() bool { return e.one.attempts[second][0].discarded&0b11 != 0 }, func() {
 			e.one.proxy = e.proxies[1]

@@ -256,7 +256,7 @@ func TestSimulatedTokenRules(t *testing.T) {
 		off rules.Off
 		run keyspaceSchedule
 	}{
-		"Claim":         {rules.Off{Claim: true}, keyspaceRaces(tokenWorkload, (*keyspaceSim).delays)},
+		"Claim":         {rules.Off{Claim: true, Traced: true}, keyspaceRaces(tokenWorkload, (*keyspaceSim).delays)},
 		"Behind":        {rules.Off{Behind: true}, keyspaceScene(releasesBehindSet)},
 		"Outrun":        {rules.Off{Outrun: true}, keyspaceScene(claimRetriedAfterRival)},
 		"Census":        {rules.Off{Census: true}, claimInOutage("k", stops)},

@@ -221,6 +221,10 @@ const (
 	// A proxy in one zone needed the vote of the other, or vouched for a lock that was released there.
 	DividedZones Failure = "divided zones" // avoided by consensus: simulated
 
+	// PresumedRelease: frozen masters skipped a release of several keys, so it got no traces there. It answered 1,
+	// as the holder of a lock must, although it had raced with another delete that did so too.
+	PresumedRelease Failure = "presumed release" // avoided by consensus: reasoned
+
 	// YieldedGrant: an attempt denied another acquire, and then gave way, because its proxy had not
 	// received or had revoked one of its votes. The denied client then read the lock as free.
 	YieldedGrant Failure = "yielded grant" // avoided by consensus: simulated

@@ -40,7 +40,7 @@ func (d *database) watchForeign(ctx context.Context) {
 // readForeign returns nil if there is no note.
 func (d *database) readForeign(ctx context.Context) (n *foreignNote) {
 	r := d.reconciler.roster()
-	if r.keyCount() == 0 {
+	if r.isEmpty() {
 		return nil
 	}
 	text, err := r.peers[0].IO().Note(ctx, foreignKey(d.reconciler.config.Name))

@@ -1,10 +1,26 @@
--- Samples the database. Returns how many client keys it saw, and how many of them have a
--- companion.
-local companions = {}
-for _, key in ipairs(call('SCAN', '0', 'COUNT', '200')[2]) do
-  if string.sub(key, 1, #own) ~= own then
-    companions[#companions + 1] = companion .. key
+-- Samples the database. Traces can be nearly all of its keys, so it reads further pages to find others.
+--
+-- ARGV[1] codec.TracePrefix  ARGV[2] redlock.TracePeriod in milliseconds
+-- ARGV[3] the time up to which earlier samples have counted the traces that expire
+--
+-- Returns the fields of a sample: see census.go. Every trace that expires in the present period
+-- was written before it, so one count per period finds them all.
+local prefix, period, counted = own .. ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3])
+local through = (math.floor(call('TIME')[1] * 1000 / period) + 1) * period
+local companions, seen, traces, expiring, cursor = {}, 0, 0, 0, '0'
+for _ = 1, 5 do
+  local page = call('SCAN', cursor, 'COUNT', '200')
+  for _, key in ipairs(page[2]) do
+    if string.sub(key, 1, #prefix) == prefix then
+      traces = traces + 1
+      local ends = through > counted and call('PEXPIRETIME', key)
+      if ends and counted < ends and ends <= through then expiring = expiring + 1 end
+    elseif string.sub(key, 1, #own) ~= own then
+      companions[#companions + 1] = companion .. key
+    end
   end
+  cursor, seen = page[1], seen + #page[2]
+  if cursor == '0' or seen - traces >= 150 then break end
 end
-if #companions == 0 then return {0, 0} end
-return {#companions, call('EXISTS', unpack(companions))}
+local tagged = companions[1] and call('EXISTS', unpack(companions)) or 0
+return {seen, #companions, tagged, traces, expiring, through, cursor == '0' and 1 or 0}

@@ -28,6 +28,15 @@ func (r roster) keyCount() (keys int64) {
 	return keys
 }
 
+// isEmpty reports whether the database had no client keys at the last inspection. An estimate of 0
+// does not prove that, because a sample can miss a few keys among many traces.
+func (r roster) isEmpty() bool {
+	return !slices.ContainsFunc(r.peers, func(p peer) bool {
+		s := p.u.snapshot()
+		return s.keys > 0 || s.unseen
+	})
+}
+
 // settleTime is about how long the signal takes once no member is missing.
 func (r roster) settleTime() time.Duration {
 	return noteLife + 2*verifyPeriod + time.Duration(r.keyCount())*usualPace

@@ -30,7 +30,8 @@ end
 
 local function postpone(key, by)
   if begins(key, own) then
-    if key == own .. 'horizon' or key == own .. 'measured' or begins(key, own .. 'fence:') then extend(key, by) end
+    local isWatermark = key == own .. 'horizon' or key == own .. 'measured'
+    if isWatermark or begins(key, own .. 'fence:') or begins(key, own .. 'trace:') then extend(key, by) end
     return
   end
   local kind = try('TYPE', key).ok -- the ACL may hide other programs' keys

@@ -44,7 +44,7 @@ if #KEYS > 1 then
     local frozen = kind == 2 and token and try('HMGET', key, 'promised', 'copy', 'tag', 'ends')
     if frozen and frozen[1] and frozen[2] == token and (tonumber(frozen[4] or 0) or 0) >= now() then
       s.id = string.match(frozen[3] or '0', '^%d*')
-      s.isTarget = matches(id, s.id)
+      s.isTarget = s.id == id -- the proxy cannot tell a frozen copy without an ID from none
     end
     s.isTarget = s.isTarget or token and holds(s, token, id)
     answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''

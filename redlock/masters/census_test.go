@@ -46,6 +46,7 @@ func TestTracesAreNotCountedAsKeysOnRedis(t *testing.T) {
 			server := realredis.Run(t)
 			c, client := openCluster(t, server), clientOf(t, server)
 			awaitVoters(t, c, "1", "")
+			do(t, client, "SET", readyKey, "no")
 			plantKeys(t, client, tracePrefix, tt.traces)
 			plantKeys(t, client, codec.CompanionKey("redlock", "lock"), tt.locks)
 			plantKeys(t, client, "lock", tt.locks)
@@ -85,7 +86,7 @@ func TestSampleReportsEachExpiringTraceOnceOnRedis(t *testing.T) {
 	do(t, client, "SET", "lock", "", "PXAT", fmt.Sprint(century))
 	for through, want := range map[int64]int64{0: 2, century - 1: 1, century: 0} {
 		reply, _ := do(t, client, "EVAL", codec.WithGrants("redlock", sampleScript), "0",
-			codec.TracePrefix, fmt.Sprint(century), fmt.Sprint(through)).AsIntSlice()
+			membership.OwnKeys, codec.TracePrefix, fmt.Sprint(century), fmt.Sprint(through)).AsIntSlice()
 		if got := parseSample(reply); got.expiring != want || got.through != century {
 			t.Errorf("after %d: got %+v, want %d expiring traces", through, got, want)
 		}

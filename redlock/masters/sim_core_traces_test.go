@@ -17,6 +17,7 @@ type traceModel map[uint64][]storedTrace
 type storedTrace struct {
 	trace                redlock.Trace
 	written, recent, end int64 // it is recent before recent, and gone from end on
+	long                 bool  // it lasts in the log "long"
 }
 
 // apply runs a call at the time now. applyTable is the effect of its table on the store.
@@ -90,7 +91,7 @@ func (m traceModel) give(now int64, name uint64, by *redlock.Tracer) {
 func (m traceModel) leave(now int64, name uint64, trace redlock.Trace, by *redlock.Tracer) redlock.Trace {
 	period := redlock.TracePeriod.Milliseconds()
 	recent := (now/period + 2) * period
-	m[name] = append(m[name], storedTrace{trace, now, recent, max(recent, now+by.Lasts.Milliseconds())})
+	m[name] = append(m[name], storedTrace{trace, now, recent, max(recent, now+by.Lasts.Milliseconds()), by.Lasts >= redlock.LongTrace})
 	return trace
 }
 
@@ -102,14 +103,19 @@ func (m traceModel) recent(now int64, name uint64) redlock.Trace {
 	return 0
 }
 
-// taken returns the last trace that has a deleter.
-func (m traceModel) taken(now int64, name uint64) redlock.Trace {
+// taken returns the last trace that has a deleter. A master cannot order the entries of its two
+// lasting logs, so a long trace hides a later one that is brief and no longer recent.
+func (m traceModel) taken(now int64, name uint64) (brief redlock.Trace) {
 	for _, x := range slices.Backward(m[name]) {
-		if now < x.end && x.trace.By() != 0 {
+		switch {
+		case now >= x.end || x.trace.By() == 0:
+		case now < x.recent || x.long:
 			return x.trace
+		case brief == 0:
+			brief = x.trace
 		}
 	}
-	return 0
+	return brief
 }
 
 func (m traceModel) isMarked(now int64, name uint64) bool {

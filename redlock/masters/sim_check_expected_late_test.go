@@ -76,7 +76,7 @@ type grantLog struct {
 	stored    membership.Bitset // executed the acquire
 	passed    membership.Bitset // executed a delete
 	overtaken membership.Bitset // executed the release before the acquire
-	recopied  membership.Bitset // executed the release before a copy from repair
+	recopied  membership.Bitset // executed the release before a copy from repair, which no trace could refuse
 
 	resynced membership.Bitset // had lost data, and got a copy from a resync
 
@@ -158,11 +158,18 @@ func (s *sim) observeGrant(g *simMessage, v *verdict) {
 			}
 			if late && round {
 				log.overtaken.Set(master)
-			} else if late {
+			} else if late && log.letsCopyPass(g) {
 				log.recopied.Set(master)
 			}
 		})
 	}
+}
+
+// letsCopyPass reports whether no release on the master of a copy had to leave a trace that refuses it.
+func (log *grantLog) letsCopyPass(g *simMessage) bool {
+	return !slices.ContainsFunc(log.releases, func(release *simMessage) bool {
+		return release.link.index == g.link.index && !g.mayEvadeTrace(release)
+	})
 }
 
 // grantedAfterRelease reports whether a held grant owes its quorum to two kinds of masters: those that
@@ -209,8 +216,21 @@ func repairCrossesMissedRelease(s *sim) {
 }
 
 func TestSimulatedStuckCopy(t *testing.T) {
-	s := runChecked(repairCrossesMissedRelease)
-	wantOnlyFailure(t, s, expected.StuckCopy)
+	wantFailureOnlyBesideOldPeer(t, repairCrossesMissedRelease, expected.StuckCopy)
+}
+
+// wantFailureOnlyBesideOldPeer runs a scene in which proxy 1 copies a lock that proxy 0 has released.
+// It must fail if either is of release 0.12.0, and be a violation if a new proxy ignores the trace.
+func wantFailureOnlyBesideOldPeer(t *testing.T, scene func(*sim), f expected.Failure) {
+	t.Helper()
+	wantNoFailure(t, runChecked(scene))
+	wantOnlyFailure(t, runChecked(scene, 0), f)
+	wantOnlyFailure(t, runChecked(scene, 1), f)
+	unheeded := runSeed(1, func(c *simConfig) {
+		c.stage(func(s *sim) { scene(s); s.cfg.converges = true })
+		c.off.Heeded = true
+	})
+	wantViolation(t, unheeded, "which nobody holds")
 }
 
 // releaseBeforeLateGrant has the acquire reach m0 after its release, which never reaches m2.

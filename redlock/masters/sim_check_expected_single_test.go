@@ -31,7 +31,7 @@ type attemptLog struct {
 	discarded membership.Bitset // of those, masters that skipped it and deleted the copy later
 	passedAt  time.Duration     // when it reached the last of them
 	shownAt   time.Duration     // when a command last read or extended a copy on probation
-	recopied  bool              // one of those got a copy afterwards
+	recopied  bool              // one of those got a copy afterwards, which no trace could refuse
 
 	refusedAt   time.Duration // when a rival's copy last kept an offer out
 	probation   time.Duration // until when a master that had shut it out has it on probation
@@ -103,7 +103,8 @@ func (a *attemptLog) offered(g *simMessage, found redlock.Kind, v *verdict) {
 	master := g.link.index
 	switch _, round := g.call.Round(); {
 	case v.applied && found == redlock.Absent:
-		a.recopied = a.recopied || !round && a.passed.Has(master)
+		log := g.link.s.end.grants[grantAt{a.key, a.id}]
+		a.recopied = a.recopied || !round && a.passed.Has(master) && log.letsCopyPass(g)
 		if a.stored.Set(master); round {
 			a.granted.Set(master)
 			a.messages = append(a.messages, g)

@@ -49,15 +49,15 @@ func (s *sim) repairedFromStaleRead(key string, id redlock.GrantID) bool {
 }
 
 func TestSimulatedStaleRepair(t *testing.T) {
-	s := runChecked(func(s *sim) {
+	scene := func(s *sim) {
 		repairLearnsLateOfMissedRelease(s)
 		s.try(2120, 1, readSwap([]byte("a")))
-	})
-	wantOnlyFailure(t, s, expected.StaleRepair)
+	}
+	wantFailureOnlyBesideOldPeer(t, scene, expected.StaleRepair)
 }
 
 func TestSimulatedStaleCopyIsTakenBackWithoutAPin(t *testing.T) {
-	s := runChecked(repairLearnsLateOfMissedRelease)
+	s := runChecked(repairLearnsLateOfMissedRelease, 0)
 	wantViolation(t, s, "")
 	var stale int
 	for _, log := range s.end.grants {

@@ -77,10 +77,12 @@ func (mode consensusMode) oneFaultSchedule(fault func(*oneFault), workloads ...f
 	}
 }
 
-func newOneFault(seed uint64, off rules.Off) *oneFault { return consensusByFlag.newOneFault(seed, off) }
+func newOneFault(seed uint64, off rules.Off, old ...int) *oneFault {
+	return consensusByFlag.newOneFault(seed, off, old...)
+}
 
-func (mode consensusMode) newOneFault(seed uint64, off rules.Off) *oneFault {
-	cfg := simConfig{masters: []int{3, 3, 5, 3}[seed%4], proxies: 2 + int(seed%3)/2, changes: true, calm: true, converges: true, consensus: mode, off: off}
+func (mode consensusMode) newOneFault(seed uint64, off rules.Off, old ...int) *oneFault {
+	cfg := simConfig{masters: []int{3, 3, 5, 3}[seed%4], proxies: 2 + int(seed%3)/2, changes: true, calm: true, converges: true, consensus: mode, off: off, old: old}
 	f := &oneFault{keyspaceSim: newKeyspaceSim(seed, cfg), unclear: map[string][]*simMessage{}, attempts: map[string][]*attemptLog{}, shortLeases: map[string]bool{}, counted: map[string]bool{}}
 	f.one, f.harmLog = f, newHarmLog()
 	farthest := []float64{1, 1, 2, 8}[f.rand.IntN(4)]

@@ -149,16 +149,23 @@ func TestSimulationOfCompletionsCatches(t *testing.T) {
 		"release asks once":       func(c *simConfig) { c.stage(releaseMeetsRival); c.off.Recheck = true },
 		"release before acquire":  func(c *simConfig) { c.stage(releaseMeetsRivalWithoutLink); c.off.Repeated = true },
 		"loser makes no room":     func(c *simConfig) { c.stage(loserStays(20)); c.off.Room = true },
-		"witnesses ignored":       func(c *simConfig) { c.stage(releaseBeforeRead); c.off.Witnessed = true },
-		"offer after own release": func(c *simConfig) { c.stage(releaseAfterRead); c.off.Ordered = true },
-		"late offer accepted":     func(c *simConfig) { c.stage(releaseOvertakesOffer(300)); c.off.Brief = true },
-		"release not repeated":    func(c *simConfig) { c.stage(releaseOvertakesOffer(17)); c.off.Repeated = true },
+		"witnesses ignored":       func(c *simConfig) { c.stage(releaseBeforeRead); c.off.Witnessed, c.old = true, oldPeers{1} },
+		"offer after own release": func(c *simConfig) { c.stage(releaseAfterRead); c.off.Ordered, c.withoutIDs = true, true },
+		"late offer accepted":     func(c *simConfig) { c.stage(releaseOvertakesOffer(300)); c.off.Brief, c.withoutIDs = true, true },
+		"release not repeated":    func(c *simConfig) { c.stage(releaseOvertakesOffer(60)); c.off.Repeated, c.old = true, oldPeers{0} },
 		"one of two keys left":    func(c *simConfig) { c.stage(pairHalfCompleted); c.off.Overtaken, c.several = true, true },
 		"loser freezes the key": func(c *simConfig) {
 			c.stage(loserLeavesFirst)
 			c.off.Cleared = true
 		},
 	})
+}
+
+// The offer of a proxy that ignores traces arrives before the release asks for one, or after that.
+func TestSimulatedReleaseRemovesTheOfferOfAnOldPeer(t *testing.T) {
+	for _, delay := range []int{17, 60, 300} {
+		play(t, 1, func(c *simConfig) { c.stage(releaseOvertakesOffer(delay)); c.old = oldPeers{0} })
+	}
 }
 
 func TestSimulatedOfferFollowsAnExpire(t *testing.T) {

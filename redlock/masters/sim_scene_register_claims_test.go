@@ -257,7 +257,7 @@ func TestSimulatedTokenRules(t *testing.T) {
 		run keyspaceSchedule
 	}{
 		"Claim":         {rules.Off{Claim: true, Traced: true}, keyspaceRaces(tokenWorkload, (*keyspaceSim).delays)},
-		"Behind":        {rules.Off{Behind: true}, keyspaceScene(releasesBehindSet)},
+		"Behind":        {rules.Off{Behind: true}, keyspaceScene(releasesBehindSet, 0)},
 		"Outrun":        {rules.Off{Outrun: true}, keyspaceScene(claimRetriedAfterRival)},
 		"Census":        {rules.Off{Census: true}, claimInOutage("k", stops)},
 		"Census/tagged": {rules.Off{Census: true}, claimInOutage("{t}k", stops)},
@@ -268,6 +268,10 @@ func TestSimulatedTokenRules(t *testing.T) {
 			report(t, seed, tt.run(seed, rules.Off{}))
 		})
 	}
+}
+
+func TestSimulatedReleasesBehindASetHaveOneWinner(t *testing.T) {
+	checkSeeds(t, 4, keyspaceScene(releasesBehindSet))
 }
 
 func TestRoundsOfLocksAndTokens(t *testing.T) {

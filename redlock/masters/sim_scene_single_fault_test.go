@@ -12,9 +12,10 @@ import (
 // This file has the scenes of the single-fault simulation. The first ones reproduce its expected failures.
 
 // stagedFault returns a single-fault schedule on three nearby masters, in which a scene takes m2 away.
-func stagedFault(scene func(*episode)) keyspaceSchedule {
+// The proxies in the slots old are of release 0.12.0.
+func stagedFault(scene func(*episode), old ...int) keyspaceSchedule {
 	return func(seed uint64, off rules.Off) *sim {
-		f := newOneFault(4*seed, off)
+		f := newOneFault(4*seed, off, old...)
 		f.master, f.begins, f.isStaged = f.masters[2], f.now, true
 		clear(f.apart[:])
 		f.begin(scene)
@@ -120,7 +121,7 @@ func TestSimulatedReleasedTokenDoesNotReappear(t *testing.T) {
 		"extend of two keys":     func(key string) redlock.Swap { return withFreeKey(extendSwap(key, "a")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			scene := stagedFault(func(e *episode) {
+			scene := func(e *episode) {
 				repairCrossesRelease(e, func() {
 					e.on(1).swap(name, command(e.key), func(out redlock.Outcome, ok bool) {
 						if !ok || out.State.Kind != redlock.Absent {
@@ -128,19 +129,41 @@ func TestSimulatedReleasedTokenDoesNotReappear(t *testing.T) {
 						}
 					})
 				})
-			})
-			if c := runSchedules(t, 4, func(seed uint64) *sim { return scene(seed, rules.Off{}) }); len(c.failures) > 0 {
-				t.Errorf("got %v, want no failure", c.failures)
 			}
-			wantViolation(t, scene(1, rules.Off{Doubted: true}), "a command has found the released lock")
+			besideOldPeer := stagedFault(scene, 0)
+			checkNoFailure(t, stagedFault(scene))
+			checkNoFailure(t, besideOldPeer)
+			wantViolation(t, besideOldPeer(1, rules.Off{Doubted: true}), "a command has found the released lock")
 		})
+	}
+}
+
+// checkNoFailure runs a few schedules with all rules, and accepts no expected failure.
+func checkNoFailure(t *testing.T, run keyspaceSchedule) {
+	t.Helper()
+	if c := runSchedules(t, 4, func(seed uint64) *sim { return run(seed, rules.Off{}) }); len(c.failures) > 0 {
+		t.Errorf("got %v, want no failure", c.failures)
 	}
 }
 
 // A read that has heard every master in time is no late copy.
 func TestLateCopyNeedsAMissingAnswer(t *testing.T) {
-	scene := stagedFault(func(e *episode) { repairCrossesRelease(e, func() { e.on(1).checkFree(e.key) }) })
+	scene := stagedFault(func(e *episode) { repairCrossesRelease(e, func() { e.on(1).checkFree(e.key) }) }, 0)
 	wantViolation(t, scene(1, rules.Off{Doubted: true}), "is locked without a holder")
+}
+
+// Beside a peer of release 0.12.0, these scenes give a late copy and a stuck copy.
+// If a copy ignores a trace that should refuse it, no check may accept the harm.
+func TestSimulatedTraceKeepsAReleasedLockFree(t *testing.T) {
+	for name, scene := range map[string]func(*episode){
+		"repair":  readMissesRelease,
+		"handoff": handoffAfterDividedRelease(lateWitness),
+	} {
+		t.Run(name, func(t *testing.T) {
+			checkNoFailure(t, stagedFault(scene))
+			wantViolation(t, stagedFault(scene)(1, rules.Off{Heeded: true}), "is locked without a holder")
+		})
+	}
 }
 
 // These are delays of a witness's answer in milliseconds. A handoff waits for only the first.
@@ -173,10 +196,8 @@ func handoffAfterDividedRelease(delay int) func(*episode) {
 }
 
 func TestSimulatedHandoffHearsEveryWitness(t *testing.T) {
-	scene := stagedFault(handoffAfterDividedRelease(distantWitness))
-	if c := runSchedules(t, 4, func(seed uint64) *sim { return scene(seed, rules.Off{}) }); len(c.failures) > 0 {
-		t.Errorf("got %v, want no failure", c.failures)
-	}
+	scene := stagedFault(handoffAfterDividedRelease(distantWitness), 1)
+	checkNoFailure(t, scene)
 	if s := scene(1, rules.Off{Unanimous: true}); s.count.failures[expected.StuckCopy] == 0 {
 		t.Errorf("got %v without the rule, want a stuck copy", s.count.failures)
 	}
@@ -243,8 +264,8 @@ func TestSimulationOfOneFaultCatches(t *testing.T) {
 		expected.DeleteInChange:   oneFaultSchedule(singleFaults["add"], lockWorkload),
 		expected.ShortLease:       oneFaultSchedule(singleFaults["restart empty"], shortLeases),
 		expected.OrphanedDiscard:  stagedFault(hostFailsInDiscard),
-		expected.LateCopy:         stagedFault(readMissesRelease),
-		expected.StuckCopy:        stagedFault(handoffAfterDividedRelease(lateWitness)),
+		expected.LateCopy:         stagedFault(readMissesRelease, 0),
+		expected.StuckCopy:        stagedFault(handoffAfterDividedRelease(lateWitness), 1),
 		expected.LateCompletion:   stagedFault(renewalAfterLateOffer),
 		expected.PinnedContender:  stagedFault(unheardWinner),
 		expected.TiedContender:    racesInHungReplacement(pipelinedRace, 3),

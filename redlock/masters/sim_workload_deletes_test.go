@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -13,8 +12,8 @@ import (
 
 // This file races the deletes of a lock, and counts how many of them answer 1.
 
-// claimWorkload races three deletes of a lock taken with NX, of which at least one and at most one
-// per proxy must answer 1. Half of the time a script moves the key into the register meanwhile.
+// claimWorkload races three deletes of a lock taken with NX, of which exactly one must answer 1.
+// Without traces, one per proxy may. Half of the time a script moves the key into the register meanwhile.
 func claimWorkload(e *episode) {
 	claims := map[int]int{} // by proxy
 	claim := func(next func()) {
@@ -37,10 +36,11 @@ func claimWorkload(e *episode) {
 		})
 	})
 	e.verify = func() {
+		hasTraces := !e.cfg.unique && e.cfg.old == nil
 		switch most := max(claims[0], claims[1]); {
 		case most == 0 && e.deleteWasSplit(e.key, e.proxies[0], 0):
 			e.expectFailure(expected.SplitDelete, e.key)
-		case most != 1:
+		case most != 1, hasTraces && claims[0]+claims[1] != 1:
 			e.fault("%s: deletes that answered 1, by proxy: %v", e.key, claims)
 		}
 	}
@@ -50,11 +50,17 @@ func TestConcurrentDeletesAnswerOneOncePerProxy(t *testing.T) {
 	checkSeeds(t, 8, keyspaceRaces(claimWorkload, nil))
 }
 
+func TestConcurrentDeletesBesideAnOldPeer(t *testing.T) {
+	for slot := range 2 {
+		checkSeeds(t, 32, keyspaceScene(claimWorkload, slot))
+	}
+}
+
 // deleteRaces stores keys with SET NX on all masters that are up, and deletes each through two
 // proxies at once. Exactly one DEL must answer 1.
-func deleteRaces(seed uint64, off rules.Off) *sim {
+func deleteRaces(seed uint64, off rules.Off, old ...int) *sim {
 	n := 2 + int(seed%4)
-	s := newKeyspaceSim(seed, simConfig{masters: n, proxies: 2, calm: true, off: off})
+	s := newKeyspaceSim(seed, simConfig{masters: n, proxies: 2, calm: true, off: off, old: old})
 	for _, m := range s.rand.Perm(n)[:s.rand.IntN((n+1)/2)] {
 		s.masters[m].vanish()
 	}
@@ -88,15 +94,17 @@ func raceDeletes(e *episode) {
 }
 
 func TestSimulationOfRacingDeletes(t *testing.T) {
-	checkSeeds(t, max(*simSchedules/10, 8), deleteRaces)
-	firstViolation(t, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{OneDelete: true}) })
+	n := max(*simSchedules/10, 8)
+	runSchedules(t, n, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{}) })
+	runSchedules(t, n, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{}, 1) })
+	firstViolation(t, func(seed uint64) *sim { return deleteRaces(seed, rules.Off{OneDelete: true}, 1) })
 }
 
-// Each of three proxies is nearest to another master, and deletes the copy there.
-func TestSimulatedSplitDeleteHasNoWinner(t *testing.T) {
+// winnersOfSplitDelete counts the DELs that answer 1 if each of three proxies is nearest to another
+// master, and deletes the copy there.
+func winnersOfSplitDelete(t *testing.T, old ...int) (winners int) {
 	const n = 3
-	var replies []bool
-	s := newKeyspaceSim(1, simConfig{masters: n, proxies: n, calm: true})
+	s := newKeyspaceSim(1, simConfig{masters: n, proxies: n, calm: true, old: old})
 	s.at(3000, func() {
 		s.begin(func(e *episode) {
 			e.mustApply(0, lockSwap(e.key, "code"))
@@ -107,29 +115,48 @@ func TestSimulatedSplitDeleteHasNoWinner(t *testing.T) {
 						e.block(slot, (slot+1)%n, 10)
 						e.block(slot, (slot+2)%n, 10)
 					})
-					e.on(slot).swap("DEL", redlock.Swap{Key: []byte(e.key), Other: redlock.Leaf{Effect: redlock.Delete}}, func(out redlock.Outcome, _ bool) {
-						replies = append(replies, out.Applied)
+					e.on(slot).swap("DEL", redlock.Swap{Key: []byte(e.key), Other: redlock.Leaf{Effect: redlock.Delete}}, func(out redlock.Outcome, ok bool) {
+						if !ok {
+							e.fault("a DEL failed: %v", out.Err)
+						} else if out.Applied {
+							winners++
+						}
 					})
 				})
 			}
 			e.verify = func() { e.want("") }
 		})
 	})
-	if report(t, 1, s.finish(s.now+millis(6000))); len(replies) != n || slices.Contains(replies, true) {
-		t.Errorf("the DELs answered %v; if %q is fixed, delete it", replies, expected.SplitDelete)
+	report(t, 1, s.finish(s.now+millis(6000)))
+	return winners
+}
+
+func TestSimulatedSplitDeleteHasOneWinner(t *testing.T) {
+	for _, old := range []oldPeers{nil, {0}, {1}, {2}} {
+		if got := winnersOfSplitDelete(t, old...); got != 1 {
+			t.Errorf("old peers %v: got %d winners, want 1", old, got)
+		}
+	}
+}
+
+func TestSimulatedSplitDeleteHasNoWinnerBesideOldPeers(t *testing.T) {
+	if got := winnersOfSplitDelete(t, 0, 1); got != 0 {
+		t.Errorf("got %d winners; if %q is fixed, delete it", got, expected.SplitDelete)
 	}
 }
 
 // deleteWasSplit recognizes [expected.SplitDelete] for a DEL that was sent through a proxy at some time.
+// One of the deletes must be of a kind that leaves no trace.
 func (s *sim) deleteWasSplit(key string, own *simProxy, sent time.Duration) bool {
 	for _, log := range s.end.grants {
 		var deleters []*simProxy
+		untraced := false
 		for _, g := range log.removals {
 			if g.at >= sent && string(g.call.Table.Key) == key {
-				deleters = append(deleters, g.link.proxy)
+				deleters, untraced = append(deleters, g.link.proxy), untraced || g.mayLeaveNoTrace(key)
 			}
 		}
-		if isSplit(deleters, own, len(s.members())/2+1) {
+		if untraced && isSplit(deleters, own, len(s.members())/2+1) {
 			return true
 		}
 	}

@@ -90,7 +90,7 @@ const (
 	ReplacedSource Failure = "replaced source" // avoided by consensus: reasoned
 
 	// LateAcquire: a release missed one master, and its last try overtook the acquire on another.
-	// This needs two bad links, and only blocks the key. A fix needs tombstones.
+	// This needs two bad links, and only blocks the key. An acquire does not check for traces.
 	LateAcquire Failure = "late acquire" // avoided by consensus: reasoned
 
 	// DeleteInChange: a membership change voided the votes of a delete that cannot be repeated.
@@ -100,6 +100,7 @@ const (
 	// StaleRepair: a repair read a lock on one master just before its release there, and on another that
 	// never got the release. A slow answer delayed the repair's copy until after the release. A read or
 	// another repair then pinned that copy, so the released lock stayed held until it expired.
+	// It needs a copy that no trace could refuse, as LateCopy does.
 	StaleRepair Failure = "stale repair" // avoided by consensus: reasoned
 
 	// RevokedGrant: a quorum granted an acquire whose client got no OK, and then read its token through the
@@ -188,7 +189,9 @@ const (
 	// LateCopy: repair or a completion copied a lock to a master that had executed its release. With the
 	// masters that the release had not reached, a quorum showed the lock. No other master ruled that out,
 	// because it was slow or down. Nothing is granted twice, but a client that works on that wrong reply,
-	// without an acquire, can be a second holder. A fix needs tombstones, or reads that wait for every master.
+	// without an acquire, can be a second holder. The release's trace refuses such a copy, unless a proxy
+	// of 0.12.0 sent either, the master lost its data, or the key has no trace: it is under --unique-tokens,
+	// or it is not the first that a release of several keys deletes.
 	LateCopy Failure = "late copy" // avoided by consensus: reasoned
 
 	// UnextendedCopy: a client read its token after a failed release. Of the copies that the release had left,
@@ -207,6 +210,7 @@ const (
 	// StuckCopy: a lock was copied to a master that had executed its release, by a repair that crossed
 	// the release or by a handoff that did not hear a witness in time. The copy formed a quorum with masters
 	// that never got the release. It was not taken back, so the released lock stayed held until it expired.
+	// It needs a copy that no trace could refuse, as LateCopy does.
 	StuckCopy Failure = "stuck copy" // avoided by consensus: reasoned
 
 	// OrphanedAttempt: a proxy and a master failed together, while an acquire, its completion or
@@ -234,6 +238,7 @@ const (
 	TiedContender Failure = "tied contender" // avoided by consensus: reasoned
 
 	// SplitDelete: deletes through several proxies each removed a minority of a key's copies. A DEL
-	// among them assumed that another had removed a majority, so it wrongly answered 0.
+	// among them assumed that another had removed a majority, so it wrongly answered 0. One of the deletes
+	// left no trace at that key, as those of 0.12.0 do not.
 	SplitDelete Failure = "split delete" // avoided by consensus: reasoned
 )

@@ -101,7 +101,7 @@ func (t *trial) start(cfg stage.Config) (err error) {
 	}
 	t.crew = &caller.Crew{Ledger: t.ledger, Seed: t.seed, OpTimeout: t.timeout(), Slack: t.slack(),
 		Strict: t.strict, SlowOnly: t.slowOnly, Only: t.workload, AnyLoss: t.anyLoss,
-		Copied: t.stage.Copied, SplitDelete: t.stage.SplitDelete, FullWindow: t.stage.FullWindow}
+		Copied: t.stage.Copied, FullWindow: t.stage.FullWindow}
 	for _, p := range t.stage.Proxies {
 		t.crew.Proxies = append(t.crew.Proxies, p.Addr)
 	}

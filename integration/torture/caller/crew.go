@@ -42,8 +42,6 @@ type Crew struct {
 	Copied func(key, token string, after time.Time) bool
 	Faults atomic.Bool // they have begun
 
-	// SplitDelete reports whether several proxies each deleted a minority of a token's copies.
-	SplitDelete func(key, token string) bool
 	// FullWindow reports whether a proxy held a command behind a full window of batches, on slow disks.
 	FullWindow func(proxy int, key string, sent time.Time) bool
 

@@ -52,48 +52,13 @@ func TestLeftoverLockNeedsEvidence(t *testing.T) {
 	}
 }
 
-func TestDeletesWithoutAWinnerNeedEvidence(t *testing.T) {
-	set := linear.Command{Verb: linear.SetNX, Value: 200, Sent: 1, Arrived: 2, Known: true, Reply: 1}
-	del := func(sent time.Duration) linear.Command {
-		return linear.Command{Verb: linear.Del, Sent: sent, Arrived: sent + 2, Known: true}
-	}
-	get := func(reply int64) linear.Command {
-		return linear.Command{Verb: linear.Get, Sent: 20, Arrived: 21, Known: true, Reply: reply}
-	}
-	for name, tt := range map[string]struct {
-		history  []linear.Command
-		split    string
-		expected int
-	}{
-		"split":                 {[]linear.Command{set, del(3), del(4), get(linear.Absent)}, "200", 1},
-		"another value split":   {[]linear.Command{set, del(3), del(4), get(linear.Absent)}, "300", 0},
-		"no race":               {[]linear.Command{set, del(3), del(9), get(linear.Absent)}, "200", 0},
-		"a further wrong reply": {[]linear.Command{set, del(3), del(4), get(200)}, "200", 0},
-	} {
-		c := &Crew{Ledger: ledger.New()}
-		c.Copied = func(string, string, time.Time) bool { return false }
-		c.SplitDelete = func(_, token string) bool { return token == tt.split }
-		c.judgeMixed("mixed:0", tt.history)
-		excused, _ := c.Ledger.Excuses.Report()
-		if got, violations := len(excused), c.Ledger.Violations(); got != tt.expected || len(violations) != 1-tt.expected {
-			t.Errorf("%s: got %d expected failures and the violations %v, want %d and %d", name, got, violations, tt.expected, 1-tt.expected)
-		}
-	}
-}
-
-func TestSplitDeletesHaveACeiling(t *testing.T) {
+func TestDeletesWithoutAWinnerAreAViolation(t *testing.T) {
 	c := &Crew{Ledger: ledger.New()}
 	c.Copied = func(string, string, time.Time) bool { return false }
-	c.SplitDelete = func(string, string) bool { return true }
 	set := linear.Command{Verb: linear.SetNX, Value: 200, Sent: 1, Arrived: 2, Known: true, Reply: 1}
 	del := linear.Command{Verb: linear.Del, Sent: 3, Arrived: 5, Known: true}
-	for range 200 {
-		c.judgeMixed("mixed:0", []linear.Command{set})
-	}
-	for i, want := range []int{0, 0, 0, 1} {
-		c.judgeMixed("mixed:1", []linear.Command{set, del, del})
-		if _, exceeded := c.Ledger.Excuses.Report(); len(exceeded) != want {
-			t.Errorf("%d split deletes: got %q over the ceiling, want %d", i+1, exceeded, want)
-		}
+	c.judgeMixed("mixed:0", []linear.Command{set, del, del})
+	if violations := c.Ledger.Violations(); len(violations) != 1 {
+		t.Errorf("got the violations %v, want one", violations)
 	}
 }

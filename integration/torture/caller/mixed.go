@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redlock-proxy/integration/torture/internal/excuse"
 	"redlock-proxy/integration/torture/linear"
 )
 
@@ -73,25 +72,9 @@ func (c *Crew) runMixed(ctx context.Context, prefix string) {
 	}
 }
 
-// judgeMixed checks a history. If its only error is a split delete without a winner, it counts as
-// that expected failure.
 func (c *Crew) judgeMixed(key string, history []linear.Command) {
 	result, limit := linear.CheckMixed(history, c.copiesOf(key), checkTimeout)
-	if result == linear.Impossible && c.hasSplitDelete(key, history) {
-		c.Ledger.Excuses.Count(histories(Mixed))
-		c.Ledger.Excuses.Excuse(histories(Mixed), excuse.SplitDelete)
-		return
-	}
 	c.judge(Mixed, key, result, limit)
-}
-
-// hasSplitDelete reports whether the masters show a split delete, without which the history would pass.
-func (c *Crew) hasSplitDelete(key string, history []linear.Command) bool {
-	split := func(value int64) bool { return c.SplitDelete(key, strconv.FormatInt(value, 10)) }
-	return slices.ContainsFunc(linear.WithWinners(history, split), func(corrected []linear.Command) bool {
-		result, _ := linear.CheckMixed(corrected, c.copiesOf(key), checkTimeout)
-		return result == linear.Fine
-	})
 }
 
 // mix sends one client's commands. It draws the first n from other verbs.

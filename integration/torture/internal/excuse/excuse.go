@@ -25,7 +25,6 @@ var (
 	RolledBack        = Reason{"attempt seen before its rollback", 5, 3}
 	DeletedLeftover   = Reason{"delete of a leftover", 5, 3}
 	Reappeared        = Reason{"released lock reappeared", 1, 2}
-	SplitDelete       = Reason{fmt.Sprintf("expected failure %q", expected.SplitDelete), 0.5, 2}
 	FullWindow        = Reason{fmt.Sprintf("expected failure %q", expected.FullWindow), 0.02, 10} // one window holds back several commands
 	LeftBehind        = Reason{"lock left after its history", 1, 2}
 	LateRelease       = Reason{"freed by a release that outlasted its lock", 0.1, 3}

@@ -215,14 +215,15 @@ func (r *round) deleted() Outcome {
 func (r *round) asksAgain(t *tally, over bool, do *actions) bool {
 	q := r.o.q
 	pause := min(max((q.clock.Now()-r.started)/2, q.times.Reread()), q.times.Recheck(q.latency.Get()))
+	hasAskedAll := r.countVotes(r.isUnasked) == 0
 	pendingVotesMaySuffice := t.pending > 0 && r.countTraces().mine+t.pending >= t.need
 	switch {
 	case over:
 		return false
-	case r.resending, pendingVotesMaySuffice:
+	case r.resending, hasAskedAll && pendingVotesMaySuffice:
 		return true
 	case r.hasTimeFor(pause):
-	case r.countVotes(r.isUnasked) > 0:
+	case !hasAskedAll:
 		pause = 0 // it would fail without their traces
 	default:
 		return t.pending > 0

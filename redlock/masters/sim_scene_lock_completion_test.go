@@ -234,7 +234,7 @@ func TestSimulatedVouchingWaitsForASlowWitness(t *testing.T) {
 // write has just made that proxy expect no time for a second call.
 func releaseAfterSlowWrite(proxy int, away func(*episode)) func(*episode) {
 	return func(e *episode) {
-		e.healthyFrom = millis(never)
+		e.healthyFrom = millis(4000)
 		e.masters[2].set(e.key, []byte("rival"), 5000)
 		e.succeeds(0, 0, "the acquire", lockSwap(e.key, "a"))
 		e.at(10, func() { e.delayAnswers(proxy, 600, 0, 1, 2) })
@@ -254,5 +254,30 @@ func TestSimulatedReleaseAsksForTracesAfterASlowWrite(t *testing.T) {
 				checkSeeds(t, 2, keyspaceScene(releaseAfterSlowWrite(proxy, away)))
 			})
 		}
+	}
+}
+
+// releaseOfFrozenMinority releases a lock whose only reachable copy is frozen, while m0 hangs. The
+// register has not adopted it. The release names its grant, as after WATCH, or else takes the hint.
+func releaseOfFrozenMinority(namesGrant bool) func(*episode) {
+	return func(e *episode) {
+		e.healthyFrom = millis(4000)
+		e.succeeds(0, 0, "the acquire", lockSwap(e.key, "a"))
+		e.at(10, func() {
+			release := unlockSwap(e.key, "a")
+			if namesGrant {
+				release.ID = e.masters[1].tagOf(e.key).ID
+			}
+			e.stallMasters(millis(2000), 0)
+			e.freezeOn(1)
+			e.masters[2].miss()
+			e.on(0).mustApply(0, release)
+		})
+	}
+}
+
+func TestSimulatedReleaseAsksForTracesBesideAFreeze(t *testing.T) {
+	for name, namesGrant := range map[string]bool{"by hint": false, "named grant": true} {
+		t.Run(name, func(t *testing.T) { checkSeeds(t, 2, keyspaceScene(releaseOfFrozenMinority(namesGrant))) })
 	}
 }

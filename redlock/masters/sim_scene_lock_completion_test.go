@@ -281,3 +281,31 @@ func TestSimulatedReleaseAsksForTracesBesideAFreeze(t *testing.T) {
 		t.Run(name, func(t *testing.T) { checkSeeds(t, 2, keyspaceScene(releaseOfFrozenMinority(namesGrant))) })
 	}
 }
+
+// releaseOnSlowLinks releases a bare majority after m0 has stopped. Every round trip of the proxy
+// takes over half of the timeout.
+func releaseOnSlowLinks(proxy int) func(*episode) {
+	return func(e *episode) {
+		e.healthyFrom = millis(6000)
+		e.succeeds(0, 0, "the acquire", lockSwap(e.key, "a"))
+		e.at(10, func() {
+			for _, l := range e.proxies[proxy].links {
+				l.detour = millis(300)
+			}
+		})
+		for i := range 3 {
+			e.succeeds(11+1000*i, proxy, "a slow write", lockSwap(fmt.Sprint("other", i), "a"))
+		}
+		e.at(3000, func() {
+			e.masters[2].del(e.key)
+			e.masters[0].vanish()
+			e.succeeds(0, proxy, "the release", unlockSwap(e.key, "a"))
+		})
+	}
+}
+
+func TestSimulatedReleaseOnSlowLinksAsksInItsFirstTry(t *testing.T) {
+	for proxy := range 2 {
+		checkSeeds(t, 2, keyspaceScene(releaseOnSlowLinks(proxy)))
+	}
+}

@@ -44,9 +44,9 @@ var Bugs = []Bug{{
 	Finder: caller.Scripted,
 }, {
 	Name:   "a release is answered before it is known",
-	File:   "redlock/decide.go",
-	Old:    "if t.pending == 0 && t.applied >= 1 && t.applied+t.unknown >= t.need",
-	New:    "if t.applied >= 1 || t.applied+t.unknown >= t.need",
+	File:   "redlock/round.go",
+	Old:    "if r.decidesByTraces(&t, result, over, do) {",
+	New:    "if r.class == classDelete && t.applied >= 1 { result = applied } else if r.decidesByTraces(&t, result, over, do) {",
 	Finder: caller.Scripted,
 }, {
 	Name:   "a grant is not looked at again before it is handed over",

@@ -51,11 +51,10 @@ func (c *Crew) copiesOf(key string) linear.Copied {
 }
 
 var reasons = map[linear.Limit]excuse.Reason{
-	linear.DeniedByAttempt:   excuse.DeniedByAttempt,
-	linear.ConcurrentDeletes: excuse.ConcurrentDeletes,
-	linear.RolledBack:        excuse.RolledBack,
-	linear.Leftover:          excuse.DeletedLeftover,
-	linear.Reappeared:        excuse.Reappeared,
+	linear.DeniedByAttempt: excuse.DeniedByAttempt,
+	linear.RolledBack:      excuse.RolledBack,
+	linear.Leftover:        excuse.DeletedLeftover,
+	linear.Reappeared:      excuse.Reappeared,
 }
 
 func histories(workload string) string { return workload + " histories" }

@@ -17,9 +17,9 @@ func TestTimeoutExcusesNothing(t *testing.T) {
 		{[]Result{Undecided, Fine, Fine}, Undecided, None},
 		{[]Result{Impossible, Undecided, Undecided}, Impossible, None},
 		{[]Result{Impossible, Undecided, Impossible}, Impossible, None},
-		{[]Result{Impossible, Undecided, Fine}, Fine, ConcurrentDeletes},
+		{[]Result{Impossible, Undecided, Fine}, Fine, RolledBack},
 	} {
-		got, limit := escalate(func(l Limit) Result { return tt.results[l] }, DeniedByAttempt, ConcurrentDeletes)
+		got, limit := escalate(func(l Limit) Result { return tt.results[l] }, DeniedByAttempt, RolledBack)
 		if got != tt.want || limit != tt.limit {
 			t.Errorf("%v: got %v with %q, want %v with %q", tt.results, got, limit, tt.want, tt.limit)
 		}

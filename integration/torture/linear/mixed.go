@@ -47,8 +47,6 @@ const (
 	None Limit = iota
 	// DeniedByAttempt: SET NX answers nil because of another attempt's copies.
 	DeniedByAttempt
-	// ConcurrentDeletes: overlapping deletes of a value that SET NX created all answer 1.
-	ConcurrentDeletes
 	// RolledBack: a read or delete meets a slow or failed attempt before its rollback.
 	RolledBack
 	// Leftover: a delete answers 1 for a leftover copy of a SET NX while a master is silent.
@@ -59,7 +57,7 @@ const (
 
 func (l Limit) String() string {
 	names := [...]string{
-		"no limit", "denied by another attempt", "concurrent deletes",
+		"no limit", "denied by another attempt",
 		"attempt seen before its rollback", "delete of a leftover", "released lock reappeared",
 	}
 	return names[l]
@@ -123,8 +121,8 @@ func CheckMixed(history []Command, copied Copied, timeout time.Duration) (Result
 				ops = append(ops, porcupine.Operation{ClientId: i, Input: in, Call: int64(c.Sent), Return: int64(c.end())})
 			}
 		}
-		return search(limit.model(), ops, timeout)
-	}, DeniedByAttempt, ConcurrentDeletes, RolledBack, Leftover, Reappeared)
+		return search(mixedModel(), ops, timeout)
+	}, DeniedByAttempt, RolledBack, Leftover, Reappeared)
 }
 
 // CheckStrict is [CheckMixed] without any limit. A command with an unknown outcome takes effect once
@@ -135,7 +133,7 @@ func CheckStrict(history []Command, timeout time.Duration) Result {
 		c := &history[i]
 		ops[i] = porcupine.Operation{ClientId: i, Input: input{Command: c}, Call: int64(c.Sent), Return: int64(c.end())}
 	}
-	return search(None.model(), ops, timeout)
+	return search(mixedModel(), ops, timeout)
 }
 
 // input is a command, and whether it may have had its reply without any effect.
@@ -144,32 +142,18 @@ type input struct {
 	excused bool
 }
 
-// key is the state of the model.
-type key struct {
-	value    int64
-	byNX     bool          // SET NX created it
-	deleted  int64         // such a value, if the last write deleted it
-	deleting time.Duration // when that command ended
-}
-
-// model is a single Redis, apart from the limits. A command without a reply never ends, so
+// mixedModel is a single Redis, apart from the excused replies. A command without a reply never ends, so
 // the order in which it comes last stands for its not having happened.
-func (l Limit) model() porcupine.Model {
+func mixedModel() porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return key{} },
+		Init: func() any { return int64(Absent) },
 		Step: func(state, in, _ any) (bool, any) {
-			k, c := state.(key), in.(input)
-			switch next, reply := c.run(k.value); {
-			case c.Known && reply != c.Reply:
-				repeats := k.deleted != Absent && c.deletes(k.deleted) && c.Reply == 1 && c.Sent <= k.deleting
-				return c.excused && (k.value == Absent || c.Verb == CompareDelete) || l >= ConcurrentDeletes && repeats, k
-			case next == k.value:
-				return true, k
-			case c.deletes(k.value) && k.byNX:
-				return true, key{deleted: k.value, deleting: c.end()}
-			default:
-				return true, key{value: next, byNX: c.Verb == SetNX}
+			value, c := state.(int64), in.(input)
+			next, reply := c.run(value)
+			if c.Known && reply != c.Reply {
+				return c.excused && (value == Absent || c.Verb == CompareDelete), value
 			}
+			return true, next
 		},
 	}
 }

@@ -34,7 +34,7 @@ func TestCheckMixed(t *testing.T) {
 		{"GETDEL and DEL", []Command{do(GetDel, 0, 10, 3, 5), del}, Impossible, None},
 		{"unknown INCR not applied", []Command{lost(do(Incr, 0, 0, 3, 4)), do(Get, 0, 10, 5, 6)}, Fine, None},
 		{"unknown INCR applied twice", []Command{lost(do(Incr, 0, 0, 3, 4)), do(Get, 0, 12, 5, 6)}, Impossible, None},
-		{"concurrent deletes", []Command{del, do(CompareDelete, 0, 1, 3, 6)}, Fine, ConcurrentDeletes},
+		{"concurrent deletes", []Command{del, do(CompareDelete, 0, 1, 3, 6)}, Impossible, None},
 		{"two winners after SET", []Command{del, do(Set, 20, 1, 5, 6), do(Del, 0, 1, 7, 9), do(Del, 0, 1, 8, 10)}, Impossible, None},
 		{"two winners after INCR", []Command{do(Incr, 0, 11, 5, 6), do(Del, 0, 1, 7, 9), do(Del, 0, 1, 8, 10)}, Impossible, None},
 		{"consecutive deletes", []Command{del, do(CompareDelete, 0, 1, 5, 6)}, Impossible, None},

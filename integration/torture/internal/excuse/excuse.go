@@ -19,17 +19,16 @@ type Reason struct {
 
 // The reasons. docs/limits.md lists the known limits behind them.
 var (
-	Undecided         = Reason{"undecided", 1, 0}
-	DeniedByAttempt   = Reason{"denied by another attempt", 15, 5}
-	ConcurrentDeletes = Reason{"concurrent deletes", 15, 3}
-	RolledBack        = Reason{"attempt seen before its rollback", 5, 3}
-	DeletedLeftover   = Reason{"delete of a leftover", 5, 3}
-	Reappeared        = Reason{"released lock reappeared", 1, 2}
-	FullWindow        = Reason{fmt.Sprintf("expected failure %q", expected.FullWindow), 0.02, 10} // one window holds back several commands
-	LeftBehind        = Reason{"lock left after its history", 1, 2}
-	LateRelease       = Reason{"freed by a release that outlasted its lock", 0.1, 3}
-	StalledGrant      = Reason{"reply delayed by a stall of the machine", 0.1, 3}
-	StalledServer     = Reason{"error while a server was stalled", 2, 100} // a stall fails all fifty contenders
+	Undecided       = Reason{"undecided", 1, 0}
+	DeniedByAttempt = Reason{"denied by another attempt", 15, 5}
+	RolledBack      = Reason{"attempt seen before its rollback", 5, 3}
+	DeletedLeftover = Reason{"delete of a leftover", 5, 3}
+	Reappeared      = Reason{"released lock reappeared", 1, 2}
+	FullWindow      = Reason{fmt.Sprintf("expected failure %q", expected.FullWindow), 0.02, 10} // one window holds back several commands
+	LeftBehind      = Reason{"lock left after its history", 1, 2}
+	LateRelease     = Reason{"freed by a release that outlasted its lock", 0.1, 3}
+	StalledGrant    = Reason{"reply delayed by a stall of the machine", 0.1, 3}
+	StalledServer   = Reason{"error while a server was stalled", 2, 100} // a stall fails all fifty contenders
 )
 
 // Tally counts by population, such as one workload's histories. The zero value is ready for

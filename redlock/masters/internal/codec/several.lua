@@ -17,11 +17,14 @@
 -- Answers 0 if it is too late, else the case (1 if all are absent, 2 if all are
 -- as expected, 3 otherwise) times two, plus one if anything was changed; then
 -- for each key what it is (0 absent, 1 a string, 2 no string, 3 the token; plus 4 if it has
--- read or extended a copy on probation), the remaining TTL, the grant ID, and the string unless it is the token, or its size if it is
--- withheld. A frozen key shows the ID of its copy, if that has the token. At last comes Answer.Trace, if there is one.
+-- read or extended a copy on probation), the remaining TTL, the grant ID, and the string unless it is
+-- the token, or its size if it is withheld. A frozen key shows the ID of its copy, if that has the token.
+-- Answer.Trace comes last, if there is one.
 --
 -- All keys are read before the first is changed, so what a server refuses in
 -- general (READONLY, OOM, …) it refuses before anything was changed.
+-- luacheck: read globals abstention apply argument confirmShown holds isRepaired leaf letter now onProbation
+-- luacheck: read globals openTracing read refuses tracing ttlRange
 if #KEYS > 1 then
   if letter(1) == 'b' and now() > tonumber(ARGV[#ARGV]) then return {0} end
 
@@ -47,7 +50,8 @@ if #KEYS > 1 then
       s.isTarget = s.id == id -- the proxy cannot tell a frozen copy without an ID from none
     end
     s.isTarget = s.isTarget or token and holds(s, token, id)
-    answer[4 * i - 2], answer[4 * i - 1], answer[4 * i], answer[4 * i + 1] = kind, s.ttl, s.id, kind == 1 and s.value or ''
+    answer[4 * i - 2], answer[4 * i - 1], answer[4 * i] = kind, s.ttl, s.id
+    answer[4 * i + 1] = kind == 1 and s.value or ''
   end
 
   if expected and abstains then return abstention end

@@ -214,8 +214,10 @@ func (r *round) deleted() Outcome {
 // asksAgain reports whether the round goes on, for pending votes or for the traces that rivals give up.
 func (r *round) asksAgain(t *tally, over bool, do *actions) bool {
 	q := r.o.q
-	pause := min(max((q.clock.Now()-r.started)/2, q.times.Reread()), q.times.Recheck(q.latency.Get()))
-	hasAskedAll := r.countVotes(r.isUnasked) == 0
+	pause, hasAskedAll := q.times.Reread(), r.countVotes(r.isUnasked) == 0
+	if hasAskedAll { // it waits for a rival, which may be far away
+		pause = min(max((q.clock.Now()-r.started)/2, pause), q.times.Recheck(q.latency.Get()))
+	}
 	pendingVotesMaySuffice := t.pending > 0 && r.countTraces().mine+t.pending >= t.need
 	switch {
 	case over:

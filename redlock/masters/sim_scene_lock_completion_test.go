@@ -309,3 +309,24 @@ func TestSimulatedReleaseOnSlowLinksAsksInItsFirstTry(t *testing.T) {
 		checkSeeds(t, 2, keyspaceScene(releaseOnSlowLinks(proxy)))
 	}
 }
+
+// A lone release of a bare majority needs a second round trip for its traces, but no long pause before it.
+func TestSimulatedReleaseOnDistantMastersAsksPromptly(t *testing.T) {
+	const roundTrip = 200
+	checkSeeds(t, 2, keyspaceScene(func(e *episode) {
+		e.healthyFrom = millis(3000)
+		e.succeeds(0, 0, "the acquire", lockSwap(e.key, "a"))
+		e.at(1000, func() {
+			for _, l := range e.proxies[0].links {
+				l.detour = millis(roundTrip / 2)
+			}
+			e.masters[2].del(e.key)
+			e.masters[0].vanish()
+		})
+		e.ask(millis(1300), 0, unlockSwap(e.key, "a"), func(out *redlock.Outcome) {
+			if !out.Applied || out.Elapsed > millis(2*roundTrip+20) {
+				e.sim.fault("the release: applied %v after %v, %v", out.Applied, out.Elapsed, out.Err)
+			}
+		})
+	}))
+}

@@ -14,6 +14,7 @@
 //   - A grant is valid only if it is claimed in time: see [Op] and late.go.
 //   - A key is absent once its TTL ends, but excludes others for its padding: see expiry.go.
 //   - Every attempt has its own [GrantID], so clients may share or reuse tokens.
+//   - A delete leaves a trace, so only one of several racing deletes wins: see trace.go.
 //   - What a failed attempt created is removed again, and only that.
 //   - What a master missed it gets back: see healing.go.
 //   - All time is monotonic, taken from a [Clock].
